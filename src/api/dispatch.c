@@ -7,6 +7,7 @@
  * answered without waiting never gets here (hot.c). */
 #include "api/dispatch.h"
 
+#include "api/buckets/etl_jobs.h"
 #include "api/buckets/job_access.h"
 #include "api/console/serve.h"
 #include "api/hub/hub.h"
@@ -169,7 +170,7 @@ static struct err *check_role(struct api_req *r, struct str resource)
 static struct err *permit(struct api_req *r, const struct api_route *row)
 {
         uint64_t bits = (uint32_t)row->access | row->access >> 32;
-        if (row->needs & (NEED_TOKEN | NEED_NO_TOKEN))
+        if (row->needs & (NEED_TOKEN | NEED_NO_TOKEN) || api__etl_asks_for_job(r))
                 return NULL;
         if (row->needs & NEED_PUT_RIGHT)
                 return api__object_put_permit(r);

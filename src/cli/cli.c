@@ -108,6 +108,8 @@ int cli_main(int argc, char **argv)
                 .json = cli_has(&a, "json"),
                 .quiet = cli_has(&a, "quiet"),
                 .dry = cli_has(&a, "dry-run"),
+                .etl = cli_opt(&a, "etl"),
+                .etl_args = cli_opt(&a, "etl-args"),
                 .tty_out = isatty(STDOUT_FILENO),
                 .tty_err = isatty(STDERR_FILENO),
         };

@@ -1,5 +1,7 @@
 /* cli/command.c: the table of commands. Parsing, help, completion and the manual page come from here and from nowhere else. */
+#include "cli/data_jobs.h"
 #include "cli/doctor/doctor.h"
+#include "cli/etl_options.h"
 #include "cli/identity.h"
 #include "cli/keys.h"
 #include "cli/object_options.h"
@@ -171,12 +173,6 @@ static const struct cli_option token_make_options[] = {
         { 0, "cluster", "UUID", "cluster that the token is valid for (default: the endpoint's)", CLI_NOTHING },
         { 0, "audience", "NAME", "audience claim, needed if auth.required_claims.aud is set", CLI_NOTHING },
         { 0, "expires", "DURATION", "token lifetime (default 24h)", CLI_NOTHING },
-        { 0 },
-};
-static const struct cli_option etl_add_options[] = {
-        { 0, "image", "IMAGE", "run a web server from \"images\" in the --etl file instead of a command", CLI_NOTHING },
-        { 0, "object-timeout", "DURATION", "time limit for one object (default 10s)", CLI_NOTHING },
-        { 0, "results", "BUCKET", "cache results in this bucket", CLI_BUCKET },
         { 0 },
 };
 #define OPT_PASSWORD { 0, "password-file", "FILE", "read the password from FILE (- for stdin)", CLI_FILE }
@@ -495,6 +491,11 @@ static const struct cli_command commands[] = {
           .details = "\"orlop cat SHARD --archpath NAME\" reads a member.",
           .examples = "  orlop shard ls -l ais://data/train-000000.tar",
           .options = shard_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_shard_ls },
+        { .name = "shard sort", .synopsis = "SOURCE DESTINATION", .summary = "sort or shuffle the samples of shards into new shards",
+          .details = "SOURCE is a prefix or a template. DESTINATION is a template with enough names for the new shards;\n"
+                     "they replace objects of those names. The targets do the work, and the command waits for it.",
+          .examples = "  orlop shard sort --by shuffle --seed 7 'ais://data/train-{000000..000127}.tar' 'ais://mixed/train-{000..999}.tar'",
+          .options = shard_sort_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_shard_sort },
         { .name = "head", .alias = "stat", .synopsis = "URI...", .summary = "show the size, checksum, version and metadata of objects",
           .details = "\"copies\" counts the copies on all nodes or, with a mirror, those on the owner's disks.\n"
                      "\"redundancy\" is the bucket's setting for copies or slices on different nodes;\n"
@@ -1127,15 +1128,24 @@ static const struct cli_command commands[] = {
           .details = "The program reads an object from standard input and writes the result to standard output. The file\n"
                      "given to orlopd --etl must allow it. The built-in transformers are @archive, @audio, @image and\n"
                      "@tokens. A path that ends in .so is a shared library with a C function.\n"
-                     "To apply it, read /v1/objects/BUCKET/OBJECT?etl_name=NAME. \"{}\" in an argument is replaced by the\n"
-                     "request's etl_args.",
+                     "Apply it with \"orlop etl run\", or with --etl of get, cat and get-batch. \"{}\" in an argument is\n"
+                     "replaced by their --args or --etl-args. A command drops an object by exiting with 99 and no output.",
           .examples = "  orlop etl add thumb @image 224x224\n"
                       "  orlop etl add grey -- convert - -colorspace gray jpg:-",
           .options = etl_add_options, .min_args = 1, .max_args = 200, .run = cli__run_etl_add },
+        { .name = "etl run", .synopsis = "NAME SOURCE DESTINATION", .summary = "transform the objects of a bucket or prefix, and store the results",
+          .details = etl_run_details,
+          .examples = "  orlop etl run thumb ais://photos ais://thumbs --ext png=jpg\n"
+                      "  orlop etl run thumb ais://data/shards/ ais://data/small/ --members jpg",
+          .options = etl_run_options, .min_args = 3, .max_args = 3, .complete = CLI_URI, .run = cli__run_etl_run },
+        { .name = "etl failures", .synopsis = "JOB", .summary = "list every object that an ETL job could not transform, with the reason",
+          .details = "A target forgets its part of the list when it restarts. The exit status is then 4.",
+          .examples = "  orlop etl failures Jz68b7il0",
+          .min_args = 1, .max_args = 1, .run = cli__run_etl_failures },
         { .name = "etl list", .alias = "etl ls", .synopsis = "", .summary = "list ETLs",
           .examples = "  orlop etl list",
           .run = cli__run_etl_list },
-        { .name = "etl show", .synopsis = "NAME", .summary = "show an ETL's command, its state on each target, and failed objects",
+        { .name = "etl show", .synopsis = "NAME", .summary = "show an ETL's command, its state on each target, and recent failed objects",
           .examples = "  orlop etl show thumb",
           .min_args = 1, .max_args = 1, .run = cli__run_etl_show },
         { .name = "etl logs", .synopsis = "NAME", .summary = "show the output of an ETL's programs",

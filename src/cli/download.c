@@ -7,6 +7,7 @@
 
 #include "cli/output.h"
 #include "cli/priv.h"
+#include "cli/settings.h"
 #include "os/clock.h"
 #include "os/file.h"
 
@@ -86,10 +87,46 @@ static int get_failed(const struct sink *s, const struct orlop_error *e, const s
         return cli__fail(e, "get %s", uri);
 }
 
+void cli__etl_query(const struct cli *c, struct buf *query)
+{
+        struct str rest = str_of(c->etl);
+        buf_adds(query, STR("&etl_name="));
+        buf_add_percent(query, str_cut(&rest, ','), false);
+        buf_adds(query, STR("&etl_pipeline="));
+        buf_add_percent(query, rest, false);
+        buf_adds(query, STR("&etl_args="));
+        buf_add_percent(query, str_of(c->etl_args), false);
+}
+
+/* A result has no checksum and no ranges, so it is one plain request. */
+static int get_transformed(struct sink *s, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object, const char *path)
+{
+        AUTO_TARGET struct cli_target t = { .path = "" };
+        AUTO_BUF struct buf url = BUF_INIT;
+        struct orlop_error error;
+        const struct cli *c = s->work->cli;
+        if (o->offset != 0 || o->length != 0 || !c->etl || !c->etl[0]) {
+                cli__error("%s", c->etl && c->etl[0] ? "--etl cannot be combined with --range" : "--etl requires the name of an ETL");
+                return CLI_USAGE;
+        }
+        cli__target_of("objects", b, "", NULL, &t);
+        if (o->archive_path)
+                cli__target_add(&t, "archpath", o->archive_path);
+        cli__etl_query(c, &t.query);
+        buf_printf(&url, "%s/", t.path);
+        buf_add_percent(&url, str_of(object), true);
+        const struct orlop_call call = { .method = "GET", .path = buf_cstr(&url), .query = buf_cstr(&t.query) };
+        if (!call.path || !call.query)
+                return cli__fail_err(err_static(ERR_NO_MEMORY));
+        return orlop_call_stream(c->h, &call, NULL, sink_write, s, &error) ? get_failed(s, &error, b, object, path) : CLI_OK;
+}
+
 static int get_into(struct sink *s, const struct orlop_get_options *how, const struct orlop_bucket *b, const char *object, const char *path)
 {
         struct orlop_get_options o = how ? *how : (struct orlop_get_options){ 0 };
         struct orlop_error error;
+        if (s->work->cli->etl || s->work->cli->etl_args)
+                return get_transformed(s, &o, b, object, path);
         o.on_info = sink_info;
         return orlop_get(s->work->cli->h, b, object, &o, sink_write, s, NULL, &error) ? get_failed(s, &error, b, object, path) : CLI_OK;
 }

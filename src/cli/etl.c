@@ -1,6 +1,8 @@
 /* cli/etl.c: transformations next to the data: programs that the nodes run on objects as they are read (docs/train/etl.md). */
+#include "cli/data_jobs.h"
 #include "cli/hosts.h"
-#include "cli/priv.h"
+
+#define ERRORS_SHOWN 20u
 
 /* One call of /v1/etl…; the answer is dropped. */
 static int act(struct cli *c, const char *method, const char *name, const char *verb, const char *json)
@@ -27,7 +29,7 @@ static int get(struct cli *c, const char *name, const char *what, json_t **ret)
         buf_adds(&path, STR("/v1/etl/"));
         buf_add_percent(&path, str_of(name), false);
         buf_printf(&path, "%s", what);
-        int code = cli__find_json(c, buf_cstr(&path), NULL, NULL, NULL, ret);
+        int code = cli__find_json(c, buf_cstr(&path), what[0] ? NULL : "uuid=%2A", NULL, NULL, ret);
         if (code == CLI_NOT_FOUND)
                 cli__error("there is no ETL \"%s\": \"orlop etl list\" lists them", name);
         return code;
@@ -46,6 +48,16 @@ int cli__run_etl_add(struct cli *c, const struct cli_args *a)
         jw_cstr(&w, "communication", image ? "hpush://" : "io://");
         if (cli_has(a, "object-timeout"))
                 jw_cstr(&w, "obj_timeout", cli_opt(a, "object-timeout"));
+        if (cli_has(a, "init-timeout"))
+                jw_cstr(&w, "init_timeout", cli_opt(a, "init-timeout"));
+        if (cli_has(a, "workers")) {
+                jw_array(&w, "env");
+                jw_object(&w, NULL);
+                jw_cstr(&w, "name", "NUM_WORKERS");
+                jw_cstr(&w, "value", cli_opt(a, "workers"));
+                jw_object_end(&w);
+                jw_array_end(&w);
+        }
         if (cli_has(a, "results"))
                 jw_cstr(&w, "results", cli_opt(a, "results"));
         jw_object(&w, "runtime");
@@ -117,8 +129,17 @@ int cli__run_etl_show(struct cli *c, const struct cli_args *a)
         json_array_foreach(health, i, one)
                 printf("%-9s %s%s\n", cli__field(one, "target_id"), cli__field(one, "health_status"),
                        cli_hosts_in(c, cli__field(one, "target_id")));
-        json_array_foreach(json_object_get(doc, "obj_errors"), i, one)
-                printf("error     %s: %s\n", cli__field(one, "obj_name"), cli__field(one, "msg"));
+        const json_t *errors = json_object_get(doc, "obj_errors");
+        size_t n = json_array_size(errors);
+        const char *job = "";
+        for (i = n - MIN(n, (size_t)ERRORS_SHOWN); i < n; i++) {
+                one = json_array_get(errors, i);
+                cli__print_etl_failure(stdout, "error     ", one);
+                if (cli__field(one, "job")[0] && cli__field(one, "obj_name")[0])
+                        job = cli__field(one, "job");
+        }
+        if (n > ERRORS_SHOWN || job[0])
+                printf("These are recent errors. \"orlop etl failures %s\" lists all failures of a job.\n", job[0] ? job : "JOB");
         return CLI_OK;
 }
 

@@ -41,16 +41,19 @@ static const struct cli_option put_options[] = {
         OPT_RECURSIVE("upload directories recursively"), OPT_FILTER, OPT_DRY_RUN,
         OPT_JOBS, OPT_UPLOAD, OPT_PROGRESS, { 0 },
 };
+#define OPT_ETL \
+        { 0, "etl", "NAME", "read through this ETL, or several separated by commas", CLI_NOTHING }, \
+        { 0, "etl-args", "TEXT", "the argument for the first ETL", CLI_NOTHING }
 static const struct cli_option get_options[] = {
         OPT_RECURSIVE("all objects whose names begin with the URI"), OPT_FILTER, OPT_DRY_RUN,
-        OPT_JOBS, OPT_RANGE, OPT_ARCHPATH, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
+        OPT_JOBS, OPT_RANGE, OPT_ARCHPATH, OPT_ETL, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
 };
-static const struct cli_option cat_options[] = { OPT_RANGE, OPT_ARCHPATH, OPT_NO_VERIFY, { 0 } };
+static const struct cli_option cat_options[] = { OPT_RANGE, OPT_ARCHPATH, OPT_ETL, OPT_NO_VERIFY, { 0 } };
 static const struct cli_option get_batch_options[] = {
         { 0, "from", "FILE", "read names from FILE (- for stdin), one per line; NAME<tab>PATH selects an archive member", CLI_FILE },
         { 0, "format", "TYPE", "tar, tgz, tar.lz4 or zip (default: from the file name, otherwise tar)", CLI_NOTHING },
         { 0, "missing-ok", NULL, "return missing objects as empty members under __404__/ instead of failing", CLI_NOTHING },
-        OPT_DRY_RUN,
+        OPT_ETL, OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option rm_options[] = {
@@ -94,6 +97,17 @@ static const struct cli_option shard_create_options[] = {
         { 0, "size", "SIZE", "start a new shard after this much data (default 256MiB)", CLI_NOTHING },
         { 0, "overwrite", NULL, "replace existing shards", CLI_NOTHING },
         OPT_FILTER, OPT_DRY_RUN, OPT_PROGRESS,
+        { 0 },
+};
+static const struct cli_option shard_sort_options[] = {
+        { 0, "by", "ORDER", "name (default), shuffle, md5, or the extension of a member that holds the key, such as .cls", CLI_NOTHING },
+        { 0, "key-type", "TYPE", "compare that member as a string (default), an int or a float", CLI_NOTHING },
+        { 0, "reverse", NULL, "sort in decreasing order", CLI_NOTHING },
+        { 0, "seed", "N", "make a shuffle repeatable", CLI_NOTHING },
+        { 0, "size", "SIZE", "size of each new shard (default 256MiB)", CLI_NOTHING },
+        { 0, "missing-ok", NULL, "continue if some input shards do not exist", CLI_NOTHING },
+        { 'n', "dry-run", NULL, "read and order the samples, but store nothing", CLI_NOTHING },
+        OPT_PROGRESS,
         { 0 },
 };
 static const struct cli_option shard_ls_options[] = {

@@ -28,6 +28,7 @@ struct cli {
         const char *command; /* the name of the running command, for error messages */
         bool json, quiet, tty_out, tty_err;
         bool dry; /* --dry-run */
+        const char *etl, *etl_args; /* --etl and --etl-args of reads; may be null */
         struct cli_filter filter;
 };
 
@@ -237,6 +238,8 @@ int cli__put_parts(struct cli_work *w, const struct cli_put_how *how, const char
 int cli__put_part(struct cli_work *w, struct cli_item *item);
 /* Stores an object in a file, through a temporary name. Prints failures. `o` may be null. */
 int cli__get_file(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object, const char *path);
+/* Adds --etl and --etl-args to the query of a read. */
+void cli__etl_query(const struct cli *c, struct buf *query);
 /* Writes an object to stdout. */
 int cli__get_stdout(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object);
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/content_type.h"
+#include "base/content_type.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -88,7 +88,7 @@ struct metadata {
 /* The custom metadata of one object, with its content type. The result points into m. */
 static const char *const *metadata_of(const struct cli_put_how *how, const char *object, struct metadata *m)
 {
-        const char *type = how->content_type ? how->content_type : cli_content_type(object);
+        const char *type = how->content_type ? how->content_type : content_type_of_name(object);
         size_t n = 0;
         if (!type || !type[0])
                 return how->custom;

@@ -122,24 +122,27 @@ static struct err *refusal(struct http_reply *reply)
 }
 
 /* *ret_again: it asks for the same once more. */
-static struct err *ask(struct transformer *t, const struct http_client_request *rq, struct flow_spool *out, bool *ret_again)
+static struct err *ask(struct transformer *t, const struct http_client_request *rq, struct etl_attempt *a, bool *ret_again)
 {
         AUTO_REPLY struct http_reply *reply = NULL;
         TRY(http_client_send(t->client, rq, &reply));
         int status = http_reply_status(reply);
         *ret_again = status == 503 && str_eq(http_reply_header(reply, STR("Ais-Etl-Retry-Reason")), STR("direct-put-transient"));
-        if (status == 200)
-                return take_result(t, reply, out);
-        return refusal(reply);
+        if (status == 204 && http_reply_header(reply, STR("Ais-Direct-Put-Length")).n == 0)
+                return err_static(ETL_DROPPED);
+        if (status != 200)
+                return refusal(reply);
+        etl__set_type(a->in, http_reply_header(reply, STR("Content-Type")));
+        return take_result(t, reply, a->out);
 }
 
-static struct err *ask_patiently(struct transformer *t, struct http_client_request *rq, struct flow_spool *out, int64_t deadline_ns)
+static struct err *ask_patiently(struct transformer *t, struct http_client_request *rq, struct etl_attempt *a, int64_t deadline_ns)
 {
         struct backoff retry = { .first_ns = 100 * NS_PER_MS, .max_ns = NS_PER_SEC, .attempts = TRIES, .deadline_ns = deadline_ns };
         for (;;) {
                 bool again = false;
                 rq->total_timeout_ns = MAX(deadline_ns - clock_mono_ns(), NS_PER_MS);
-                struct err *e = ask(t, rq, out, &again);
+                struct err *e = ask(t, rq, a, &again);
                 if (!again || !backoff_wait(&retry) || clock_mono_ns() >= deadline_ns)
                         return e;
                 err_free(e);
@@ -172,17 +175,17 @@ static struct err *write_file(struct transformer *t, const struct etl_input *in,
 
 /* ---- the whole ---- */
 
-static struct err *call(struct transformer *t, struct str args, const struct etl_input *in, const char *file, struct flow_spool *out,
-                        int64_t deadline_ns)
+static struct err *call(struct transformer *t, struct etl_attempt *a, struct http_endpoint at, const char *file, int64_t deadline_ns)
 {
+        const struct etl_input *in = a->in;
         AUTO_BUF struct buf target = BUF_INIT, uname = BUF_INIT;
         AUTO_FREE char *few = NULL;
         struct body body = { .in = in };
         struct flight flight;
         char bucket[192];
-        TRY(write_target(t, args, in, file, &target));
+        TRY(write_target(t, a->args, in, file, &target));
         struct http_client_request rq = { .method = t->spec.way == ETL_PULL ? "GET" : "PUT",
-                                          .endpoint = etl__transformer_at(t),
+                                          .endpoint = at,
                                           .target = buf_str(&target),
                                           .idle_timeout_ns = t->spec.object_ns,
                                           .replay_any = true };
@@ -191,42 +194,32 @@ static struct err *call(struct transformer *t, struct str args, const struct etl
         if (t->spec.way != ETL_PULL && file == NULL)
                 TRY(set_body(&rq, &body, &few));
         if (t->spec.way != ETL_PULL)
-                return ask_patiently(t, &rq, out, deadline_ns);
+                return ask_patiently(t, &rq, a, deadline_ns);
         buf_printf(&uname, "%s" STR_FMT, bck_uname(in->bck, bucket), STR_ARG(in->object));
         TRY(buf_err(&uname));
         etl__flight_begin(t, &flight, buf_str(&uname), in);
-        struct err *e = ask_patiently(t, &rq, out, deadline_ns);
+        struct err *e = ask_patiently(t, &rq, a, deadline_ns);
         etl__flight_end(t, &flight);
         return e;
 }
 
-/* What becomes of an error: a client reads why, and does not ask again. */
-static struct err *explain(const struct transformer *t, struct err *e)
+struct err *etl__call_http(struct transformer *t, struct etl_attempt *a, struct http_endpoint at, int64_t deadline_ns)
 {
-        char patience[32];
-        if (e == NULL || e->code == ERR_NO_SPACE || e->code == ERR_NO_MEMORY)
-                return e;
-        if (e->code == ERR_TIMEOUT)
-                return err_recode(e, ERR_INVALID, "ETL error: timeout after %s", str_duration_text(t->spec.object_ns, patience));
-        if (atomic_load(&t->over) || (t->warden != NULL && etl__warden_is_gone(t->warden)))
-                return err_recode(e, ERR_INVALID, "ETL error: the transformer has exited");
-        return err_recode(e, ERR_INVALID, "ETL error");
-}
-
-struct err *etl__call(struct transformer *t, struct str args, const struct etl_input *in, struct flow_spool *out)
-{
-        int64_t deadline = clock_mono_ns() + t->spec.object_ns;
         char path[4096] = "";
-        struct err *e = NULL;
-        if (t->spec.way == ETL_COMMAND)
-                return explain(t, etl__command(t, args, in, out, deadline));
-        if (t->spec.way == ETL_FUNCTION)
-                return explain(t, etl__function(t, args, in, out, deadline));
-        if (t->spec.by_file)
-                e = write_file(t, in, path);
+        struct err *e = t->spec.by_file ? write_file(t, a->in, path) : NULL;
         if (e == NULL)
-                e = call(t, args, in, t->spec.by_file ? path : NULL, out, deadline);
+                e = call(t, a, at, t->spec.by_file ? path : NULL, deadline_ns);
         if (path[0] != '\0')
                 etl__warden_forget(t->warden, path);
-        return explain(t, e);
+        return e;
+}
+
+struct err *etl__attempt_restart(struct transformer *t, struct etl_attempt *a)
+{
+        flow_spool_free(a->out);
+        a->out = NULL;
+        TRY(flow_spool_new(t->all->node, -1, &a->out));
+        if (a->in->encryption != NULL)
+                flow_spool_protect(a->out, a->in->encryption);
+        return NULL;
 }

@@ -2,6 +2,9 @@
  * with: by pipes, its standard input and output. It says 'r' when the library is loaded. Then, again and again, it takes a
  * struct etl_question with what that announces, and answers by a struct etl_answer with its bytes.
  *
+ * The worker of a Python class (class_worker.py) speaks the same protocol, without trays. It may say 'h' and a port of two
+ * bytes instead of 'r'. It then takes objects by HTTP, and says 'd' before it responds about one that it drops.
+ *
  * Small objects come on a tray, several at a time: memory that both share. An empty question says that it is full, an empty
  * answer that all on it is done. */
 #ifndef ORLOP_ETL_CALLER_H
@@ -16,7 +19,8 @@ struct etl_question {
 };
 struct etl_answer {
         uint64_t size;
-        uint64_t failed; /* 1: the bytes say why */
+        uint32_t failed; /* 1: the bytes say why */
+        uint32_t type;   /* bytes of a content type, which are written together with this head and precede the result */
 };
 
 #define ETL_TRAY_OBJECTS 32u
@@ -34,6 +38,12 @@ struct etl_tray {
         _Alignas(4096) char in[ETL_TRAY_HALF];
         char out[ETL_TRAY_HALF];
 };
+
+struct orlop_etl;
+/* Inside that program: loads libvips for "@image" with these words. Null, or the reason of a failure. */
+const char *etl__image_load(const char *const *words);
+/* The orlop_transform() of "@image". */
+const char *etl__image_transform(struct orlop_etl *e);
 
 struct err;
 /* The program, to be run by fexecve(3). */

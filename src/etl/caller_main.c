@@ -69,7 +69,7 @@ static size_t take(char *p, size_t have, size_t wanted, size_t most)
 
 static void answer(size_t size, bool failed)
 {
-        struct etl_answer head = { size, failed };
+        struct etl_answer head = { .size = size, .failed = failed };
         memcpy(out.p, &head, sizeof(head));
         for (size_t at = 0; at < sizeof(head) + size;) {
                 ssize_t n = write(answers, out.p + at, sizeof(head) + size - at);
@@ -187,6 +187,20 @@ static void serve(void)
         }
 }
 
+/* Null, or the reason of a failure. */
+static const char *load(const char *path)
+{
+        if (strcmp(path, "@image") == 0) {
+                transform = etl__image_transform;
+                return etl__image_load(words);
+        }
+        void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+        if (!library)
+                return dlerror();
+        *(void **)&transform = dlsym(library, "orlop_transform");
+        return transform ? NULL : "the library has no function orlop_transform";
+}
+
 int main(int argc, char **argv)
 {
         /* What the library prints belongs into the log. */
@@ -197,16 +211,14 @@ int main(int argc, char **argv)
         tray = mmap(NULL, sizeof(*tray), PROT_READ | PROT_WRITE, MAP_SHARED, shared, 0);
         if (tray == MAP_FAILED || close(shared) != 0)
                 return 1;
-        void *library = dlopen(argv[2], RTLD_NOW | RTLD_LOCAL);
-        if (library)
-                *(void **)&transform = dlsym(library, "orlop_transform");
-        if (!transform) {
-                fprintf(stderr, "%s\n", library ? "the library has no function orlop_transform" : dlerror());
+        words = (const char *const *)argv + 3;
+        const char *why = load(argv[2]);
+        if (why) {
+                fprintf(stderr, "%s\n", why);
                 return 1;
         }
         (void)prctl(PR_SET_NAME, "orlop-etl-call");
         if (write(answers, "r", 1) != 1)
                 return 1;
-        words = (const char *const *)argv + 3;
         serve();
 }

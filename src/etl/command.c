@@ -10,6 +10,7 @@
 
 #define PIECE ((size_t)64 * 1024)
 #define WORDS_MAX ((size_t)2000)
+#define STATUS_DROP 99
 #define BUSY_NS (20 * NS_PER_MS)
 
 struct work {
@@ -22,7 +23,7 @@ struct work {
         size_t from, to;
         struct buf words;      /* on standard error */
         int status;            /* -1: it runs */
-        bool heavy;            /* it was killed for its memory */
+        enum etl_memory heavy;
 };
 
 static bool again(void)
@@ -71,7 +72,7 @@ static void take_status(struct work *w)
         unsigned char s[2];
         ssize_t n = read(w->run.leash, s, sizeof(s));
         if (n == sizeof(s)) {
-                w->heavy = s[0];
+                w->heavy = (enum etl_memory)s[0];
                 w->status = s[1];
         } else if (n >= 0 || !again())
                 w->status = 255;
@@ -110,7 +111,7 @@ static struct err *work(struct work *w, char *room, int64_t deadline_ns)
 static struct err *judge(struct work *w)
 {
         char most[32];
-        if (w->heavy)
+        if (w->heavy != ETL_MEMORY_FINE)
                 return err_new(ERR_INVALID, "it uses more memory than %s", str_size_text(w->t->spec.start.memory, most));
         while (w->run.err >= 0 && w->status != 0) { /* its last words are in the pipe */
                 char room[512];
@@ -122,8 +123,10 @@ static struct err *judge(struct work *w)
         }
         if (w->status == 0)
                 return NULL;
+        if (w->status == STATUS_DROP && w->size == 0)
+                return err_static(ETL_DROPPED);
         struct str said = str_trim(buf_str(&w->words));
-        return err_new(ERR_INVALID, "exit status %d: " STR_FMT, w->status, STR_ARG(said));
+        return err_new(ERR_INVALID, "exit status %d%s" STR_FMT, w->status, said.n > 0 ? ": " : "", STR_ARG(said));
 }
 
 /* The command's words; "{}" in one of them is the client's argument. */
@@ -155,16 +158,17 @@ static struct err *start(struct transformer *t, struct str words, int64_t deadli
         }
 }
 
-struct err *etl__command(struct transformer *t, struct str args, const struct etl_input *in, struct flow_spool *out, int64_t deadline_ns)
+struct err *etl__command(struct transformer *t, struct etl_attempt *a)
 {
         AUTO_BUF struct buf words = BUF_INIT;
         AUTO_FREE char *room = malloc(2 * PIECE);
-        struct work w = { .t = t, .in = in, .out = out, .piece = room, .status = -1 };
+        struct work w = { .t = t, .in = a->in, .out = a->out, .piece = room, .status = -1 };
         if (room == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(write_words(t, args, &words));
-        TRY(start(t, buf_str(&words), deadline_ns, &w.run));
-        struct err *e = work(&w, room + PIECE, deadline_ns);
+        TRY(write_words(t, a->args, &words));
+        TRY(start(t, buf_str(&words), clock_mono_ns() + t->spec.object_ns, &w.run));
+        struct err *e = work(&w, room + PIECE, clock_mono_ns() + t->spec.object_ns);
+        a->suspect = w.heavy == ETL_MEMORY_SHARED;
         if (e == NULL)
                 e = judge(&w);
         int *ends[] = { &w.run.in, &w.run.out, &w.run.err, &w.run.leash };

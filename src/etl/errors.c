@@ -1,4 +1,5 @@
-/* etl/errors.c: which objects could not be transformed, and why: at most 128 of each job, the oldest go first. */
+/* etl/errors.c: the latest objects that could not be transformed, and why: at most 128 of each job. A job over a
+ * bucket also has a complete list (jobs/kinds/transform_report.h). */
 #include <stdlib.h>
 
 #include "etl/transformer.h"
@@ -58,12 +59,14 @@ void etl__errors_write(struct etls *t, struct str etl, const char *job, struct j
         jw_array(w, key);
         LIST_FOREACH (p, &t->errors) {
                 const struct object_error *o = LIST_ENTRY(p, struct object_error, link);
-                if (strcmp(o->job, job) != 0 || !str_eq(str_of(o->etl), etl))
+                if ((strcmp(o->job, job) != 0 && strcmp(job, "*") != 0) || !str_eq(str_of(o->etl), etl))
                         continue;
                 jw_object(w, NULL);
                 jw_cstr(w, "obj_name", o->object);
                 jw_cstr(w, "msg", o->text);
                 jw_int(w, "ecode", 500);
+                if (strcmp(job, "*") == 0)
+                        jw_cstr(w, "job", o->job);
                 jw_object_end(w);
         }
         jw_array_end(w);

@@ -7,8 +7,25 @@
 #include "etl/transformer.h"
 #include "flow/crypt/data_key.h"
 #include "os/clock.h"
+#include "os/file.h"
 
-#define START_NS (10 * NS_PER_SEC) /* who finds it starting waits so long */
+/* If the file has gone, its last text still applies. */
+struct err *etl__rules_now(struct etls *t, struct etl_rules **ret)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        if (!etl_is_on(t))
+                return err_new(ERR_UNSUPPORTED, "ETL is disabled on this node: start orlopd with --etl FILE");
+        struct err *e = file_read_all(AT_FDCWD, t->file, ETL_RULES_MAX, &text);
+        LOCK_SCOPE(&t->lock);
+        if (e == NULL) {
+                buf_clear(&t->rules);
+                buf_adds(&t->rules, buf_str(&text));
+        } else if (e->code == ERR_NOT_FOUND && t->rules.n > 0) {
+                err_free(e);
+                e = NULL;
+        }
+        return err_wrap(e != NULL ? e : etl__rules_parse(buf_str(&t->rules), ret), "--etl %s", t->file);
+}
 
 struct err *etl_new(struct node *n, struct pool *p, const char *file, struct etl_launcher *l, struct etls **ret)
 {
@@ -21,7 +38,10 @@ struct err *etl_new(struct node *n, struct pool *p, const char *file, struct etl
         mutex_init(&t->lock, "etl", RANK_FLOW);
         list_init(&t->running);
         list_init(&t->errors);
-        struct err *e = file != NULL ? etl__rules_read(file, &t->rules) : NULL;
+        struct etl_rules *rules = NULL;
+        t->file = file != NULL ? str_dup(str_of(file)) : NULL;
+        struct err *e = file == NULL ? NULL : t->file == NULL ? err_static(ERR_NO_MEMORY) : etl__rules_now(t, &rules);
+        etl__rules_free(rules);
         if (e != NULL)
                 etl_free(t);
         else
@@ -34,22 +54,26 @@ void etl_free(struct etls *t)
         if (t == NULL)
                 return;
         etl__errors_forget(t, STR_NONE);
-        etl__rules_free(t->rules);
+        buf_fini(&t->rules);
+        free(t->dropped.keys);
+        free(t->file);
         mutex_fini(&t->lock);
         free(t);
 }
 
 bool etl_is_on(const struct etls *t)
 {
-        return t != NULL && t->rules != NULL;
+        return t != NULL && t->file != NULL;
 }
 
 struct err *etl_check(struct etls *t, struct etl_record *r, struct arena *a, int64_t *ret_patience_ns)
 {
         struct etl_spec s;
-        if (!etl_is_on(t))
-                return err_new(ERR_UNSUPPORTED, "ETL is disabled on this node: start orlopd with --etl FILE");
-        TRY(etl__spec_read(t->rules, r->message, STR(""), a, &s));
+        struct etl_rules *rules;
+        TRY(etl__rules_now(t, &rules));
+        struct err *e = etl__spec_read(rules, r->message, STR(""), a, &s);
+        etl__rules_free(rules);
+        TRY(e);
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(t->node->cluster);
         const struct bucket *results = s.results.n > 0 ? snapshot_bucket_ais(snap, s.results) : NULL;
         if (s.results.n > 0 && results == NULL)
@@ -61,42 +85,6 @@ struct err *etl_check(struct etls *t, struct etl_record *r, struct arena *a, int
 }
 
 /* ---- which run here ---- */
-
-struct transformer *etl__transformer_find(struct etls *t, struct str name)
-{
-        LOCK_SCOPE(&t->lock);
-        LIST_FOREACH (p, &t->running) {
-                struct transformer *one = LIST_ENTRY(p, struct transformer, link);
-                if (str_eq(one->spec.name, name) && !atomic_load(&one->over)) {
-                        atomic_fetch_add(&one->refs, 1);
-                        return one;
-                }
-        }
-        return NULL;
-}
-
-/* One that the cluster runs may just begin here: after a restart, or since this target has joined. */
-struct err *etl__transformer_get(struct etls *t, struct str name, struct transformer **ret)
-{
-        AUTO_ARENA struct arena a;
-        struct etl_record r;
-        arena_init(&a, 1024, 0);
-        for (int64_t until = clock_mono_ns() + START_NS;;) {
-                struct transformer *one = etl__transformer_find(t, name);
-                if (one != NULL && atomic_load(&one->ready)) {
-                        *ret = one;
-                        return NULL;
-                }
-                if (one == NULL)
-                        TRY(etl_record_get(t, name, &a, &r));
-                if (one == NULL && r.stopped)
-                        return err_new(ERR_JOB_NOT_FOUND, "etl job \"" STR_FMT "\" is not running", STR_ARG(name));
-                etl__transformer_unref(one);
-                if (clock_mono_ns() > until)
-                        return err_new(ERR_JOB_NOT_FOUND, "etl job \"" STR_FMT "\" is not running on this target", STR_ARG(name));
-                clock_sleep_ns(50 * NS_PER_MS);
-        }
-}
 
 void etl_tell(struct etls *t, struct str name, const char *job, bool log, struct json_w *w)
 {
@@ -128,9 +116,9 @@ void etl_tell(struct etls *t, struct str name, const char *job, bool log, struct
 
 /* ---- transforming ---- */
 
-static struct err *spool_read(void *arg, uint64_t offset, void *p, size_t n)
+struct err *etl_spool_read(void *spool, uint64_t offset, void *p, size_t n)
 {
-        return flow_spool_read(arg, offset, p, n);
+        return flow_spool_read(spool, offset, p, n);
 }
 
 static void note_error(struct etls *t, struct str name, const char *job, const struct etl_input *in, const struct err *e)
@@ -141,36 +129,31 @@ static void note_error(struct etls *t, struct str name, const char *job, const s
         etl__error_add(t, name, job, buf_str(&object), e);
 }
 
-static struct err *make(struct transformer *one, struct str args, const struct etl_input *in, struct flow_spool **ret, uint64_t *ret_size)
-{
-        TRY(flow_spool_new(one->all->node, -1, ret));
-        if (in->encryption != NULL)
-                flow_spool_protect(*ret, in->encryption);
-        TRY(etl__call(one, args, in, *ret));
-        return flow_spool_done(*ret, ret_size);
-}
-
 static struct err *one_stage(struct etls *t, struct str name, struct str args, const struct etl_input *in, const char *job,
                              struct flow_spool **ret, uint64_t *ret_size)
 {
         struct transformer *one;
         struct flow_spool *out = NULL;
         char kept[ETL_KEPT_NAME];
-        TRY(etl__transformer_get(t, name, &one));
+        TRY(etl__transformer_get(t, name, in->pace, &one));
+        etl__set_type(in, STR(""));
         bool keeps = one->spec.results.n > 0;
         struct err *e = keeps ? etl__kept_name(one, args, in, kept) : NULL;
         if (e == NULL && keeps)
-                out = etl__kept_find(one, kept, ret_size);
+                out = etl__kept_find(one, kept, in, ret_size);
         if (out != NULL && in->encryption != NULL)
                 flow_spool_protect(out, in->encryption);
         if (e == NULL && out == NULL) {
-                e = make(one, args, in, &out, ret_size);
+                e = etl__transform_supervised(&one, args, in, &out, ret_size);
                 if (e == NULL && keeps)
-                        etl__kept_add(one, kept, out);
+                        etl__kept_add(one, kept, out, in->ret_type);
         }
-        if (e != NULL) {
-                note_error(t, name, job, in, e);
-                flow_spool_free(out);
+        if (err_code(e) == ETL_DROPPED) {
+                err_free(e);
+                e = err_new(ERR_NOT_FOUND, "ETL \"" STR_FMT "\" has dropped \"" STR_FMT "\"", STR_ARG(name), STR_ARG(in->object));
+        } else if (e != NULL) {
+                if (e->code != ERR_CANCELLED)
+                        note_error(t, name, job, in, e);
         } else {
                 atomic_fetch_add(&one->objects, job[0] == '\0');
                 atomic_fetch_add(&one->in_bytes, job[0] == '\0' ? in->size : 0);
@@ -186,6 +169,9 @@ struct err *etl_transform(struct etls *t, struct str names, struct str args, con
 {
         struct etl_input stage = *in;
         struct flow_spool *last = NULL;
+        char type[ETL_TYPE_MAX];
+        if (stage.ret_type == NULL) /* a cached result needs it */
+                stage.ret_type = type;
         while (names.n > 0) {
                 struct str name = str_cut(&names, ',');
                 struct flow_spool *next = NULL;
@@ -196,7 +182,7 @@ struct err *etl_transform(struct etls *t, struct str names, struct str args, con
                 TRY(e);
                 last = next;
                 stage.stamp = (struct stamp){ 0 };
-                stage.read = spool_read;
+                stage.read = etl_spool_read;
                 stage.arg = last;
                 args = STR_NONE;
         }
@@ -212,17 +198,9 @@ static struct err *object_read(void *arg, uint64_t offset, void *p, size_t n)
         return flow_object_read(arg, offset, p, n);
 }
 
-struct err *etl_transform_object(struct etls *t, struct str names, struct str args, const struct bucket *b, struct str object,
-                                 const char *job, struct flow_spool **ret, uint64_t *ret_size)
+struct etl_input etl_input_of(const struct bucket *b, struct str name, struct flow_object *o, struct encryption *encryption)
 {
-        AUTO_ARENA struct arena a;
-        struct flow_object o;
-        arena_init(&a, 1024, 0);
-        TRY(flow_open(t->node, b, object, FLOW_OPEN(.anywhere = true), &a, &o));
-        struct encryption by = flow_object_encryption(o.meta.custom);
-        struct etl_input in = { .bck = &b->bck, .object = object, .size = o.meta.size, .stamp = o.meta.stamp,
-                                .encryption = &by, .read = object_read, .arg = &o };
-        struct err *e = etl_transform(t, names, args, &in, job, ret, ret_size);
-        flow_object_close(&o);
-        return e;
+        *encryption = flow_object_encryption(o->meta.custom);
+        return (struct etl_input){ .bck = &b->bck, .object = name, .size = o->meta.size, .stamp = o->meta.stamp,
+                                   .encryption = encryption, .read = object_read, .arg = o };
 }

@@ -8,12 +8,14 @@
 #ifndef ORLOP_ETL_ETL_H
 #define ORLOP_ETL_ETL_H
 
+#include "base/digest.h"
 #include "etl/launcher.h"
 #include "flow/shard/spool.h"
 #include "os/pool.h"
 
 struct etls;
-/* What this node lets run, by the file of --etl (docs/train/etl.md). The launcher stays the caller's; it may be null if the
+/* What this node lets run, by the file of --etl (docs/train/etl.md), which each start of an ETL reads again.
+ * The launcher stays the caller's; it may be null if the
  * file is, too: then nothing runs here. */
 MUST_CHECK struct err *etl_new(struct node *n, struct pool *p, const char *file, struct etl_launcher *l, struct etls **ret);
 /* When nothing runs any more. Null is fine. */
@@ -23,6 +25,13 @@ bool etl_is_on(const struct etls *t);
 
 /* ---- transforming ---- */
 
+#define ETL_TYPE_MAX 128u
+/* How a job uses transformers. It waits for a worker as long as that takes. */
+struct etl_pace {
+        unsigned parallel;            /* objects at a time; 0: as many as the transformer has workers */
+        bool (*cancelled)(void *arg); /* must not wait or lock; true ends a wait with CANCELLED */
+        void *arg;
+};
 /* Bytes that can be read more than once. */
 struct etl_input {
         const struct bck *bck;
@@ -33,10 +42,16 @@ struct etl_input {
         /* Exactly n bytes at this offset. One call at a time, from any thread. */
         struct err *(*read)(void *arg, uint64_t offset, void *p, size_t n);
         void *arg;
+        const struct etl_pace *pace; /* null: a client waits for the result */
+        char *ret_type; /* ETL_TYPE_MAX bytes for the content type that the last transformer gives, or ""; may be null */
 };
+/* The `read` of an input whose `arg` is a struct flow_spool. */
+struct err *etl_spool_read(void *spool, uint64_t offset, void *p, size_t n);
+/* The input for an open object. It borrows all arguments, and fills `encryption`. */
+struct etl_input etl_input_of(const struct bucket *b, struct str name, struct flow_object *o, struct encryption *encryption);
 /* Passes an input through ETLs, in order: names, separated by commas. args: a text for the first. *ret is the whole
  * result, ready to be read; the caller's. job: whose errors are noted, "" for a client's own read. JOB_NOT_FOUND: no
- * such ETL runs; INVALID: it failed. */
+ * such ETL runs; INVALID: it failed; NOT_FOUND: it has dropped the object; OVERLOAD: no worker was free for a client. */
 MUST_CHECK struct err *etl_transform(struct etls *t, struct str names, struct str args, const struct etl_input *in, const char *job,
                                      struct flow_spool **ret, uint64_t *ret_size);
 /* One of several. */
@@ -51,9 +66,12 @@ struct etl_object {
 unsigned etl_at_once(struct etls *t, struct str names);
 /* The same as etl_transform() for up to ETL_AT_ONCE, of clients' reads. */
 void etl_transform_some(struct etls *t, struct str names, struct str args, struct etl_object *list, unsigned n);
-/* The same for an object, wherever it lies. */
-MUST_CHECK struct err *etl_transform_object(struct etls *t, struct str names, struct str args, const struct bucket *b, struct str object,
-                                            const char *job, struct flow_spool **ret, uint64_t *ret_size);
+/* Adds to `identity` what these ETLs compute with these arguments, and counts their workers here. JOB_NOT_FOUND;
+ * INVALID: the arguments would have no effect. */
+MUST_CHECK struct err *etl_describe(struct etls *t, struct str names, struct str args, const struct etl_pace *pace,
+                                    struct digest *identity, unsigned *ret_workers);
+/* Finishes a digest, and returns its first 64 bits. */
+uint64_t etl_digest_number(struct digest *d);
 
 /* ---- records ---- */
 
@@ -76,11 +94,11 @@ MUST_CHECK struct err *etl_record_list(struct etls *t, struct arena *a, struct e
 
 /* ---- its life here ---- */
 
-/* Runs an ETL until go_on() says no, which is asked several times a second, or the transformer ends: then the error
- * has its last words. */
+/* Runs an ETL until go_on() says no, which is asked several times a second, and replaces a transformer that
+ * exits. It fails, with the transformer's last output, if that cannot start or ends its own sandbox. */
 MUST_CHECK struct err *etl_run(struct etls *t, const struct etl_record *r, bool (*go_on)(void *arg), void *arg);
 /* Writes what there is to tell of it as members of an object: "ready", "cpu", "mem", "obj_count", "in_bytes",
- * "out_bytes"; with job not null "errors" of that job, with log "log" (base64). Nothing runs: nothing. */
+ * "out_bytes"; with job not null the latest "errors" of that job ("*": of all), with log "log" (base64). Nothing runs: nothing. */
 void etl_tell(struct etls *t, struct str name, const char *job, bool log, struct json_w *w);
 
 #endif

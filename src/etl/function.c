@@ -1,5 +1,7 @@
-/* etl/function.c: an object through a function of a shared library, in one of a few processes that run it again and again
- * (caller.h). They are kept while the ETL runs; one that fails, or is too late, is ended and replaced. */
+/* etl/function.c: an object through a function of a shared library or a Python class, in one of several workers that
+ * each handle one object at a time (caller.h). Workers start on demand and stay while the ETL runs. One that exits, hangs or
+ * outgrows its memory is ended and replaced. */
+#define LOG_FOLDER "etl"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -8,8 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "etl/channel.h"
 #include "etl/function.h"
+#include "etl/orlop_etl.h"
 #include "os/clock.h"
 #include "os/sock.h"
 
@@ -24,21 +28,26 @@
 #define QUICK_NS (20 * NS_PER_MS) /* with all that a busy machine adds */
 #define REST_NS (10 * NS_PER_SEC)
 #define QUICK_ROW 8u
+#define LOOK_NS (20 * NS_PER_MS)
 
 /* ---- the processes ---- */
+
+static void free_caller(struct caller *c)
+{
+        int *ends[] = { &c->run.in, &c->run.out, &c->run.err, &c->run.tray, &c->run.leash }; /* the last kills it, if it lives */
+        for (size_t i = 0; i < ARRAY_LEN(ends); i++)
+                etl__close(ends[i]);
+        if (c->tray != NULL)
+                (void)munmap(c->tray, sizeof(*c->tray));
+        buf_fini(&c->room);
+        free(c);
+}
 
 void etl__caller_end(struct transformer *t, struct caller *c)
 {
         bool apart = c != NULL && c->apart;
-        if (c != NULL) {
-                int *ends[] = { &c->run.in, &c->run.out, &c->run.err, &c->run.tray, &c->run.leash }; /* the last kills it, if it lives */
-                for (size_t i = 0; i < ARRAY_LEN(ends); i++)
-                        etl__close(ends[i]);
-                if (c->tray != NULL)
-                        (void)munmap(c->tray, sizeof(*c->tray));
-                buf_fini(&c->room);
-                free(c);
-        }
+        if (c != NULL)
+                free_caller(c);
         LOCK_SCOPE(&t->lock);
         t->ncallers -= !apart;
         t->napart -= apart;
@@ -60,24 +69,71 @@ static struct err *map_tray(struct caller *c)
         return NULL;
 }
 
-static struct err *load(struct transformer *t, struct caller *c, int64_t deadline_ns)
+/* Why a worker has exited, with its last output. *ret_memory may be null. */
+static struct err *how_it_ended(struct transformer *t, const struct caller *c, enum etl_memory *ret_memory)
 {
-        char ready;
+        char told[2 + ETL_LAST_OUTPUT], most[32];
+        struct err *e = sock_wait(c->run.leash, POLLIN, clock_mono_ns() + LAST_NS);
+        err_free(e);
+        ssize_t n = e == NULL ? read(c->run.leash, told, sizeof(told)) : 0;
+        if (n < 2)
+                return err_new(ERR_INVALID, "the worker has exited");
+        struct str output = str_trim((struct str){ told + 2, (size_t)n - 2 });
+        const char *intro = output.n > 0 ? "; last output: " : "";
+        int status = (unsigned char)told[1];
+        if (ret_memory != NULL)
+                *ret_memory = (enum etl_memory)told[0];
+        if (told[0] != ETL_MEMORY_FINE)
+                return err_new(ERR_INVALID, "the worker was killed: it uses more memory than %s%s" STR_FMT,
+                               str_size_text(t->spec.start.memory, most), intro, STR_ARG(output));
+        if (status > 128)
+                return err_new(ERR_INVALID, "the worker has crashed (signal %d)%s" STR_FMT, status - 128, intro, STR_ARG(output));
+        return err_new(ERR_INVALID, "the worker has exited (exit status %d)%s" STR_FMT, status, intro, STR_ARG(output));
+}
+
+struct patience {
+        int64_t deadline_ns;
+        bool (*go_on)(void *arg); /* may be null */
+        void *arg;
+};
+
+static struct err *await_greeting(struct transformer *t, struct caller *c, const struct patience *p)
+{
+        char greeting[1 + sizeof(c->port)];
+        for (;;) {
+                struct err *e = sock_wait(c->run.out, POLLIN, MIN(p->deadline_ns, clock_mono_ns() + LOOK_NS));
+                if (e == NULL)
+                        break;
+                if (e->code != ERR_TIMEOUT || clock_mono_ns() >= p->deadline_ns)
+                        return e;
+                err_free(e);
+                if (p->go_on != NULL && !p->go_on(p->arg))
+                        return err_static(ERR_CANCELLED);
+                (void)etl__log_read(t); /* nobody else does during the first start */
+        }
+        ssize_t n = read(c->run.out, greeting, sizeof(greeting));
+        if (n == sizeof(greeting) && greeting[0] == 'h' && t->spec.is_class)
+                memcpy(&c->port, greeting + 1, sizeof(c->port));
+        return n > 0 ? NULL : how_it_ended(t, c, NULL);
+}
+
+static struct err *load(struct transformer *t, struct caller *c, const struct patience *p)
+{
         if (buf_reserve(&c->room, PIECE + 4096) == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(etl__warden_call(t->warden, t->spec.command, &c->run));
-        TRY(map_tray(c));
-        TRY(sock_wait(c->run.out, POLLIN, deadline_ns));
-        return read(c->run.out, &ready, 1) == 1 ? NULL : err_new(ERR_INVALID, "the library cannot be loaded");
+        TRY((t->spec.is_class ? etl__warden_work : etl__warden_call)(t->warden, t->spec.command, &c->run));
+        if (!t->spec.is_class)
+                TRY(map_tray(c));
+        return await_greeting(t, c, p);
 }
 
 /* One more, which counts already. */
-static struct err *begin(struct transformer *t, int64_t deadline_ns, struct caller **ret)
+static struct err *begin(struct transformer *t, const struct patience *p, struct caller **ret)
 {
         struct caller *c = calloc(1, sizeof(*c));
         if (c != NULL)
                 c->run = (struct etl_run){ -1, -1, -1, -1, -1 };
-        struct err *e = c != NULL ? load(t, c, deadline_ns) : err_static(ERR_NO_MEMORY);
+        struct err *e = c != NULL ? load(t, c, p) : err_static(ERR_NO_MEMORY);
         if (e != NULL)
                 etl__caller_end(t, c);
         else
@@ -90,14 +146,16 @@ static struct err *find(struct transformer *t, int64_t deadline_ns, struct calle
 {
         unsigned most = MIN(CALLERS_MAX, MAX(t->spec.start.processes / 2, 1u)), easy = MIN(CALLERS_EASY, most);
         bool slow = false;
+        if (t->spec.is_class)
+                most = easy = atomic_load(&t->workers);
         LOCK_SCOPE(&t->lock);
         *ret = NULL;
         while (list_empty(&t->callers)) {
-                if (t->ncallers < (slow ? most : easy)) {
+                if (t->ncallers < (slow ? most : easy) && !atomic_load(&t->over)) {
                         t->ncallers++;
                         return NULL;
                 }
-                if (clock_mono_ns() > deadline_ns)
+                if (clock_mono_ns() > deadline_ns || atomic_load(&t->over))
                         return err_static(ERR_TIMEOUT);
                 slow = !cond_wait_until(&t->free_caller, &t->lock, MIN(deadline_ns, clock_mono_ns() + BUSY_NS)) || slow;
         }
@@ -109,7 +167,7 @@ static struct err *find(struct transformer *t, int64_t deadline_ns, struct calle
 struct err *etl__caller_get(struct transformer *t, int64_t deadline_ns, struct caller **ret)
 {
         TRY(find(t, deadline_ns, ret));
-        return *ret != NULL ? NULL : begin(t, deadline_ns, ret);
+        return *ret != NULL ? NULL : begin(t, &(struct patience){ .deadline_ns = deadline_ns }, ret);
 }
 
 void etl__caller_put(struct transformer *t, struct caller *c)
@@ -183,7 +241,7 @@ static struct err *take(struct caller *c, int64_t deadline_ns)
 }
 
 /* *ret_refused: the function itself has said no, which is the error. */
-static struct err *take_answer(struct transformer *t, struct caller *c, struct flow_spool *out, int64_t deadline_ns, uint64_t *ret_size, bool *ret_refused)
+static struct err *take_answer(struct transformer *t, struct caller *c, struct etl_attempt *attempt, int64_t deadline_ns, uint64_t *ret_size, bool *ret_refused)
 {
         char why[WHY_MAX];
         struct etl_answer a;
@@ -193,13 +251,16 @@ static struct err *take_answer(struct transformer *t, struct caller *c, struct f
         if (c->room.n < sizeof(a)) /* it writes that at once */
                 return err_new(ERR_INVALID, "the function's response is malformed");
         memcpy(&a, c->room.p, sizeof(a));
-        struct str piece = str_skip(buf_str(&c->room), sizeof(a));
+        if (c->room.n - sizeof(a) < a.type)
+                return err_new(ERR_INVALID, "the function's response is malformed");
+        etl__set_type(attempt->in, (struct str){ c->room.p + sizeof(a), a.type });
+        struct str piece = str_skip(buf_str(&c->room), sizeof(a) + a.type);
         for (uint64_t left = a.size;; piece = buf_str(&c->room)) {
                 if (piece.n > left)
                         return err_new(ERR_INVALID, "the function returned more bytes than it announced");
                 size_t n = MIN(piece.n, sizeof(why) - said);
                 if (!a.failed)
-                        TRY(etl__take(t, out, &size, piece.p, piece.n));
+                        TRY(etl__take(t, attempt->out, &size, piece.p, piece.n));
                 else if (n > 0) {
                         memcpy(why + said, piece.p, n);
                         said += n;
@@ -211,23 +272,9 @@ static struct err *take_answer(struct transformer *t, struct caller *c, struct f
         }
         *ret_size = size;
         *ret_refused = a.failed != 0;
+        if (a.failed && str_eq((struct str){ why, said }, STR(ORLOP_ETL_DROP)))
+                return err_static(ETL_DROPPED);
         return a.failed ? err_new(ERR_INVALID, STR_FMT, STR_ARG(str_trim((struct str){ why, said }))) : NULL;
-}
-
-/* Why its ends of the pipes are closed. */
-static struct err *how_it_ended(struct transformer *t, const struct caller *c)
-{
-        unsigned char s[2] = { 0 };
-        char most[32];
-        struct err *e = sock_wait(c->run.leash, POLLIN, clock_mono_ns() + LAST_NS);
-        err_free(e);
-        if (e != NULL || read(c->run.leash, s, sizeof(s)) != sizeof(s))
-                return err_new(ERR_INVALID, "the function's process has exited");
-        if (s[0])
-                return err_new(ERR_INVALID, "it uses more memory than %s", str_size_text(t->spec.start.memory, most));
-        if (s[1] > 128)
-                return err_new(ERR_INVALID, "the function has crashed (signal %d)", s[1] - 128);
-        return err_new(ERR_INVALID, "the function's process has exited (exit status %d)", s[1]);
 }
 
 /* Several small and quick answers in a row: then trays are worth it. Large objects do not count. */
@@ -272,43 +319,128 @@ struct caller *etl__caller_apart(struct transformer *t)
         return NULL;
 }
 
-struct err *etl__function(struct transformer *t, struct str args, const struct etl_input *in, struct flow_spool *out, int64_t deadline_ns)
+/* CLOSED: the worker has exited. *ret_well: it can take another object. */
+static struct err *by_pipes(struct transformer *t, struct caller *c, struct etl_attempt *a, bool *ret_well)
 {
-        struct caller *c;
-        struct err *e;
-        bool refused = false;
-        if (str_find(args, '\0') >= 0)
-                return err_new(ERR_INVALID, "etl_args: a NUL");
-        int64_t since = 0;
+        int64_t since = clock_mono_ns(), deadline = since + t->spec.object_ns;
         uint64_t size = 0;
-        for (;;) {
-                TRY(etl__caller_get(t, deadline_ns, &c));
-                since = clock_mono_ns();
-                e = ask(c, args, in, deadline_ns);
-                if (err_code(e) != ERR_CLOSED)
-                        break;
-                err_free(e); /* it has ended while it waited: another one */
-                etl__caller_end(t, c);
-        }
+        bool refused = false;
+        struct err *e = ask(c, a->args, a->in, deadline);
         if (e == NULL)
-                e = take_answer(t, c, out, deadline_ns, &size, &refused);
-        if (err_code(e) == ERR_CLOSED)
-                e = err_first(how_it_ended(t, c), e);
+                e = take_answer(t, c, a, deadline, &size, &refused);
         if (!refused)
-                judge(t, in, since, e == NULL ? size : UINT64_MAX);
-        if (e == NULL || refused)
-                etl__caller_put(t, c);
-        else
-                etl__caller_end(t, c);
+                judge(t, a->in, since, e == NULL ? size : UINT64_MAX);
+        *ret_well = e == NULL || refused;
         return e;
+}
+
+/* The same for a class that runs its web server. */
+static struct err *by_http(struct transformer *t, struct caller *c, struct etl_attempt *a, bool *ret_well)
+{
+        struct http_endpoint at = { .host = STR("127.0.0.1"), .port = c->port };
+        char dropped[16];
+        struct err *e = etl__call_http(t, a, at, clock_mono_ns() + t->spec.object_ns);
+        enum err_code code = err_code(e);
+        *ret_well = e == NULL || code == ERR_INVALID || code == ETL_DROPPED;
+        if (read(c->run.out, dropped, sizeof(dropped)) > 0 && e == NULL)
+                return err_static(ETL_DROPPED);
+        return *ret_well || code == ERR_TIMEOUT || code == ERR_NO_SPACE || code == ERR_NO_MEMORY ? e : err_first(err_static(ERR_CLOSED), e);
+}
+
+static bool is_wanted(void *attempt)
+{
+        return !etl__is_cancelled(((const struct etl_attempt *)attempt)->in);
+}
+
+/* A worker that cannot start is not the object's fault. While others run, the ETL continues with those. */
+static struct err *start_failed(struct transformer *t, struct etl_attempt *a, struct err *e)
+{
+        if (e->code == ERR_CANCELLED || etl__is_lost(t)) {
+                a->suspect = true;
+                return e;
+        }
+        mutex_lock(&t->lock);
+        unsigned others = t->ncallers;
+        mutex_unlock(&t->lock);
+        if (others == 0 || !t->spec.is_class)
+                return err_recode(e, ERR_JOB_NOT_FOUND, "etl job \"" STR_FMT "\" cannot start a worker", STR_ARG(t->spec.name));
+        atomic_store(&t->workers, others);
+        log_err(LOG_WARN, "etl", e, "ETL \"" STR_FMT "\" continues with %u workers, because another one cannot start", STR_ARG(t->spec.name), others);
+        return NULL;
+}
+
+/* Finds a worker. If *c is not null, a new one takes its place. */
+static struct err *next_worker(struct transformer *t, struct etl_attempt *a, struct caller **c)
+{
+        for (bool counted = *c != NULL;; counted = false) {
+                if (counted)
+                        free_caller(*c);
+                *c = NULL;
+                if (!counted)
+                        TRY(find(t, clock_mono_ns() + t->spec.init_ns + t->spec.object_ns, c));
+                struct err *e = *c != NULL ? NULL : begin(t, &(struct patience){ clock_mono_ns() + t->spec.init_ns, is_wanted, a }, c);
+                if (e == NULL)
+                        return NULL;
+                TRY(start_failed(t, a, e));
+        }
+}
+
+/* A worker that exits may have been harmed or filled by earlier objects, so only the exit of a new worker counts. */
+struct err *etl__function(struct transformer *t, struct etl_attempt *a)
+{
+        struct caller *c = NULL;
+        if (!t->spec.is_class && str_find(a->args, '\0') >= 0)
+                return err_new(ERR_INVALID, "etl_args: a NUL");
+        if (a->alone) /* it gets all of the memory */
+                etl__function_end(t);
+        for (;;) {
+                enum etl_memory memory = ETL_MEMORY_FINE;
+                bool well;
+                TRY(next_worker(t, a, &c));
+                bool used = c->used;
+                c->used = true;
+                struct err *e = c->port != 0 ? by_http(t, c, a, &well) : by_pipes(t, c, a, &well);
+                if (well) {
+                        etl__caller_put(t, c);
+                        return e;
+                }
+                bool exited = err_code(e) == ERR_CLOSED;
+                if (exited)
+                        e = err_first(how_it_ended(t, c, &memory), e);
+                a->suspect = memory == ETL_MEMORY_SHARED;
+                if (!exited || !used || a->suspect || etl__is_lost(t)) {
+                        etl__caller_end(t, c);
+                        return e;
+                }
+                err_free(e);
+                e = etl__attempt_restart(t, a);
+                if (e != NULL) {
+                        etl__caller_end(t, c);
+                        return e;
+                }
+        }
 }
 
 /* ---- from start to end ---- */
 
-struct err *etl__function_ready(struct transformer *t)
+/* Unless the client gave their number, there are only as many workers as fit into three quarters of the memory. */
+static void fit_workers(struct transformer *t)
 {
+        double cpu;
+        uint64_t each = 0;
+        err_free(etl__warden_use(t->warden, &cpu, &each));
+        if (each > 0 && !t->spec.workers_given)
+                atomic_store(&t->workers, (unsigned)MAX(MIN(t->spec.start.memory / 4 * 3 / each, (uint64_t)t->spec.workers), (uint64_t)1));
+}
+
+struct err *etl__function_ready(struct transformer *t, bool (*go_on)(void *arg), void *arg)
+{
+        int64_t deadline = clock_mono_ns() + t->spec.init_ns;
         struct caller *c;
-        TRY(etl__caller_get(t, clock_mono_ns() + t->spec.init_ns, &c));
+        TRY(find(t, deadline, &c));
+        ASSERT(c == NULL);
+        TRY(begin(t, &(struct patience){ deadline, go_on, arg }, &c));
+        fit_workers(t);
         etl__caller_put(t, c);
         return NULL;
 }

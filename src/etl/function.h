@@ -1,4 +1,4 @@
-/* etl/function.h (inside etl): processes that call the function of a shared library (caller.h), and their trays.
+/* etl/function.h (inside etl): workers: processes that call the function of a shared library or a Python class (caller.h), and their trays.
  * A caller is one thread's at a time. */
 #ifndef ORLOP_ETL_FUNCTION_H
 #define ORLOP_ETL_FUNCTION_H
@@ -10,10 +10,12 @@ struct caller {
         struct list link;
         struct etl_run run;
         bool apart;             /* it is an event loop's */
+        bool used;              /* it has had an object */
+        uint16_t port;          /* not 0: it takes objects by HTTP */
         struct buf room;        /* for objects that come alone */
         struct etl_tray *tray;
         uint32_t n;             /* objects on it */
-        size_t used;            /* of its half for them */
+        size_t filled;           /* of its half for them */
 };
 /* One that waits for an object, or a new one; TIMEOUT. */
 MUST_CHECK struct err *etl__caller_get(struct transformer *t, int64_t deadline_ns, struct caller **ret);

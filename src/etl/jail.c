@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <grp.h>
 #include <linux/audit.h>
 #include <linux/capability.h>
@@ -34,9 +35,9 @@
 #define NEW_ROOT "/sys"
 #define PATH_MAX_HERE 4096
 
-int etl__jail_namespaces(void)
+int etl__jail_namespaces(bool network)
 {
-        return CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS;
+        return CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | (network ? 0 : CLONE_NEWNET) | CLONE_NEWIPC | CLONE_NEWUTS;
 }
 
 static struct err *write_text(const char *path, const char *text)
@@ -169,17 +170,73 @@ static struct err *make_devices(void)
         return NULL;
 }
 
+/* Calls fn for each file that matches one of the patterns. */
+static struct err *each_device(struct str patterns, struct err *(*fn)(const char *path, int arg), int arg)
+{
+        struct err *e = NULL;
+        while (e == NULL && patterns.n > 0) {
+                const char *pattern = str_cut(&patterns, '\0').p;
+                glob_t found;
+                if (glob(pattern, 0, NULL, &found) != 0)
+                        return err_new(ERR_INVALID, "this node has no device %s: see \"devices\" in the --etl file", pattern);
+                for (size_t i = 0; e == NULL && i < found.gl_pathc; i++)
+                        e = fn(found.gl_pathv[i], arg);
+                globfree(&found);
+        }
+        return e;
+}
+
+/* Shows a path, and what it leads to if it is a link. */
+static struct err *show_with_target(const char *path, int flags)
+{
+        char target[PATH_MAX_HERE];
+        TRY(show(path, (unsigned long)flags));
+        return realpath(path, target) != NULL && strcmp(target, path) != 0 ? show(target, (unsigned long)flags) : NULL;
+}
+
+static struct err *check_device(const char *path, int mode)
+{
+        struct stat st;
+        if (stat(path, &st) == 0 && (S_ISDIR(st.st_mode) || access(path, mode) == 0))
+                return NULL;
+        return err_new(ERR_INVALID, "the transformer's user (%u) cannot open the device %s: change its mode or group", geteuid(), path);
+}
+
+/* The libraries of GPUs find their hardware in /sys. `sys` was opened before the new root covered it. */
+static struct err *show_hardware(int sys)
+{
+        static const char *const folders[] = { "bus", "class", "dev", "devices", "module" };
+        char from[64], at[64];
+        for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
+                snprintf(from, sizeof(from), "/proc/self/fd/%d/%s", sys, folders[i]);
+                snprintf(at, sizeof(at), NEW_ROOT "/sys/%s", folders[i]);
+                if (access(from, F_OK) != 0)
+                        continue;
+                TRY(make_parents(at));
+                if (mkdir(at, 0755) != 0 || mount(from, at, NULL, MS_BIND | MS_REC, NULL) != 0)
+                        return err_sys(errno, "bind-mounting /sys/%s", folders[i]);
+                TRY(restrict_mounts(at, MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC));
+        }
+        return NULL;
+}
+
 static struct err *make_root(const struct etl_jail *j)
 {
         char options[64];
         if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
                 return err_sys(errno, "creating a mount namespace");
+        AUTO_FD int sys = open("/sys", O_PATH | O_CLOEXEC);
         TRY(mount_memory(NEW_ROOT, "mode=0755,size=1m"));
         snprintf(options, sizeof(options), "mode=1777,size=%llu", (unsigned long long)j->scratch);
         TRY(mount_memory(NEW_ROOT "/tmp", options));
         for (size_t i = 0; i < ARRAY_LEN(system_paths); i++)
                 TRY(show(system_paths[i], MS_RDONLY | MS_NOSUID | MS_NODEV));
         TRY(make_devices());
+        TRY(each_device(j->devices, show_with_target, MS_NOSUID | MS_NOEXEC));
+        if (j->devices.n > 0)
+                TRY(show_hardware(sys));
+        if (j->network)
+                TRY(show_with_target("/etc/resolv.conf", MS_RDONLY | MS_NOSUID | MS_NODEV));
         for (struct str rest = j->see; rest.n > 0;)
                 TRY(show(str_cut(&rest, '\0').p, MS_RDONLY | MS_NOSUID | MS_NODEV));
         if (mkdir(NEW_ROOT "/proc", 0755) != 0 ||
@@ -230,7 +287,12 @@ static struct err *allow(int rules, const char *path, uint64_t rights)
         return syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &a, 0) == 0 ? NULL : err_sys(errno, "Landlock: %s", path);
 }
 
-struct err *etl__jail_confine(struct str see, const char *scratch)
+static struct err *allow_device(const char *path, int rules)
+{
+        return allow(rules, path, FS_READS | LANDLOCK_ACCESS_FS_WRITE_FILE);
+}
+
+struct err *etl__jail_confine(struct str see, struct str own_devices, const char *scratch)
 {
         static const char *const also[] = { "/etc/resolv.conf", "/proc/cpuinfo", "/proc/meminfo", "/sys/devices/system/cpu" };
         /* struct landlock_ruleset_attr of version 6; older kernels accept the members that they lack if those are 0 */
@@ -246,6 +308,9 @@ struct err *etl__jail_confine(struct str see, const char *scratch)
                 TRY(allow(rules, devices[i], FS_FILE_RIGHTS));
         while (see.n > 0)
                 TRY(allow(rules, str_cut(&see, '\0').p, FS_READS));
+        TRY(each_device(own_devices, allow_device, rules));
+        if (own_devices.n > 0)
+                TRY(allow(rules, "/sys", FS_READS));
         TRY(allow(rules, scratch, FS_ALL));
         return syscall(SYS_landlock_restrict_self, rules, 0) == 0 ? NULL : err_sys(errno, "Landlock");
 }
@@ -344,14 +409,17 @@ static struct err *become_nobody(void)
 struct err *etl__jail_enter(const struct etl_jail *j)
 {
         TRY(take_limits(j));
-        TRY(sock_raise_loopback());
+        if (!j->network)
+                TRY(sock_raise_loopback());
         TRY(make_root(j));
         TRY(change_root());
-        TRY(write_text("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0")); /* all ports are its own */
+        if (!j->network)
+                TRY(write_text("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0")); /* all ports are its own */
         /* Without this, it would be root again in a namespace of its own making. */
         TRY(write_text("/proc/sys/user/max_user_namespaces", "0"));
         TRY(limit(RLIMIT_NPROC, j->processes));
         TRY(become_nobody());
+        TRY(each_device(j->devices, check_device, R_OK | W_OK));
         return j->cpus > 0 ? fix_cpus() : NULL;
 }
 
@@ -359,5 +427,6 @@ struct err *etl__jail_without(const struct etl_jail *j)
 {
         TRY(take_limits(j));
         TRY(become_nobody());
+        TRY(each_device(j->devices, check_device, R_OK | W_OK));
         return j->cpus > 0 ? fix_cpus() : NULL;
 }

@@ -9,7 +9,7 @@
 
 #define ETL_NOBODY 65534u
 /* The namespaces of its own that a transformer gets, as clone(2) names them. */
-int etl__jail_namespaces(void);
+int etl__jail_namespaces(bool network);
 /* Gives a child in a user namespace of its own the users that it needs. By its parent. */
 MUST_CHECK struct err *etl__jail_users(int pid);
 
@@ -18,8 +18,10 @@ struct etl_jail {
         uint64_t scratch; /* bytes of /tmp */
         uint64_t memory;  /* bytes that one of its processes may have for itself */
         unsigned processes, cpus; /* cpus 0: all */
+        struct str devices; /* patterns of device files that it may use, a NUL behind each */
+        bool network;       /* it has the node's network */
 };
-/* In a child with the namespaces above: a network with nothing but loopback; a file system of
+/* In a child with the namespaces above: a network with nothing but loopback, unless j->network; a file system of
  * what is in j->see, read-only, with an empty /tmp; no rights. */
 MUST_CHECK struct err *etl__jail_enter(const struct etl_jail *j);
 /* For a child without namespaces: gives up the rights of root, and takes the limits that bind a
@@ -31,6 +33,6 @@ MUST_CHECK struct err *etl__jail_forget_daemon(void);
 MUST_CHECK struct err *etl__jail_can_confine(void);
 /* For a program without namespaces that runs as the daemon's user: from now on it reads only the system's programs and the
  * paths of `see`, and writes only in `scratch`. It cannot trace other processes. */
-MUST_CHECK struct err *etl__jail_confine(struct str see, const char *scratch);
+MUST_CHECK struct err *etl__jail_confine(struct str see, struct str devices, const char *scratch);
 
 #endif

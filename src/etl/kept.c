@@ -14,15 +14,8 @@
 #include "etl/transformer.h"
 
 #define PIECE ((size_t)64 * 1024)
+#define TYPE_KEY "content-type"
 #define NAME_DIGEST 20u /* bytes */
-
-static void add_text(struct digest *d, struct str s)
-{
-        uint64_t n = s.n;
-        digest_update(d, &n, sizeof(n));
-        if (n > 0)
-                digest_update(d, s.p, s.n);
-}
 
 /* Its time and size stand for a file; they are the same on nodes that have it from one package. */
 static void add_file(struct digest *d, const char *path)
@@ -49,8 +42,8 @@ static struct digest source_of(const struct transformer *t)
         struct digest d;
         struct str words = t->spec.command.n > 0 ? t->spec.command : t->spec.start.argv, rest = words;
         digest_init(&d, DIGEST_SHA256);
-        add_text(&d, str_of(t->job));
-        add_text(&d, words);
+        etl__digest_text(&d, str_of(t->job));
+        etl__digest_text(&d, words);
         add_program(&d, t->spec.ready != NULL ? str_of(t->spec.ready->program) : str_cut(&words, '\0'));
         while (rest.n > 0) {
                 struct str word = str_cut(&rest, '\0');
@@ -60,7 +53,7 @@ static struct digest source_of(const struct transformer *t)
         for (rest = t->spec.start.env; rest.n > 0;) {
                 struct str one = str_cut(&rest, '\0');
                 if (!str_starts(one, STR("AIS_TARGET_URL="))) /* another one each time */
-                        add_text(&d, one);
+                        etl__digest_text(&d, one);
         }
         for (rest = t->spec.start.see; rest.n > 0;)
                 add_file(&d, str_cut(&rest, '\0').p);
@@ -85,8 +78,8 @@ static const struct bucket *results_bucket(const struct transformer *t, const st
 static struct err *add_object(struct digest *d, const struct etl_input *in)
 {
         char bucket[192];
-        add_text(d, str_of(bck_uname(in->bck, bucket)));
-        add_text(d, in->object);
+        etl__digest_text(d, str_of(bck_uname(in->bck, bucket)));
+        etl__digest_text(d, in->object);
         digest_update(d, &in->stamp.hlc, sizeof(in->stamp.hlc));
         digest_update(d, &in->stamp.node, sizeof(in->stamp.node));
         if (in->stamp.hlc != 0)
@@ -106,7 +99,7 @@ struct err *etl__kept_name(const struct transformer *t, struct str args, const s
         /* Commands start anew for each object; what runs on goes on with the files of its start. */
         struct digest d = t->spec.way == ETL_COMMAND ? source_of(t) : t->source;
         unsigned char sum[DIGEST_MAX];
-        add_text(&d, args);
+        etl__digest_text(&d, args);
         TRY(add_object(&d, in));
         digest_final(&d, sum);
         int at = snprintf(ret, ETL_KEPT_NAME, STR_FMT "/", STR_ARG(t->spec.name));
@@ -139,7 +132,7 @@ static struct err *copy(struct node *n, const struct flow_object *o, struct flow
         return e;
 }
 
-struct flow_spool *etl__kept_find(const struct transformer *t, const char *name, uint64_t *ret_size)
+struct flow_spool *etl__kept_find(const struct transformer *t, const char *name, const struct etl_input *in, uint64_t *ret_size)
 {
         struct node *n = t->all->node;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -151,6 +144,7 @@ struct flow_spool *etl__kept_find(const struct transformer *t, const char *name,
         struct err *e = b == NULL ? err_static(ERR_NOT_FOUND) : flow_open(n, b, str_of(name), FLOW_OPEN(.anywhere = true), &a, &o);
         if (e == NULL) {
                 *ret_size = o.meta.size;
+                etl__set_type(in, store_custom_get(o.meta.custom, STR(TYPE_KEY)));
                 e = copy(n, &o, &found);
                 flow_object_close(&o);
         }
@@ -161,13 +155,18 @@ struct flow_spool *etl__kept_find(const struct transformer *t, const char *name,
         return found;
 }
 
-void etl__kept_add(const struct transformer *t, const char *name, const struct flow_spool *result)
+void etl__kept_add(const struct transformer *t, const char *name, const struct flow_spool *result, const char *type)
 {
+        AUTO_BUF struct buf pairs = BUF_INIT;
+        if (type[0] != '\0') {
+                buf_add_lstr(&pairs, STR(TYPE_KEY));
+                buf_add_lstr(&pairs, str_of(type));
+        }
         struct node *n = t->all->node;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = results_bucket(t, s);
         struct err *e = b == NULL ? err_new(ERR_BUCKET_NOT_FOUND, "bucket " STR_FMT " was deleted, renamed or replaced: "
                                                                  "stop and start the ETL to use the present bucket of that name", STR_ARG(t->spec.results)) :
-                                    flow_spool_store(n, result, b, str_of(name), STR_NONE, &(uint64_t){ 0 });
+                                    flow_spool_store(n, result, b, str_of(name), pairs.bad ? STR_NONE : buf_str(&pairs), &(uint64_t){ 0 });
         log_err(LOG_WARN, "etl", e, "a result cannot be cached");
 }

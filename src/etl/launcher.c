@@ -61,7 +61,7 @@ static struct err *start_warden(const struct etl_start *s, int *ret_fd)
                 return err_sys(errno, "pipe");
         go_in = go[0];
         go_out = go[1];
-        long pid = syscall(SYS_clone, SIGCHLD | (s->open ? 0 : etl__jail_namespaces()), 0, 0, 0, 0);
+        long pid = syscall(SYS_clone, SIGCHLD | (s->open ? 0 : etl__jail_namespaces(s->network)), 0, 0, 0, 0);
         if (pid < 0)
                 return s->open ? err_sys(errno, "fork") : no_namespaces(errno);
         if (pid == 0) {
@@ -97,6 +97,7 @@ static struct err *answer_start(int fd, struct str message)
         s.argv = cut(&rest, s.argv.n);
         s.env = cut(&rest, s.env.n);
         s.see = cut(&rest, s.see.n);
+        s.devices = cut(&rest, s.devices.n);
         TRY(start_warden(&s, &warden));
         return etl__send(fd, STR("K"), &warden, 1);
 }
@@ -171,6 +172,7 @@ struct err *etl__launch(struct etl_launcher *l, const struct etl_start *s, struc
         buf_adds(&b, s->argv);
         buf_adds(&b, s->env);
         buf_adds(&b, s->see);
+        buf_adds(&b, s->devices);
         TRY(buf_err(&b));
         if (b.n > ETL_MESSAGE_MAX)
                 return err_new(ERR_TOO_LARGE, "command and environment have %zu bytes (at most %zu)", b.n, ETL_MESSAGE_MAX);

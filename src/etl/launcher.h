@@ -20,8 +20,10 @@ struct etl_start {
         struct str argv; /* a NUL behind each word; empty: no process of its own, commands are run on demand */
         struct str env;  /* NAME=VALUE, a NUL behind each */
         struct str see;  /* as etl_jail.see */
+        struct str devices; /* as etl_jail.devices */
         uint64_t memory, scratch; /* bytes, of all its processes together */
         unsigned processes, cpus;
+        bool network;    /* it shares the node's network */
         bool open;       /* without namespaces */
 };
 struct etl_warden;

@@ -23,6 +23,9 @@ struct orlop_etl {
         char *(*room)(struct orlop_etl *e, size_t n);
 };
 
+/* Return this to drop the object: it has no result, and that is no failure. */
+#define ORLOP_ETL_DROP "orlop:drop"
+
 /* Null: the result is complete. Else why the object fails: a text that stays valid until the next call. */
 const char *orlop_transform(struct orlop_etl *e);
 

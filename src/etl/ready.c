@@ -1,4 +1,4 @@
-/* etl/ready.c: see ready.h. Each is a line of shell around a program of Debian. One that has to go back in the object, or
+/* etl/ready.c: see ready.h. Each but @image is a line of shell around a program of Debian. One that has to go back in the object, or
  * in its result, gets a file without a name, which goes with it however it ends. */
 #include "etl/ready.h"
 
@@ -15,17 +15,25 @@ static const struct etl_ready all[] = {
           "case $1 in tgz) set -- --format=pax -z;; tar.lz4) set -- --format=pax --lz4;; tar) set -- --format=pax;; *) set -- --format=zip;; esac\n"
           "exec bsdtar -c -f - \"$@\" @-" },
         { "@audio", "HERTZ [wav|flac|ogg]", "^[1-9][0-9]{2,5}(\n(wav|flac|ogg))?$", "ffmpeg", "ffmpeg",
-          FILE_3 FILE_4 "cat >&3 && ffmpeg -nostdin -v error -i /proc/self/fd/3 -vn -ar \"$1\" -y -f \"${2:-wav}\" /proc/self/fd/4 >&2 && "
-                        "exec cat /proc/self/fd/4" },
-        /* Three channels unless "keep" is given. PPM always has three; a JPEG is converted if its frame header has one component. */
+          /* For a file that was cut off, ffmpeg only warns and exits with 0. It says nothing if an Ogg stream lacks its last page. */
+          FILE_3 FILE_4 "cat >&3 || exit\n"
+          "said=$(ffmpeg -nostdin -v warning -i /proc/self/fd/3 -vn -ar \"$1\" -y -f \"${2:-wav}\" /proc/self/fd/4 2>&1) ||\n"
+          "  { echo \"$said\" >&2; exit 1; }\n"
+          "refuse() { echo \"the file is truncated or damaged: $1\" >&2; exit 1; }\n"
+          "case $said in\n"
+          "*'Error while decoding'*|*'Decoding error'*|*'partial file'*|*'ended prematurely'*|*'filesize and duration do not match'*) refuse \"$said\";;\n"
+          "*'Packet corrupt'*) od -An -tx4 -j4 -N4 /proc/self/fd/3 | grep -qE 'ffffffff|00000000| 7fff' || refuse \"$said\";;\n" /* a WAV from a pipe has no length */
+          "esac\n"
+          "if [ \"$(head -c 4 /proc/self/fd/3 | tr -d '\\0')\" = OggS ]; then\n" /* RFC 3533, 6: the flag of the last page, and its table of sizes */
+          "  at=$(LC_ALL=C grep -obaP 'OggS\\x00[\\x04-\\x07]' /proc/self/fd/3 | tail -n 1 | cut -d: -f1)\n"
+          "  [ -n \"$at\" ] || refuse 'its last Ogg page is missing'\n"
+          "  n=$(($(od -An -tu1 -j$((at + 26)) -N1 /proc/self/fd/3) + 0)); end=$((at + 27 + n))\n"
+          "  for size in $(od -An -v -tu1 -j$((at + 27)) -N$n /proc/self/fd/3); do end=$((end + size)); done\n"
+          "  [ $end -le $(wc -c </proc/self/fd/3) ] || refuse 'its last Ogg page is incomplete'\n"
+          "fi\n"
+          "exec cat /proc/self/fd/4" },
         { "@image", "WIDTHxHEIGHT [jpg|png|webp|ppm] [keep]", "^[1-9][0-9]{0,4}x[1-9][0-9]{0,4}(\n(jpg|png|webp|ppm))?(\nkeep)?$", "vipsthumbnail",
-          "libvips-tools",
-          "size=$1 format=${2:-jpg} keep=$3; [ \"$format\" != keep ] || format=jpg keep=keep\n"
-          "[ -z \"$keep\" ] && [ \"$format\" != ppm ] || exec vipsthumbnail stdin --size \"$size\" --smartcrop centre -o \".$format\"\n"
-          "[ \"$format\" = jpg ] && first=jpg || first=ppm\n" FILE_3
-          "vipsthumbnail stdin --size \"$size\" --smartcrop centre -o \".$first\" >&3 || exit\n"
-          "[ $first = ppm ] || LC_ALL=C grep -qaP '\\xff[\\xc0-\\xc2]\\x00\\x0b\\x08' /proc/self/fd/3 || exec cat /proc/self/fd/3\n"
-          "exec vips colourspace stdin \".$format\" srgb </proc/self/fd/3" },
+          "libvips-tools", NULL },
         { "@tokens", "/PATH/OF/MODEL", "^/[^\n]+$", "spm_encode", "sentencepiece", "exec spm_encode --model=\"$1\" --output_format=id" },
 };
 
@@ -48,9 +56,11 @@ struct err *etl__ready_expand(const struct etl_ready *r, const json_t *command, 
         AUTO_BUF struct buf lines = BUF_INIT;
         AUTO_REGEX struct regex *expects = NULL;
         bool good;
-        add_word(b, STR("sh"));
-        add_word(b, STR("-c"));
-        add_word(b, str_of(r->script));
+        if (r->script != NULL) {
+                add_word(b, STR("sh"));
+                add_word(b, STR("-c"));
+                add_word(b, str_of(r->script));
+        }
         add_word(b, str_of(r->name));
         for (size_t i = 1; i < json_array_size(command); i++) {
                 struct str word = json_str(json_array_get(command, i));

@@ -9,7 +9,7 @@ struct etl_ready {
         const char *name, *usage;
         const char *expects;          /* its words, each on a line, as a regular expression */
         const char *program, *package; /* that it stands on */
-        const char *script;           /* of sh(1); its words are $1 and so on */
+        const char *script;           /* of sh(1); its words are $1 and so on. Null: it is a function of caller_main.c */
 };
 /* Null: there is none of this name. */
 const struct etl_ready *etl__ready_find(struct str name);

@@ -1,18 +1,17 @@
 /* etl/rules.c: see rules.h. */
 #include "etl/rules.h"
 
-#include <fcntl.h>
-
 #include "base/arena.h"
-#include "os/file.h"
+#include "os/sysinfo.h"
 
-#define FILE_MAX ((size_t)1 << 20)
+#define MEMORY_PER_CORE ((uint64_t)512 << 20)
+#define PROCESSES_PER_CORE 32
 
 struct sizes {
         uint64_t memory, scratch, largest;
         int64_t processes, cpus;
-        json_t *images, *classes, *commands, *see, *pods;
-        bool open;
+        json_t *images, *classes, *commands, *see, *pods, *devices;
+        bool open, network;
 };
 
 static bool all_texts(const json_t *list)
@@ -23,6 +22,16 @@ static bool all_texts(const json_t *list)
                 if (!json_is_string(item) || strlen(json_string_value(item)) != json_string_length(item))
                         return false;
         return true;
+}
+
+static struct err *check_devices(const json_t *list)
+{
+        size_t i;
+        json_t *item;
+        json_array_foreach(list, i, item)
+                if (!all_texts(list) || !str_starts(json_str(item), STR("/dev/")))
+                        return err_new(ERR_INVALID, "\"devices\": expecting paths below /dev/, such as \"/dev/nvidia*\"");
+        return NULL;
 }
 
 /* Members are matched in any case, so "open" and "Open" would be one setting with two values. */
@@ -44,6 +53,8 @@ static struct err *read_image(struct str name, const json_t *j, struct etl_image
                 JSON_FIELD(struct etl_image, "env", JSON_F_OBJECT, env),
                 JSON_FIELD(struct etl_image, "see", JSON_F_ARRAY, see),
                 JSON_FIELD(struct etl_image, "allow", JSON_F_ARRAY, allow),
+                JSON_FIELD(struct etl_image, "devices", JSON_F_ARRAY, devices),
+                JSON_FIELD(struct etl_image, "network", JSON_F_BOOL, network),
         };
         const char *key;
         json_t *value;
@@ -52,6 +63,7 @@ static struct err *read_image(struct str name, const json_t *j, struct etl_image
                 return err_new(ERR_MALFORMED, "expecting an object");
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "it", ret));
         TRY(check_distinct(j));
+        TRY(check_devices(ret->devices));
         if (ret->dir.n > 0 && ret->dir.p[0] != '/')
                 return err_new(ERR_INVALID, "\"dir\" must be an absolute path");
         json_object_foreach((json_t *)(uintptr_t)ret->env, key, value)
@@ -97,8 +109,12 @@ static struct err *read_rules(struct etl_rules *r)
                 JSON_FIELD(struct sizes, "cpus", JSON_F_INT, cpus),
                 JSON_FIELD(struct sizes, "open", JSON_F_BOOL, open),
                 JSON_FIELD(struct sizes, "pods", JSON_F_OBJECT, pods),
+                JSON_FIELD(struct sizes, "devices", JSON_F_ARRAY, devices),
+                JSON_FIELD(struct sizes, "network", JSON_F_BOOL, network),
         };
-        struct sizes s = { .memory = 2ull << 30, .scratch = 256ull << 20, .largest = 5ull << 30, .processes = 256 };
+        int64_t cores = sysinfo_cpus();
+        struct sizes s = { .memory = MAX(MIN((uint64_t)cores * MEMORY_PER_CORE, sysinfo_memory_limit() / 2), (uint64_t)2 << 30),
+                           .scratch = 256ull << 20, .largest = 5ull << 30, .processes = MAX(cores * PROCESSES_PER_CORE, (int64_t)256) };
         if (!json_is_object(r->doc))
                 return err_new(ERR_MALFORMED, "expecting an object");
         TRY(json_decode(r->doc, fields, ARRAY_LEN(fields), true, "it", &s));
@@ -117,6 +133,9 @@ static struct err *read_rules(struct etl_rules *r)
         r->commands = s.commands;
         r->see = s.see;
         r->open = s.open;
+        r->devices = s.devices;
+        r->network = s.network;
+        TRY(check_devices(s.devices));
         TRY(read_pods(r, s.pods));
         if (s.classes != NULL)
                 TRY_WRAP(read_image(STR("classes"), s.classes, &r->classes), "\"classes\"");
@@ -131,7 +150,7 @@ struct err *etl__rules_parse(struct str text, struct etl_rules **ret)
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
         arena_init(&r->arena, 4096, 0);
-        struct err *e = json_parse_file(text, FILE_MAX, &r->doc);
+        struct err *e = json_parse_file(text, ETL_RULES_MAX, &r->doc);
         if (e == NULL)
                 e = read_rules(r);
         if (e != NULL)
@@ -139,14 +158,6 @@ struct err *etl__rules_parse(struct str text, struct etl_rules **ret)
         else
                 *ret = r;
         return e;
-}
-
-struct err *etl__rules_read(const char *path, struct etl_rules **ret)
-{
-        AUTO_BUF struct buf text = BUF_INIT;
-        TRY_WRAP(file_read_all(AT_FDCWD, path, FILE_MAX, &text), "--etl %s", path);
-        TRY_WRAP(etl__rules_parse(buf_str(&text), ret), "--etl %s", path);
-        return NULL;
 }
 
 void etl__rules_free(struct etl_rules *r)

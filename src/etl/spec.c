@@ -4,9 +4,10 @@
 
 #include <ctype.h>
 
-#include "etl/class_server.h"
+#include "etl/class_worker.h"
 #include "etl/yaml.h"
 #include "os/clock.h"
+#include "os/sysinfo.h"
 
 #define NAME_MAX_HERE 32u
 #define RUNTIME_PYTHON "aistorage/runtime_python"
@@ -149,14 +150,38 @@ static struct err *add_env(struct buf *b, const json_t *list, bool code)
         return NULL;
 }
 
-static struct err *make_env(const struct etl_image *image, const struct message *m, struct str url, bool code, struct arena *a,
-                            struct str *ret)
+/* The value that the client gives a variable, or STR_NONE. */
+static struct str variable(const struct message *m, const char *name)
+{
+        size_t i;
+        json_t *item;
+        const json_t *lists[] = { m->own_env, m->env };
+        for (size_t l = 0; l < ARRAY_LEN(lists); l++)
+                json_array_foreach((json_t *)(uintptr_t)lists[l], i, item)
+                        if (str_eq(json_str(json_get_nocase(item, "name")), str_of(name)))
+                                return json_str(json_get_nocase(item, "value"));
+        return STR_NONE;
+}
+
+/* What class_worker.py is told. Without a limit, the numerical libraries of every worker would each use all cores. */
+static void add_class_env(struct buf *b, const struct etl_image *image, const struct message *m, const struct etl_spec *s)
+{
+        buf_printf(b, "ORLOP_IMAGE=" STR_FMT "%c", STR_ARG(m->image), '\0');
+        buf_printf(b, "ORLOP_BY_HTTP=%s%c", s->way == ETL_PULL || s->by_file ? "true" : "false", '\0');
+        if (variable(m, "OMP_NUM_THREADS").n == 0 && json_object_get(image->env, "OMP_NUM_THREADS") == NULL)
+                buf_printf(b, "OMP_NUM_THREADS=%u%c", MAX(sysinfo_cpus() / s->workers, 1u), '\0');
+}
+
+static struct err *make_env(const struct etl_image *image, const struct message *m, struct str url, struct arena *a, struct etl_spec *s)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         const char *name;
         json_t *value;
-        TRY(add_env(&b, m->own_env, code));
-        TRY(add_env(&b, m->env, code));
+        TRY(add_env(&b, m->own_env, s->is_class));
+        TRY(add_env(&b, m->env, s->is_class));
+        size_t of_client = b.n;
+        if (s->is_class)
+                add_class_env(&b, image, m, s);
         json_object_foreach((json_t *)(uintptr_t)image->env, name, value) {
                 buf_printf(&b, "%s=", name);
                 buf_adds(&b, json_str(value));
@@ -171,7 +196,29 @@ static struct err *make_env(const struct etl_image *image, const struct message 
         buf_addc(&b, '\0');
         buf_printf(&b, "AIS_TARGET_URL=" STR_FMT, STR_ARG(url));
         buf_addc(&b, '\0');
-        return keep(a, &b, ret);
+        TRY(keep(a, &b, &s->start.env));
+        s->client_env = (struct str){ s->start.env.p, of_client };
+        return NULL;
+}
+
+/* NUM_WORKERS, or what follows --workers or -w in a server's command line, or one for each core. */
+static struct err *read_workers(const struct message *m, const json_t *server, struct etl_spec *s)
+{
+        struct str text = variable(m, "NUM_WORKERS");
+        uint64_t n = s->start.cpus > 0 ? MIN(s->start.cpus, sysinfo_cpus()) : sysinfo_cpus();
+        if (s->is_class && s->start.devices.n > 0) /* each worker would load its model into the same GPU */
+                n = 1;
+        for (size_t i = 0; text.n == 0 && i + 1 < json_array_size(server); i++) {
+                struct str word = json_str(json_array_get(server, i));
+                if (str_eq(word, STR("--workers")) || str_eq(word, STR("-w")))
+                        text = json_str(json_array_get(server, i + 1));
+        }
+        uint64_t given;
+        s->workers_given = str_u64(text, &given) && given > 0;
+        if (text.n > 0 && !s->workers_given && server == NULL)
+                return err_new(ERR_INVALID, "NUM_WORKERS is \"" STR_FMT "\": expecting a positive number", STR_ARG(text));
+        s->workers = (unsigned)MIN(s->workers_given ? given : n, (uint64_t)ETL_WORKERS_MAX);
+        return NULL;
 }
 
 /* The port that a command line says: what follows --port or -p. */
@@ -229,6 +276,8 @@ static struct err *keep_command(const struct etl_rules *rules, const struct mess
         s->ready = etl__ready_find(program);
         if (program.p[0] == '@' && s->ready == NULL)
                 return err_new(ERR_INVALID, "there is no transformer \"" STR_FMT "\"", STR_ARG(program));
+        if (s->ready != NULL && s->ready->script == NULL)
+                s->way = ETL_FUNCTION;
         if (s->ready != NULL)
                 TRY(etl__ready_expand(s->ready, m->command, &b));
         else
@@ -236,49 +285,77 @@ static struct err *keep_command(const struct etl_rules *rules, const struct mess
         return keep(a, &b, &s->command);
 }
 
-/* Of a web server. */
-static struct err *keep_program(const struct etl_image *image, bool is_class, const struct message *m, struct etl_spec *s, struct arena *a)
+static const json_t *server_command(const struct etl_image *image, const struct message *m)
+{
+        return json_array_size(m->command) > 0 ? m->command : image->command;
+}
+
+static struct err *keep_server(const struct etl_image *image, const struct message *m, struct etl_spec *s, struct arena *a)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        const json_t *words = !is_class && json_array_size(m->command) > 0 ? m->command : image->command;
-        if (!is_class)
-                TRY(check_command(image, m));
-        s->port = (uint16_t)port_of(words);
-        add_words(&b, words);
-        if (is_class) {
-                buf_add(&b, "-c", sizeof("-c"));
-                buf_add(&b, etl_class_server, sizeof(etl_class_server));
-        } else {
-                add_words(&b, m->args);
-        }
+        TRY(check_command(image, m));
+        s->port = (uint16_t)port_of(server_command(image, m));
+        add_words(&b, server_command(image, m));
+        add_words(&b, m->args);
         TRY(keep(a, &b, &s->start.argv));
         return s->start.argv.n > 0 ? NULL : err_new(ERR_INVALID, "image \"" STR_FMT "\" has no command", STR_ARG(m->image));
+}
+
+static struct err *keep_class(const struct etl_image *python, struct etl_spec *s, struct arena *a)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        if (json_array_size(python->command) == 0)
+                return err_new(ERR_FORBIDDEN, "code from clients (init_class) may not run here: see \"classes\" in the --etl file");
+        add_words(&b, python->command);
+        buf_add(&b, "-c", sizeof("-c"));
+        buf_add(&b, etl_class_worker, sizeof(etl_class_worker));
+        return keep(a, &b, &s->command);
+}
+
+/* The interpreter for one version of Python is the image with exactly that tag. */
+static const struct etl_image *python_of(const struct etl_rules *rules, struct str name)
+{
+        const struct etl_image *image = etl__rules_image(rules, name);
+        return image != NULL && str_eq(image->name, name) ? image : &rules->classes;
+}
+
+/* The file that a transformer reads without the operator having listed it: a library, a model, the installed packages. */
+static struct str own_file(const struct message *m, const struct etl_spec *s)
+{
+        if (s->is_class)
+                return STR("/var/lib/dpkg");
+        if (s->ready != NULL)
+                return json_str(json_array_get(m->command, 1));
+        return s->way == ETL_FUNCTION ? json_str(json_array_get(m->command, 0)) : STR_NONE;
 }
 
 static struct err *make_start(const struct etl_rules *rules, const struct message *m, struct str url, struct arena *a, struct etl_spec *s)
 {
         static const struct etl_image none;
-        bool command = s->way == ETL_COMMAND, is_class = str_starts(m->image, STR(RUNTIME_PYTHON));
-        const struct etl_image *image = command ? &none : is_class ? &rules->classes : etl__rules_image(rules, m->image);
+        AUTO_BUF struct buf devices = BUF_INIT;
+        s->is_class = str_starts(m->image, STR(RUNTIME_PYTHON));
+        bool command = s->way == ETL_COMMAND, server = !command && !s->is_class;
+        const struct etl_image *image = command ? &none : server ? etl__rules_image(rules, m->image) : python_of(rules, m->image);
         s->start = (struct etl_start){ .memory = rules->memory, .scratch = rules->scratch, .processes = rules->processes,
                                        .cpus = rules->cpus, .open = rules->open };
         TRY(read_memory(m, &s->start.memory));
         if (image == NULL)
                 return err_new(ERR_INVALID, "image \"" STR_FMT "\" is not known here: see \"images\" in the --etl file", STR_ARG(m->image));
-        if (is_class && rules->classes.command == NULL)
-                return err_new(ERR_FORBIDDEN, "code from clients (init_class) may not run here: see \"classes\" in the --etl file");
+        if (s->is_class)
+                TRY(keep_class(image, s, a));
         if (!command && rules->open) /* its port is everybody's: another one's server might answer */
                 return err_new(ERR_UNSUPPORTED, "without namespaces (\"open\"), nodes can run commands (io://) but not web servers");
-        if (command)
-                TRY(keep_command(rules, m, s, a));
-        else
-                TRY(keep_program(image, is_class, m, s, a));
+        if (!s->is_class)
+                TRY(command ? keep_command(rules, m, s, a) : keep_server(image, m, s, a));
         s->start.dir = str_arena(a, image->dir);
-        /* Of a command, the library or the model that it names. */
-        size_t named = s->way == ETL_FUNCTION ? 0 : 1;
-        struct str file = s->way == ETL_FUNCTION || s->ready != NULL ? json_str(json_array_get(m->command, named)) : STR_NONE;
-        TRY(keep_seen(rules, image, file, a, &s->start.see));
-        return make_env(image, m, url, is_class, a, &s->start.env);
+        /* A server's port is then the node's, so each image must be allowed by itself. */
+        s->start.network = image->network || (rules->network && !server);
+        add_words(&devices, image->devices);
+        add_words(&devices, rules->devices);
+        TRY(keep(a, &devices, &s->start.devices));
+        TRY(keep_seen(rules, image, own_file(m, s), a, &s->start.see));
+        TRY(read_workers(m, server ? server_command(image, m) : NULL, s));
+        return make_env(image, m, url, a, s);
 }
 
 /* Of a pod that Kubernetes runs: it judges all else. */
@@ -286,19 +363,8 @@ static struct err *keep_pod(const struct message *m, struct arena *a, struct etl
 {
         if (s->way != ETL_PUSH)
                 return err_new(ERR_UNSUPPORTED, "pods receive objects only by hpush:// - operation not supported");
+        TRY(read_workers(m, m->command != NULL ? m->command : m->args, s));
         return str_base64_decode(a, m->pod, &s->pod);
-}
-
-static bool wants_file(const struct message *m)
-{
-        size_t i;
-        json_t *item;
-        const json_t *lists[] = { m->own_env, m->env };
-        for (size_t l = 0; l < ARRAY_LEN(lists); l++)
-                json_array_foreach((json_t *)(uintptr_t)lists[l], i, item)
-                        if (str_eq(json_str(json_get_nocase(item, "name")), STR("ETL_DIRECT_FQN")))
-                                return str_eq_nocase(json_str(json_get_nocase(item, "value")), STR("true"));
-        return false;
 }
 
 struct err *etl__spec_read(const struct etl_rules *rules, struct str message, struct str url, struct arena *a, struct etl_spec *ret)
@@ -332,6 +398,7 @@ struct err *etl__spec_read(const struct etl_rules *rules, struct str message, st
                 return err_new(ERR_INVALID, "io:// and the image \"" IMAGE_COMMAND "\" must be used together");
         bool pods = pod != NULL && rules->pods != NULL;
         s.port = 8000;
+        s.by_file = str_eq_nocase(variable(&m, "ETL_DIRECT_FQN"), STR("true"));
         TRY(pods ? keep_pod(&m, a, &s) : make_start(rules, &m, url, a, &s));
         if (str_u64(json_str(json_object_get(json_array_get(m.ports, 0), "containerPort")), &port) && port <= UINT16_MAX)
                 s.port = (uint16_t)port;
@@ -341,7 +408,6 @@ struct err *etl__spec_read(const struct etl_rules *rules, struct str message, st
         s.results = str_arena(a, str_starts(m.results, STR("ais://")) ? str_skip(m.results, 6) : m.results);
         s.init_ns = MAX(m.init_ns, NS_PER_SEC);
         s.object_ns = MAX(m.object_ns, NS_PER_SEC / 10);
-        s.by_file = wants_file(&m);
         if (pods && s.by_file)
                 return err_new(ERR_UNSUPPORTED, "a pod that reads objects as files (ETL_DIRECT_FQN) - operation not supported");
         *ret = s;

@@ -13,10 +13,15 @@ enum etl_way {
         ETL_COMMAND, /* a program reads it from its standard input */
         ETL_FUNCTION, /* a shared library has a function for it (orlop_etl.h) */
 };
+#define ETL_WORKERS_MAX 96u /* a warden has room for 128 runs */
 struct etl_spec {
         struct str name;
         enum etl_way way;
         int64_t init_ns, object_ns; /* patience */
+        bool is_class;              /* a client's Python class: `command` starts one of its workers */
+        unsigned workers;           /* objects that it works on at a time */
+        bool workers_given;         /* else that number is a default */
+        struct str client_env;      /* the part of start.env that the client has set */
         struct str probe;           /* path that answers when it is ready */
         uint16_t port;
         bool by_file;               /* it wants the path of a file with the object */

@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct err *e = etl__spec_read(rules, text, STR("/u"), &a, &s);
         if (e == NULL) /* each list of texts ends by a NUL: the launcher relies on it */
                 ASSERT(str_ends(s.start.env, (struct str){ "", 1 }) &&
-                       (s.way == ETL_COMMAND ? str_ends(s.command, (struct str){ "", 1 }) : str_ends(s.start.argv, (struct str){ "", 1 })));
+                       (s.command.n > 0 ? str_ends(s.command, (struct str){ "", 1 }) : str_ends(s.start.argv, (struct str){ "", 1 })));
         err_free(e);
         return 0;
 }

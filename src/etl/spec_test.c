@@ -81,6 +81,28 @@ static void test_function(void **state)
         assert_true(has(s.start.see, "/srv/x.so") && has(s.command, "a"));
 }
 
+static void test_classes(void **state)
+{
+        static const char text[] = "{\"network\":true,\"classes\":{\"command\":[\"python3\"]},\"images\":{\"web\":{\"command\":[\"w\",\"--workers\",\"7\"]},"
+                                   "\"aistorage/runtime_python:3.9\":{\"command\":[\"python3.9\"],\"devices\":[\"/dev/gpu*\"]}}}";
+        AUTO_ARENA struct arena a;
+        struct etl_rules *with, *none;
+        struct etl_spec s;
+        (void)state;
+        arena_init(&a, 4096, 0);
+        assert_ok(etl__rules_parse(str_of(text), &with));
+        assert_ok(etl__spec_read(with, STR("{\"name\":\"x\",\"runtime\":{\"image\":\"aistorage/runtime_python:3.9\"}}"), STR(""), &a, &s));
+        assert_true(has(s.command, "python3.9") && has(s.start.devices, "/dev/gpu*") && s.start.network);
+        assert_int_equal(s.workers, 1);
+        assert_ok(etl__spec_read(with, STR("{\"name\":\"x\",\"runtime\":{\"image\":\"aistorage/runtime_python:3.12\"}}"), STR(""), &a, &s));
+        assert_true(has(s.command, "python3") && s.start.devices.n == 0);
+        assert_ok(etl__spec_read(with, STR("{\"name\":\"x\",\"runtime\":{\"image\":\"web\"}}"), STR(""), &a, &s));
+        assert_false(s.start.network);
+        assert_int_equal(s.workers, 7);
+        assert_err(etl__rules_parse(STR("{\"devices\":[\"/etc/shadow\"]}"), &none), ERR_INVALID);
+        etl__rules_free(with);
+}
+
 static void test_refused(void **state)
 {
         static const struct {
@@ -162,6 +184,7 @@ int main(void)
                 cmocka_unit_test(test_images),
                 cmocka_unit_test(test_runtime),
                 cmocka_unit_test(test_function),
+                cmocka_unit_test(test_classes),
                 cmocka_unit_test(test_refused),
                 cmocka_unit_test(test_yaml),
                 cmocka_unit_test(test_pods),

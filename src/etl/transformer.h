@@ -22,8 +22,13 @@ struct etls {
         struct node *node;
         struct pool *pool;
         struct etl_launcher *launcher;
-        struct etl_rules *rules; /* null: nothing may run */
+        char *file;              /* of --etl; null: nothing may run */
         struct mutex lock;       /* RANK_FLOW; guards all below */
+        struct buf rules;        /* the text of that file, as it was last read */
+        struct {
+                uint64_t *keys;
+                size_t slots, used;
+        } dropped;               /* result.c */
         struct list running;     /* struct transformer */
         struct list errors;      /* of objects, newest last: errors.c */
         unsigned nerrors;
@@ -39,25 +44,36 @@ struct transformer {
         int64_t begun_ns; /* clock_mono */
         char secret[17];
         struct digest source; /* of what makes its results: kept.c */
+        struct digest identity; /* identity.c */
+        uint64_t largest; /* bytes of a result */
         uint64_t results_bid; /* of the bucket that caches them */
         struct etl_warden *warden; /* null: it is a pod */
         struct etl_pod *pod;       /* null: it is a process here */
         struct http_client *client;
         atomic_bool ready, over; /* over: calls end, no new ones begin */
+        atomic_bool replace;     /* it hangs, and is to be started again */
+        atomic_uint workers;     /* spec.workers, or fewer if they do not fit */
         _Atomic uint64_t objects, in_bytes, out_bytes;
         atomic_uint serving;  /* connections that fetch objects */
         atomic_uint quick;    /* answers of a function, in a row, that came quickly */
         _Atomic int64_t quick_from_ns; /* clock_mono: before then no event loop asks it */
         struct mutex lock;    /* guards what follows */
         struct buf log;
+        uint64_t log_total;   /* bytes that it has ever had */
+        struct list waiters;  /* for their turn: turns.c */
+        unsigned active;      /* objects that have their turn */
+        uint64_t admitted;    /* all that ever had one */
+        bool exclusive;       /* the active one must stay alone */
         struct list flights;  /* objects that it may fetch now: pull.c */
         struct list callers;  /* processes that wait for an object: function.c */
         unsigned ncallers;    /* the busy ones too */
         unsigned napart;      /* those of event loops, which ncallers has not */
         struct cond free_caller;
 };
-/* The one of this name, if it runs here; the caller unrefs it. JOB_NOT_FOUND. */
-MUST_CHECK struct err *etl__transformer_get(struct etls *t, struct str name, struct transformer **ret);
+/* The rules as the file has them now; the caller frees them. UNSUPPORTED: ETL is disabled. */
+MUST_CHECK struct err *etl__rules_now(struct etls *t, struct etl_rules **ret);
+/* The one of this name, once it is ready here; the caller unrefs it. pace may be null. JOB_NOT_FOUND, CANCELLED. */
+MUST_CHECK struct err *etl__transformer_get(struct etls *t, struct str name, const struct etl_pace *pace, struct transformer **ret);
 /* The same without waiting; null: none runs here. */
 struct transformer *etl__transformer_find(struct etls *t, struct str name);
 /* One reference less. Null is fine. */
@@ -70,19 +86,66 @@ struct str etl__transformer_words(struct transformer *t, struct arena *a, size_t
 /* Makes the log of a pod its own. */
 void etl__transformer_read_pod(struct transformer *t);
 
+/* Reads some of what it has printed; does not wait. False: there was nothing. */
+bool etl__log_read(struct transformer *t);
+/* What it has printed since log_total was `from`: the last `most` bytes, in the arena. */
+struct str etl__log_since(struct transformer *t, uint64_t from, struct arena *a, size_t most);
+/* Whether its web server responds. */
+bool etl__probe(struct transformer *t);
+/* Whether it has ended, or its sandbox has. */
+bool etl__is_lost(struct transformer *t);
+/* Whether it is one web server that all objects share. */
+static inline bool etl__is_server(const struct transformer *t)
+{
+        return t->spec.command.n == 0;
+}
+/* Adds a text and its length. */
+void etl__digest_text(struct digest *d, struct str s);
+/* The digest of what it computes, with its files as they are now. */
+struct digest etl__identity_of(const struct etl_spec *s);
+
 /* ---- calls ---- */
 
-/* Has it transform one object; the result is written to `out`. INVALID: its error. */
-MUST_CHECK struct err *etl__call(struct transformer *t, struct str args, const struct etl_input *in, struct flow_spool *out);
-/* The same for programs that read their standard input (command.c). */
-MUST_CHECK struct err *etl__command(struct transformer *t, struct str args, const struct etl_input *in, struct flow_spool *out,
-                                    int64_t deadline_ns);
-/* The same for functions of a shared library (function.c). */
-MUST_CHECK struct err *etl__function(struct transformer *t, struct str args, const struct etl_input *in, struct flow_spool *out,
-                                     int64_t deadline_ns);
-/* Loads the library, as a test and for the first object. */
-MUST_CHECK struct err *etl__function_ready(struct transformer *t);
-/* Ends what waits for an object, once the transformer is over; what is busy ends by itself. */
+#define ETL_DROPPED ERR_NOT_MODIFIED /* inside calls: the transformer has dropped the object */
+/* One attempt to transform an object. */
+struct etl_attempt {
+        struct str args;
+        const struct etl_input *in;
+        struct flow_spool *out;
+        bool alone; /* no other object may be in the transformer */
+        /* Set by turns.c: */
+        uint64_t number;   /* 1: it is the transformer's first */
+        uint64_t log_from; /* log_total at its start */
+        bool solitary;     /* no other object was in the transformer */
+        /* Set by the attempt: */
+        bool suspect; /* another object may have caused the failure */
+        bool hung;    /* and the transformer must be replaced */
+};
+static inline bool etl__is_cancelled(const struct etl_input *in)
+{
+        return in->pace != NULL && in->pace->cancelled(in->pace->arg);
+}
+/* Waits until the transformer has room for the attempt. CANCELLED, OVERLOAD. */
+MUST_CHECK struct err *etl__turn_begin(struct transformer *t, struct etl_attempt *a);
+/* Ends what etl__turn_begin() has begun. */
+void etl__turn_end(struct transformer *t, struct etl_attempt *a);
+/* Makes attempts until the object has a result, or a failure is its own (blame.c). *t becomes the transformer's
+ * replacement if there is one. */
+MUST_CHECK struct err *etl__transform_supervised(struct transformer **t, struct str args, const struct etl_input *in,
+                                                 struct flow_spool **ret, uint64_t *ret_size);
+/* Gives an attempt an empty `out`, in place of the one that it has. */
+MUST_CHECK struct err *etl__attempt_restart(struct transformer *t, struct etl_attempt *a);
+/* One attempt at a web server with this endpoint. Here and below: INVALID is the transformer's own error; ETL_DROPPED. */
+MUST_CHECK struct err *etl__call_http(struct transformer *t, struct etl_attempt *a, struct http_endpoint at, int64_t deadline_ns);
+/* One attempt at programs that read their standard input (command.c). */
+MUST_CHECK struct err *etl__command(struct transformer *t, struct etl_attempt *a);
+/* One attempt at the workers of a function or a class (function.c). JOB_NOT_FOUND: no worker can start. */
+MUST_CHECK struct err *etl__function(struct transformer *t, struct etl_attempt *a);
+/* Records the content type that a transformer gives, unless it says nothing. */
+void etl__set_type(const struct etl_input *in, struct str type);
+/* Starts the first worker, unless go_on() says no meanwhile: CANCELLED. TIMEOUT. */
+MUST_CHECK struct err *etl__function_ready(struct transformer *t, bool (*go_on)(void *arg), void *arg);
+/* Ends the workers that wait for an object. Once the transformer is over, the busy ones end by themselves. */
 void etl__function_end(struct transformer *t);
 /* Adds bytes of a result, of which *size are there: TOO_LARGE beyond what the operator allows. */
 MUST_CHECK struct err *etl__take(struct transformer *t, struct flow_spool *out, uint64_t *size, const void *p, size_t n);
@@ -95,9 +158,9 @@ void etl__kept_begin(struct transformer *t, uint64_t results_bid);
 /* The name of what the ETL makes of this. */
 MUST_CHECK struct err *etl__kept_name(const struct transformer *t, struct str args, const struct etl_input *in, char ret[static ETL_KEPT_NAME]);
 /* Null: there is none. */
-struct flow_spool *etl__kept_find(const struct transformer *t, const char *name, uint64_t *ret_size);
+struct flow_spool *etl__kept_find(const struct transformer *t, const char *name, const struct etl_input *in, uint64_t *ret_size);
 /* If it can not be kept, the log has the reason. */
-void etl__kept_add(const struct transformer *t, const char *name, const struct flow_spool *result);
+void etl__kept_add(const struct transformer *t, const char *name, const struct flow_spool *result, const char *type);
 
 /* ---- objects that it fetches (pull.c) ---- */
 

@@ -12,11 +12,11 @@ char *etl__tray_add(struct caller *c, struct str args, const struct bck *bck, st
 {
         struct str bucket = str_of(bck->name);
         size_t name = bucket.n + 1 + object.n + 1, all = size + name + args.n + 1;
-        if (c->n == ETL_TRAY_OBJECTS || size > ETL_TRAY_EACH || all > ETL_TRAY_HALF - c->used)
+        if (c->n == ETL_TRAY_OBJECTS || size > ETL_TRAY_EACH || all > ETL_TRAY_HALF - c->filled)
                 return NULL;
-        char *data = c->tray->in + c->used, *p = data + size;
+        char *data = c->tray->in + c->filled, *p = data + size;
         c->tray->objects[c->n++] = (struct etl_tray_object){
-                .at = (uint32_t)c->used, .size = (uint32_t)size, .name = (uint32_t)name, .args = (uint32_t)args.n + 1
+                .at = (uint32_t)c->filled, .size = (uint32_t)size, .name = (uint32_t)name, .args = (uint32_t)args.n + 1
         };
         memcpy(p, bucket.p, bucket.n);
         p += bucket.n;
@@ -27,7 +27,7 @@ char *etl__tray_add(struct caller *c, struct str args, const struct bck *bck, st
         if (args.n > 0)
                 memcpy(p, args.p, args.n);
         p[args.n] = '\0';
-        c->used = MIN((c->used + all + ALIGNED - 1) / ALIGNED * ALIGNED, ETL_TRAY_HALF);
+        c->filled = MIN((c->filled + all + ALIGNED - 1) / ALIGNED * ALIGNED, ETL_TRAY_HALF);
         return data;
 }
 
@@ -35,6 +35,7 @@ struct err *etl__tray_send(struct caller *c)
 {
         const struct etl_question q = { .name = 0 };
         c->tray->n = c->n;
+        c->used = true;
         return write(c->run.in, &q, sizeof(q)) == sizeof(q) ? NULL : err_static(ERR_CLOSED);
 }
 
@@ -45,7 +46,7 @@ struct err *etl__tray_take(struct caller *c)
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
                 return err_static(ERR_UNAVAILABLE);
         c->n = 0;
-        c->used = 0;
+        c->filled = 0;
         return n == sizeof(a) && a.size == 0 ? NULL : err_static(ERR_CLOSED);
 }
 

@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -33,11 +34,15 @@
 #define CONNECT_NS (500 * NS_PER_MS)
 #define RUNS_MAX 128u
 #define WORDS_MAX 256u
+#define PIPE_PIECES 16u /* of PIPE_BUF bytes fill a pipe */
 
 struct run {
         int pid, leash;  /* pid 0: free */
         uint64_t memory; /* of its process group, when it was last measured */
-        bool heavy;      /* it was killed for its memory */
+        enum etl_memory heavy;
+        int output;      /* of a worker: its standard error, which goes to the log; else -1 */
+        char last[ETL_LAST_OUTPUT];
+        size_t nlast;
 };
 static struct warden {
         const struct etl_start *start;
@@ -51,13 +56,19 @@ static struct warden {
         struct run runs[RUNS_MAX];
 } w;
 
+/* Whether PIPE_BUF bytes can be written without waiting. */
+static bool log_has_room(void)
+{
+        struct pollfd p = { .fd = w.log_in, .events = POLLOUT };
+        return poll(&p, 1, 0) == 1;
+}
+
 /* A line in the transformer's log, unless that is full. */
 static void note(const char *text)
 {
-        struct pollfd p = { .fd = w.log_in, .events = POLLOUT };
         char line[512];
         int n = snprintf(line, sizeof(line), "orlop: %s\n", text);
-        if (poll(&p, 1, 0) == 1 && n > 0)
+        if (log_has_room() && n > 0)
                 (void)!write(w.log_in, line, MIN((size_t)n, sizeof(line) - 1));
 }
 
@@ -110,7 +121,7 @@ static NORETURN void become(int program, int tray, struct str argv, int in, int 
         const char *dir = w.start->dir.n > 0 ? w.start->dir.p : w.confine ? w.dir : "/tmp";
         if (w.confine) {
                 char why[256];
-                struct err *e = etl__jail_confine(w.start->see, w.dir);
+                struct err *e = etl__jail_confine(w.start->see, w.start->devices, w.dir);
                 if (e != NULL) {
                         dprintf(err, "orlop: %s\n", err_text(e, why, sizeof(why)));
                         _exit(126);
@@ -142,11 +153,35 @@ static struct err *start_program(void)
         return w.program > 0 ? NULL : err_sys(errno, "fork");
 }
 
+/* Moves some of a worker's output to the log, and retains its end. False: there is none now. */
+static bool pass_output(struct run *r)
+{
+        char piece[PIPE_BUF];
+        ssize_t got = r->output >= 0 ? read(r->output, piece, sizeof(piece)) : -1;
+        if (got == 0)
+                etl__close(&r->output);
+        if (got <= 0)
+                return false;
+        if (log_has_room())
+                (void)!write(w.log_in, piece, (size_t)got);
+        size_t fresh = MIN((size_t)got, sizeof(r->last)), old = MIN(r->nlast, sizeof(r->last) - fresh);
+        memmove(r->last, r->last + r->nlast - old, old);
+        memcpy(r->last + old, piece + (size_t)got - fresh, fresh);
+        r->nlast = old + fresh;
+        return true;
+}
+
 static void end_run(struct run *r, int status)
 {
-        char code = (char)(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
-        (void)!write(r->leash, (char[]){ r->heavy, code }, 2);
+        char told[2 + ETL_LAST_OUTPUT] = { (char)r->heavy, (char)(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status)) };
         (void)kill(-r->pid, SIGKILL); /* what it has left behind */
+        for (unsigned i = 0; i < PIPE_PIECES && pass_output(r); i++)
+                continue;
+        if (r->heavy != ETL_MEMORY_FINE)
+                note("a worker was killed for its memory");
+        memcpy(told + 2, r->last, r->nlast);
+        (void)send(r->leash, told, 2 + r->nlast, MSG_NOSIGNAL | MSG_DONTWAIT);
+        etl__close(&r->output);
         (void)close(r->leash);
         r->pid = 0;
 }
@@ -262,9 +297,11 @@ static struct err *open_tray(int *ret)
         return NULL;
 }
 
-/* call: of the program that calls functions, whose errors go to the log. */
-static struct err *answer_run(struct str argv, bool call)
+enum run_kind { RUN_COMMAND, RUN_FUNCTION, RUN_CLASS };
+
+static struct err *answer_run(struct str argv, enum run_kind kind)
 {
+        bool call = kind == RUN_FUNCTION;
         int ends[8] = { -1, -1, -1, -1, -1, -1, -1, -1 }, tray = -1;
         struct run *r = free_run();
         if (r == NULL)
@@ -276,14 +313,18 @@ static struct err *answer_run(struct str argv, bool call)
                 e = open_tray(&tray);
         int pid = e != NULL ? -1 : fork();
         if (pid == 0)
-                become(call ? w.caller : -1, tray, argv, ends[4], ends[5], call ? w.log_in : ends[6]);
+                become(call ? w.caller : -1, tray, argv, ends[4], ends[5], ends[6]);
         if (e == NULL && pid < 0)
                 e = err_sys(errno, "fork");
         if (e == NULL) {
                 (void)setpgid(pid, pid);
-                *r = (struct run){ .pid = pid, .leash = ends[7] };
+                *r = (struct run){ .pid = pid, .leash = ends[7], .output = -1 };
                 ends[7] = -1;
                 e = answer_fds(STR("K"), (int[]){ ends[0], ends[1], ends[2], ends[3], tray }, call ? 5 : 4);
+                if (kind != RUN_COMMAND && fcntl(ends[2], F_SETFL, O_NONBLOCK) == 0) {
+                        r->output = ends[2];
+                        ends[2] = -1;
+                }
         }
         etl__close(&tray);
         for (unsigned i = 0; i < 8; i++)
@@ -365,7 +406,8 @@ static bool kill_heaviest(void)
         for (unsigned i = 1; i < RUNS_MAX; i++)
                 if (w.runs[i].memory > heaviest->memory)
                         heaviest = &w.runs[i];
-        heaviest->heavy = true;
+        if (heaviest->memory > 0)
+                heaviest->heavy = heaviest->memory > w.start->memory ? ETL_MEMORY_OWN : ETL_MEMORY_SHARED;
         return heaviest->pid > 0 && heaviest->memory > 0 && kill(-heaviest->pid, SIGKILL) == 0;
 }
 
@@ -409,9 +451,11 @@ static struct err *answer(struct str m)
         case 'X':
                 return answer_find(rest.p);
         case 'R':
-                return answer_run(rest, false);
+                return answer_run(rest, RUN_COMMAND);
         case 'L':
-                return answer_run(rest, true);
+                return answer_run(rest, RUN_FUNCTION);
+        case 'W':
+                return answer_run(rest, RUN_CLASS);
         case 'S':
                 return answer_use();
         default:
@@ -437,17 +481,22 @@ static void take_signals(void)
         struct signalfd_siginfo s;
         while (read(w.signals, &s, sizeof(s)) == sizeof(s))
                 if (s.ssi_signo == SIGTERM)
-                        end("stopped from inside the sandbox (SIGTERM)");
+                        end(ETL_STOPPED_INSIDE);
         reap();
 }
 
 /* The daemon closes the leash of a run that it has given up. */
 static void live(void)
 {
-        struct pollfd p[2 + RUNS_MAX] = { { .fd = w.fd, .events = POLLIN }, { .fd = w.signals, .events = POLLIN } };
+        struct pollfd p[3 + 2 * RUNS_MAX] = { { .fd = w.fd, .events = POLLIN }, { .fd = w.signals, .events = POLLIN } };
+        struct pollfd *outputs = p + 2 + RUNS_MAX;
         for (int64_t next = 0;;) {
-                for (unsigned i = 0; i < RUNS_MAX; i++)
+                bool room = log_has_room(); /* else a worker that prints waits, as at any pipe */
+                for (unsigned i = 0; i < RUNS_MAX; i++) {
                         p[2 + i] = (struct pollfd){ .fd = w.runs[i].pid > 0 ? w.runs[i].leash : -1, .events = POLLIN };
+                        outputs[i] = (struct pollfd){ .fd = w.runs[i].pid > 0 && room ? w.runs[i].output : -1, .events = POLLIN };
+                }
+                outputs[RUNS_MAX] = (struct pollfd){ .fd = room ? -1 : w.log_in, .events = POLLOUT };
                 int n = poll(p, ARRAY_LEN(p), WATCH_MS);
                 if (clock_mono_ns() >= next) {
                         watch();
@@ -458,6 +507,9 @@ static void live(void)
                 for (unsigned i = 0; i < RUNS_MAX; i++)
                         if (p[2 + i].revents != 0 && w.runs[i].pid > 0)
                                 (void)kill(-w.runs[i].pid, SIGKILL);
+                for (unsigned i = 0; i < RUNS_MAX; i++)
+                        if (outputs[i].revents != 0 && log_has_room())
+                                (void)pass_output(&w.runs[i]);
                 if (p[1].revents != 0)
                         take_signals();
                 if (p[0].revents != 0)
@@ -475,7 +527,7 @@ static struct err *open_listener(void)
 
 static struct err *begin(const struct etl_start *s)
 {
-        struct etl_jail jail = { s->see, s->scratch, 2 * s->memory, s->processes, s->cpus };
+        struct etl_jail jail = { s->see, s->scratch, 2 * s->memory, s->processes, s->cpus, s->devices, s->network };
         int p[2];
         sigset_t set;
         w.confine = s->open && geteuid() != 0; /* root's programs run as nobody */

@@ -31,16 +31,29 @@ MUST_CHECK struct err *etl__warden_file(struct etl_warden *w, struct str name, i
 void etl__warden_forget(struct etl_warden *w, const char *path);
 /* Checks that it has a program with this absolute path, or with this name in its PATH. INVALID. */
 MUST_CHECK struct err *etl__warden_find(struct etl_warden *w, struct str program);
+/* Whether a run was killed for memory. */
+enum etl_memory {
+        ETL_MEMORY_FINE,
+        ETL_MEMORY_SHARED, /* all runs together were above the limit, and it was the largest */
+        ETL_MEMORY_OWN,    /* it was above the limit by itself */
+};
+#define ETL_LAST_OUTPUT 1000u
+/* The last line of the log if the transformer has ended its sandbox on purpose. */
+#define ETL_STOPPED_INSIDE "stopped from inside the sandbox (SIGTERM)"
 struct etl_run {
         int in, out, err; /* pipes; the caller's ends */
         int tray;         /* memory that is shared with what calls functions; else -1 */
-        int leash;        /* at its end two bytes come: whether it was killed for its memory, and the exit status; closing it kills it */
+        /* At its end two bytes come: enum etl_memory and the exit status. For a worker, its last output follows. Closing it
+         * kills the process. */
+        int leash;
 };
 /* Runs a command, whose words end by a NUL each. OVERLOAD: too many at a time. */
 MUST_CHECK struct err *etl__warden_run(struct etl_warden *w, struct str argv, struct etl_run *ret);
 /* The same for the program that calls the function of a shared library (caller.h); words: its path, and what else it is
  * told. Nothing comes from ret->err. */
 MUST_CHECK struct err *etl__warden_call(struct etl_warden *w, struct str words, struct etl_run *ret);
+/* The same for the worker of a class; it has no tray. */
+MUST_CHECK struct err *etl__warden_work(struct etl_warden *w, struct str argv, struct etl_run *ret);
 /* Processor time so far, in seconds, and bytes of memory now. */
 MUST_CHECK struct err *etl__warden_use(struct etl_warden *w, double *ret_cpu, uint64_t *ret_memory);
 

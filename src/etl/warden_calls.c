@@ -171,6 +171,11 @@ struct err *etl__warden_call(struct etl_warden *w, struct str words, struct etl_
         return run(w, 'L', words, true, ret);
 }
 
+struct err *etl__warden_work(struct etl_warden *w, struct str argv, struct etl_run *ret)
+{
+        return run(w, 'W', argv, false, ret);
+}
+
 struct err *etl__warden_use(struct etl_warden *w, double *ret_cpu, uint64_t *ret_memory)
 {
         char text[ANSWER_MAX];

@@ -65,13 +65,17 @@ SCENARIOS = {
     "train/batches-and-shards": Scenario(
         "orlopd --download-from 127.0.0.1/32 data; mkdir in; for i in {0000..0099}; do echo $i >in/train-$i.jpg; done; "
         "store {images,shards,train}/x; orlop put -r in ais://images/; orlop shard create in ais://shards/shard-%03d.tar",
-        "orlop shard ls ais://train/shards/shard-000.tar | has train-0099; until orlop ls ais://sorted | has sorted-000; do sleep 0.2; done",
+        "orlop shard ls ais://train/shards/shard-000.tar | has train-0099; orlop ls ais://sorted | has sorted-000",
         {"https://example.org/train-{000..146}": "http://127.0.0.1:9000/shards/shard-{000..000}", "..127}": "..000}"},
         {"wds.": "a fragment"}),
     "train/etl": Scenario(
-        """echo '{"commands": ["*"]}' >etl.json; orlopd --etl etl.json data; store photos/x; vips black a.png 9 9; orlop put a.png ais://photos/""",
-        "vipsheader a.jpg | has 224x224; orlop etl remove --dry-run thumb; orlop etl show thumb",
-        skip={"convert -": "requires ImageMagick", "init_class": "requires FastAPI; tests/etl/run covers classes"}),
+        """jq -n --arg v "$(realpath "${AISTORE_PYTHON%/bin/*}")" --arg b "$("$AISTORE_PYTHON" -c 'import sys; print(sys.base_prefix)')" \\
+          '{commands: ["*"], classes: {command: [$v + "/bin/python"], see: ([$v, $b] - ["/usr"])}}' >etl.json
+        orlopd --etl etl.json data; store texts/a; orlop bucket create ais://photos; orlop bucket create ais://train
+        mkdir in; vips black in/a.png 9 9; orlop put in/a.png ais://photos/; orlop shard create in ais://train/shards/%d.tar""",
+        "vipsheader a.jpg | has 224x224; orlop etl remove --dry-run thumb; orlop cat ais://shouted/a | has HELLO; "
+        "orlop shard ls ais://train/small/0.tar | has a.jpg; orlop head ais://small/a.jpg | has image/jpeg",
+        skip={"convert -": "requires ImageMagick"}),
     "train/hugging-face": Scenario(
         NODE + "store own/x", "orlop cat ais://own/gpt2/config.json; orlop evict --dry-run hf://models/acme/bert@v1/ | has config.json",
         {"orlop mount": ": orlop mount"},

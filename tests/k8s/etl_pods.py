@@ -102,12 +102,9 @@ def try_them(bed: Bed, store: Store, nodes: list[str]) -> None:
     until("their work", store.transforms, despite=AssertionError)
 
     assert store.request("GET", "/v1/objects/data/fatal?etl_name=upper")[0] == 400
-    until("its end everywhere", lambda: store.stage() == "Aborted" and not theirs(bed), despite=AssertionError)
-    job = json.loads(store.ask("GET", "/v1/etl"))[0]["xaction_id"]
-    errors = store.ask("GET", f"/v1/etl/upper?uuid={job}").decode()
+    until("a pod in its place", store.transforms, despite=AssertionError)
+    errors = store.ask("GET", "/v1/etl/upper").decode()
     assert "exit code 3" in errors and "PUT /data/fatal" in errors, errors
-    store.ask("POST", "/v1/etl/upper/start")
-    store.transforms()
     remove(bed, store)
 
     status, said = store.init(port=70000)

@@ -2,6 +2,7 @@
  *
  * The record of an ETL is a document of the cluster's state, its life a job (jobs/kinds/etl.c). A request that makes or
  * starts one is answered when it is ready on every target, which may take minutes. */
+#include "api/buckets/etl_jobs.h"
 #include "api/buckets/jobs.h"
 #include "api/request/message.h"
 #include "api/request/reply.h"
@@ -243,7 +244,7 @@ static struct err *get_list(struct api_req *r)
         return api_reply_json(r, &b);
 }
 
-/* The message as it came, and errors of inline reads, or of the job that is named. */
+/* The message as it came, and errors of inline reads, or of the job that is named ("*": the latest of all). */
 static struct err *get_details(struct api_req *r, const struct etl_record *record)
 {
         AUTO_TOLD struct told t = { .n = 0 };
@@ -252,15 +253,20 @@ static struct err *get_details(struct api_req *r, const struct etl_record *recor
         size_t k;
         json_t *one;
         struct str job = str_arena(r->arena, api_param(r, "uuid"));
-        TRY(ask(r, record->name, job.p != NULL ? job.p : "", false, &t));
+        bool reported = false;
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_raw(&w, "init_msg", record->message);
-        jw_array(&w, "obj_errors");
-        for (unsigned i = 0; i < t.n; i++)
-                json_array_foreach(json_object_get(t.doc[i], "errors"), k, one)
-                        jw_json(&w, NULL, one);
-        jw_array_end(&w);
+        if (job.n > 0 && !str_eq(job, STR("*")))
+                TRY(api__etl_job_write(r, job, &w, &reported));
+        if (!reported) {
+                TRY(ask(r, record->name, job.p != NULL ? job.p : "", false, &t));
+                jw_array(&w, "obj_errors");
+                for (unsigned i = 0; i < t.n; i++)
+                        json_array_foreach(json_object_get(t.doc[i], "errors"), k, one)
+                                jw_json(&w, NULL, one);
+                jw_array_end(&w);
+        }
         jw_object_end(&w);
         return api_reply_json(r, &b);
 }
@@ -308,6 +314,8 @@ static struct err *get_etl(struct api_req *r)
 {
         static const char *const views[] = { [VIEW_LOGS] = "logs", [VIEW_HEALTH] = "health", [VIEW_METRICS] = "metrics" };
         struct etl_record record;
+        if (api__etl_asks_for_job(r))
+                return api__etl_job(r);
         TRY(api__etl_is_on(r));
         if (r->nitems == 1)
                 return get_list(r);
@@ -334,14 +342,10 @@ struct err *api__etl_names(struct api_req *r, struct str first, const json_t *mo
         TRY(buf_err(&b));
         *ret = str_arena(r->arena, buf_str(&b));
         for (struct str rest = *ret; rest.n > 0;) {
-                AUTO_TOLD struct told t = { .n = 0 };
                 struct etl_record record;
                 TRY(etl_record_get(r->node->etl, str_cut(&rest, ','), r->arena, &record));
                 if (record.stopped)
                         return err_new(ERR_JOB_NOT_FOUND, "etl job \"" STR_FMT "\" is not running", STR_ARG(record.name));
-                TRY(ask(r, record.name, NULL, false, &t));
-                if (!is_ready(&t))
-                        return err_new(ERR_UNAVAILABLE, "etl job \"" STR_FMT "\" is not running on every target yet", STR_ARG(record.name));
         }
         return NULL;
 }

@@ -103,6 +103,7 @@ struct err *job_access_source(struct api_req *r, uint64_t bits)
 /* A new extension replaces what follows a name's last dot, and that dot may be part of the prefix. */
 static struct str prefix_of_copies(struct arena *a, const struct job_copy_options *o, struct str prefix)
 {
+        prefix = str_skip(prefix, MIN((size_t)o->transform.strip, prefix.n));
         const char *dot = o->nextensions > 0 && prefix.n > 0 ? memrchr(prefix.p, '.', prefix.n) : NULL;
 
         if (dot != NULL)
@@ -116,7 +117,7 @@ static struct err *permit_copies_under(struct api_req *r, const struct bck *to, 
         if (prefix.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(api_permit_prefix(r, to, prefix, bits));
-        if (o->etl.n > 0) /* results have no metadata of their sources */
+        if (o->etl.n > 0) /* results have no tags or locks of their sources */
                 return NULL;
         return api_permit_carried(r, &(struct api_copy){ &r->bucket->bck, to, STR_NONE, prefix, bits });
 }

@@ -68,9 +68,9 @@ struct err *api__reply_id(struct api_req *r, const char *id)
 
 struct copy_msg {
         struct selection_msg sel;
-        json_t *ext, *to, *pipeline;
-        struct str prepend, prefix, id, transaction;
-        bool dry_run, force, latest, synchronize;
+        json_t *ext, *to, *pipeline, *members;
+        struct str prepend, prefix, id, transaction, args;
+        bool dry_run, force, latest, synchronize, incremental, samples, relative;
         int64_t timeout_ns;
 };
 #define COPY_FIELDS                                                                                                    \
@@ -83,11 +83,58 @@ struct copy_msg {
                 JSON_FIELD(struct copy_msg, "synchronize", JSON_F_BOOL, synchronize),                                  \
                 JSON_FIELD(struct copy_msg, "id", JSON_F_STR, id),                                                     \
                 JSON_FIELD(struct copy_msg, "pipeline", JSON_F_ARRAY, pipeline),                                       \
+                JSON_FIELD(struct copy_msg, "args", JSON_F_STR, args),                                                 \
+                JSON_FIELD(struct copy_msg, "members", JSON_F_ARRAY, members),                                         \
+                JSON_FIELD(struct copy_msg, "samples", JSON_F_BOOL, samples),                                          \
+                JSON_FIELD(struct copy_msg, "incremental", JSON_F_BOOL, incremental),                                  \
+                JSON_FIELD(struct copy_msg, "relative", JSON_F_BOOL, relative),                                        \
                 JSON_FIELD(struct copy_msg, "request_timeout", JSON_F_DURATION, timeout_ns)
 #define LIMIT_FIELDS                                                                                                   \
         JSON_FIELD(struct copy_msg, "num-workers", JSON_F_INT, sel.limits.workers),                                    \
                 JSON_FIELD(struct copy_msg, "coer", JSON_F_BOOL, sel.limits.continue_on_error),                        \
                 JSON_FIELD(struct copy_msg, "non-recurs", JSON_F_BOOL, sel.non_recursive)
+
+static struct err *join_members(struct api_req *r, const json_t *list, struct str *ret)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+
+        for (size_t i = 0; i < json_array_size(list); i++) {
+                struct str one = json_str(json_array_get(list, i));
+
+                one = str_skip(one, str_starts(one, STR(".")));
+                if (one.n == 0 || str_find(one, ',') >= 0)
+                        return err_new(ERR_INVALID, "members: expecting a list of extensions, such as [\"jpg\"]");
+                buf_printf(&b, "%s" STR_FMT, i > 0 ? "," : "", STR_ARG(one));
+        }
+        TRY(buf_err(&b));
+        *ret = str_arena(r->arena, buf_str(&b));
+        return ret->n == b.n ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* The options that AIStore does not have. */
+static struct err *transform_options(struct api_req *r, const struct copy_msg *m, struct job_transform_options *ret)
+{
+        const char *slash = m->relative && m->prefix.n > 0 ? memrchr(m->prefix.p, '/', m->prefix.n) : NULL;
+
+        if (m->args.n == 0 && json_array_size(m->members) == 0 && !m->samples && !m->incremental && !m->relative)
+                return NULL;
+        if (m->id.n == 0)
+                return err_new(ERR_INVALID, "args, members, samples, incremental and relative require an ETL");
+        if (m->relative && !str_ends(r->env.action, STR("-bck")))
+                return err_new(ERR_INVALID, "relative requires etl-bck, which has a prefix");
+        if (r->snap->feature_level < FEATURE_LEVEL_9)
+                return err_new(ERR_CONFLICT, "earlier releases would ignore the options of this ETL job: "
+                                             "upgrade all nodes, and run \"orlop upgrade finish\"");
+        *ret = (struct job_transform_options){ .args = m->args, .samples = m->samples, .incremental = m->incremental,
+                                               .strip = slash ? slash - m->prefix.p + 1 : 0 };
+        return join_members(r, m->members, &ret->members);
+}
+
+/* Whether the results of an ETL can go to the bucket of its sources, because none of them would be a source. */
+static bool has_separate_results(const struct copy_msg *m)
+{
+        return m->id.n > 0 && m->relative && !str_starts(m->prepend, m->prefix) && !str_starts(m->prefix, m->prepend);
+}
 
 static struct err *copy_options(struct api_req *r, const struct copy_msg *m, struct job_copy_options *ret)
 {
@@ -112,6 +159,7 @@ static struct err *copy_options(struct api_req *r, const struct copy_msg *m, str
                                           .limits = m->sel.limits };
         if (str_starts(r->env.action, STR("etl-")) && m->id.n == 0)
                 return err_new(ERR_INVALID, STR_FMT ": \"id\" names no ETL", STR_ARG(r->env.action));
+        TRY(transform_options(r, m, &ret->transform));
         return m->id.n ? api__etl_names(r, m->id, m->pipeline, &ret->etl) : NULL;
 }
 
@@ -184,10 +232,12 @@ static struct err *start_copy(struct api_req *r, bool list, const struct copy_ms
                 e = job_access_copies(r, to_bck, &o);
                 if (!e)
                         e = find_or_create(r, to_bck, &snap, &to);
-                if (!e && !list && to->bid == r->bucket->bid)
+                if (!e && !list && to->bid == r->bucket->bid && !has_separate_results(m))
                         e = err_new(ERR_INVALID, "cannot copy-bck onto itself: \"%s\" has the same backend bucket", to_bck->name);
                 if (!e)
                         e = api__bucket_allows(r, to, ACCESS_PUT | (m->synchronize ? ACCESS_DELETE_OBJ : 0));
+                o.transform.may_delete = !e && o.etl.n > 0 && (to->props.access & ACCESS_DELETE_OBJ) &&
+                                         api_may_prefix(r, to_bck, m->prepend, ACCESS_DELETE_OBJ);
         }
         if (e) {
                 job_names_free(sel);
@@ -227,9 +277,11 @@ struct err *api__bucket_copy(struct api_req *r)
 
         TRY(target_of(r, &to));
         TRY(api_value(r, fields, ARRAY_LEN(fields), "copy-bck", &m));
-        if (bck_eq(&to, &r->bck) && bck_is_remote(&to) && (m.latest || m.synchronize) && !m.dry_run)
+        if (bck_eq(&to, &r->bck) && bck_is_remote(&to) && (m.latest || m.synchronize) && !m.dry_run && m.id.n == 0)
                 return renew(r, &m);
-        if (bck_eq(&to, &r->bck) && !m.dry_run)
+        if (bck_eq(&to, &r->bck) && !m.dry_run && m.relative && !has_separate_results(&m))
+                return err_new(ERR_INVALID, "the sources and the results in \"%s\" overlap: give two separate prefixes", bck_text(&to, text));
+        if (bck_eq(&to, &r->bck) && !m.dry_run && !m.relative)
                 return err_new(ERR_INVALID, "cannot copy-bck bucket \"%s\" onto itself", bck_text(&to, text));
         if (m.synchronize && m.prepend.n)
                 return err_new(ERR_INVALID,

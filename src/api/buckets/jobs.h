@@ -21,8 +21,8 @@ api_handler_fn api__cloud_destroy;
 api_handler_fn api__bucket_ec_encode;
 /* A cluster that transforms nothing, as clients expect it to say so; and whether this is none. */
 api_handler_fn api__no_etl, api__etl_is_on;
-/* The names of ETLs for a job, separated by commas, if all of them run everywhere. JOB_NOT_FOUND,
- * UNAVAILABLE. */
+/* The names of ETLs for a job, separated by commas, unless one is stopped. The job waits for those that are starting.
+ * JOB_NOT_FOUND. */
 MUST_CHECK struct err *api__etl_names(struct api_req *r, struct str first, const json_t *more,
                                       struct str *ret);
 /* Job routes of /v1/cluster: start, stop, and the questions status, status_all, qryxstats,

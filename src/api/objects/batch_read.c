@@ -136,6 +136,17 @@ static struct err *reserve_entries(struct api_req *r)
         return api_reserve(r, MIN(most, FLOW_BATCH_MAX) * (sizeof(struct batch_in) + sizeof(struct flow_batch_item) + FLOW_BATCH_ENTRY_COST));
 }
 
+/* As for a single object, the query may name the ETL. */
+static struct err *take_from_query(struct api_req *r, const char *name, struct str *value)
+{
+        struct str given = api_param(r, name);
+        if (given.n > 0 && value->n > 0 && !str_eq(given, *value))
+                return err_new(ERR_INVALID, "the query and the body have different values of %s", name);
+        if (given.n > 0)
+                *value = given;
+        return NULL;
+}
+
 struct err *api__batch_read(struct api_req *r, struct batch_msg *ret)
 {
         struct batch_msg *m = ret;
@@ -147,6 +158,9 @@ struct err *api__batch_read(struct api_req *r, struct batch_msg *ret)
                 *m = (struct batch_msg){ .doc = NULL };
                 TRY(read_tree(r, m));
         }
+        TRY(take_from_query(r, "etl_name", &m->etl));
+        TRY(take_from_query(r, "etl_args", &m->etl_args));
+        TRY(take_from_query(r, "etl_pipeline", &m->etl_pipeline));
         m->items = arena_alloc(r->arena, m->n * sizeof(*m->items));
         if (!m->items)
                 return err_static(ERR_NO_MEMORY);

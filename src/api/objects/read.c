@@ -363,6 +363,8 @@ struct err *api__object_head(struct api_req *r)
         if (p.n > 0 && (!str_u64(p, &presence) || presence > 5))
                 return err_new(ERR_INVALID, "invalid presence \"" STR_FMT "\" (expecting 0 to 5)", STR_ARG(p));
         TRY(parse_props(props, &bits));
+        if (api__object_is_transformed(r)) /* its length is known only after the work */
+                return api__object_get_transformed(r, api_param(r, "etl_name"));
         bool outdated;
         TRY(check_latest(r, &outdated));
         if (outdated)

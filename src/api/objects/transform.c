@@ -7,7 +7,10 @@
 #include "api/request/reply.h"
 #include "api/state.h"
 #include "etl/quick.h"
+#include "etl/result.h"
+#include "etl/samples.h"
 #include "flow/crypt/data_key.h"
+#include "flow/shard/shard.h"
 #include "os/clock.h"
 
 struct sending {
@@ -39,18 +42,76 @@ static struct err *join_names(struct api_req *r, struct str first, struct str mo
 {
         TRY(api__etl_is_on(r));
         if (first.n == 0)
-                return err_new(ERR_INVALID, "etl_pipeline needs etl_name, its first ETL");
+                return err_new(ERR_INVALID, "etl_pipeline and etl_args require etl_name, the first ETL");
         *ret = more.n > 0 ? str_printf(r->arena, STR_FMT "," STR_FMT, STR_ARG(first), STR_ARG(more)) : first;
         return NULL;
 }
 
-static struct err *transform(struct api_req *r, struct str first, struct flow_spool **ret, uint64_t *ret_size)
+static struct err *transform_object(struct api_req *r, struct str names, struct etl_result *ret)
 {
+        struct flow_object o;
+        struct encryption encryption;
+        TRY(flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.anywhere = true), r->arena, &o));
+        struct etl_input in = etl_input_of(r->bucket, r->object, &o, &encryption);
+        in.ret_type = ret->type;
+        ret->source_pairs = str_arena(r->arena, o.meta.custom);
+        struct err *e = ret->source_pairs.n != o.meta.custom.n ? err_static(ERR_NO_MEMORY) : NULL;
+        if (e == NULL && r->rq->method == HTTP_PUT)
+                ret->origin = etl_origin_of(r->bucket, r->object, &o.meta, 0);
+        if (e == NULL)
+                e = etl_transform(r->node->etl, names, api_param(r, "etl_args"), &in, "", &ret->data, &ret->size);
+        flow_object_close(&o);
+        return e;
+}
+
+/* A member that is not packed is a range of its shard. */
+struct range {
+        const struct archive_source *source;
+        uint64_t offset;
+};
+
+static struct err *range_read(void *arg, uint64_t offset, void *p, size_t n)
+{
+        const struct range *r = arg;
+        return r->source->read(r->source->arg, r->offset + offset, p, n);
+}
+
+static struct err *transform_member(struct api_req *r, struct str names, const struct api_archive_query *q, struct etl_result *ret)
+{
+        AUTO_SHARD struct flow_shard *shard = NULL;
+        AUTO_ARCHIVE_READER struct archive_reader *reader = NULL;
+        struct flow_spool *unpacked = NULL;
+        struct archive_member m;
+        if (q->path.n == 0)
+                return err_new(ERR_INVALID, "an ETL applies to one member (archpath), and cannot be combined with archregx");
+        TRY(flow_shard_open(r->node, r->bucket, r->object, q->mime, r->arena, &shard));
+        TRY_WRAP(flow_shard_member(shard, q->path, &m, &reader), "member \"" STR_FMT "\"", STR_ARG(q->path));
+        struct encryption encryption = flow_object_encryption(shard->object.meta.custom);
+        struct range range = { &shard->source, m.offset };
+        struct etl_input in = { .bck = &r->bucket->bck, .size = m.size, .encryption = &encryption, .read = range_read, .arg = &range };
+        in.object = str_printf(r->arena, STR_FMT "/" STR_FMT, STR_ARG(r->object), STR_ARG(q->path));
+        if (in.object.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (reader != NULL) {
+                TRY(etl_spool_member(r->node, reader, &unpacked));
+                in.read = etl_spool_read;
+                in.arg = unpacked;
+        }
+        struct err *e = etl_transform(r->node->etl, names, api_param(r, "etl_args"), &in, "", &ret->data, &ret->size);
+        flow_spool_free(unpacked);
+        return e;
+}
+
+static struct err *transform(struct api_req *r, struct str first, struct etl_result *ret)
+{
+        struct api_archive_query query;
         struct str names;
+        bool of_member;
         TRY(join_names(r, first, api_param(r, "etl_pipeline"), &names));
+        TRY(api__archive_query(r, &query, &of_member));
         int64_t begun = clock_mono_ns();
-        TRY(etl_transform_object(r->node->etl, names, api_param(r, "etl_args"), r->bucket, r->object, "", ret, ret_size));
-        stat_transfer(&r->node->stats, stat_series(&r->node->stats, r->bucket->bid, NULL), STAT_ETL_INLINE_N, *ret_size, clock_mono_ns() - begun);
+        TRY(of_member ? transform_member(r, names, &query, ret) : transform_object(r, names, ret));
+        stat_transfer(&r->node->stats, stat_series(&r->node->stats, r->bucket->bid, NULL), STAT_ETL_INLINE_N, ret->size, clock_mono_ns() - begun);
         const struct api_loop *l = r->internal ? NULL : r->rq->loop_ctx;
         if (l != NULL && l->etl != NULL)
                 etl_quick_offer(l->etl, r->node->etl, names);
@@ -59,7 +120,7 @@ static struct err *transform(struct api_req *r, struct str first, struct flow_sp
 
 bool api__object_is_transformed(const struct api_req *r)
 {
-        return api_param(r, "etl_name").n > 0 || api_param(r, "etl_pipeline").n > 0;
+        return api_param(r, "etl_name").n > 0 || api_param(r, "etl_pipeline").n > 0 || api_param(r, "etl_args").n > 0;
 }
 
 struct err *api__object_get_transformed(struct api_req *r, struct str etl)
@@ -70,7 +131,9 @@ struct err *api__object_get_transformed(struct api_req *r, struct str etl)
         if (http_req_header(r->rq, STR("Range")).n > 0)
                 return err_new(ERR_INVALID, "range of a transformed object - operation not supported");
         TRY(api__reserve_held(r, OBJECT_STEP));
-        TRY(transform(r, etl, &s->spool, &s->size));
+        struct etl_result result = { .data = NULL };
+        TRY(transform(r, etl, &result));
+        *s = (struct sending){ .spool = result.data, .size = result.size };
         http_resp_status(r->rs, 200);
         http_resp_head_raw(r->rs, STR("Content-Type: application/octet-stream\r\n"));
         http_resp_gen(r->rs, sending_next, (int64_t)s->size, sending_end, s);
@@ -80,11 +143,10 @@ struct err *api__object_get_transformed(struct api_req *r, struct str etl)
 
 struct err *api__object_copy_transformed(struct api_req *r, const struct bucket *to, struct str name, uint64_t *ret_bytes)
 {
-        struct flow_spool *spool;
-        uint64_t size;
-        TRY(transform(r, api_param(r, "etl_name"), &spool, &size));
-        struct err *e = flow_spool_store(r->node, spool, to, name, STR_NONE, ret_bytes);
-        flow_spool_free(spool);
+        struct etl_result result = { .data = NULL };
+        TRY(transform(r, api_param(r, "etl_name"), &result));
+        struct err *e = etl_result_store(r->node, &result, to, name, ret_bytes);
+        flow_spool_free(result.data);
         return e;
 }
 
@@ -97,11 +159,6 @@ struct changing {
         struct node *node;
         struct encryption unknown; /* for objects of buckets without default encryption */
 };
-
-static struct err *spool_read(void *arg, uint64_t offset, void *p, size_t n)
-{
-        return flow_spool_read(arg, offset, p, n);
-}
 
 /* Of a member the transformer is told OBJECT/MEMBER. */
 static struct err *name_of(const struct flow_batch_item *it, struct arena *a, struct str *ret)
@@ -121,7 +178,7 @@ static void change(void *arg, struct flow_batch_changed *list, unsigned n)
         arena_init(&a, 1024, 0);
         for (unsigned i = 0; i < n; i++) {
                 const struct flow_batch_changed *x = &list[i];
-                objects[i] = (struct etl_object){ .in = { .bck = &x->it->bucket->bck, .size = x->size, .read = spool_read, .arg = x->in } };
+                objects[i] = (struct etl_object){ .in = { .bck = &x->it->bucket->bck, .size = x->size, .read = etl_spool_read, .arg = x->in } };
                 by[i] = flow_bucket_encryption(c->node, x->it->bucket);
                 objects[i].in.encryption = by[i].kind != ENCRYPTION_NONE ? &by[i] : &c->unknown;
                 objects[i].err = name_of(x->it, &a, &objects[i].in.object);
@@ -144,7 +201,7 @@ struct err *api__batch_transform(struct api_req *r, const struct batch_msg *m, s
         /* A batch does not tell which of its objects were encrypted, so all results that are cached are. */
         if (r->node->master_keys != NULL)
                 c.unknown.kind = ENCRYPTION_MASTER;
-        if (m->etl.n == 0 && m->etl_pipeline.n == 0)
+        if (m->etl.n == 0 && m->etl_pipeline.n == 0 && m->etl_args.n == 0)
                 return NULL;
         TRY(join_names(r, m->etl, m->etl_pipeline, &c.names));
         for (unsigned i = 0; i < m->n; i++)

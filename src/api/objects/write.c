@@ -105,7 +105,7 @@ static enum put_kind kind_of(const struct api_req *r)
 static struct err *permit_copy(struct api_req *r, const struct api_copy *c)
 {
         bool plain =
-                !api__object_is_transformed(r); /* else the result has no metadata of the source */
+                !api__object_is_transformed(r); /* else the result has no tags or lock of the source */
         if (plain)
                 TRY(api_describe_copy(r, c));
         TRY(api_permit_object(r, c->to, c->to_name, ACCESS_PUT));
@@ -140,6 +140,8 @@ struct err *api__object_put_permit(struct api_req *r)
 struct err *api__object_put_any(struct api_req *r)
 {
         r->role_target = true;
+        if (api__object_is_transformed(r) && kind_of(r) != PUT_COPY)
+                return err_new(ERR_INVALID, "a PUT applies an ETL only to a whole object that it copies (object_to)");
         switch (kind_of(r)) {
         case PUT_PART:
                 TRY(api_check_access(r, r->bucket, ACCESS_PUT));

@@ -132,13 +132,13 @@ static struct err *read_spool(void *spool, uint64_t offset, void *p, size_t n)
         return flow_spool_read(spool, offset, p, n);
 }
 
-struct err *flow_spool_store(struct node *n, const struct flow_spool *s, const struct bucket *b, struct str name,
-                             struct str custom, uint64_t *ret_bytes)
+static struct err *store(struct node *n, const struct flow_spool *s, const struct bucket *b, struct str name,
+                         struct flow_put_options o, uint64_t *ret_bytes)
 {
         static const struct flow_reader_ops ops = { .read = read_spool };
         struct flow_source source = { .size = s->content != NULL ? content_meta(s->content)->size : s->few.n,
                                       .reader = { &ops, (void *)(uintptr_t)s } };
-        struct flow_put_options o = { .size = (int64_t)source.size, .custom = custom, .has_custom = custom.n > 0 };
+        o.size = (int64_t)source.size;
         AUTO_KEY struct data_key key;
         if (flow_can_encrypt(b) && flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE) {
                 TRY(flow_key_new(n, &s->protection, NULL, false, &key));
@@ -149,6 +149,18 @@ struct err *flow_spool_store(struct node *n, const struct flow_spool *s, const s
         if (ret_bytes != NULL)
                 *ret_bytes = written.size;
         return NULL;
+}
+
+struct err *flow_spool_store(struct node *n, const struct flow_spool *s, const struct bucket *b, struct str name,
+                             struct str custom, uint64_t *ret_bytes)
+{
+        return store(n, s, b, name, (struct flow_put_options){ .custom = custom, .has_custom = custom.n > 0 }, ret_bytes);
+}
+
+struct err *flow_spool_replace(struct node *n, const struct flow_spool *s, const struct bucket *b, struct str name,
+                               struct str custom, uint64_t *ret_bytes)
+{
+        return store(n, s, b, name, (struct flow_put_options){ .custom = custom, .has_custom = true, .custom_replace = true }, ret_bytes);
 }
 
 void flow_spool_free(struct flow_spool *s)

@@ -26,6 +26,9 @@ struct str flow_spool_mem(const struct flow_spool *s);
 /* Makes it an object, here or at its owner, with these packed pairs, if there are any. It stays. */
 MUST_CHECK struct err *flow_spool_store(struct node *n, const struct flow_spool *s, const struct bucket *b, struct str name,
                                         struct str custom, uint64_t *ret_bytes);
+/* The same, but the object has only these pairs, and none of the object that it replaces. */
+MUST_CHECK struct err *flow_spool_replace(struct node *n, const struct flow_spool *s, const struct bucket *b, struct str name,
+                                          struct str custom, uint64_t *ret_bytes);
 /* Drops it. Null is fine. Once it is read, any thread. */
 void flow_spool_free(struct flow_spool *s);
 

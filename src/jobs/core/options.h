@@ -32,6 +32,15 @@ struct job_limits {
 struct job_extension {
         struct str from, to; /* without the dot */
 };
+/* What a copy through ETLs takes besides. All but may_delete require feature level 9. */
+struct job_transform_options {
+        struct str args;    /* for the first ETL */
+        struct str members; /* in shards, the members with these extensions are transformed; separated by commas */
+        bool samples;       /* in shards, each sample is transformed as a TAR */
+        bool incremental;   /* objects whose results are up to date are skipped */
+        bool may_delete;    /* the earlier result of an object that is dropped now */
+        int64_t strip;      /* bytes at the start of a source's name that its result's name lacks */
+};
 struct job_copy_options {
         struct str prepend;
         const struct job_extension *extensions;
@@ -39,6 +48,7 @@ struct job_copy_options {
         bool dry_run;     /* count only */
         bool synchronize; /* also remove from the destination what the source lacks */
         struct str etl; /* names, separated by commas; empty: none. Not kept with a plan */
+        struct job_transform_options transform; /* like `etl`, it is in the plan's args */
         bool latest; /* ask the cloud, if the source lives in one, whether what lies here is still the object */
         struct job_limits limits;
 };

@@ -15,6 +15,7 @@ struct job_walk {
         int64_t workers; /* as job_limits.workers */
         bool total; /* the job is over when all are visited: they are counted, for who watches */
         bool far;  /* each visit waits for a cloud: many more at a time */
+        bool slow; /* each visit takes long, so even a single name is worth a helper */
         bool here; /* of a bucket that lives in a cloud: only what lies here; else all that the cloud has */
         bool held;    /* it also visits names of other owners, of which this node may have a copy */
         bool unmoved; /* a kind that works on its own disks also visits objects that have not moved here yet */

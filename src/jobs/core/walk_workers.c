@@ -113,7 +113,7 @@ static void call_helpers(struct crew *c)
         int64_t want = c->walk->workers == 0  ? (c->walk->far ? WORKERS_FAR : WORKERS_AUTO)
                        : c->walk->workers < 0 ? 1
                                               : MIN(c->walk->workers, WORKERS_MAX);
-        unsigned helpers = MIN((unsigned)want - 1, c->n / NAMES_PER_HELPER);
+        unsigned helpers = MIN((unsigned)want - 1, c->walk->slow ? c->n : c->n / NAMES_PER_HELPER);
 
         for (unsigned i = 0; i < helpers; i++) {
                 c->helpers[i].crew = c;

@@ -217,18 +217,13 @@ static struct err *into_spool(void *spool, const void *p, size_t n)
         return flow_spool_write(spool, p, n);
 }
 
-static struct err *read_spool(void *spool, uint64_t offset, void *p, size_t n)
-{
-        return flow_spool_read(spool, offset, p, n);
-}
-
 /* What comes is put aside first: a transformer is told how much it is. */
 static struct err *store_transformed(struct fetch *f, struct body *r, const struct bucket *b, struct str custom)
 {
         struct node *n = job_node(f->d->job);
         const struct download_spec *s = &f->d->spec;
         struct flow_spool *raw, *result = NULL;
-        struct etl_input in = { .bck = &b->bck, .object = f->link->name, .read = read_spool };
+        struct etl_input in = { .bck = &b->bck, .object = f->link->name, .read = etl_spool_read };
         uint64_t size;
         TRY(flow_spool_new(n, r->length, &raw));
         struct err *e = copy(f, r, into_spool, raw);

@@ -182,6 +182,8 @@ static struct err *put_in_order(struct job *j, struct dsort *d, struct buf *answ
         if (!out && !d->spec.dry_run)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the output bucket was destroyed while the job was running");
         TRY(gather(j, d, answers, lives, all, &ratio));
+        if (all->n == 0)
+                return err_new(ERR_INVALID, "dsort found no samples: no input shard exists under these names, or all are empty");
         dsort_sort(all, d->spec.decreasing && d->spec.order != DSORT_SHUFFLE);
         if (d->map)
                 TRY(dsort_cut_by_map(&d->spec, all, d->map, dsort__warn, d, &shards));

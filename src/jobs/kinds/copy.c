@@ -1,5 +1,5 @@
 /* jobs/kinds/copy.c: copy-bck and copy-listrange: copies objects between two buckets under new names;
- * etl-bck and etl-listrange: the same through transformations.
+ * etl-bck and etl-listrange: the same through transformations (transform.c).
  *
  * One pass over the source, each target over what it owns of it, while the copies belong to whoever owns their names;
  * with "synchronize" a second pass over the destination removes what the source lacks. A
@@ -16,11 +16,20 @@
 #include "jobs/core/ask.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/disks.h"
+#include "jobs/core/names.h"
 #include "jobs/kinds/kinds.h"
-#include "os/clock.h"
+#include "jobs/kinds/name_clash.h"
+#include "jobs/kinds/transform.h"
+
+/* One attempt of a target's part. */
+struct copying {
+        const struct job_plan *plan;
+        struct transform transform; /* if the plan has ETLs */
+};
 
 struct str job_copy_name(const struct job_copy_options *o, struct str name, struct arena *a)
 {
+        name = str_skip(name, MIN((size_t)o->transform.strip, name.n));
         const char *dot = name.n ? memrchr(name.p, '.', name.n) : NULL;
         struct str stem = name, ext = STR(""), out;
         char *p;
@@ -50,22 +59,6 @@ struct str job_copy_name(const struct job_copy_options *o, struct str name, stru
         return out;
 }
 
-/* With dry_run a transformation is made, too, and its result dropped. */
-static struct err *transform_one(struct job *j, const struct job_plan *p, const struct bucket *from, struct str name,
-                                 const struct bucket *to, struct str to_name, uint64_t *ret_bytes)
-{
-        struct node *n = job_node(j);
-        struct flow_spool *result;
-        int64_t begun = clock_mono_ns();
-        struct err *e;
-
-        TRY(etl_transform_object(n->etl, p->copy.etl, STR_NONE, from, name, job__id(j), &result, ret_bytes));
-        stat_transfer(&n->stats, stat_series(&n->stats, from->bid, job__kind(j)->name), STAT_ETL_OFFLINE_N, *ret_bytes, clock_mono_ns() - begun);
-        e = p->copy.dry_run ? NULL : flow_spool_store(n, result, to, to_name, STR_NONE, ret_bytes);
-        flow_spool_free(result);
-        return e;
-}
-
 static struct err *copy_object(struct job *j, const struct bucket *from, struct str name, const struct bucket *to,
                                struct str to_name, uint64_t *ret_bytes)
 {
@@ -87,11 +80,32 @@ static struct err *write_copy(struct job *j, const struct job_plan *p, const str
         TRY(job__check_unwritten(j, to, to_name, ret_bytes));
         if (p->copy.latest)
                 TRY(flow_refresh(job_node(j), from, name));
-        return p->copy.etl.n ? transform_one(j, p, from, name, to, to_name, ret_bytes) : copy_object(j, from, name, to, to_name, ret_bytes);
+        return copy_object(j, from, name, to, to_name, ret_bytes);
 }
 
-static struct err *copy_one(struct job *j, const struct job_plan *p, const struct bucket *from, struct str name)
+/* With dry_run the transformation is made, too, and its result is not stored. */
+static struct err *transform_one(struct job *j, const struct copying *c, const struct bucket *from, struct str name, struct str to_name)
 {
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        const struct bucket *to = NULL;
+
+        if (!c->plan->copy.dry_run)
+                TRY(job__bucket(j, c->plan->to_bid, &snap, &to));
+        struct err *e = to && from->bid == to->bid ? job__check_unwritten(j, from, name, NULL) : NULL;
+        if (job__was_done(e)) { /* the source is a result of this job */
+                err_free(e);
+                return NULL;
+        }
+        TRY(e);
+        if (to && from->bid == to->bid && str_eq(name, to_name))
+                return err_new(ERR_INVALID, "its result would replace it: give another bucket, prefix or extension");
+        e = transform_object(&c->transform, from, name, to, to_name);
+        return err_code(e) == ERR_BUCKET_NOT_FOUND ? err_recode(e, ERR_UNAVAILABLE, "destination") : e;
+}
+
+static struct err *copy_one(struct job *j, const struct copying *c, const struct bucket *from, struct str name)
+{
+        const struct job_plan *p = c->plan;
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         AUTO_ARENA struct arena arena;
         const struct bucket *to;
@@ -104,9 +118,10 @@ static struct err *copy_one(struct job *j, const struct job_plan *p, const struc
         if (!to_name.p)
                 return err_static(ERR_NO_MEMORY);
         TRY(object_stored_name_check(to_name));
-        if (p->copy.dry_run && p->copy.etl.n) {
-                TRY(transform_one(j, p, from, name, NULL, to_name, &bytes));
-        } else if (p->copy.dry_run) {
+        TRY(job__check_name_clash(j, p, from, name));
+        if (p->copy.etl.n)
+                return transform_one(j, c, from, name, to_name);
+        if (p->copy.dry_run) {
                 struct obj_meta meta;
 
                 TRY(flow_head(job_node(j), from, name, &arena, &meta));
@@ -133,15 +148,22 @@ static struct err *copy_one(struct job *j, const struct job_plan *p, const struc
 
 static struct err *visit(struct job *j, const struct bucket *from, struct str name, void *arg)
 {
-        const struct job_plan *p = arg;
-        struct err *e = copy_one(j, p, from, name);
+        const struct copying *c = arg;
+        const struct job_plan *p = c->plan;
+        struct err *e = copy_one(j, c, from, name);
         enum err_code code = err_code(e);
 
         if (!e || code == ERR_NO_SPACE || code == ERR_QUOTA || code == ERR_BUCKET_NOT_FOUND || code == ERR_NOT_OWNER || code == ERR_UNAVAILABLE ||
-            code == ERR_JOB_NOT_FOUND) /* an ETL has ended */
+            code == ERR_CANCELLED || code == ERR_JOB_NOT_FOUND) /* an ETL has ended */
                 return e;
+        if (p->copy.etl.n && (code != ERR_NOT_FOUND || job__names_explicit(p->names))) {
+                struct err *unlisted = transform_failed(&c->transform, name, e);
+
+                if (unlisted)
+                        return err_first(unlisted, e);
+        }
         if (code != ERR_NOT_FOUND)
-                e = err_wrap(e, "\"" STR_FMT "\" was not copied", STR_ARG(name));
+                e = err_wrap(e, "\"" STR_FMT "\" was not %s", STR_ARG(name), p->copy.etl.n ? "transformed" : "copied");
         if (code != ERR_INVALID_NAME && (p->copy.etl.n || (code != ERR_INVALID && code != ERR_TOO_LARGE)))
                 return job__passed_by(j, p, e);
         job_note_error(j, e); /* the fault is this object's alone */
@@ -187,38 +209,51 @@ static struct err *check_all_disks(struct job *j, uint64_t bid)
         return jobs__reports(job__jobs(j), "/jobs/disks", STR(""), &a, &reports, &n);
 }
 
-struct etl_args {
-        struct str etl;
-};
-
 static struct err *copy(struct job *j, void *plan)
 {
-        static const struct json_field fields[] = { JSON_FIELD(struct etl_args, "etl", JSON_F_STR, etl) };
+        static const struct json_field fields[] = {
+                JSON_FIELD(struct job_copy_options, "etl", JSON_F_STR, etl),
+                JSON_FIELD(struct job_copy_options, "args", JSON_F_STR, transform.args),
+                JSON_FIELD(struct job_copy_options, "members", JSON_F_STR, transform.members),
+                JSON_FIELD(struct job_copy_options, "samples", JSON_F_BOOL, transform.samples),
+                JSON_FIELD(struct job_copy_options, "incremental", JSON_F_BOOL, transform.incremental),
+                JSON_FIELD(struct job_copy_options, "may_delete", JSON_F_BOOL, transform.may_delete),
+                JSON_FIELD(struct job_copy_options, "strip", JSON_F_INT, transform.strip),
+        };
         AUTO_JSON json_t *doc = NULL;
-        struct etl_args args = { STR_NONE };
         struct job_plan *p = plan;
         int64_t workers = p->copy.limits.workers;
+        struct copying c = { .plan = p };
+        struct job_walk walk = { .bid = p->bid, .sel = p->names, .fn = visit, .arg = &c, .workers = workers, .total = true };
 
-        TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &args, &doc));
-        p->copy.etl = args.etl;
-        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan,
-                                             .workers = workers, .total = true }));
+        p->copy.etl = STR_NONE;
+        p->copy.transform = (struct job_transform_options){ .strip = 0 };
+        TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &p->copy, &doc));
+        if (p->copy.etl.n)
+                TRY(transform_begin(&c.transform, j, p, &walk));
+        TRY(job__each(j, &walk));
         if (!p->copy.synchronize || p->copy.dry_run)
                 return NULL;
         TRY(check_all_disks(j, p->bid)); /* else the copies of that disk's objects would be deleted */
         return job__each(j, &(struct job_walk){ .bid = p->to_bid, .sel = p->names, .fn = prune, .arg = plan, .workers = workers });
 }
 
-static struct err *keep_etl(struct job_plan *p, struct str etl)
+static struct err *keep_etl(struct job_plan *p, const struct job_copy_options *o)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct json_w w;
 
-        if (etl.n == 0)
+        if (o->etl.n == 0)
                 return NULL;
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
-        jw_str(&w, "etl", etl);
+        jw_str(&w, "etl", o->etl);
+        jw_str(&w, "args", o->transform.args);
+        jw_str(&w, "members", o->transform.members);
+        jw_bool(&w, "samples", o->transform.samples);
+        jw_bool(&w, "incremental", o->transform.incremental);
+        jw_bool(&w, "may_delete", o->transform.may_delete);
+        jw_int(&w, "strip", o->transform.strip);
         jw_object_end(&w);
         TRY(buf_err(&b));
         return job__plan_text(p, buf_str(&b), &p->args);
@@ -232,7 +267,7 @@ static struct err *keep_options(struct job_plan *p, const struct job_copy_option
                 return err_static(ERR_NO_MEMORY);
         p->copy = *o;
         p->copy.extensions = ext;
-        TRY(keep_etl(p, o->etl));
+        TRY(keep_etl(p, o));
         TRY(job__plan_text(p, o->prepend, &p->copy.prepend));
         for (unsigned i = 0; i < o->nextensions; i++) {
                 TRY(job__plan_text(p, o->extensions[i].from, &ext[i].from));
@@ -251,6 +286,14 @@ static struct err *check(const struct job_copy_options *o)
                                "prepend option (\"" STR_FMT
                                "\") is incompatible with the request to synchronize buckets",
                                STR_ARG(o->prepend));
+        if (o->synchronize && o->transform.strip > 0)
+                return err_new(ERR_INVALID, "relative names are incompatible with the request to synchronize buckets");
+        if (o->transform.samples && o->transform.members.n > 0)
+                return err_new(ERR_INVALID, "give either \"samples\" or \"members\"");
+        if (o->transform.samples && o->nextensions > 0 && archive_format_of_mime(o->extensions[0].from) == ARCHIVE_NONE)
+                return err_new(ERR_INVALID, "with \"samples\" the transformer names the members, so \"ext\" applies only to shards");
+        if (o->transform.incremental && o->dry_run)
+                return err_new(ERR_INVALID, "a dry run transforms every object, and cannot be incremental");
         if (o->synchronize && o->nextensions > 0)
                 return err_new(ERR_INVALID,
                                "changing extensions is incompatible with the request to synchronize buckets");

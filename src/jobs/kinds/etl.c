@@ -1,6 +1,6 @@
 /* jobs/kinds/etl.c: etl-inline: an ETL runs on every target as long as this job does.
  *
- * The part of a target is the life of its transformer there. One that fails ends the job, and so all others. Its record
+ * The part of a target is the life of its transformer there. One that cannot start ends the job, and so all others. Its record
  * in the cluster's state says what to run, and, once the job has been stopped, that it is not to run: a node that only
  * restarts goes on with it. */
 #include <stdio.h>
@@ -9,6 +9,7 @@
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "jobs/kinds/kinds.h"
+#include "jobs/kinds/transform_report.h"
 #include "os/clock.h"
 
 #define KNOWN_NS (10 * NS_PER_SEC) /* until the record is here at the latest */
@@ -115,10 +116,22 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
 
 struct question {
         struct str name, job;
-        bool log, errors;
+        bool log, errors, report;
+        struct str target; /* with `report`: struct job_etl_page */
+        uint64_t position, bytes;
 };
 
-/* {"name", "job", "errors", "log"}; answers an object. */
+static struct err *write_report(struct jobs *js, const struct question *q, struct json_w *w)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(jobs__node(js)->cluster);
+        int order = snap->target != NULL ? str_cmp(str_of(snap->target->id), q->target) : 1;
+
+        if (order < 0)
+                return transform_report_write(js, q->job, UINT64_MAX, 0, w);
+        return transform_report_write(js, q->job, order == 0 ? q->position : 0, (size_t)q->bytes, w);
+}
+
+/* See docs/format/etl.md. */
 static struct err *tell(struct jobs *js, struct str message, struct buf *out)
 {
         static const struct json_field fields[] = {
@@ -126,6 +139,10 @@ static struct err *tell(struct jobs *js, struct str message, struct buf *out)
                 JSON_FIELD(struct question, "job", JSON_F_STR, job),
                 JSON_FIELD(struct question, "errors", JSON_F_BOOL, errors),
                 JSON_FIELD(struct question, "log", JSON_F_BOOL, log),
+                JSON_FIELD(struct question, "report", JSON_F_BOOL, report),
+                JSON_FIELD(struct question, "target", JSON_F_STR, target),
+                JSON_FIELD(struct question, "position", JSON_F_U64S, position),
+                JSON_FIELD(struct question, "bytes", JSON_F_U64S, bytes),
         };
         AUTO_JSON json_t *doc = NULL;
         struct question q = { .name = STR_NONE };
@@ -137,7 +154,10 @@ static struct err *tell(struct jobs *js, struct str message, struct buf *out)
         str_copy(job, sizeof(job), q.job);
         jw_init(&w, out, false);
         jw_object(&w, NULL);
-        etl_tell(jobs__node(js)->etl, q.name, q.errors ? job : NULL, q.log, &w);
+        if (q.report)
+                TRY(write_report(js, &q, &w));
+        else
+                etl_tell(jobs__node(js)->etl, q.name, q.errors ? job : NULL, q.log, &w);
         jw_object_end(&w);
         return buf_err(out);
 }
@@ -154,6 +174,24 @@ struct err *job_etl_reports(struct jobs *js, struct str name, const char *job, b
         jw_cstr(&w, "job", job);
         jw_bool(&w, "errors", job != NULL);
         jw_bool(&w, "log", log);
+        jw_object_end(&w);
+        TRY(buf_err(&b));
+        return jobs__reports(js, "/jobs/etl", buf_str(&b), a, ret, ret_n);
+}
+
+struct err *job_etl_job_reports(struct jobs *js, struct str job, const struct job_etl_page *page, struct arena *a,
+                                struct job_report **ret, unsigned *ret_n)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct json_w w;
+
+        jw_init(&w, &b, false);
+        jw_object(&w, NULL);
+        jw_str(&w, "job", job);
+        jw_bool(&w, "report", true);
+        jw_str(&w, "target", page->target);
+        jw_u64s(&w, "position", page->position);
+        jw_u64s(&w, "bytes", page->bytes);
         jw_object_end(&w);
         TRY(buf_err(&b));
         return jobs__reports(js, "/jobs/etl", buf_str(&b), a, ret, ret_n);

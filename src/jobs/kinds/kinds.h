@@ -67,6 +67,16 @@ MUST_CHECK struct err *job_start_etl(struct jobs *js, const struct etl_record *r
 MUST_CHECK struct err *job_etl_reports(struct jobs *js, struct str name, const char *job, bool log,
                                        struct arena *a, struct job_report **ret, unsigned *ret_n);
 
+/* A place in the failures of a job, and how much is wanted from there on. */
+struct job_etl_page {
+        struct str target; /* targets with smaller IDs send no failures; empty: the start */
+        uint64_t position; /* in that target's list */
+        size_t bytes;      /* from each target */
+};
+/* The same for a job of kind etl-bck or etl-listrange: an object with the member "report", if the target has one. */
+MUST_CHECK struct err *job_etl_job_reports(struct jobs *js, struct str job, const struct job_etl_page *page,
+                                           struct arena *a, struct job_report **ret, unsigned *ret_n);
+
 /* Has the contents of objects from `limit` bytes on lie in chunks of chunk_size, and those of
  * smaller ones as one; limit 0: all as one. Readers see no difference. INVALID: no chunk size,
  * or the bucket is mirrored. */

@@ -1,5 +1,5 @@
-/* cli/content_type.c: see content_type.h. */
-#include "cli/content_type.h"
+/* base/content_type.c: see content_type.h. */
+#include "base/content_type.h"
 
 #include <string.h>
 
@@ -59,7 +59,7 @@ static const char *const types[][2] = {
         { "zst", "application/zstd" },
 };
 
-const char *cli_content_type(const char *name)
+const char *content_type_of_name(const char *name)
 {
         const char *dot = strrchr(name, '.');
         for (size_t i = 0; dot && i < ARRAY_LEN(types); i++)

@@ -1,0 +1,54 @@
+/* etl/running.c: finds the transformers that run on this node, and waits for those that are starting. */
+#include "etl/transformer.h"
+#include "os/clock.h"
+
+#define START_NS (10 * NS_PER_SEC) /* until an ETL that the cluster runs has begun to start here */
+#define JOB_START_NS (120 * NS_PER_SEC) /* the same for a job, which would fail as a whole */
+
+struct transformer *etl__transformer_find(struct etls *t, struct str name)
+{
+        LOCK_SCOPE(&t->lock);
+        LIST_FOREACH (p, &t->running) {
+                struct transformer *one = LIST_ENTRY(p, struct transformer, link);
+                if (str_eq(one->spec.name, name) && !atomic_load(&one->over)) {
+                        atomic_fetch_add(&one->refs, 1);
+                        return one;
+                }
+        }
+        return NULL;
+}
+
+/* One that the cluster runs may just begin here: after a restart, or since this target has joined. One that is starting
+ * becomes ready or fails within its init_timeout. */
+struct err *etl__transformer_get(struct etls *t, struct str name, const struct etl_pace *pace,
+                                 struct transformer **ret)
+{
+        int64_t absence_ns = pace != NULL ? JOB_START_NS : START_NS;
+        for (int64_t until = clock_mono_ns() + absence_ns;;) {
+                AUTO_ARENA struct arena a;
+                struct etl_record r;
+                arena_init(&a, 1024, 0);
+                struct transformer *one = etl__transformer_find(t, name);
+                if (one != NULL && atomic_load(&one->ready)) {
+                        *ret = one;
+                        return NULL;
+                }
+                if (one != NULL) {
+                        until = clock_mono_ns() + absence_ns;
+                        etl__transformer_unref(one);
+                } else {
+                        TRY(etl_record_get(t, name, &a, &r));
+                        if (r.stopped)
+                                return err_new(ERR_JOB_NOT_FOUND,
+                                               "etl job \"" STR_FMT "\" is not running",
+                                               STR_ARG(name));
+                }
+                if (pace != NULL && pace->cancelled(pace->arg))
+                        return err_static(ERR_CANCELLED);
+                if (clock_mono_ns() > until)
+                        return err_new(ERR_JOB_NOT_FOUND,
+                                       "etl job \"" STR_FMT "\" is not running on this target",
+                                       STR_ARG(name));
+                clock_sleep_ns(50 * NS_PER_MS);
+        }
+}

@@ -1,0 +1,305 @@
+/* jobs/kinds/transform.c: see transform.h.
+ *
+ * Each result records its origin: the source, its version and the transformer. An incremental job compares that with the
+ * origin that a new result would have. It never replaces an object that has another source or none. */
+#include "jobs/kinds/transform.h"
+
+#include "etl/result.h"
+#include "etl/samples.h"
+#include "jobs/core/attempt.h"
+#include "jobs/core/names.h"
+#include "jobs/kinds/kinds.h"
+#include "jobs/kinds/transform_report.h"
+#include "os/clock.h"
+
+#define THREADS_MIN 8u      /* so that durable writes share commits */
+#define THREADS_OF_JOBS 16u /* more come from the larger pool of threads that wait for others */
+#define REASON_MAX 2560u
+
+static bool is_about_samples(const struct job_copy_options *o)
+{
+        return o->transform.samples || o->transform.members.n > 0;
+}
+
+static bool is_cancelled(void *job)
+{
+        return job__aborted(job);
+}
+
+static void add_text(struct digest *d, struct str s)
+{
+        if (s.n > 0)
+                digest_update(d, s.p, s.n);
+        digest_update(d, "", 1);
+}
+
+struct err *transform_begin(struct transform *t, struct job *j, const struct job_plan *p,
+                            struct job_walk *walk)
+{
+        const struct job_copy_options *o = &p->copy;
+        bool by_prefix =
+                p->names != NULL && p->names->n == 0 && p->names->sel.kind == SELECT_PREFIX;
+        struct digest d;
+        unsigned workers;
+        *t = (struct transform){ .job = j,
+                                 .plan = p,
+                                 .pace = { .cancelled = is_cancelled, .arg = j } };
+        TRY(transform_report_begin(j, by_prefix ? p->names->sel.prefix : STR(""), &t->report));
+        digest_init(&d, DIGEST_SHA256);
+        TRY(etl_describe(job_node(j)->etl, o->etl, o->transform.args, &t->pace, &d, &workers));
+        add_text(&d, o->transform.samples ? STR("/") : o->transform.members);
+        for (unsigned i = 0; is_about_samples(o) && i < o->nextensions;
+             i++) { /* they rename members */
+                add_text(&d, o->extensions[i].from);
+                add_text(&d, o->extensions[i].to);
+        }
+        t->identity = etl_digest_number(&d);
+        t->pace.parallel = (unsigned)MIN(MAX(o->limits.workers, (int64_t)0), (int64_t)UINT16_MAX);
+        if (o->limits.workers ==
+            0) /* while half of the threads read and write, the others are at the workers */
+                walk->workers = MAX(2 * workers, THREADS_MIN);
+        walk->far = walk->workers > THREADS_OF_JOBS;
+        walk->slow = true;
+        return NULL;
+}
+
+struct err *transform_failed(const struct transform *t, struct str name, const struct err *e)
+{
+        char reason[REASON_MAX];
+        return transform_report_failure(t->report, name,
+                                        str_of(err_text(e, reason, sizeof(reason))));
+}
+
+/* ---- one object ---- */
+
+struct item {
+        const struct transform *t;
+        const struct job_copy_options *o;
+        const struct bucket *from, *to;
+        struct str name, to_name;
+        struct arena arena;
+        bool exists,
+                is_own; /* the destination has an object of that name; it is a result of this source */
+        struct etl_origin old; /* if is_own */
+        /* Of a shard's samples. They are reported after the shard is stored, because it may be repeated until then. */
+        struct buf failures;
+        uint64_t dropped;
+};
+
+static void count(const struct item *it, enum transform_count what, uint64_t bytes)
+{
+        transform_report_count(it->t->report, what, 1);
+        job_progress(it->t->job, 1, bytes);
+}
+
+static struct err *look_at_destination(struct item *it, uint64_t source)
+{
+        struct obj_meta m;
+        struct err *e =
+                flow_head_anywhere(job_node(it->t->job), it->to, it->to_name, &it->arena, &m);
+        it->exists = e == NULL;
+        it->is_own = it->exists && etl_origin_read(&m, &it->old) && it->old.source == source;
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+/* Counts the object if it needs no work. */
+static struct err *skip_if_current(struct item *it, bool *ret_skipped)
+{
+        struct node *n = job_node(it->t->job);
+        struct obj_meta m;
+        TRY(flow_head_anywhere(n, it->from, it->name, &it->arena, &m));
+        struct etl_origin now = etl_origin_of(it->from, it->name, &m, it->t->identity);
+        TRY(look_at_destination(it, now.source));
+        if (it->exists && !it->is_own)
+                return err_new(ERR_INVALID,
+                               "\"" STR_FMT
+                               "\" exists in the destination, and is not a result of this object; "
+                               "a job that is not incremental (--all) replaces it",
+                               STR_ARG(it->to_name));
+        *ret_skipped = it->is_own
+                               ? it->old.version == now.version &&
+                                         it->old.transformer == now.transformer && !it->old.partial
+                               : etl_dropped_has(n->etl, &now);
+        if (*ret_skipped)
+                count(it, it->is_own ? TRANSFORM_UNCHANGED : TRANSFORM_DROPPED, 0);
+        return NULL;
+}
+
+/* Counts the object if an earlier attempt has stored it. A shard with failures is read again, to list them. */
+static struct err *skip_if_written(struct item *it, bool *ret_skipped)
+{
+        uint64_t bytes = 0;
+        struct err *e = job__check_unwritten(it->t->job, it->to, it->to_name, &bytes);
+        if (!job__was_done(e))
+                return e;
+        err_free(e);
+        TRY(look_at_destination(
+                it, etl_origin_of(it->from, it->name, &(struct obj_meta){ .size = 0 }, 0).source));
+        *ret_skipped = !it->is_own || !it->old.partial;
+        if (*ret_skipped)
+                count(it, TRANSFORM_DONE, bytes);
+        return NULL;
+}
+
+/* The result of an earlier version must not outlive the decision to drop the object. */
+static struct err *drop(struct item *it, const struct etl_origin *origin)
+{
+        if (it->to != NULL)
+                TRY(look_at_destination(it, origin->source));
+        if (it->is_own && !it->o->transform.may_delete)
+                return err_new(ERR_INVALID,
+                               "it is dropped now, but this job may not delete its earlier result");
+        struct err *e = it->is_own ? job__delete(it->t->job, it->to, it->to_name) : NULL;
+        if (err_code(e) != ERR_NOT_FOUND && !job__was_done(e))
+                TRY(e);
+        err_free(e);
+        etl_dropped_add(job_node(it->t->job)->etl, origin);
+        count(it, TRANSFORM_DROPPED, 0);
+        return NULL;
+}
+
+static struct str rename_member(void *item, struct str member, struct arena *a)
+{
+        const struct job_copy_options *o = ((struct item *)item)->o;
+        return job_copy_name(&(struct job_copy_options){ .extensions = o->extensions,
+                                                         .nextensions = o->nextensions },
+                             member, a);
+}
+
+static struct err *sample_failed(void *item, struct str sample, struct err *e)
+{
+        struct item *it = item;
+        char reason[REASON_MAX];
+        if (!it->o->limits.continue_on_error)
+                return err_wrap(e, "sample " STR_FMT, STR_ARG(sample));
+        buf_add_lstr(&it->failures, sample);
+        buf_add_lstr(&it->failures, str_of(err_text(e, reason, sizeof(reason))));
+        err_free(e);
+        return buf_err(&it->failures);
+}
+
+static struct err *report_samples(struct item *it)
+{
+        AUTO_BUF struct buf name = BUF_INIT;
+        transform_report_count(it->t->report, TRANSFORM_DROPPED, it->dropped);
+        for (struct buf_reader r = buf_reader_of(buf_str(&it->failures)); r.p != r.end;) {
+                struct str sample = buf_get_lstr(&r), reason = buf_get_lstr(&r);
+                buf_clear(&name);
+                buf_printf(&name, STR_FMT "/" STR_FMT, STR_ARG(it->name), STR_ARG(sample));
+                TRY(buf_err(&name));
+                TRY(transform_report_failure(it->t->report, buf_str(&name), reason));
+                job_note_error(it->t->job,
+                               err_new(ERR_INVALID, "sample \"" STR_FMT "\" was left out: " STR_FMT,
+                                       STR_ARG(buf_str(&name)), STR_ARG(reason)));
+        }
+        return NULL;
+}
+
+static struct err *compute(struct item *it, struct etl_input *in, struct etl_result *r)
+{
+        struct etls *etls = job_node(it->t->job)->etl;
+        const char *job = job__id(it->t->job);
+        in->pace = &it->t->pace;
+        in->ret_type = r->type;
+        if (!is_about_samples(it->o))
+                return etl_transform(etls, it->o->etl, it->o->transform.args, in, job, &r->data,
+                                     &r->size);
+        struct etl_samples s = { .names = it->o->etl,
+                                 .args = it->o->transform.args,
+                                 .job = job,
+                                 .members = it->o->transform.members,
+                                 .from = archive_format_of_name(it->name),
+                                 .to = archive_format_of_name(it->to_name),
+                                 .rename = rename_member,
+                                 .failed = sample_failed,
+                                 .arg = it };
+        if (s.to == ARCHIVE_NONE)
+                return err_new(ERR_INVALID, "\"" STR_FMT "\" is not the name of a shard",
+                               STR_ARG(it->to_name));
+        struct err *e = etl_transform_samples(etls, &s, in, &r->data, &r->size);
+        it->dropped = s.dropped;
+        r->origin.partial = it->failures.n > 0;
+        return err_code(e) == ERR_NOT_FOUND
+                       ? err_recode(e, ERR_UNAVAILABLE, "the shard has changed")
+                       : e;
+}
+
+static struct err *store(struct item *it, const struct etl_result *r)
+{
+        uint64_t bytes = r->size;
+        struct err *e = it->to != NULL ? etl_result_store(job_node(it->t->job), r, it->to,
+                                                          it->to_name, &bytes)
+                                       : NULL;
+        if (e != NULL && !job__was_done(e))
+                return e;
+        if (e == NULL && it->to != NULL)
+                job__stored(it->t->job, it->to->bid, bytes);
+        else
+                job_progress(it->t->job, 1, bytes);
+        err_free(e);
+        transform_report_count(it->t->report, TRANSFORM_DONE, 1);
+        return report_samples(it);
+}
+
+static struct err *transform_open(struct item *it, struct flow_object *source)
+{
+        struct node *n = job_node(it->t->job);
+        struct encryption encryption;
+        struct etl_input in = etl_input_of(it->from, it->name, source, &encryption);
+        struct etl_result r = { .source_pairs = source->meta.custom,
+                                .origin = etl_origin_of(it->from, it->name, &source->meta,
+                                                        it->t->identity) };
+        int64_t begun = clock_mono_ns();
+        struct err *e = compute(it, &in, &r);
+        if (err_code(e) == ERR_NOT_FOUND) {
+                err_free(e);
+                return drop(it, &r.origin);
+        }
+        TRY(e);
+        stat_transfer(&n->stats, stat_series(&n->stats, it->from->bid, job__kind(it->t->job)->name),
+                      STAT_ETL_OFFLINE_N, r.size, clock_mono_ns() - begun);
+        e = store(it, &r);
+        flow_spool_free(r.data);
+        return e;
+}
+
+static struct err *transform_item(struct item *it)
+{
+        struct flow_object source;
+        bool skipped = is_about_samples(it->o) && archive_format_of_name(it->name) == ARCHIVE_NONE;
+        if (skipped)
+                count(it, TRANSFORM_SKIPPED, 0);
+        if (!skipped && it->to != NULL)
+                TRY(skip_if_written(it, &skipped));
+        if (!skipped && it->to != NULL && it->o->latest)
+                TRY(flow_refresh(job_node(it->t->job), it->from, it->name));
+        if (!skipped && it->to != NULL && it->o->transform.incremental)
+                TRY(skip_if_current(it, &skipped));
+        if (skipped)
+                return NULL;
+        TRY(flow_open(job_node(it->t->job), it->from, it->name, FLOW_OPEN(.anywhere = true),
+                      &it->arena, &source));
+        struct err *e = transform_open(it, &source);
+        flow_object_close(&source);
+        return e;
+}
+
+struct err *transform_object(const struct transform *t, const struct bucket *from, struct str name,
+                             const struct bucket *to, struct str to_name)
+{
+        struct item it = { .t = t,
+                           .o = &t->plan->copy,
+                           .from = from,
+                           .to = to,
+                           .name = name,
+                           .to_name = to_name,
+                           .failures = BUF_INIT };
+        arena_init(&it.arena, 2048, 0);
+        struct err *e = transform_item(&it);
+        buf_fini(&it.failures);
+        arena_fini(&it.arena);
+        return e;
+}

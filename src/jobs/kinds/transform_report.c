@@ -1,0 +1,163 @@
+/* jobs/kinds/transform_report.c: see transform_report.h. The file is a sequence of names and reasons, each with its
+ * length. */
+#include "jobs/kinds/transform_report.h"
+
+#include <stdatomic.h>
+
+#include "flow/crypt/scratch.h"
+#include "os/file.h"
+#include "os/thread.h"
+
+#define TEXT_MAX ((size_t)8192) /* of a name, and of a reason */
+#define PAGE_MIN (4 * TEXT_MAX) /* holds at least one failure */
+#define PAGE_MAX ((size_t)4 << 20)
+
+struct transform_report {
+        atomic_uint refs;
+        struct store *store;
+        struct scratch_key key;
+        char *prefix;
+        _Atomic uint64_t counts[TRANSFORM_COUNTS];
+        struct mutex lock; /* guards what follows */
+        int fd;            /* -1 until the first failure */
+        uint64_t size;
+};
+
+static void unref(void *report)
+{
+        struct transform_report *r = report;
+        if (r == NULL || atomic_fetch_sub(&r->refs, 1) != 1)
+                return;
+        cleanup_fd(&r->fd);
+        mutex_fini(&r->lock);
+        free(r->prefix);
+        free(r);
+}
+
+struct err *transform_report_begin(struct job *j, struct str prefix, struct transform_report **ret)
+{
+        struct transform_report *r = calloc(1, sizeof(*r));
+        if (r == NULL)
+                return err_static(ERR_NO_MEMORY);
+        atomic_init(&r->refs, 1);
+        r->store = job_node(j)->store;
+        r->fd = -1;
+        r->prefix = str_dup(prefix.n > 0 ? prefix : STR(""));
+        flow_scratch_key_init(job_node(j), &r->key);
+        mutex_init(&r->lock, "ETL report", RANK_ANY);
+        if (r->prefix == NULL) {
+                unref(r);
+                return err_static(ERR_NO_MEMORY);
+        }
+        job__set_result(j, r, unref);
+        *ret = r;
+        return NULL;
+}
+
+void transform_report_count(struct transform_report *r, enum transform_count what, uint64_t n)
+{
+        ASSERT(what != TRANSFORM_FAILED);
+        atomic_fetch_add(&r->counts[what], n);
+}
+
+struct err *transform_report_failure(struct transform_report *r, struct str name, struct str reason)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        buf_add_lstr(&b, (struct str){ name.p, MIN(name.n, TEXT_MAX) });
+        buf_add_lstr(&b, (struct str){ reason.p, MIN(reason.n, TEXT_MAX) });
+        TRY(buf_err(&b));
+        LOCK_SCOPE(&r->lock);
+        if (r->fd < 0)
+                TRY(store_scratch(r->store, &r->fd));
+        TRY(flow_scratch_crypt(&r->key, r->size, b.p, b.n));
+        TRY_WRAP(file_pwrite_full(r->fd, b.p, b.n, (int64_t)r->size), "record a failed object");
+        r->size += b.n;
+        atomic_fetch_add(&r->counts[TRANSFORM_FAILED], 1);
+        return NULL;
+}
+
+/* ---- reading ---- */
+
+struct found {
+        struct transform_report *report;
+        struct job_snap snap;
+};
+
+static struct err *take(void *arg, const struct job_snap *snap, void *result)
+{
+        struct found *f = arg;
+        f->snap = *snap;
+        f->report = result;
+        if (f->report != NULL)
+                atomic_fetch_add(&f->report->refs, 1);
+        return NULL;
+}
+
+static struct err *read_page(struct transform_report *r, uint64_t from, size_t most,
+                             struct buf *page, uint64_t *ret_size)
+{
+        LOCK_SCOPE(&r->lock);
+        size_t n = from < r->size ? (size_t)MIN(r->size - from, (uint64_t)most) : 0;
+        *ret_size = r->size;
+        if (n == 0)
+                return NULL;
+        if (buf_reserve(page, n) == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(file_pread_full(r->fd, page->p, n, (int64_t)from));
+        page->n = n;
+        return flow_scratch_crypt(&r->key, from, page->p, n);
+}
+
+static struct err *write_failures(const struct found *f, uint64_t from, size_t most,
+                                  struct json_w *w)
+{
+        AUTO_BUF struct buf page = BUF_INIT;
+        char bucket[192];
+        uint64_t size, next = from;
+        TRY(read_page(f->report, from, most > 0 ? MIN(MAX(most, PAGE_MIN), PAGE_MAX) : 0, &page,
+                      &size));
+        jw_array(w, "failures");
+        for (struct buf_reader in = buf_reader_of(buf_str(&page)); in.p != in.end;) {
+                struct str name = buf_get_lstr(&in), reason = buf_get_lstr(&in);
+                if (in.bad) /* the page ends inside this one */
+                        break;
+                jw_object(w, NULL);
+                jw_strf(w, "obj_name", "%s/" STR_FMT, bck_text(&f->snap.src, bucket),
+                        STR_ARG(name));
+                jw_str(w, "msg", reason);
+                jw_int(w, "ecode", 500);
+                jw_object_end(w);
+                next = from + (uint64_t)((const char *)in.p - page.p);
+        }
+        jw_array_end(w);
+        if (page.n > 0 && next == from)
+                return err_new(ERR_INVALID, "\"after\" is not a position in this list of failures");
+        if (next < size)
+                jw_uint(w, "next", next);
+        return NULL;
+}
+
+struct err *transform_report_write(struct jobs *js, struct str id, uint64_t from, size_t most,
+                                   struct json_w *w)
+{
+        static const char *const kinds[] = { "etl-bck", "etl-listrange" };
+        static const char *const names[TRANSFORM_COUNTS] = { "transformed", "unchanged", "dropped",
+                                                             "skipped", "failed" };
+        struct found f = { .report = NULL };
+        char uname[192];
+        for (size_t i = 0; i < ARRAY_LEN(kinds) && f.report == NULL; i++)
+                err_free(jobs__with_result(js, kinds[i], id, take, &f));
+        if (f.report == NULL)
+                return NULL;
+        jw_object(w, "report");
+        jw_cstr(w, "source", bck_uname(&f.snap.src, uname));
+        jw_cstr(w, "prefix", f.report->prefix);
+        jw_bool(w, "running", f.snap.end_ns == 0 && !f.snap.idle);
+        jw_bool(w, "aborted", f.snap.aborted);
+        for (unsigned i = 0; i < TRANSFORM_COUNTS; i++)
+                jw_uint(w, names[i], atomic_load(&f.report->counts[i]));
+        struct err *e = write_failures(&f, from, most, w);
+        jw_object_end(w);
+        unref(f.report);
+        return e;
+}
