@@ -272,7 +272,7 @@ enum orlop_code orlop_head(struct orlop *h, const struct orlop_bucket *b, const 
 /* Removes an object; NOT_FOUND if absent. */
 enum orlop_code orlop_remove(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_error *ret_error);
 /* The next two calls change an object only if it still has `etag`, from orlop_head(). Otherwise they return CONFLICT with
- * the status 412. On a cluster of an earlier release, the check is atomic only if S3 serves this bucket and token.
+ * the status 412.
  * UNSUPPORTED: the cluster, or the store behind it, cannot enforce the condition. */
 
 /* Like orlop_put(), but not repeated after a lost response. A null `etag` requires that the object is absent. `custom` is as

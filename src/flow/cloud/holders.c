@@ -1,5 +1,4 @@
-/* flow/cloud/holders.c: see holders.h. Both calls require feature level 7, as
- * replicated caches do.
+/* flow/cloud/holders.c: see holders.h.
  *
  *   GET  /data/cache/room?bid&size  → nothing, or NO_SPACE
  *   POST /data/cache/evict?bid&name → nothing */

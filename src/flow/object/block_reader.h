@@ -1,5 +1,5 @@
 /* flow/object/block_reader.h (inside flow): reads data that other targets store through this node's cache.
- * It requires feature level 7. Threads: workers. */
+ * Threads: workers. */
 #ifndef ORLOP_FLOW_OBJECT_BLOCK_READER_H
 #define ORLOP_FLOW_OBJECT_BLOCK_READER_H
 

@@ -1,5 +1,5 @@
 /* flow/object/current.h (inside flow): asks an object's owner which version is current, for a read that
- * another node serves. Concurrent readers share a question. It requires feature level 7. Threads: workers.
+ * another node serves. Concurrent readers share a question. Threads: workers.
  *
  *   GET /data/current?bid&name → one parcel record */
 #ifndef ORLOP_FLOW_OBJECT_CURRENT_H

@@ -2,7 +2,7 @@
  *
  * A target keeps replaced data for PIN_GRACE_NS in any case, so a short read costs no call. Once a second, each
  * node sends the ids of its older readers to their targets. These then keep the data until the id is no longer
- * sent, or the node has been silent for a minute. It requires feature level 7. Any thread. */
+ * sent, or the node has been silent for a minute. Any thread. */
 #ifndef ORLOP_FLOW_OWN_PINS_H
 #define ORLOP_FLOW_OWN_PINS_H
 

@@ -6,8 +6,8 @@
  * the document in the state and starts its part by itself; where there is none, or it does not hold the names, the
  * start fails.
  *
- * Long lists of names have documents of their own (name_docs.h). If there is no room for those, and below feature
- * level 7, the job cannot resume: each target gets the names that it owns, and the document is written
+ * Long lists of names have documents of their own (name_docs.h). If there is no room for those,
+ * the job cannot resume: each target gets the names that it owns, and the document is written
  * when all have them, so that nobody takes it for one whose names are lost. */
 #define LOG_FOLDER "jobs"
 #include "jobs/core/launch.h"
