@@ -46,6 +46,7 @@ struct batch_entry {
         struct content *failed_copy; /* stays open until the batch ends */
         struct batch_place place;    /* set at both targets if the owner accepted it */
 };
+/* The API reserves the memory of a batch before it opens it. */
 _Static_assert(sizeof(struct batch_entry) <= FLOW_BATCH_ENTRY_COST, "callers reserve this much");
 struct flow_batch {
         struct node *node;
