@@ -2,9 +2,11 @@
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
 #include "api/dispatch.h"
+#include "api/hub/hub.h"
 #include "api/machines.h"
 #include "api/request/ask.h"
 #include "api/request/lend.h"
+#include "api/request/relay.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/state.h"
@@ -36,20 +38,43 @@ static bool is_about_target(const struct api_req *r)
                str_eq(http_req_header(r->rq, STR("Ais-Node-Id")), str_of(s->target->id));
 }
 
-static struct err *answer(struct rpc_req *rq)
+/* A request for the path that follows the mount. */
+static struct err *request_new(struct rpc_req *rq, const char *mount, struct api_req **ret)
 {
         struct api *a = rq->ctx;
         if (!atomic_load(&a->ready))
                 return err_static(ERR_STARTING);
-        rq->http->path = str_skip(rq->http->path, sizeof("/api") - 1);
+        rq->http->path = str_skip(rq->http->path, strlen(mount));
         const struct snapshot *snap = cluster_pin(a->node->cluster);
         struct api_req *r = api__request_new(a, rq->http, rq->resp, snap);
         if (r == NULL) {
                 cluster_unpin(snap);
                 return err_static(ERR_NO_MEMORY);
         }
-        r->internal = r->at_once = true;
         r->caller = caller_of(r, rq->peer_id);
+        *ret = r;
+        return NULL;
+}
+
+/* See request/relay.h. */
+static struct err *answer_relayed(struct rpc_req *rq)
+{
+        struct api_req *r = NULL;
+        TRY(request_new(rq, RELAY_MOUNT, &r));
+        r->internal = r->relayed = true;
+        rq->http->patient = true; /* the other node judges its client */
+        struct err *e = str_starts(rq->http->path, STR(HUB_PLACES)) ? hub_serve(r) : api__dispatch(r);
+        if (e != NULL || r->take == NULL) /* else the rest is done when the body is here */
+                api__core_finish(r, e);
+        return NULL;
+}
+
+static struct err *answer(struct rpc_req *rq)
+{
+        struct api_req *r = NULL;
+        TRY(request_new(rq, "/api", &r));
+        r->internal = !r->by_gateway || http_req_header(rq->http, STR("Orlop-Client")).p == NULL;
+        r->at_once = true;
         if (is_about_target(r))
                 r->role_target = true;
         struct err *e = api__dispatch(r);
@@ -59,10 +84,7 @@ static struct err *answer(struct rpc_req *rq)
         }
         if (e != NULL)
                 api_reply_err(r, e);
-        AUTO_SNAPSHOT const struct snapshot *after = cluster_pin(a->node->cluster);
-        http_resp_headerf(rq->resp, "Orlop-Status", "%d", rq->resp->status);
-        http_resp_headerf(rq->resp, "Orlop-Index", "%lu", (unsigned long)after->index);
-        http_resp_status(rq->resp, 200);
+        api__wrap_response(r);
         api__request_end(r);
         return NULL;
 }
@@ -75,11 +97,19 @@ static struct err *answer(struct rpc_req *rq)
         ROW("GET", where, class), ROW("HEAD", where, class), ROW("PUT", where, class),             \
                 ROW("POST", where, class), ROW("PATCH", where, class), ROW("DELETE", where, class)
 
+#define RELAYED(name, class) { .method = (name), .path = RELAY_MOUNT "/", .prefix = true, .cls = (class), .handle = answer_relayed }
+
 /* What a node tells of itself needs no other node, and so must not wait behind what does. */
 static const struct rpc_route routes[] = {
         METHODS("/api/", POOL_CONTROL),
         METHODS("/api/v1/daemon", POOL_PEER),
         METHODS("/api/v1/health", POOL_PEER),
+        RELAYED("GET", POOL_PEER),
+        RELAYED("HEAD", POOL_PEER),
+        RELAYED("PUT", POOL_PEER),
+        RELAYED("POST", POOL_PEER),
+        RELAYED("PATCH", POOL_PEER),
+        RELAYED("DELETE", POOL_PEER),
         { .method = "POST", .path = "/node/end", .cls = POOL_PEER, .handle = api__leave_end },
         { .method = "GET", .path = "/node/health", .cls = POOL_CONTROL, .handle = report_share_serve },
         { .method = "GET", .path = "/node/machine", .cls = POOL_CONTROL, .handle = machines_serve },

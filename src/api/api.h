@@ -47,6 +47,8 @@ struct api_options {
         bool no_ui;                    /* the web console is not served */
         struct str ui_client;          /* its OpenID Connect client; empty: "orlop". Borrowed for the life of the front */
         bool orchestrated;             /* nodes join by a secret: a lost one is replaced at its address, and nobody is asked */
+        bool is_gateway;
+        uint64_t s3_redirect;          /* see state.h */
         void (*shutdown)(void *arg);   /* asks the daemon to end; after the answer has left */
         void *shutdown_arg;
         /* bytes that requests in progress may hold together; 0: 256 MiB */

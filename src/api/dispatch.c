@@ -18,8 +18,10 @@
 #include "api/request/browser.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/gateway.h"
 #include "api/request/rate.h"
 #include "api/request/redirect.h"
+#include "api/request/relay.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
@@ -151,7 +153,7 @@ static struct err *check_object(struct api_req *r)
 static struct err *check_role(struct api_req *r, struct str resource)
 {
         bool read = r->rq->method == HTTP_GET || r->rq->method == HTTP_HEAD;
-        if (r->snap->proxy != NULL || r->internal)
+        if (r->snap->proxy != NULL || r->internal || r->api->is_gateway)
                 return NULL;
         if (str_eq(resource, STR("objects")) || str_eq(resource, STR("ml")) || str_eq(resource, STR("health")) ||
             str_eq(resource, STR("metrics")))
@@ -193,8 +195,21 @@ static enum api_op op_of(struct api_req *r, const struct api_route *row)
         return appends ? API_OP_APPEND : api__op_of_method(r->rq->method);
 }
 
+static struct err *run(struct api_req *r, const struct api_route *row)
+{
+        r->cause = (struct change_cause){ .user = api__asker(r), .address = api__asker_address(r), .request = r->rq->id,
+                                          .client = row->needs & NEED_OBJECT ? r->rq : NULL, .map = r->map };
+        if (r->relayed)
+                (void)str_u64(http_req_header(r->rq, STR("Orlop-Epoch")), &r->cause.sent);
+        CAUSE_SCOPE(r->cause);
+        if ((row->needs & NEED_OBJECT) && r->relay != RELAY_NEVER)
+                return api__relay_object(r, row->fn, api__object_nearby);
+        return api__core_outcome(r, row->fn(r));
+}
+
 struct err *api__dispatch(struct api_req *r)
 {
+        r->relay = r->internal ? RELAY_NEVER : api__relay_wanted(r->snap, r->rq);
         TRY(api__parse_target(r));
         struct str resource = r->nitems ? r->items[0] : STR("/");
         bool known = false, method = false, envelope = false;
@@ -228,6 +243,9 @@ struct err *api__dispatch(struct api_req *r)
                 TRY(api__identify(r));
         if (envelope)
                 TRY(api__read_envelope(r, str_eq(resource, STR("buckets")) ? LIST_BODY_MAX : CONTROL_BODY_MAX));
+        TRY(api__check_from_gateway(r, resource));
+        if (api__gateway_passes(r, resource))
+                return api__relay_proxy(r);
         /* A missing bucket is reported before an unknown action (wire). */
         if ((needs & (NEED_BUCKET | NEED_OBJECT)) && r->nitems >= 2)
                 TRY(api__parse_bucket(r));
@@ -237,6 +255,8 @@ struct err *api__dispatch(struct api_req *r)
                         TRY(api__find_bucket(r));
                 return invalid_action(r);
         }
+        if (r->api->is_gateway && (row->needs & NEED_PRIMARY))
+                return api__relay_proxy(r);
         bool done = false;
         r->of_object = row->needs & NEED_OBJECT;
         if (r->of_object) /* so that a refusal by the bucket counts as a failure too */
@@ -261,15 +281,13 @@ struct err *api__dispatch(struct api_req *r)
         if (row->needs & NEED_OBJECT) {
                 TRY(check_object(r));
                 TRY(api__rate_check(r));
-                TRY(api__route_object(r, &done));
+                if (r->relay == RELAY_NEVER)
+                        TRY(api__route_object(r, &done));
                 api__count_asked(r);
         }
         if (done)
                 return NULL;
-        r->cause = (struct change_cause){ .user = api__asker(r), .address = api__asker_address(r), .request = r->rq->id,
-                                          .client = row->needs & NEED_OBJECT ? r->rq : NULL, .map = r->map };
-        CAUSE_SCOPE(r->cause);
-        struct err *e = api__core_outcome(r, row->fn(r));
+        struct err *e = run(r, row);
         if (err_code(e) == ERR_NOT_PRIMARY && (row->needs & NEED_PRIMARY))
                 return api__relay_again(r, e);
         return e;
@@ -283,9 +301,33 @@ static void override_method(struct http_req *rq)
                 rq->method = HTTP_GET;
 }
 
+/* These describe this process, and must respond while it has no contact with its cluster. */
+static bool is_probe(struct str path)
+{
+        return str_eq(path, STR("/v1/health")) || str_eq(path, STR("/metrics")) || str_eq(path, STR("/v1/metrics"));
+}
+
+/* Takes e. */
+static void refuse_unjudged(struct api *api, struct http_req *rq, struct http_resp *rs, struct err *e)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(api->node->cluster);
+        char text[512];
+        if (s3_wants(snap, rq->path)) {
+                s3_refuse_with(api, rq, rs, e);
+                return;
+        }
+        api__core_refuse(api, rq, rs, e->code, err_text(e, text, sizeof(text)));
+        err_free(e);
+}
+
 void api__core_handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         struct api *api = ctx;
+        struct err *e = is_probe(rq->path) ? NULL : api__gateway_admit(api);
+        if (e != NULL) {
+                refuse_unjudged(api, rq, rs, e);
+                return;
+        }
         const struct snapshot *snap = cluster_pin(api->node->cluster);
         bool hub = hub_wants(snap, rq->path, s3_wants(snap, rq->path)) && !s3_astray(rq);
         bool console = console_wants(api, snap, rq, s3_wants(snap, rq->path)) && !s3_astray(rq);
@@ -306,7 +348,7 @@ void api__core_handle(void *ctx, struct http_req *rq, struct http_resp *rs)
                 cluster_unpin(snap);
                 return;
         }
-        struct err *e = hub ? hub_serve(r) : console ? console_serve(r) : api__dispatch(r);
+        e = hub ? hub_serve(r) : console ? console_serve(r) : api__dispatch(r);
         if (e != NULL || r->take == NULL) /* else the rest is done when the body is here */
                 api__core_finish(r, e);
 }

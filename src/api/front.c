@@ -83,6 +83,8 @@ struct err *api_new(const struct api_options *o, struct api **ret)
         a->ui_client = o->ui_client.n > 0 ? o->ui_client : STR("orlop");
         a->state_dir = o->state_dir;
         a->orchestrated = o->orchestrated;
+        a->is_gateway = o->is_gateway;
+        a->s3_redirect = o->s3_redirect;
         a->log_dir = o->log_dir;
         a->shutdown = o->shutdown;
         a->shutdown_arg = o->shutdown_arg;
@@ -219,6 +221,19 @@ void api_authn_at(struct api *a, const char *url)
         str_copy(a->authn_url, sizeof(a->authn_url), str_of(url));
 }
 
+static struct err *start_member_tasks(struct api *a)
+{
+        if (cluster_rpc(a->node->cluster) != NULL)
+                TRY(api__leave_start(a, &a->leave));
+        TRY(api__s3_events_start(a->s3_events, a));
+        TRY(flow_sites_start(a->node));
+        TRY(removed_care_start(a->node, &a->removed));
+        TRY(job_rights_start(a));
+        TRY(flow_orphans_start(a->node, &a->orphans));
+        TRY(report_counts_new(a->node->cluster, &a->counts));
+        return report_monitor_start(a);
+}
+
 struct err *api_ready(struct api *a, struct jobs *jobs, const char *url, struct http_server *s)
 {
         struct str rest = str_of(url), host;
@@ -237,26 +252,22 @@ struct err *api_ready(struct api *a, struct jobs *jobs, const char *url, struct 
         if (a->node->store != NULL)
                 store_set_batch_hook(a->node->store, api__hot_flush, a);
         cluster_watch(a->node->cluster, on_snapshot, a);
-        if (cluster_rpc(a->node->cluster) != NULL)
-                TRY(api__leave_start(a, &a->leave));
-        TRY(api__s3_events_start(a->s3_events, a));
-        TRY(flow_sites_start(a->node));
         TRY(api__s3_logs_start(a, &a->s3_logs));
-        TRY(removed_care_start(a->node, &a->removed));
-        TRY(job_rights_start(a));
-        TRY(flow_orphans_start(a->node, &a->orphans));
         if (a->audit != NULL)
                 audit_name_people(a->audit, a->node->cluster);
         TRY(last_use_start(api__tokens_uses(a->tokens), a->node->cluster));
-        TRY(report_counts_new(a->node->cluster, &a->counts));
-        TRY(report_monitor_start(a));
+        if (!a->is_gateway)
+                TRY(start_member_tasks(a));
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(a->node->cluster);
         api__tokens_follow(a->tokens, snap->config);
         traffic_follow(a->traffic, snap->config);
         tracing_follow(a->tracing, snap);
         atomic_store(&a->ready, true);
-        log_info("serving %s: cluster %s, proxy %s, target %s, %zu buckets", url, snap->uuid, id_of(snap->proxy),
-                 id_of(snap->target), snap->bucket_count);
+        if (a->is_gateway)
+                log_info("serving %s: cluster %s, gateway %s, %zu buckets", url, snap->uuid, snap->member_id, snap->bucket_count);
+        else
+                log_info("serving %s: cluster %s, proxy %s, target %s, %zu buckets", url, snap->uuid, id_of(snap->proxy),
+                         id_of(snap->target), snap->bucket_count);
         return NULL;
 }
 

@@ -26,6 +26,7 @@
 #include "api/request/loop.h"
 #include "api/request/redirect.h"
 #include "api/request/redirect_sign.h"
+#include "api/request/relay.h"
 #include "api/request/tokens.h"
 #include "api/s3/front.h"
 #include "api/request/traffic.h"
@@ -178,6 +179,8 @@ static bool redirect_away(struct api *a, struct http_req *rq, struct http_resp *
                               .path = rq->path, .query = rq->query, .hops = w->hops + 1,
                               .may = api__tokens_asked(a->tokens, hot_snapshot(rq)) ? access : 0,
                               .user = rq->about.user, .parameter = w->spread ? ROUTE_HOT : NULL };
+        if (api__relay_wanted(hot_snapshot(rq), rq) != RELAY_NEVER)
+                return false;
         if (memchr(rq->path.p, '+', rq->path.n) != NULL || !api__redirect(a, hot_snapshot(rq), rq, rs, &d))
                 return false;
         api__count_hot_asked(a, rq, b, api__op_of_method(rq->method));
@@ -470,6 +473,8 @@ enum http_next api__hot_on_loop(void *ctx, struct http_req *rq, struct http_resp
         }
         if (UNLIKELY(rq->client != NULL) && h != NULL)
                 certificates_recall(a->certificates, cluster_snapshot_cached(a->node->cluster, &h->snap)->seq, rq);
+        if (a->is_gateway) /* it judges no request before api__gateway_admit() */
+                return *ret_class == POOL_UPLOAD ? receive_message(ctx, rq, rs) : HTTP_WORKER;
         if (rq->method == HTTP_GET)
                 next = hot_get(ctx, rq, rs);
         else if (rq->method == HTTP_PUT)

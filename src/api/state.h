@@ -55,6 +55,8 @@ struct api {
         struct tls_ctx *tls;
         const char *state_dir, *log_dir; /* may be null */
         bool orchestrated;
+        bool is_gateway;
+        uint64_t s3_redirect; /* S3 GETs of at least so many bytes are redirected (s3/redirect.h); 0: none */
         char public_url[128], host[64], port[16];
         struct str s3_listen; /* empty: S3 has no port of its own */
         char s3_url[128]; /* what clients of S3 are told */
@@ -85,9 +87,9 @@ struct api {
         bool no_ui;               /* see console/serve.h */
         struct str ui_client;
         struct json_t *own_keys; /* access keys of this node's file and environment, by user. Immutable */
-        bool s3_require_user;    /* keys that have neither a user nor a policy are refused */
+        atomic_bool s3_require_user;    /* keys that have neither a user nor a policy are refused */
         bool public_bucket_metrics; /* metrics name buckets even to clients without a token */
-        bool s3_no_v2;           /* requests signed by version 2 are refused */
+        atomic_bool s3_no_v2;           /* requests signed by version 2 are refused */
         struct tokens *tokens;   /* who may ask for what, see tokens.h */
         struct token_keys *token_keys; /* the cluster's own */
         struct certificates *certificates; /* of clients */

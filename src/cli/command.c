@@ -229,6 +229,13 @@ static const struct cli_option can_options[] = {
         { 0 },
 };
 static const struct cli_option token_options[] = {
+        { 0, "ttl", "DURATION", "token lifetime (default 1h; for gateways: unlimited)", CLI_NOTHING },
+        { 0, "uses", "N", "number of nodes that can join with the token (default 1)", CLI_NOTHING },
+        { 0, "role", "gateway", "admit any number of gateways, and no nodes", CLI_NOTHING },
+        { 0, "revoke", "WHICH", "shut out the gateways of a token; give the token, a gateway's ID, or all", CLI_NOTHING },
+        { 0 },
+};
+static const struct cli_option join_help_options[] = {
         { 0, "ttl", "DURATION", "token lifetime (default 1h)", CLI_NOTHING },
         { 0, "uses", "N", "number of nodes that can join with the token (default 1)", CLI_NOTHING },
         { 0 },
@@ -709,13 +716,14 @@ static const struct cli_command commands[] = {
                      "Where a command takes NODE, give the ID of the node or of its target.",
           .examples = "  orlop cluster nodes",
           .run = cli__run_cluster_nodes },
-        { .name = "cluster token", .synopsis = "", .summary = "create a join token for new nodes",
+        { .name = "cluster token", .synopsis = "", .summary = "create a join token for new nodes or gateways",
           .details = "Anyone who has the token can join the cluster and read all its data. Treat it as a password.",
-          .examples = "  orlopd --cluster-listen 10.0.0.2:9080 --join $(orlop cluster token) /data",
+          .examples = "  orlopd --cluster-listen 10.0.0.2:9080 --join $(orlop cluster token) /data\n"
+                      "  orlop cluster token --role gateway > gateway.token",
           .options = token_options, .run = cli__run_token },
         { .name = "cluster join-help", .synopsis = "", .summary = "create a join token and print the command for a new node",
           .examples = "  orlop cluster join-help --uses 2",
-          .options = token_options, .run = cli__run_join_help },
+          .options = join_help_options, .run = cli__run_join_help },
         { .name = "cluster maintenance start", .synopsis = "NODE...", .summary = "drain nodes but keep them in the cluster",
           .details = "A target in maintenance serves no object requests, and its objects move to the other targets. Stop\n"
                      "it only after it is empty (--wait).",

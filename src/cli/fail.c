@@ -79,6 +79,8 @@ static const char *advice(const struct orlop_error *e)
                         return "check the user name and the password";
                 if (strstr(e->message, "user ") && strstr(e->message, " is disabled"))
                         return "ask an administrator to run \"orlop user enable\"";
+                if (strstr(e->message, "through a gateway"))
+                        return "give the address of a node with --endpoint";
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";
                 return "run \"orlop login USER --save\" (without USER for single sign-on), "

@@ -36,11 +36,63 @@ static void token_json(const struct cli *c, const char *token, int64_t ttl, uint
         cli__json_end(&w);
 }
 
+static void print_gateway_result(const struct cli *c, const char *result, int64_t ttl, bool revoked)
+{
+        struct buf b = BUF_INIT;
+        struct json_w w;
+        uint64_t count = 0;
+
+        if (!c->json) {
+                printf("%s%s\n", revoked ? "gateway tokens revoked: " : "", result);
+                return;
+        }
+        cli__json_begin(c, &w, &b);
+        if (revoked && str_u64(str_of(result), &count)) {
+                jw_uint(&w, "revoked", count);
+        } else {
+                jw_cstr(&w, "token", result);
+                jw_int(&w, "ttl_ns", ttl);
+        }
+        cli__json_end(&w);
+}
+
+static int run_gateway_token(struct cli *c, const struct cli_args *a)
+{
+        AUTO_BUF struct buf value = BUF_INIT;
+        AUTO_FREE char *result = NULL;
+        const char *role = cli_opt(a, "role"), *revoke = cli_opt(a, "revoke");
+        struct json_w w;
+        int64_t ttl = 0;
+        struct err *e = cli_opt_duration(a, "ttl", 0, &ttl);
+
+        if (!e && role && strcmp(role, "gateway") != 0)
+                e = err_new(ERR_INVALID, "--role: expecting gateway; a token without a role admits proxies and targets");
+        if (!e && (cli_opt(a, "uses") || (revoke && cli_opt(a, "ttl"))))
+                e = err_new(ERR_INVALID, "--uses does not apply to gateway tokens, and --ttl does not apply to --revoke");
+        if (e)
+                return cli__usage(a, e);
+        jw_init(&w, &value, false);
+        jw_object(&w, NULL);
+        jw_cstr(&w, "role", "gateway");
+        if (revoke)
+                jw_cstr(&w, "revoke", revoke);
+        else
+                jw_int(&w, "ttl", ttl);
+        jw_object_end(&w);
+        int code = cli__act(c, "POST", "/v1/cluster", NULL, NULL, "orlop-token", "", buf_cstr(&value), &result);
+        if (result)
+                print_gateway_result(c, result, ttl, revoke != NULL);
+        return code;
+}
+
 int cli__run_token(struct cli *c, const struct cli_args *a)
 {
         AUTO_FREE char *token = NULL;
         int64_t ttl;
         uint64_t uses;
+
+        if (cli_opt(a, "role") || cli_opt(a, "revoke"))
+                return run_gateway_token(c, a);
         int code = new_token(c, a, &ttl, &uses, &token);
         if (!token)
                 return code;

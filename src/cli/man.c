@@ -94,6 +94,7 @@ void cli__man(FILE *f)
                    "node\n.TP\n4\nsome of several operations failed\n.TP\n5\nno connection, or a timeout\n.TP\n130\ninterrupted\n");
         fprintf(f, ".SH ENVIRONMENT\n.TP\nORLOP_ENDPOINT, AIS_ENDPOINT\nURL of the cluster, when \\-\\-endpoint is not given; the first that is set is used\n"
                    ".TP\nORLOP_STREAMS\nconnections for one download of 64 MiB or more (default: 4)\n"
+                   ".TP\nORLOP_RELAY\nwith 1, all data goes through the endpoint; otherwise only if the other nodes cannot be reached\n"
                    ".TP\nORLOP_TOKEN, AIS_AUTHN_TOKEN\nbearer token\n.TP\nAIS_AUTHN_TOKEN_FILE\nfile with a bearer token\n.TP\nORLOP_CA_FILE\ncertificates to trust, PEM\n"
                    ".TP\nORLOP_RETRY\nhow long to retry while the cluster is unreachable or busy, such as 2m\n"
                    ".TP\nORLOP_CAREFUL\nwhen set, rm \\-r requires \\-\\-force when there is no terminal\n");

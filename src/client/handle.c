@@ -68,6 +68,17 @@ static struct err *streams_from_environment(struct orlop *h)
         return NULL;
 }
 
+static struct err *relay_from_environment(struct orlop *h)
+{
+        const char *text = pick(NULL, "ORLOP_RELAY", NULL, "0");
+        bool always;
+
+        if (!str_bool(str_of(text), &always))
+                return err_new(ERR_INVALID, "ORLOP_RELAY: expected 1 or 0, not \"%s\"", text);
+        h->relay_until_ns = always ? INT64_MAX : 0;
+        return NULL;
+}
+
 /* Of the user, for servers that ask for one. */
 static struct err *show_certificate(struct orlop *h, const json_t *saved)
 {
@@ -121,6 +132,8 @@ static enum orlop_code open_handle(const struct orlop_options *o, const char *lo
                 e = retry_from_environment(h);
         if (!e)
                 e = streams_from_environment(h);
+        if (!e)
+                e = relay_from_environment(h);
         if (e) {
                 orlop_close(h);
                 enum orlop_code code = client__error_of(ret_error, e);

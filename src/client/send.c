@@ -5,7 +5,10 @@
  *
  * When the endpoint fails, the next one is tried at once; after that the request is repeated as long as the handle's patience lasts. A request
  * that is not idempotent is repeated only after 429, 503 and a target that refuses the connection,
- * which mean that it had no effect. It is sent once an endpoint has shown that it is up. */
+ * which mean that it had no effect. It is sent once an endpoint has shown that it is up.
+ *
+ * A client behind a port-forward or an ingress reaches only its endpoint. So if it cannot connect to the target of a redirect, it asks
+ * the endpoint to relay the request. That one redirects again if it cannot reach the target either. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -16,6 +19,8 @@
 #define REDIRECTS_MAX 5
 #define BUSY_TRIES 4
 #define SPREAD_SILENCE_NS (10 * NS_PER_SEC)
+#define FIRST_CONNECT_NS (3 * NS_PER_SEC) /* to another node, while relaying is still to be tried */
+#define RELAY_NS (300 * NS_PER_SEC)       /* then redirects are tried again */
 #define REPLY_MAX ((size_t)256 << 20)
 #define ERROR_MAX ((size_t)64 << 10)
 
@@ -119,7 +124,17 @@ static bool is_refusal(const struct err *e)
         return e != NULL;
 }
 
-static struct err *send_once(struct orlop *h, const struct client_request *rq, const struct hop *hop, struct feed *feed, struct http_reply **ret)
+static bool always_relays(const struct orlop *h)
+{
+        return clock_mono_ns() < h->relay_until_ns;
+}
+
+static bool is_elsewhere(const struct hop *hop)
+{
+        return hop->at.port != hop->endpoint->at.port || !str_eq(hop->at.host, hop->endpoint->at.host);
+}
+
+static struct err *send_once(struct orlop *h, struct client_request *rq, const struct hop *hop, struct feed *feed, struct http_reply **ret)
 {
         AUTO_BUF struct buf head = BUF_INIT;
         buf_adds(&head, buf_str(&rq->head));
@@ -129,6 +144,8 @@ static struct err *send_once(struct orlop *h, const struct client_request *rq, c
         }
         if (rq->body.p && !str_starts(buf_str(&rq->head), STR("Content-Type:")))
                 buf_adds(&head, STR("Content-Type: application/json\r\n"));
+        if (!is_elsewhere(hop) && (always_relays(h) || rq->asks_relay))
+                buf_printf(&head, "Orlop-Relay: %s\r\n", always_relays(h) ? "always" : "try");
         TRY(buf_err(&head));
         struct http_client_request out = {
                 .method = rq->method,
@@ -146,9 +163,16 @@ static struct err *send_once(struct orlop *h, const struct client_request *rq, c
                 out.body_length = rq->source->length;
                 out.expect_continue = rq->source->length != 0 && (!repeatable || atomic_load(&h->redirects));
         }
-        if (hop->at.port != hop->endpoint->at.port || !str_eq(hop->at.host, hop->endpoint->at.host))
-                client__watch(h, watch_kind_of(rq), &out);
-        return http_client_send(h->http, &out, ret);
+        if (!is_elsewhere(hop))
+                return http_client_send(h->http, &out, ret);
+        client__watch(h, watch_kind_of(rq), &out);
+        out.ret_unsent = &rq->was_unreached;
+        if (!h->has_reached_others && !rq->asks_relay)
+                out.connect_timeout_ns = MIN(h->timeout_ns, FIRST_CONNECT_NS);
+        struct err *e = http_client_send(h->http, &out, ret);
+        if (!rq->was_unreached && !h->has_reached_others)
+                h->has_reached_others = true;
+        return e;
 }
 
 /* Seconds to wait before another try, 0 not to try: only what the server answered before doing anything. */
@@ -256,7 +280,10 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
 {
         AUTO_BUF struct buf target = BUF_INIT;
         struct http_endpoint at = x->at;
-        const char *place = rq->place && !h->has_token ? atomic_load(rq->place) : NULL;
+        bool relays = always_relays(h) || rq->asks_relay;
+        const char *place = rq->place && !h->has_token && !relays ? atomic_load(rq->place) : NULL;
+
+        rq->was_unreached = false;
         if (place)
                 err_free(http_endpoint_parse(str_of(place), &at)); /* it has led there before */
         buf_adds(&target, at.base);
@@ -313,6 +340,18 @@ static enum orlop_code discover(struct orlop *h, const struct endpoint *x)
         return code == ORLOP_CANCELLED ? code : ORLOP_OK; /* the token may lack the right to read the map */
 }
 
+/* After an attempt. True: the next one is the first that asks the endpoint to relay. */
+static bool begins_relay(struct orlop *h, struct client_request *rq, bool was_served_by_endpoint)
+{
+        if (always_relays(h))
+                return false;
+        if (rq->asks_relay && was_served_by_endpoint && !h->has_reached_others)
+                h->relay_until_ns = clock_mono_ns() + RELAY_NS;
+        bool begins = rq->was_unreached && !rq->asks_relay;
+        rq->asks_relay = rq->asks_relay || begins;
+        return begins;
+}
+
 /* *ret stays null when a repeated delete finds nothing. */
 static enum orlop_code send_with_retries(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *error)
 {
@@ -325,6 +364,9 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
                 enum orlop_code code = send_to(h, x, rq, &feed, &elsewhere, ret, error);
                 bool lost = code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT;
                 bool can_resend = !feed.started || rq->source->rewind;
+
+                if (can_resend && code != ORLOP_CANCELLED && begins_relay(h, rq, !elsewhere && !lost && error->status != 503))
+                        continue;
                 if ((!code || error->status != 0 || elsewhere) && code != ORLOP_CANCELLED && discover(h, x)) {
                         http_reply_close(code ? NULL : *ret);
                         return client__error(error, ORLOP_CANCELLED, "cancelled");

@@ -5,6 +5,7 @@
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
+#include "cluster/member/gateway.h"
 #include "cluster/member/member.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/files.h"
@@ -217,20 +218,13 @@ static struct err *open_all(struct cluster *c, const struct cluster_opts *o)
         return e;
 }
 
-struct err *cluster_open(const struct cluster_opts *opts, struct cluster **ret)
+/* Null when out of memory. */
+static struct cluster *cluster_new(void)
 {
-        ASSERT_MAY_BLOCK();
         struct cluster *c = calloc(1, sizeof(*c));
         if (!c)
-                return err_static(ERR_NO_MEMORY);
+                return NULL;
         c->dir = c->lock = -1;
-        c->feature_level = opts->old_level ? MAX(MIN(opts->feature_level, FEATURE_LEVEL), FEATURE_LEVEL_8) : FEATURE_LEVEL;
-        if (opts->old_level && opts->feature_level < c->feature_level)
-                log_warn("--feature-level %llu is older than this release supports, so level %llu is used: remove the option",
-                         (unsigned long long)opts->feature_level, (unsigned long long)c->feature_level);
-        c->migrate = opts->migrate;
-        c->config_base = opts->config_base;
-        c->config_arg = opts->config_arg;
         mutex_init(&c->change, "cluster.change", RANK_CLUSTER);
         mutex_init(&c->publish, "cluster.publish", RANK_CLUSTER_PUBLISH);
         mutex_init(&c->pin, "cluster.pin", RANK_LEAF);
@@ -239,6 +233,36 @@ struct err *cluster_open(const struct cluster_opts *opts, struct cluster **ret)
         mutex_init(&c->wait, "cluster.wait", RANK_LEAF);
         cond_init(&c->news);
         cluster__gate_init(&c->gate);
+        return c;
+}
+
+struct err *cluster_gateway_new(const struct gateway_opts *o, struct cluster **ret)
+{
+        struct cluster *c = cluster_new();
+        if (c == NULL)
+                return err_static(ERR_NO_MEMORY);
+        c->feature_level = FEATURE_LEVEL;
+        struct err *e = cluster__gateway_open(c, o);
+        if (e != NULL)
+                cluster_close(c);
+        else
+                *ret = c;
+        return e;
+}
+
+struct err *cluster_open(const struct cluster_opts *opts, struct cluster **ret)
+{
+        ASSERT_MAY_BLOCK();
+        struct cluster *c = cluster_new();
+        if (!c)
+                return err_static(ERR_NO_MEMORY);
+        c->feature_level = opts->old_level ? MAX(MIN(opts->feature_level, FEATURE_LEVEL), FEATURE_LEVEL_8) : FEATURE_LEVEL;
+        if (opts->old_level && opts->feature_level < c->feature_level)
+                log_warn("--feature-level %llu is older than this release supports, so level %llu is used: remove the option",
+                         (unsigned long long)opts->feature_level, (unsigned long long)c->feature_level);
+        c->migrate = opts->migrate;
+        c->config_base = opts->config_base;
+        c->config_arg = opts->config_arg;
         struct err *e = open_all(c, opts);
         if (e) {
                 cluster_close(c);
@@ -252,6 +276,7 @@ void cluster_close(struct cluster *c)
 {
         if (!c)
                 return;
+        cluster__gateway_close(c);
         cluster__many_close(c);
         cluster__views_drop(c);
         cluster_unpin(c->current);

@@ -70,7 +70,7 @@ static bool is_role(struct str s)
 static struct err *check_flags(const struct settings *s)
 {
         if (!is_role(s->role))
-                return err_new(ERR_INVALID, "--role: expecting both, proxy or target, not \"" STR_FMT "\"",
+                return err_new(ERR_INVALID, "--role: expecting both, proxy, target or gateway, not \"" STR_FMT "\"",
                                STR_ARG(s->role));
         if (s->label.n > 0 && !cluster_label_check(s->label))
                 return err_new(ERR_INVALID, "--label: expecting up to %d printable characters without blanks, such as zone=a", CLUSTER_LABEL_MAX);

@@ -18,6 +18,7 @@
 
 #define SECRET_TEXT "ORLOP_JOIN_SECRET_TEXT" /* for who can give no file */
 #define SECRET_MAX 4096
+#define TOKEN_MAX 65536
 #define AGAIN_MS 300
 
 static struct err *read_secret(struct settings *s)
@@ -34,9 +35,37 @@ static struct err *read_secret(struct settings *s)
         return buf_err(&text);
 }
 
+static struct err *read_token(struct settings *s)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        if (s->join_file.n == 0)
+                return NULL;
+        if (s->join.n > 0)
+                return err_new(ERR_INVALID, "--join and --join-file cannot be combined");
+        TRY_WRAP(secret_read_private(s->join_file.p, TOKEN_MAX, &text), "--join-file %s", s->join_file.p);
+        s->join = str_arena(&s->arena, buf_str(&text));
+        explicit_bzero(text.p, text.n);
+        return s->join.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* With a token, --discover only adds addresses. */
+static struct err *check_gateway(const struct settings *s)
+{
+        bool has_secret = s->join_secret_text.n > 0;
+        if (has_secret && s->join.n > 0)
+                return err_new(ERR_INVALID, "a gateway joins with a token or with the join secret: remove one of them");
+        if (s->join.n > 0 || (has_secret && s->discover.n > 0))
+                return NULL;
+        return err_new(ERR_INVALID, "--role gateway requires --join-file FILE with a token from \"orlop cluster token --role gateway\", "
+                                    "or --join-secret FILE and --discover NAME:PORT");
+}
+
 struct err *finding_secret(struct settings *s)
 {
         TRY(read_secret(s));
+        TRY(read_token(s));
+        if (settings_is_gateway(s))
+                return check_gateway(s);
         struct str secret = s->join_secret_text;
         if (s->discover.n > 0 && s->join_secret.n == 0 && secret.n == 0)
                 return err_new(ERR_INVALID, "--discover requires --join-secret FILE");
@@ -51,8 +80,7 @@ struct err *finding_secret(struct settings *s)
                        DISCOVER_SECRET_MIN);
 }
 
-/* Until the next question; false: the process is to end. */
-static bool wait_a_little(void)
+bool finding_pause(void)
 {
         const struct timespec t = { .tv_nsec = AGAIN_MS * 1000000L };
         sigset_t ends;
@@ -68,7 +96,7 @@ static struct err *ask_until_known(struct discover *d, struct buf *token)
                 TRY(discover_round(d, &done, token));
                 if (done)
                         return NULL;
-                if (!wait_a_little())
+                if (!finding_pause())
                         return err_new(ERR_CANCELLED, "stopped while looking for a cluster");
         }
 }

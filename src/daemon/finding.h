@@ -13,4 +13,7 @@ MUST_CHECK struct err *finding_cluster(struct settings *s, const char *state_dir
 /* Checks --discover and --expect without a look-up. INVALID. */
 MUST_CHECK struct err *finding_check(const struct settings *s);
 
+/* Pauses before the next attempt to reach a cluster. False: the process is to end. */
+bool finding_pause(void);
+
 #endif

@@ -70,6 +70,8 @@ static struct err *choose(const struct settings *s, const json_t *copy, struct h
 static void read_copy(const char *home, char path[static PATH_MAX], json_t **ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;
+        if (home == NULL)
+                return;
         snprintf(path, PATH_MAX, "%s/" COPY, home);
         struct err *e = file_read_all(AT_FDCWD, path, COPY_MAX, &b);
         err_free(e != NULL ? e : json_parse(buf_str(&b), COPY_MAX, ret));
@@ -104,6 +106,16 @@ struct err *https_open(const struct settings *s, const char *home, struct renewa
                         s->tls_client_ca.n > 0
                                 ? "--tls-client-ca"
                                 : "net.http.client_ca_tls (--tls-client-ca overrides it)");
+}
+
+bool https_requires_certificates(const struct settings *s, const char *home)
+{
+        AUTO_JSON json_t *copy = NULL;
+        char path[PATH_MAX];
+        struct https h;
+        read_copy(home, path, &copy);
+        AUTO_ERR struct err *e = choose(s, copy, &h);
+        return e == NULL && h.cert.n > 0 && h.auth == TLS_AUTH_REQUIRE_VERIFIED;
 }
 
 static json_t *section_of(const struct config *c, const char *section)

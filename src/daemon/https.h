@@ -18,4 +18,7 @@ MUST_CHECK struct err *https_open(const struct settings *s, const char *home,
 MUST_CHECK struct err *https_save(const struct settings *s, const char *home,
                                   const struct config *c, bool *ret_changed);
 
+/* Whether https_open() makes clients show a certificate. In both, `home` is null for a gateway, which has no copy. */
+bool https_requires_certificates(const struct settings *s, const char *home);
+
 #endif

@@ -101,6 +101,7 @@ struct err *options_check_places(const struct settings *s)
         TRY_WRAP(check_address(s->s3_listen), "--s3-listen");
         TRY_WRAP(check_address(s->authn_listen), "--authn-listen");
         TRY_WRAP(check_writable(s->log_dir), "--log-dir");
+        TRY_WRAP(check_writable(s->cache), "--cache");
         if (s->audit.n == 0)
                 return NULL;
         TRY(audit_check(s->audit.p));

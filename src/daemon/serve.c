@@ -26,6 +26,7 @@
 #include "daemon/disks.h"
 #include "daemon/ending.h"
 #include "daemon/finding.h"
+#include "daemon/gateway.h"
 #include "daemon/https.h"
 #include "daemon/left.h"
 #include "daemon/load_monitor.h"
@@ -39,6 +40,7 @@
 #include "etl/etl.h"
 #include "flow/accounts/holders.h"
 #include "flow/crypt/master_keys.h"
+#include "flow/host/cache.h"
 #include "flow/own/owner.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/withdraw.h"
@@ -84,7 +86,7 @@ struct service {
         char url[160], s3_url[160], authn_url[160];
         struct etl_launcher *launcher; /* null: no ETL */
         struct backend_helper *helper; /* null: no credential_process */
-        const char *home;          /* the directory with this node's state: one of the settings' */
+        const char *home;          /* the directory with this node's state: one of the settings'; null in a gateway */
         char state_path[PATH_MAX]; /* the same, absolute */
         struct left left;
         _Atomic int64_t stopped_reader_ns; /* the server reads it */
@@ -373,6 +375,11 @@ static struct err *open_cluster(struct service *v)
         TRY(public_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(s3_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(authn_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
+        if (settings_is_gateway(v->set)) {
+                TRY(gateway_join(v->set, v->pool, &v->node.cluster));
+                cluster_watch(v->node.cluster, on_change, v);
+                return NULL;
+        }
         o.addr[CLUSTER_NET_DATA] = o.addr[CLUSTER_NET_CONTROL] = o.addr[CLUSTER_NET_PUBLIC];
         struct err *e = open_state(v, &o);
         if (err_code(e) == ERR_LEFT) {
@@ -459,6 +466,15 @@ static struct err *open_store(struct service *v)
         return NULL;
 }
 
+static struct err *open_host_cache(struct service *v)
+{
+        const struct host_cache_options o = { .memory = v->shares.cache,
+                                              .dir = v->set->cache.n > 0 ? v->set->cache.p : NULL,
+                                              .disk_bytes = v->shares.disk_cache };
+        v->node.scratch_dir = v->state_path;
+        return err_wrap(flow_host_cache_new(&o, &v->node.host), "--cache " STR_FMT, STR_ARG(v->set->cache));
+}
+
 static struct err *make_dir(const char *path)
 {
         struct err *e = file_mkdir_all(path, 0700);
@@ -478,14 +494,19 @@ static struct err *enter_sandbox(const struct settings *s, enum sandbox_mode mod
                 TRY(owner_check(s->dirs[n].p));
                 paths[n] = s->dirs[n].p;
         }
-        paths[n++] = state_dir(s);
+        if (!settings_is_gateway(s))
+                paths[n++] = state_dir(s);
         if (s->log_dir.n > 0)
                 paths[n++] = s->log_dir.p;
         if (s->audit.n > 0 && str_find_str(s->audit, STR("://")) < 0 && str_copy(audit, sizeof(audit), s->audit))
                 paths[n++] = dirname(audit);
         for (unsigned i = 0; i < n; i++)
                 TRY(make_dir(paths[i]));
-        paths[n++] = PROMOTE_ROOT;
+        paths[n++] = settings_is_gateway(s) ? gateway_scratch_dir() : PROMOTE_ROOT;
+        if (s->cache.n > 0) {
+                err_free(file_mkdir_all(s->cache.p, 0700)); /* the cache judges a failure */
+                paths[n++] = s->cache.p;
+        }
         struct sandbox_options o = { .mode = mode, .paths = paths, .npaths = n };
         return err_wrap(sandbox_enter(&o, ret), "enter the sandbox (--sandbox off disables it)");
 }
@@ -511,6 +532,19 @@ static struct err *find_home(struct service *v)
         return cluster_home(s->state.n > 0 ? s->state.p : NULL, disks, s->ndirs, &v->home);
 }
 
+static struct err *find_cluster(struct service *v, struct settings *s)
+{
+        if (settings_is_gateway(s)) {
+                str_copy(v->state_path, sizeof(v->state_path), str_of(gateway_scratch_dir()));
+                return NULL;
+        }
+        TRY(finding_cluster(s, v->home, v->pool));
+        TRY(left_begin(s, v->home, &v->left));
+        TRY(cluster_port_new(s, v->home, v->left.here, &v->port));
+        TRY(file_mkdir_all(v->home, 0700));
+        return realpath(v->home, v->state_path) != NULL ? NULL : err_new(ERR_IO, "cannot resolve %s", v->home);
+}
+
 /* Requests ask for the end this way; the main thread is waiting for signals. */
 static void ask_to_end(void *arg)
 {
@@ -522,7 +556,38 @@ static void ask_to_end(void *arg)
 static struct err *save_https(struct service *v, bool *ret_changed)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(v->node.cluster);
-        return https_save(v->set, v->home, snap->config, ret_changed);
+        *ret_changed = false;
+        return v->home != NULL ? https_save(v->set, v->home, snap->config, ret_changed) : NULL;
+}
+
+/* native, s3: which of this node's ports require credentials whatever the configuration says. */
+static struct err *start_member(struct service *v, bool native, bool s3)
+{
+        struct rpc_server *rpc = cluster_port_rpc(v->port);
+        if (v->port != NULL) {
+                unsigned rules = gateway_rules_of(v->set, v->home) | (native ? GATEWAY_ASKS_TOKENS : 0u) | (s3 ? GATEWAY_ASKS_S3 : 0u);
+                TRY(cluster_handover_routes(v->node.cluster));
+                TRY(cluster_gateway_routes(v->node.cluster, rules));
+                TRY(flow_routes(&v->node, rpc));
+                TRY(jobs_join(v->jobs, rpc));
+        } else {
+                TRY(flow_keep_buckets(&v->node, 0));
+        }
+        TRY(api_ready(v->api, v->jobs, v->url, v->server));
+        TRY(cluster_port_start(v->port, &v->node, v->pool, v->shares.peer_loops));
+        TRY(jobs_begin(v->jobs));
+        if (v->port != NULL && v->node.store != NULL)
+                TRY(jobs_withdrawal_start(&v->node, &v->withdrawal));
+        if (v->set->attach_empty_disks && v->node.store != NULL)
+                TRY(disks_attach_empty(&v->empty_disks, &v->node, v->jobs));
+        TRY(api_provision(v->api));
+        return expired_sweep_start(&v->expired, v->node.cluster);
+}
+
+static struct err *start_gateway(struct service *v)
+{
+        TRY(api_ready(v->api, v->jobs, v->url, v->server));
+        return cluster_gateway_start(v->node.cluster);
 }
 
 /* It also loads the master keys. */
@@ -555,9 +620,12 @@ static struct err *describe_api(struct service *v, struct api_options *ret)
         ao.allowed_hosts = s->allowed_hosts;
         ao.s3_require_user = s->s3_require_user;
         ao.public_bucket_metrics = s->public_bucket_metrics;
-        ao.no_ui = s->no_ui;
+        ao.no_ui = s->no_ui || settings_is_gateway(s);
         ao.ui_client = s->ui_client;
         ao.s3_no_v2 = s->s3_no_v2;
+        ao.is_gateway = settings_is_gateway(s);
+        if (s->s3_redirect.n > 0 && (!str_size(s->s3_redirect, &ao.s3_redirect) || ao.s3_redirect == 0))
+                return err_new(ERR_INVALID, "--s3-redirect: expecting a size above 0, such as 1MiB");
         ao.s3_access = environment(settings_key_variable(false));
         ao.s3_secret = environment(settings_key_variable(true));
         ao.first_user = environment("AIS_AUTHN_SU_NAME");
@@ -597,17 +665,13 @@ static struct err *start(struct service *v, struct settings *s)
         struct http_app app;
         for (unsigned i = 0; i < s->ndirs; i++)
                 store_make_room(s->dirs[i].p);
-        TRY(find_home(v));
+        if (!ao.is_gateway)
+                TRY(find_home(v));
         TRY(https_open(s, v->home, &v->renewal, &v->tls));
         ao.tls = v->tls;
         TRY(finding_secret(s));
         ao.orchestrated = s->join_secret_text.n > 0;
-        TRY(finding_cluster(s, v->home, v->pool));
-        TRY(left_begin(s, v->home, &v->left));
-        TRY(cluster_port_new(s, v->home, v->left.here, &v->port));
-        TRY(file_mkdir_all(v->home, 0700));
-        if (realpath(v->home, v->state_path) == NULL)
-                return err_new(ERR_IO, "cannot resolve %s", v->home);
+        TRY(find_cluster(v, s));
         ao.rpc = cluster_port_rpc(v->port);
         TRY(api_new(&ao, &v->api));
         forget("ORLOP_SECRET_KEY");
@@ -646,29 +710,15 @@ static struct err *start(struct service *v, struct settings *s)
                         TRY(open_store(v));
                         flow_follow(&v->node, NULL, snap);
                 } else {
+                        TRY(open_host_cache(v));
                         TRY(flow_start(&v->node));
                 }
         }
         v->node.download_from = s->download_from.n > 0 ? s->download_from.p : NULL;
         TRY(etl_new(&v->node, v->pool, s->etl.n > 0 ? s->etl.p : NULL, v->launcher, &v->node.etl));
         TRY(jobs_new(&v->node, v->pool, &job_kinds, &v->jobs));
-        if (v->port != NULL) {
-                TRY(cluster_handover_routes(v->node.cluster));
-                TRY(flow_routes(&v->node, ao.rpc));
-                TRY(jobs_join(v->jobs, ao.rpc));
-        } else {
-                TRY(flow_keep_buckets(&v->node, 0));
-        }
         v->node.stats.start_mono_ns = clock_mono_ns();
-        TRY(api_ready(v->api, v->jobs, v->url, v->server));
-        TRY(cluster_port_start(v->port, &v->node, v->pool, v->shares.peer_loops));
-        TRY(jobs_begin(v->jobs));
-        if (v->port != NULL && v->node.store != NULL)
-                TRY(jobs_withdrawal_start(&v->node, &v->withdrawal));
-        if (s->attach_empty_disks && v->node.store != NULL)
-                TRY(disks_attach_empty(&v->empty_disks, &v->node, v->jobs));
-        TRY(api_provision(v->api));
-        TRY(expired_sweep_start(&v->expired, v->node.cluster));
+        TRY(ao.is_gateway ? start_gateway(v) : start_member(v, native_always, s3_always));
         TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
         TRY(renewal_start(&v->renewal, v->tls));
         TRY(renewal_start_token_key(&v->key_renewal, v->api));
@@ -687,12 +737,13 @@ static struct err *check(struct service *v, struct settings *s)
         TRY(log_set_levels(STR("warn")));
         TRY(shares_make(s, sysinfo_raise_nofile(), &v->shares));
         TRY(cluster_options_check(&co));
-        TRY(cluster_port_check(s));
+        if (!settings_is_gateway(s))
+                TRY(cluster_port_check(s));
         TRY(finding_check(s));
         TRY(options_check_places(s));
         TRY(pool_new_groups(&v->shares.workers, v->shares.groups, &v->pool));
         TRY(backends_new(&bo, &v->node.backends));
-        TRY(https_open(s, state_dir(s), &v->renewal, &v->tls));
+        TRY(https_open(s, settings_is_gateway(s) ? NULL : state_dir(s), &v->renewal, &v->tls));
         TRY(describe_api(v, &ao));
         ao.audit = NULL; /* a running node may be writing that file */
         TRY(api_new(&ao, &v->api));
@@ -737,7 +788,7 @@ static void stop(struct service *v)
                 finish_requests(v);
         backends_end(v->node.backends);
         bool unused;
-        if (v->node.cluster != NULL)
+        if (v->node.cluster != NULL && v->home != NULL)
                 log_err(LOG_WARN, LOG_FOLDER, save_https(v, &unused),
                         "save the TLS settings for the next start");
         ending_step("leaving the cluster");
@@ -771,6 +822,7 @@ static void stop(struct service *v)
         etl_free(v->node.etl);
         etl_launcher_stop(v->launcher);
         flow_stop(&v->node);
+        flow_host_cache_free(v->node.host);
         cluster_close(v->node.cluster);
         backends_free(v->node.backends);
         backend_helper_stop(v->helper);
@@ -841,7 +893,7 @@ struct err *serve(struct settings *s)
                 notify_manager("STOPPING=1");
         }
         stop(&v);
-        if (v.serving)
+        if (v.serving && v.home != NULL)
                 left_await_hook(v.home);
         if (err_code(e) != ERR_CANCELLED)
                 return e;

@@ -33,8 +33,10 @@ static const struct setting table[] = {
         TEXT("config", "ORLOP_CONFIG", config, "FILE", "JSON file with any of these options; its \"cluster\" member is the initial cluster configuration"),
         TEXT("loops", "ORLOP_LOOPS", loops, "N", "number of event loops (default: one per core); workers, cache and the loops of the cluster port follow it"),
         TEXT("memory", "ORLOP_MEMORY", memory, "SIZE", "memory for requests in progress (default: a quarter of the machine or cgroup)"),
+        TEXT("cache", "ORLOP_CACHE", cache, "DIR", "at a gateway: cache the data that it reads in this directory, across restarts (default: none)"),
         TEXT("cache-size", "ORLOP_CACHE_SIZE", cache_size, "SIZE",
-             "limit of the object cache (default: 64MiB, growing to half of the free memory on machines with 1GiB or more)"),
+             "limit of the object cache (default: 64MiB, growing to half of the free memory on machines with 1GiB or more); "
+             "with --cache, of its disk space (default: half of what is free)"),
         HEADING("Cluster"),
         TEXT("cluster-listen", "ORLOP_CLUSTER_LISTEN", cluster_listen, "HOST:PORT",
              "address for traffic between nodes (default: none, a standalone node)"),
@@ -42,11 +44,13 @@ static const struct setting table[] = {
              "address at which other nodes reach this node (default: from --cluster-listen)"),
         SWITCH("init", "ORLOP_INIT", init, "create a new cluster on the first start"),
         TEXT("join", "ORLOP_JOIN", join, "TOKEN", "join a cluster on the first start, with a token from \"orlop cluster token\""),
+        TEXT("join-file", "ORLOP_JOIN_FILE", join_file, "FILE", "as --join, with the token in this file (mode 0600)"),
         TEXT("join-secret", "ORLOP_JOIN_SECRET", join_secret, "FILE", "shared secret with which nodes can join without a token (mode 0600)"),
         TEXT("discover", "ORLOP_DISCOVER", discover, "NAME:PORT[,…]",
              "find the other nodes through DNS, then join their cluster or form one; requires --join-secret"),
         TEXT("expect", "ORLOP_EXPECT", expect, "N", "minimum number of nodes for --discover to form a cluster; use a majority of the nodes (default 3)"),
-        TEXT("role", "ORLOP_ROLE", role, "both|proxy|target", "role of this node, the same at every start (default both)"),
+        TEXT("role", "ORLOP_ROLE", role, "ROLE",
+             "both, proxy or target, the same at every start (default both); or gateway, which serves the clients on its host"),
         TEXT("label", "ORLOP_LABEL", label, "TEXT", "failure domain of this node, such as zone=a"),
         TEXT("weight", "ORLOP_WEIGHT", weight, "size|equal|N",
              "on the first start: this node's share of the data, such as 4TiB; equal ignores the sizes of nodes and disks (default size)"),
@@ -90,6 +94,8 @@ static const struct setting table[] = {
         TEXT("s3-webhook-token-file", "ORLOP_S3_WEBHOOK_TOKEN_FILE", s3_webhook_token_file, "NAME=FILE[,…]",
              "token that is sent to the webhook NAME"),
         TEXT("s3-domain", "ORLOP_S3_DOMAIN", s3_domain, "NAME[,NAME…]", "domains for virtual-hosted-style requests (BUCKET.NAME)"),
+        TEXT("s3-redirect", "ORLOP_S3_REDIRECT", s3_redirect, "SIZE",
+             "redirect GETs of at least SIZE to the node with the data; all S3 clients must follow redirects; requires feature level 9 (default: off)"),
         SWITCH("s3-no-v2", "ORLOP_S3_NO_V2", s3_no_v2, "refuse requests signed with signature version 2 (HMAC-SHA1)"),
         TEXT("s3-day", "ORLOP_S3_DAY", s3_day, "DURATION", "length of a day in lifecycle rules, for tests (default 24h)"),
         HEADING("Web console"),
@@ -250,6 +256,29 @@ static struct err *read_flags(struct settings *s, int argc, char **argv, bool on
         return NULL;
 }
 
+static bool is_set(const struct settings *s, const struct setting *t)
+{
+        const void *p = (const char *)s + t->offset;
+        return t->kind == SET_TEXT ? ((const struct str *)p)->n > 0 : *(const bool *)p;
+}
+
+static struct err *check_gateway(const struct settings *s)
+{
+        static const char *const for_nodes[] = {
+                "state", "cluster-listen", "cluster-url", "init", "expect", "label", "weight", "non-electable", "peers", "feature-level",
+                "authn-listen", "provision", "s3-webhook", "s3-webhook-token-file", "s3-redirect", "s3-day", "ui-client",
+                "cloud-identity", "cluster-tokens", "download-from", "etl", "local-config", "daemon-id",
+        };
+        for (size_t i = 0; i < ARRAY_LEN(for_nodes); i++)
+                if (is_set(s, find(str_of(for_nodes[i]))))
+                        return err_new(ERR_INVALID, "--%s has no effect with --role gateway: remove it", for_nodes[i]);
+        if (s->cluster != NULL)
+                return err_new(ERR_INVALID, "a gateway cannot configure its cluster: remove \"cluster\" from the configuration file");
+        if (s->ndirs > 0)
+                return err_new(ERR_INVALID, "a gateway stores no objects: remove " STR_FMT ", or write --cache before it", STR_ARG(s->dirs[0]));
+        return NULL;
+}
+
 const char *settings_key_variable(bool secret)
 {
         if (getenv("ORLOP_ACCESS_KEY") == NULL && getenv("ORLOP_SECRET_KEY") == NULL && getenv("MINIO_ROOT_USER") != NULL)
@@ -285,7 +314,13 @@ struct err *settings_read(struct settings *s, int argc, char **argv)
         uint64_t level;
         if (s->feature_level.n > 0 && !str_u64(s->feature_level, &level))
                 return err_new(ERR_INVALID, "--feature-level: expecting a number");
-        if (!s->help && !s->version && s->ndirs == 0)
+        if (s->help || s->version)
+                return NULL;
+        if (settings_is_gateway(s))
+                return check_gateway(s);
+        if (s->cache.n > 0)
+                return err_new(ERR_INVALID, "--cache requires --role gateway");
+        if (s->ndirs == 0)
                 return err_new(ERR_INVALID, "no data directory: give at least one DIR (see --help)");
         return NULL;
 }
@@ -299,6 +334,7 @@ void settings_fini(struct settings *s)
 void settings_usage(FILE *f)
 {
         fputs("usage: orlopd [options] DIR [DIR...]\n"
+              "       orlopd --role gateway --join-file FILE [--cache DIR] [options]\n"
               "       orlopd fsck [--repair | --rebuild] [--accept-loss] DIR [DIR...]\n"
               "       orlopd control inspect|export|recover STATE-DIR\n\n"
               "Runs an Orlop node. Give one DIR per disk; missing directories are created.\n"

@@ -20,6 +20,7 @@ struct settings {
                 join_secret, discover, expect, cloud_identity, cloud_ca, allowed_hosts, trusted_proxies, cluster_tokens;
         struct str join_secret_text; /* what the file of join_secret has (finding.h) */
         struct str ui_client;
+        struct str cache, join_file, s3_redirect;
         bool no_ui, attach_empty_disks, check;
         bool insecure, s3_no_v2, s3_require_user, public_bucket_metrics, init, non_electable, skip_startup, openssl_alone, trusted_network, audit_required, help, version;
         struct str dirs[SETTINGS_DIRS_MAX];
@@ -31,6 +32,11 @@ struct settings {
 MUST_CHECK struct err *settings_read(struct settings *s, int argc, char **argv);
 /* One more directory to store in; copied. ERR_INVALID when there are too many. */
 MUST_CHECK struct err *settings_add_dir(struct settings *s, struct str dir);
+/* Whether the role is that of a gateway. */
+static inline bool settings_is_gateway(const struct settings *s)
+{
+        return str_eq(s->role, STR("gateway"));
+}
 /* Frees. */
 void settings_fini(struct settings *s);
 /* Prints usage, made from the table. */

@@ -14,6 +14,7 @@
 #define ENOUGH (1024 * MIB)     /* from here on workers and cache have their full size */
 #define LEAST_REQUESTS (8 * MIB)
 #define LEAST_CACHE (4 * MIB)
+#define GATEWAY_CACHE (1024 * MIB) /* in memory; it does not grow, because the host's programs need the rest */
 #define LOOPS_MAX 256u
 #define LOOPS_PER_GROUP 8u /* share one group of workers, and one measure of cache */
 #define LOOPS_PER_PEER_LOOP 2u
@@ -59,7 +60,10 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
         unsigned groups = (unsigned)MAX(MIN(loops / LOOPS_PER_GROUP, all / ENOUGH), (uint64_t)1);
         uint64_t requests = all / 4, cache = MIN(64 * MIB * groups, all / 16);
         TRY(size_setting(s->memory, "memory", LEAST_REQUESTS, &requests));
-        TRY(size_setting(s->cache_size, "cache-size", LEAST_CACHE, &cache));
+        uint64_t disk_cache = 0;
+        if (settings_is_gateway(s))
+                cache = MIN(requests / 4, GATEWAY_CACHE);
+        TRY(size_setting(s->cache_size, "cache-size", LEAST_CACHE, s->cache.n > 0 ? &disk_cache : &cache));
         if (all < ENOUGH)
                 sysinfo_save_memory();
         unsigned eighth = (unsigned)MIN(files / 8, (uint64_t)1 << 20);
@@ -72,6 +76,7 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
                 .uploads = MAX(eighth, 8u),
                 .cache = MAX((size_t)cache, (size_t)LEAST_CACHE),
                 .cache_grows = s->cache_size.n == 0 && all >= ENOUGH,
+                .disk_cache = disk_cache,
                 .page_cache = page_cache(all),
                 .groups = groups,
                 .workers = {

@@ -18,12 +18,15 @@ struct flow_stream;
 struct flow_work;
 struct pool;
 struct etls;
+struct host_cache;
 struct master_keys;
 struct data_key;
 struct s3_sealer;
 struct node {
         struct cluster *cluster;
         struct store *store;    /* null: this process is no target; operations on objects are NOT_OWNER then */
+        struct host_cache *host; /* flow/host/cache.h: takes the place of the store's cache; null in a target */
+        const char *scratch_dir; /* for temporary files of a node without a store; null: none */
         struct backends *backends; /* clouds; null: none */
         struct pool *pool;      /* for objects on their way here from clouds; null: whoever asks for one does all himself */
         struct flow_stats stats;
@@ -42,8 +45,8 @@ struct flow_open_options {
         bool stored;   /* the bytes as they are stored, also if they are encrypted (CUSTOM_SEALED) */
         bool anywhere; /* also at a node that is not the owner */
         bool download; /* for a client: slices that are read often go through the memory cache */
-        /* These two are for a target that is not the owner. NOT_OWNER: send the request to the owner instead. */
-        bool nearby; /* if that saves a transfer: it has a copy or a slice of a large object, or reads the object often */
+        /* These two are for a node that is not the owner. NOT_OWNER: send the request to the owner instead. */
+        bool nearby; /* if that saves a transfer: it has a copy of a large object, can read its slices, or caches it */
         bool hot;    /* in any case, and it caches what it does not store */
         const struct obj_meta *current; /* with either: the version that the owner has just named; no arena is needed then */
         /* In a cloud bucket: */

@@ -153,7 +153,8 @@ static struct err *connect_fresh(struct http_client *c, const struct http_client
                                  struct client_conn **ret)
 {
         const struct http_endpoint *at = &rq->endpoint;
-        int64_t deadline = clock_mono_ns() + c->o.connect_timeout_ns, tls_deadline = deadline + c->o.busy_timeout_ns;
+        int64_t deadline = clock_mono_ns() + (rq->connect_timeout_ns ? rq->connect_timeout_ns : c->o.connect_timeout_ns);
+        int64_t tls_deadline = deadline + c->o.busy_timeout_ns;
         struct tls_ctx *tls = NULL;
         struct client_conn *conn;
 
@@ -522,6 +523,8 @@ struct err *http_client_send(struct http_client *c, const struct http_client_req
         }
         struct err *e = connect_fresh(c, rq, deadline, &conn);
 
+        if (e && !unanswered && rq->ret_unsent)
+                *rq->ret_unsent = true;
         /* A refused connection means that nothing was done, but the peer may have died after making the change. */
         if (e && unanswered && !rq->replay_any && (!strcmp(rq->method, "PUT") || !strcmp(rq->method, "DELETE")))
                 return err_recode(e, ERR_CLOSED, "the connection was closed before the response");

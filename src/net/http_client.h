@@ -98,6 +98,8 @@ struct http_client_request {
         struct err *(*fence)(bool may_wait);
         bool own_agent;                 /* `head` says who asks */
         bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */
+        bool *ret_unsent;               /* may be null; set if http_client_send() fails to connect, and has sent nothing before */
+        int64_t connect_timeout_ns;     /* 0: the client's */
         int64_t total_timeout_ns;       /* 0: the client's */
         int64_t idle_timeout_ns;        /* 0: the client's */
         /* Null, or asked now and then while the peer is silent, until the reply is closed: true ends the wait with TIMEOUT. */

@@ -71,6 +71,9 @@ void rpc_server_set_uuid(struct rpc_server *s, const char *uuid);
 /* Whether a node may (still) call: false refuses it, FORBIDDEN. Runs on loops, for each request, must not block. Null
  * fn: all may. Any thread. */
 void rpc_server_set_peer_allowed(struct rpc_server *s, bool (*fn)(void *ctx, const char *id), void *ctx);
+/* Gives a second judge the calls that peer_allowed refuses. It admits one by returning null. Runs on loops, and must
+ * not block. Before the server starts. */
+void rpc_server_set_guests(struct rpc_server *s, struct err *(*admit)(void *ctx, const struct http_req *rq), void *ctx);
 /* Whether a call with `at_most_once` has no response yet. Its caller could not learn the outcome if this node left now. */
 bool rpc_server_owes_outcomes(struct rpc_server *s);
 /* For http_listener.app (or http_server_options.app). Lives with s. */

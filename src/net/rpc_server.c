@@ -43,6 +43,8 @@ struct rpc_server {
         size_t n;
         atomic_size_t held;    /* bytes of messages that are received whole */
         struct callers callers[LANES];
+        struct err *(*admit_guest)(void *ctx, const struct http_req *rq); /* immutable once served */
+        void *guests_ctx;
 };
 
 /* Who may call. */
@@ -63,9 +65,11 @@ static struct err *check_peer(struct rpc_server *s, const struct http_req *rq)
                 return err_new(ERR_STARTING, "this node belongs to no cluster yet");
         if (!same)
                 return err_new(ERR_FOREIGN, "%s belongs to another cluster: %s", rq->peer_id, rq->peer_org);
-        if (allowed && !allowed(allowed_ctx, rq->peer_id))
-                return err_new(ERR_FORBIDDEN, "%s is no longer a member of this cluster", rq->peer_id);
-        return NULL;
+        if (!allowed || allowed(allowed_ctx, rq->peer_id))
+                return NULL;
+        if (s->admit_guest != NULL)
+                return s->admit_guest(s->guests_ctx, rq);
+        return err_new(ERR_FORBIDDEN, "%s is no longer a member of this cluster", rq->peer_id);
 }
 
 static const struct entry *find(const struct rpc_server *s, const struct http_req *rq)
@@ -310,6 +314,12 @@ void rpc_server_set_peer_allowed(struct rpc_server *s, bool (*fn)(void *ctx, con
                 c->allowed = fn;
                 c->allowed_ctx = ctx;
         }
+}
+
+void rpc_server_set_guests(struct rpc_server *s, struct err *(*admit)(void *ctx, const struct http_req *rq), void *ctx)
+{
+        s->admit_guest = admit;
+        s->guests_ctx = ctx;
 }
 
 bool rpc_server_owes_outcomes(struct rpc_server *s)

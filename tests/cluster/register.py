@@ -168,7 +168,7 @@ class Client(threading.Thread):
         """Status (0: no answer), headers, body."""
         try:
             self.wire = self.wire or self.cluster.wire(
-                self.rng.choice(self.cluster.proxies), timeout=12
+                self.rng.choice([*self.cluster.proxies, *self.cluster.gateways * 3]), timeout=12
             )
             status, head, self.body = self.wire.request(method, path, body, headers)
             return status, head, self.body
@@ -203,6 +203,8 @@ class Client(threading.Thread):
             else:
                 self.failed(status)
         elif dice < 0.85:
+            if self.cluster.gateways and dice < 0.65:
+                path = f"/s3/{self.r.bucket}/{key}"
             status, head, data = self.request("GET", path + ("?orlop-hot=1" if self.r.hot else ""))
             if status == 200:
                 found = self.r.gen_of(key, data)

@@ -150,6 +150,21 @@ class Member:
             return False
 
 
+class Gateway(Member):
+    """A gateway, with a cache in `cache` unless that is None. It is not among the cluster's members."""
+
+    def __init__(self, cluster: Cluster, number: int, token: str):
+        super().__init__(cluster, number, "gateway")
+        self.dirs, self.token = [], token
+        self.cache: pathlib.Path | None = self.dir / "cache"
+
+    def args(self, *more: str) -> list[str]:
+        cache = ["--cache", str(self.cache)] if self.cache else []
+        insecure = ["--insecure"] if self.cluster.netns else []
+        no_weight = ["--weight", ""]  # loopfs.py sets one in the environment
+        return ["--role", "gateway", "--join", self.token, *no_weight, *cache, *insecure, *self.cluster.args, *more]
+
+
 class Cluster:
     """proxies, targets: how many processes with one role; both: with two roles. The first member
     makes the cluster. mountpaths: of each target. args: options of every daemon, from its next
@@ -175,6 +190,7 @@ class Cluster:
         self.access = self.secure() if secure else None
         self.supervisor = Supervisor()
         self.members: list[Member] = []
+        self.gateways: list[Gateway] = []
         for role, n in (("both", both), ("proxy", proxies), ("target", targets)):
             for _ in range(n):
                 self.add(role)
@@ -190,7 +206,7 @@ class Cluster:
 
     def add(self, role: str) -> Member:
         """One more member, not started yet."""
-        m = Member(self, len(self.members), role)
+        m = Member(self, len(self.members) + len(self.gateways), role)
         self.members.append(m)
         return m
 
@@ -214,7 +230,7 @@ class Cluster:
 
     def tell(self) -> None:
         """What each daemon said last."""
-        for m in self.members:
+        for m in [*self.members, *self.gateways]:
             print(f"---- {m.name} ({'alive' if m.alive() else 'ended'})", file=sys.stderr)
             print("\n".join(m.log().splitlines()[-25:]), file=sys.stderr)
 
@@ -279,6 +295,15 @@ class Cluster:
         m.start("--join", self.token())
         until(f"{m.name} in the map", m.ids)
         return m
+
+    def add_gateway(self) -> Gateway:
+        """One more gateway with a token of its own, not started yet."""
+        token = until("a gateway token", lambda: self.admin("orlop-token", {"role": "gateway"}, method="POST"))
+        g = Gateway(self, len(self.members) + len(self.gateways), token)
+        self.gateways.append(g)
+        if self.network:
+            self.network.add(g)
+        return g
 
     # -- network
 

@@ -1,6 +1,7 @@
 """Three servers, and a client of each: one node's S3 port, /s3 of its public port, and /s3 of a proxy whose cluster has two targets.
 
-The two endpoints of the single node share all but their routing, so the seed selects one of them. LONG=1 selects both."""
+The two endpoints of the single node share all but their routing, so the seed selects one of them. LONG=1 selects both,
+and adds a gateway of the cluster."""
 
 import http.server
 import json
@@ -98,8 +99,18 @@ def proxy(cluster):
     return f"http://127.0.0.1:{cluster.proxies[1].port}"
 
 
-@pytest.fixture(scope="session", params=[*ON_ONE_NODE, "cluster"])
+@pytest.fixture(scope="session")
+def gateway(cluster):
+    cluster.args, all_args = cluster.args[:2], cluster.args  # only nodes call webhooks
+    url = cluster.add_gateway().start().node.url
+    cluster.args = all_args
+    return url
+
+
+@pytest.fixture(scope="session", params=[*ON_ONE_NODE, "cluster", *(["gateway"] if os.environ.get("LONG") == "1" else [])])
 def endpoint(request):
+    if request.param == "gateway":
+        return request.getfixturevalue("gateway") + "/s3"
     if request.param == "cluster":
         return request.getfixturevalue("proxy") + "/s3"
     native, s3 = request.getfixturevalue("node")

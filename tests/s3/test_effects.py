@@ -131,7 +131,8 @@ def test_native_route(bed, route):
 
 def test_routes_for_buckets_and_objects_declare_effects():
     idle = [r for r, effects in ROUTES.items() if "NO_DATA" in effects and r.split()[1] in ("objects", "buckets", "ml", "versions", "settings")]
-    assert idle == ["PATCH buckets"] and len(ROUTES) > 100 and len(OPERATIONS) > 60  # that route only reports an unknown action
+    # Clients cannot call the first, and the second only reports an unknown action.
+    assert idle == ["POST buckets find-bck", "PATCH buckets"] and len(ROUTES) > 100 and len(OPERATIONS) > 60
 
 
 @pytest.mark.parametrize("operation", [o for o in OPERATIONS if o[0] != "POST_OBJECT"], ids=lambda o: o[0])  # test_forms.py has that one

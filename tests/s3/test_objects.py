@@ -112,7 +112,7 @@ def test_deletes(s3, bucket):
 
 def test_both_apis(endpoint, node, proxy, s3, bucket):
     """What either API writes the other reads, and its metadata."""
-    native = proxy if endpoint.startswith(proxy) else node[0]
+    native = node[0] if endpoint == node[1] else endpoint.removesuffix("/s3")
 
     def ask(method, key, body=None, headers=None):
         url = f"{native}/v1/objects/{bucket}/{key}?provider=ais"

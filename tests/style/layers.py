@@ -41,7 +41,7 @@ ROOMS = {
     "store": ["records", "content", "chunk commit disks mirror upload .", "fsck"],
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
-    "flow": ["crypt", "own", "single", "replica layout", "migrate", "protocol", "list", "cloud", "object changes",
+    "flow": ["crypt", "own", "single", "replica layout", "migrate", "protocol", "list", "cloud", "host", "object changes",
              "accounts", "site", "hub", "shard", "batch", "."],
 }
 

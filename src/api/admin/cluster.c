@@ -16,6 +16,7 @@
 #include "api/request/request.h"
 #include "api/route.h"
 #include "base/log.h"
+#include "cluster/gateway.h"
 #include "os/clock.h"
 
 #define TOKEN_TTL_NS (3600 * NS_PER_SEC)
@@ -340,7 +341,29 @@ static struct err *put(struct api_req *r)
 
 struct token_args {
         int64_t ttl_ns, uses;
+        struct str role, revoke;
 };
+
+/* Every node must know the change before a gateway uses the token, or is expected to be shut out. */
+static struct err *gateway_token(struct api_req *r, const struct token_args *a)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        unsigned count = 0;
+        if (!str_eq(a->role, STR("gateway")))
+                return err_new(ERR_INVALID, "the only role with a token of its own is \"gateway\", and only such tokens can be revoked");
+        if (json_object_get(r->env.value, "uses") != NULL || a->ttl_ns < 0)
+                return err_new(ERR_INVALID, "a gateway token has no limit of uses, and its lifetime cannot be negative");
+        if (a->revoke.p != NULL) {
+                TRY(cluster_gateway_token_revoke(r->node->cluster, a->revoke, &count));
+                buf_printf(&text, "%u", count);
+        } else {
+                TRY(cluster_gateway_token_new(r->node->cluster, json_object_get(r->env.value, "ttl") != NULL ? a->ttl_ns : 0, &text));
+        }
+        TRY(buf_err(&text));
+        cluster_spread(r->node->cluster, clock_mono_ns() + SPREAD_NS);
+        api_reply_text(r, 200, buf_str(&text));
+        return NULL;
+}
 
 /* Ours: a token by which new nodes join; its text. */
 static struct err *new_token(struct api_req *r)
@@ -348,11 +371,15 @@ static struct err *new_token(struct api_req *r)
         static const struct json_field fields[] = {
                 JSON_FIELD(struct token_args, "ttl", JSON_F_DURATION, ttl_ns),
                 JSON_FIELD(struct token_args, "uses", JSON_F_INT, uses),
+                JSON_FIELD(struct token_args, "role", JSON_F_STR, role),
+                JSON_FIELD(struct token_args, "revoke", JSON_F_STR, revoke),
         };
         struct token_args a = { .ttl_ns = TOKEN_TTL_NS, .uses = 1 };
         AUTO_BUF struct buf text = BUF_INIT;
 
         TRY(api_value(r, fields, ARRAY_LEN(fields), "orlop-token", &a));
+        if (a.role.p != NULL || a.revoke.p != NULL)
+                return gateway_token(r, &a);
         if (a.ttl_ns <= 0 || a.uses < 1 || a.uses > TOKEN_USES_MAX)
                 return err_new(ERR_INVALID, "a token needs a lifetime above 0, and 1 to %d uses", TOKEN_USES_MAX);
         TRY(cluster_token_new(r->node->cluster, a.ttl_ns, (unsigned)a.uses, &text));

@@ -8,6 +8,7 @@
 #include "api/admin/report.h"
 #include "api/admin/wire_json.h"
 #include "api/request/access.h"
+#include "api/request/redirect.h"
 #include "api/request/tokens.h"
 #include "api/request/audit.h"
 #include "api/request/rate.h"
@@ -16,6 +17,8 @@
 #include "api/request/traffic.h"
 #include "api/state.h"
 #include "cluster/date.h"
+#include "cluster/gateway.h"
+#include "flow/host/cache.h"
 #include "flow/own/limits.h"
 #include "flow/site/sites.h"
 #include "jobs/kinds/lifecycle.h"
@@ -398,6 +401,24 @@ static void write_transfers(struct flow_stats *stats, const struct store_stats *
             (uint64_t)stat_get(stats, STAT_READ_CONTINUED) + store->continued);
 }
 
+static void host_cache(struct host_cache *cache, struct buf *b)
+{
+        const struct host_cache_stats s = flow_host_cache_stats(cache);
+        const struct {
+                const char *source;
+                uint64_t bytes;
+        } reads[] = { { "memory", s.from_memory }, { "disk", s.from_disk }, { "cluster", s.from_cluster } };
+        own_head(b, "host_cache_read_bytes_total", "counter",
+                 "Bytes that a gateway or proxy read through its cache, by their source: memory, disk or cluster");
+        for (size_t i = 0; i < ARRAY_LEN(reads); i++)
+                buf_printf(b, "orlop_host_cache_read_bytes_total{source=\"%s\"} %llu\n", reads[i].source, (unsigned long long)reads[i].bytes);
+        own(b, "host_cache_memory_bytes", "gauge", "Memory used by the cache of a gateway or proxy", s.memory_bytes);
+        own(b, "host_cache_disk_bytes", "gauge", "Disk space used by a gateway's cache", s.disk.bytes);
+        own(b, "host_cache_disk_limit_bytes", "gauge", "Disk space that a gateway's cache may use; it drops while the disk is full", s.disk.limit);
+        own(b, "host_cache_damaged_total", "counter", "Files in a gateway's cache that failed their checksums and were discarded", s.disk.damaged);
+        own(b, "host_cache_errors_total", "counter", "Reads and writes of a gateway's cache disk that failed or hung", s.disk.errors);
+}
+
 static void own_metrics(struct api_req *r, struct buf *b)
 {
         struct http_server_stats hs = { 0 };
@@ -432,6 +453,8 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "worker_threads", "gauge", "Threads that handle requests", ps.threads);
         own(b, "worker_tasks_total", "counter", "Requests handled by workers", ps.done);
         own(b, "worker_refused_total", "counter", "Requests refused because no worker was free", ps.refused);
+        if (r->node->host != NULL)
+                host_cache(r->node->host, b);
         if (!r->node->store)
                 return;
         own(b, "store_cache_bytes", "gauge", "Memory used by the object cache", ss.cache_bytes);
@@ -598,6 +621,8 @@ static void cluster_metrics(struct api_req *r, struct buf *b)
                 report_metrics(r->api->monitor, may_name_id, r, b);
 
         own(b, "cluster_members", "gauge", "Nodes in the cluster, including those that are down", s->member_count);
+        own(b, "cluster_gateways", "gauge", "Approximate number of gateways that follow this node; the sum over all nodes counts them all",
+            cluster_gateways_seen(r->node->cluster));
         own(b, "cluster_state_index", "counter", "Index of the newest change of cluster metadata that this node knows", s->index);
         own(b, "cluster_map_version", "counter", "Version of the cluster map", s->smap_version);
         own(b, "cluster_epoch", "counter", "Newest placement epoch that this node knows", s->placement.epoch);
@@ -633,10 +658,10 @@ struct err *api__metrics_get(struct api_req *r)
         if (s->primary) {
                 api__metric_head(&b, "node", "primary_info", "gauge");
                 buf_printf(&b, "ais_node_primary_info{node_id=\"%s\",primary_id=\"%s\"} 1\n",
-                           s->proxy ? s->proxy->id : s->target->id, s->primary->id);
+                           api__own_id(s), s->primary->id);
         }
-        if (s->proxy) {
-                struct out proxy = { r, &b, false, s->proxy->id, g.list, g.n };
+        if (s->proxy || r->api->is_gateway) {
+                struct out proxy = { r, &b, false, api__own_id(s), g.list, g.n };
 
                 api__metric_names(false, metric, &proxy);
         }
@@ -652,7 +677,8 @@ struct err *api__metrics_get(struct api_req *r)
         removed_buckets(r, &b);
         quotas(r, &b);
         batches(&g, &b);
-        replication(r, &b);
+        if (!r->api->is_gateway)
+                replication(r, &b);
         own_metrics(r, &b);
         TRY(job_metrics(r, &b));
         return api_reply_buf(r, "text/plain; version=0.0.4; charset=utf-8", &b);

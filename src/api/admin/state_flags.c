@@ -73,7 +73,7 @@ uint64_t api__view_state_flags(struct api_req *r)
         struct sysinfo_shortage shortage;
         struct state_seen s = { .has_primary = r->snap->primary != NULL,
                                 .has_lease = cluster_has_lease(r->node->cluster, clock_mono_ns()),
-                                .leaves = self->flags & (NODE_MAINTENANCE | NODE_DECOMMISSION),
+                                .leaves = self && (self->flags & (NODE_MAINTENANCE | NODE_DECOMMISSION)),
                                 .certificate_stale = r->api->tls && tls_server_stale(r->api->tls),
                                 .certificate_s = certificate_left(r) };
 
@@ -85,7 +85,7 @@ uint64_t api__view_state_flags(struct api_req *r)
                 s.space = u.state;
                 s.disk_fault = store_disk_fault(r->node->store);
         }
-        if (self->target) {
+        if (self && self->target) {
                 s.resilver = newest(r, "resilver");
                 if (snapshot_is_pending(r->snap, str_of(self->id)))
                         s.rebalance = newest(r, "rebalance") == STATE_JOB_STOPPED ? STATE_JOB_STOPPED : STATE_JOB_RUNS;

@@ -255,6 +255,14 @@ static struct err *ec_encode_with_backend(struct api_req *r)
         return change_with_backend(r, api__bucket_ec_encode);
 }
 
+/* For gateways. Looking a cloud's bucket up has added it to the cluster. */
+static struct err *found(struct api_req *r)
+{
+        api__buckets_spread(r); /* another request may have added it just now */
+        api_reply_empty(r, 200);
+        return NULL;
+}
+
 const struct api_route api_routes_buckets[] = {
         { HTTP_GET, "buckets", "list", NEED_ENVELOPE | NEED_TOKEN, 0, api__bucket_list_any, DOES_LIST },
         { HTTP_GET, "buckets", "summary-bck", NEED_ENVELOPE | NEED_PRIMARY | NEED_TOKEN, 0,
@@ -266,6 +274,7 @@ const struct api_route api_routes_buckets[] = {
         /* Without its bit too: clients read the properties before they change them, the access bits
          * among them. */
         { HTTP_HEAD, "buckets", NULL, NEED_BUCKET | NEED_ITSELF, ONLY_TOKEN(ACCESS_HEAD_BCK), head, DOES_LIST },
+        { HTTP_POST, "buckets", "find-bck", NEED_ENVELOPE | NEED_BUCKET | NEED_MEMBER, 0, found, DOES_NO_DATA },
         { HTTP_POST, "buckets", "create-bck", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET_NAME,
           ONLY_TOKEN(ACCESS_CREATE), create_with_backend, DOES_CONFIGURE },
         { HTTP_POST, "buckets", "move-bck",

@@ -1,13 +1,15 @@
 /* api/hub/download.c: HEAD and GET of /hf/REPO/resolve/REVISION/PATH.
  *
  * A HEAD is answered from the tree. A GET of a large file is redirected to a target that holds it. Clients drop their
- * token there, so the redirect's signature stands for it. */
+ * token there, so the redirect's signature stands for it. A gateway reads the file itself, or relays it while it is still
+ * arriving from the hub. */
 #include "api/hub/hub.h"
 
 #include "api/objects/objects.h"
 #include "api/request/author.h"
 #include "api/request/count.h"
 #include "api/request/redirect.h"
+#include "api/request/relay.h"
 #include "flow/object/heat.h"
 
 static struct str range_of(const struct api_req *r)
@@ -101,7 +103,7 @@ struct err *hub__serve_place(struct api_req *r, struct str name)
         if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_CONFLICT)
                 return err_recode(e, ERR_UNAVAILABLE, "the file has been evicted; repeat the download");
         TRY(e);
-        bool may_spread = (o.content != NULL || o.meta.layout != 0) && !suspect && !api__query_has(r->rq->query, ROUTE_HOT_KEY);
+        bool may_spread = (o.content != NULL || o.meta.layout != 0) && !suspect && !r->relayed && !api__query_has(r->rq->query, ROUTE_HOT_KEY);
         const struct cluster_node *next = may_spread ? next_target(r, name, digest, o.meta.size) : NULL;
         if (next != NULL) {
                 flow_object_close(&o);
@@ -131,6 +133,13 @@ static struct err *get(struct hub_req *q, const struct hub_entry *file)
                         return hub__serve_place(r, place.name);
                 if (target != NULL) /* else it has joined during this request */
                         return redirect(r, target, place.name, file);
+        }
+        if (file->size >= HUB_LARGE && r->api->is_gateway) {
+                struct hub_place place;
+                TRY(flow_hub_locate(&q->repo, file, HUB_OWNER, r->arena, &place));
+                if (!place.cached)
+                        return api__relay_to(r, snapshot_node(r->snap, place.target),
+                                             str_printf(r->arena, HUB_PLACES "%s/" STR_FMT, r->bucket->bck.name, STR_ARG(place.name)));
         }
         /* A small file is verified before any of it is sent. */
         struct flow_fetch_options how = { .partial = range_of(r).n > 0 };

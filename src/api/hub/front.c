@@ -116,7 +116,8 @@ static struct err *serve_redirected(struct api_req *r)
 {
         struct str name = str_skip(r->rq->path, strlen(HUB_PLACES)), bucket = str_cut(&name, '/');
         api__route_sender(r);
-        if (r->rq->method != HTTP_GET || api__route_permits(r->api, r->snap, r->rq, &r->may) != SIGN_GOOD || r->may != ACCESS_GET)
+        bool is_permitted = r->relayed || (api__route_permits(r->api, r->snap, r->rq, &r->may) == SIGN_GOOD && r->may == ACCESS_GET);
+        if (r->rq->method != HTTP_GET || !is_permitted)
                 return err_new(ERR_DIRECT_ACCESS, "this URL was not signed by the cluster, or has expired");
         r->user = api__sign_user(r->arena, r->rq->query);
         r->why = ACCESS_BY_NODE;

@@ -17,6 +17,7 @@
 #include "api/request/effects.h"
 #include "api/request/rate.h"
 #include "api/request/redirect.h"
+#include "api/request/relay.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
@@ -170,6 +171,8 @@ static struct err *redirect(struct api_req *r, const struct cluster_node *to, un
 /* Whether any target will do, as far as one can tell without understanding the message. */
 static bool goes_anywhere(const struct api_req *r)
 {
+        if (r->relay != RELAY_NEVER || r->relayed)
+                return false;
         /* Requests are counted where they arrive, which requires knowing their buckets. */
         const struct bucket *b = r->nitems > 2 ? snapshot_bucket_ais(r->snap, r->items[2]) : NULL;
         if (flow_has_rate_limits(r->node, r->snap) ||
@@ -177,6 +180,15 @@ static bool goes_anywhere(const struct api_req *r)
                 return false;
         return r->may == ACCESS_ALL && api_param(r, "coloc").p == NULL &&
                str_find_str(r->body, STR("coloc")) < 0;
+}
+
+/* A node that relays assembles the batch itself. Only targets run ETLs. */
+static struct err *relay(struct api_req *r, const struct batch_msg *m, const struct cluster_node *to, bool *ret_done)
+{
+        *ret_done = r->node->store == NULL && (m->etl.n > 0 || m->etl_pipeline.n > 0);
+        if (!*ret_done)
+                return NULL;
+        return api__relay_to(r, to, str_printf(r->arena, STR_FMT "?" STR_FMT, STR_ARG(r->rq->path), STR_ARG(r->rq->query)));
 }
 
 /* m null: any target will do. *ret_done: the client is on its way to another one. */
@@ -191,6 +203,8 @@ static struct err *route(struct api_req *r, const struct batch_msg *m, bool *ret
         struct route w;
         if (!to)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
+        if (m != NULL && (r->relay != RELAY_NEVER || r->relayed))
+                return r->relayed ? NULL : relay(r, m, to, ret_done);
         api__route(r->api, r->snap, r->rq, 0, to, &w);
         *ret_done = w.kind == ROUTE_AWAY;
         switch (w.kind) {

@@ -54,6 +54,10 @@ MUST_CHECK struct err *api__object_get_transformed(struct api_req *r, struct str
 MUST_CHECK struct err *api__object_copy_transformed(struct api_req *r, const struct bucket *to,
                                                     struct str name, uint64_t *ret_bytes);
 
+/* At a node that relays requests (request/relay.h), these serve one without the owner's help if that saves a transfer.
+ * NOT_OWNER: nothing was done. */
+api_handler_fn api__object_nearby, api__object_get_nearby, api__upload_part_nearby;
+
 /* Handlers of the other files of this family. */
 /* Before a PUT goes to who owns the object: whether who asks may do what its query says. */
 api_handler_fn api__object_put_permit;

@@ -189,6 +189,33 @@ struct err *api__object_get(struct api_req *r)
         return e != NULL && options.hot ? err_recode(e, ERR_NOT_OWNER, "only the owner can serve this object") : e;
 }
 
+/* Whether the request asks for nothing but the data, of which only the owner computes the checksums of ranges. */
+static bool is_plain(const struct api_req *r)
+{
+        const struct http_head *h = r->rq->head;
+        for (unsigned i = 0; i < r->nparams; i++) {
+                struct str key = r->params[i].key;
+                if (str_starts(key, STR("arch")) || str_starts(key, STR("etl_")) || str_eq(key, STR("latest-ver")))
+                        return false;
+        }
+        for (unsigned i = 0; i < h->nheaders; i++)
+                if (str_starts_nocase(h->headers[i].name, STR("Ais-Blob-")))
+                        return false;
+        return !r->bucket->props.checksum.enable_read_range || http_req_header(r->rq, STR("Range")).n == 0;
+}
+
+struct err *api__object_get_nearby(struct api_req *r)
+{
+        struct flow_object o;
+        AUTO_ERR struct err *e = is_plain(r) ? flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.nearby = true), r->arena, &o)
+                                             : err_static(ERR_NOT_OWNER);
+        if (e == NULL) {
+                e = get(r, &o);
+                flow_object_close(&o);
+        }
+        return e == NULL ? NULL : err_static(ERR_NOT_OWNER);
+}
+
 /* ---- HEAD ---- */
 
 static const char *location_text(struct api_req *r, const struct obj_meta *m)

@@ -14,6 +14,8 @@
 static bool suits_plan(struct api_req *r, const struct flow_object *o, uint64_t length)
 {
         const struct bucket *b = r->bucket;
+        if (r->relay != RELAY_NEVER) /* its client reaches only this node */
+                return false;
         if (o->meta.layout == 0 || length < PLAN_MIN || flow_object_decrypts(o) ||
             bck_is_hub(&b->bck))
                 return false;

@@ -10,6 +10,7 @@
 #include "api/request/count.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "flow/crypt/data_key.h"
 
 #define PART_MAX 10000
 
@@ -99,7 +100,21 @@ static struct err *part_end(struct api_req *r, void *arg, struct err *e)
         return NULL;
 }
 
-struct err *api__upload_part(struct api_req *r)
+static struct err *begin_part_nearby(struct api_req *r, struct str id, unsigned part, struct flow_part *ret)
+{
+        AUTO_KEY struct data_key key;
+        struct str custom;
+        TRY(flow_upload_custom(r->node, r->bucket, r->object, id, r->arena, &custom));
+        TRY(flow_key_open(r->node, custom, NULL, &key));
+        return flow_upload_part_begin_anywhere(r->node, r->bucket, r->object, id, part, r->rq->body_length, &key, ret);
+}
+
+static struct err *begin_part(struct api_req *r, struct str id, unsigned part, struct flow_part *ret)
+{
+        return flow_upload_part_begin(r->node, r->bucket, r->object, id, part, r->rq->body_length, NULL, ret);
+}
+
+static struct err *take_part(struct api_req *r, struct err *(*begin)(struct api_req *r, struct str id, unsigned part, struct flow_part *ret))
 {
         struct str id, number = api_param(r, "partNumber");
         uint64_t part;
@@ -115,7 +130,7 @@ struct err *api__upload_part(struct api_req *r)
         struct flow_part writing;
         if (s == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(flow_upload_part_begin(r->node, r->bucket, r->object, id, (unsigned)part, r->rq->body_length, NULL, &writing));
+        TRY(begin(r, id, (unsigned)part, &writing));
         enum cksum_type stored = r->bucket->props.checksum.type;
         *s = (struct part_sink){ .part = writing, .sum = cksum_new(stored), .verify = has ? cksum_new(type) : NULL,
                                  .stored = stored, .expect = value };
@@ -124,6 +139,16 @@ struct err *api__upload_part(struct api_req *r)
         if (s->sum == NULL || (has && s->verify == NULL))
                 return part_end(r, s, err_static(ERR_NO_MEMORY));
         return api__body_take(r, take, part_end, s);
+}
+
+struct err *api__upload_part(struct api_req *r)
+{
+        return take_part(r, begin_part);
+}
+
+struct err *api__upload_part_nearby(struct api_req *r)
+{
+        return take_part(r, begin_part_nearby);
 }
 
 static int cmp_unsigned(const void *a, const void *b)

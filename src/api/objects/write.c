@@ -12,6 +12,7 @@
 #include "api/request/request.h"
 #include "api/state.h"
 #include "flow/object/copy.h"
+#include "flow/object/writer.h"
 
 static struct err *take(void *put, const void *p, size_t n)
 {
@@ -39,7 +40,7 @@ static struct err *put_end(struct api_req *r, void *arg, struct err *e)
 
 static struct err *put_object(struct api_req *r)
 {
-        struct flow_put_options o = { .size = r->rq->body_length, .streams = true };
+        struct flow_put_options o = { .size = r->rq->body_length, .streams = true, .anywhere = r->relay != RELAY_NEVER };
         TRY(api__checksum_headers(r, &o.verify, &o.verify_type, &o.verify_value));
         TRY(api__custom_headers(r, &o.has_custom, &o.custom));
         TRY(api_param_bool(r, "skip_vc", &o.skip_vc));
@@ -163,6 +164,24 @@ struct err *api__object_put_any(struct api_req *r)
         }
         TRY(api_check_access(r, r->bucket, ACCESS_PUT));
         return put_object(r);
+}
+
+/* The owner may know better than this node why a write is refused before its body. */
+struct err *api__object_nearby(struct api_req *r)
+{
+        if (!str_eq(r->items[0], STR("objects")))
+                return err_static(ERR_NOT_OWNER);
+        if (r->rq->method == HTTP_GET)
+                return api__object_get_nearby(r);
+        enum put_kind kind = kind_of(r);
+        if (r->rq->method != HTTP_PUT || (kind != PUT_CONTENT && kind != PUT_PART) || !flow_can_stream(r->node, r->bucket, r->rq->body_length))
+                return err_static(ERR_NOT_OWNER);
+        TRY(api_check_access(r, r->bucket, ACCESS_PUT));
+        struct err *e = kind == PUT_PART ? api__upload_part_nearby(r) : put_object(r);
+        if (e == NULL || r->taken_bytes > 0)
+                return e;
+        err_free(e);
+        return err_static(ERR_NOT_OWNER);
 }
 
 void api__object_put_failed(struct api *a, struct http_req *rq, struct http_resp *rs, const struct snapshot *snap,

@@ -99,7 +99,7 @@ struct str api_condition_value(const struct api_req *r, enum s3_condition c)
         case S3_C_SOURCE_IP:
                 return api__asker_address(r);
         case S3_C_SECURE_TRANSPORT:
-                if (r->internal) /* request/ask.c */
+                if (r->internal || r->by_gateway) /* request/ask.c */
                         return http_req_header(r->rq, STR("Orlop-Secure"));
                 return r->rq->secure ? STR("true") : STR("false");
         case S3_C_USER_AGENT:

@@ -34,7 +34,7 @@ bool api__is_own(const struct api_req *r, const struct cluster_node *n)
         return strcmp(n->member, r->snap->member_id) == 0;
 }
 
-static bool goes_along(struct str name)
+bool api__goes_along(struct str name)
 {
         /* who asks is judged there again */
         static const char *const names[] = { "Accept", "Content-Type", "Range", "Authorization",
@@ -48,6 +48,11 @@ static bool goes_along(struct str name)
 static bool comes_back(struct str name)
 {
         static const char *const own[] = { "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Date" };
+        static const char *const for_clients[] = { "Orlop-Copied-Bytes", "Orlop-Copy-Lost", "Orlop-Data-Id", "Orlop-Edit",
+                                                   "Orlop-Replication-Status" };
+        for (size_t i = 0; i < ARRAY_LEN(for_clients); i++)
+                if (str_eq_nocase(name, str_of(for_clients[i])))
+                        return true;
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 if (str_eq_nocase(name, str_of(own[i])))
                         return false;
@@ -57,9 +62,15 @@ static bool comes_back(struct str name)
 static void copy_headers(const struct http_head *h, struct buf *out)
 {
         for (unsigned i = 0; i < h->nheaders; i++)
-                if (goes_along(h->headers[i].name))
+                if (api__goes_along(h->headers[i].name))
                         buf_printf(out, STR_FMT ": " STR_FMT "\r\n", STR_ARG(h->headers[i].name),
                                    STR_ARG(h->headers[i].value));
+}
+
+void api__add_client(const struct api_req *r, struct buf *head)
+{
+        bool secure = r->by_gateway ? str_eq(http_req_header(r->rq, STR("Orlop-Secure")), STR("true")) : r->rq->secure;
+        buf_printf(head, "Orlop-From: " STR_FMT "\r\nOrlop-Secure: %s\r\n", STR_ARG(api__asker_address(r)), secure ? "true" : "false");
 }
 
 /* The request's body, as it was read for the envelope or is read now. */
@@ -155,8 +166,9 @@ static struct err *pass_on(struct api_req *r, const struct cluster_member *m, st
         if (c == NULL)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
         copy_headers(r->rq->head, &head);
-        buf_printf(&head, "Orlop-From: " STR_FMT "\r\nOrlop-Secure: %s\r\n", STR_ARG(api__asker_address(r)),
-                   r->rq->secure ? "true" : "false");
+        api__add_client(r, &head);
+        if (r->api->is_gateway)
+                buf_adds(&head, STR("Orlop-Client: yes\r\n"));
         struct str path = str_printf(r->arena, "/api" STR_FMT, STR_ARG(target));
         /* A transformer may take minutes to start. */
         int64_t patience_ns = r->nitems > 0 && str_eq(r->items[0], STR("etl")) ? 30 * API_CALL_NS : API_CALL_NS;
@@ -181,7 +193,7 @@ static struct err *pass_on(struct api_req *r, const struct cluster_member *m, st
 
 static struct str own_target(const struct api_req *r)
 {
-        return r->rq->head->target;
+        return str_skip(r->rq->head->target, r->by_gateway ? strlen("/api") : 0);
 }
 
 bool api__did_nothing(enum err_code code, bool answered)
@@ -234,6 +246,8 @@ struct err *api__do_at(struct api_req *r, api_attempt_fn *attempt, void *arg, co
 
 void api__wait_change(struct api_req *r, uint64_t index)
 {
+        if (index > r->snap->index && r->api->is_gateway) /* nobody tells it */
+                err_free(cluster_sync(r->node->cluster, clock_mono_ns() + VISIBLE_NS));
         if (index > 0)
                 log_err(LOG_WARN, LOG_FOLDER,
                         api__wait_index(r->api, index, clock_mono_ns() + VISIBLE_NS),
@@ -311,17 +325,35 @@ struct err *api__relay_member(struct api_req *r, const struct cluster_member *m,
         return NULL;
 }
 
-struct err *api__relay_owner(struct api_req *r, const struct cluster_member *m, bool *ret_again)
+/* *ret_lost: a change may or may not take effect. */
+static struct err *attempt_at(struct api_req *r, const struct cluster_member *m, bool *ret_again, bool *ret_lost)
 {
         bool answered;
-        uint64_t index;
+        uint64_t index = 0;
         struct str target = str_printf(r->arena, STR_FMT "?" STR_FMT, STR_ARG(r->rq->path), STR_ARG(r->rq->query));
         if (target.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         struct err *e = pass_on(r, m, target, &answered, &index);
         bool lost = !answered && (err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT);
         *ret_again = api__did_nothing(err_code(e), answered) || (lost && r->rq->method == HTTP_GET);
-        if (*ret_again || !lost)
+        *ret_lost = lost && !*ret_again;
+        if (e == NULL && r->api->is_gateway && r->rq->method != HTTP_GET && r->rq->method != HTTP_HEAD)
+                api__wait_change(r, index);
+        return e;
+}
+
+struct err *api__relay_client(struct api_req *r, const struct cluster_member *m, bool *ret_again)
+{
+        bool lost = false;
+        struct err *e = attempt_at(r, m, ret_again, &lost);
+        return lost ? err_recode(e, ERR_UNAVAILABLE, "proxy %s does not respond, and the change may or may not take effect", m->proxy) : e;
+}
+
+struct err *api__relay_owner(struct api_req *r, const struct cluster_member *m, bool *ret_again)
+{
+        bool lost = false;
+        struct err *e = attempt_at(r, m, ret_again, &lost);
+        if (!lost)
                 return e;
         return err_recode(e, ERR_UNAVAILABLE, "target %s does not respond, and the change may or may not take effect", m->target);
 }
@@ -371,6 +403,8 @@ struct err *api__ask(struct api_req *r, const char *method, struct str target, s
                         err_free(e);
         }
         if (first == NULL || err_code(first) == ERR_INVALID)
+                return first;
+        if (r->api->is_gateway && (first->code == ERR_REMOTE_BUCKET_NOT_FOUND || first->code == ERR_FORBIDDEN)) /* bucket_find.c */
                 return first;
         return err_recode(first, ERR_UNAVAILABLE, "a node does not respond");
 }

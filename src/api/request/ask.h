@@ -46,6 +46,12 @@ MUST_CHECK struct err *api__relay_member(struct api_req *r, const struct cluster
 /* Passes a request on to its object's owner, as one attempt of api__do_at(). */
 MUST_CHECK struct err *api__relay_owner(struct api_req *r, const struct cluster_member *m, bool *ret_again);
 
+/* The same at a gateway, to a proxy that is to treat the request as its own client's. */
+MUST_CHECK struct err *api__relay_client(struct api_req *r, const struct cluster_member *m, bool *ret_again);
+/* Whether a header of a request is passed on with it. */
+bool api__goes_along(struct str name);
+/* Appends the header lines that describe the client's connection. */
+void api__add_client(const struct api_req *r, struct buf *head);
 /* Makes the answer of another node, whose status is in Orlop-Status, that of this request;
  * *ret_index is its Orlop-Index. Takes the reply, also on error. */
 MUST_CHECK struct err *api__take_answer(struct api_req *r, struct http_reply *reply, uint64_t *ret_index);

@@ -20,7 +20,7 @@ struct str api__bare_address(struct str peer)
 struct str api__asker_address(const struct api_req *r)
 {
         struct str told = STR_NONE;
-        if (r->internal)
+        if (r->internal || r->by_gateway)
                 told = http_req_header(r->rq, STR("Orlop-From"));
         if (r->internal && told.p == NULL)
                 told = http_req_header(r->rq, STR("Orlop-S3-From"));

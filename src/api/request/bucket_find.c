@@ -18,7 +18,7 @@ bool api__cloud_reaches(const struct api_req *r, const struct bck *bck)
 {
         return bck_is_remote(bck) &&
                config_has_backend(r->snap->config, str_of(provider_name(bck->provider))) &&
-               backends_has(r->node->backends, bck);
+               (r->api->is_gateway || backends_has(r->node->backends, bck));
 }
 
 /* What a cloud's bucket is here. */
@@ -35,6 +35,8 @@ static struct err *describe(struct api_req *r, const struct bck *bck, const json
         TRY(api_param_bool(r, "dont_head_remote_bck", &blind));
         r->blind |= blind;
         if (r->blind) /* credentials can allow reading objects but not a HEAD of the bucket */
+                return NULL;
+        if (r->api->is_gateway) /* it needs no credentials, because a member asks the cloud */
                 return NULL;
         TRY(backend_bucket_head(r->node->backends, ret, r->arena, &region));
         if (bck->provider == PROVIDER_AWS && ret->props.extra.aws_region[0] == '\0')
@@ -73,7 +75,9 @@ static struct err *ask_leader(struct api_req *r, const struct bck *bck)
                         one.node = &r->snap->nodes[i];
         if (one.node == NULL || target.p == NULL)
                 return err_new(ERR_UNAVAILABLE, "the primary does not respond");
-        return api__ask(r, "POST", target, STR("{\"action\":\"create-bck\"}"), &one, 1);
+        /* A gateway does not know that the bucket exists, and must not create one in an attached cluster. */
+        struct str message = r->api->is_gateway ? STR("{\"action\":\"find-bck\"}") : STR("{\"action\":\"create-bck\"}");
+        return api__ask(r, "POST", target, message, &one, 1);
 }
 
 struct err *api__cloud_adopt(struct api_req *r, const struct bck *bck)
@@ -90,7 +94,7 @@ struct err *api__cloud_adopt(struct api_req *r, const struct bck *bck)
         }
         if (e == NULL || e->code == ERR_BUCKET_EXISTS)
                 api__buckets_spread(r);
-        if (r->snap->member_count > 1)
+        if (r->snap->member_count > 1 || r->api->is_gateway)
                 err_free(cluster_sync(r->node->cluster, clock_mono_ns() + NEWS_NS));
         bool had = r->bucket != NULL;
         api__repin(r);

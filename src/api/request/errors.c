@@ -99,7 +99,7 @@ static void error_json(const struct api_req *r, const char *message, const struc
         err_free(e);
         jw_cstr(&w, "remote_addr", r->rq->peer ? r->rq->peer : "");
         jw_cstr(&w, "caller", r->caller);
-        jw_strf(&w, "node", "%c[%s]", self != NULL && self->target ? 't' : 'p', self ? self->id : "");
+        jw_strf(&w, "node", "%c[%s]", self != NULL && self->target ? 't' : 'p', self ? self->id : r->snap && r->snap->member_id ? r->snap->member_id : "");
         jw_int(&w, "status", row->status);
         jw_object_end(&w);
 }

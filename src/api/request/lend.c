@@ -1,9 +1,10 @@
 /* api/request/lend.c: see lend.h.
  *
- *   POST /node/rate {"of": KEY, "per_s": N, "burst": N, "wanted": N} → {"tokens": N}
+ *   POST /node/rate {"of": KEY, "per_s": N, "burst": N, "wanted": N, "owed": N} → {"tokens": N}
  *
  * Who is asked gives at most half of what he has, and has it no more. Tokens of an answer that is lost are lost: that
- * errs on the limit's side, as does a node of an older version, which lends nothing. */
+ * errs on the limit's side, as does a node of an older version, which lends nothing. A gateway passes its debt on,
+ * because it has no income from which to pay it. */
 #include "api/request/lend.h"
 
 #include "api/request/rates.h"
@@ -17,6 +18,11 @@
 #define ANSWER_NS (100 * NS_PER_MS)
 #define AGAIN_NS (30 * NS_PER_MS) /* after others had some, */
 #define LATER_NS NS_PER_SEC       /* or next to nothing */
+
+struct rate_share api__rate_own(const struct api_req *r, const struct rate_share *s)
+{
+        return r->api->is_gateway ? (struct rate_share){ s->key, 0, MAX(s->burst, 2.0), s->targets } : *s;
+}
 
 /* What is missing here, if it is time to ask; 0: nothing. Nobody else asks meanwhile. */
 static double missing(struct rates *rates, const struct rate_share *s)
@@ -54,32 +60,34 @@ static double lent(const struct rpc_fan *call)
 
 void api__rate_borrow(struct api_req *r, const struct rate_share *s)
 {
+        const struct rate_share own = api__rate_own(r, s);
         struct rates *rates = r->api->rates;
         struct rpc_client *rpc = cluster_rpc(r->node->cluster);
         struct rpc_fan calls[ASKED_MOST] = { 0 };
-        char body[200];
+        char body[240];
         double wanted, got = 0;
-        if (rpc == NULL || r->snap->member_count < 2 || (wanted = missing(rates, s)) <= 0)
+        if (rpc == NULL || (r->snap->member_count < 2 && !r->api->is_gateway) || (wanted = missing(rates, &own)) <= 0)
                 return;
+        double owed = r->api->is_gateway ? MAX(wanted - own.burst, 0.0) : 0;
         unsigned n = choose(r->snap, s->targets, calls);
         if (n == 0)
                 return;
-        int length = snprintf(body, sizeof(body), "{\"of\":%lld,\"per_s\":%.17g,\"burst\":%.17g,\"wanted\":%.17g}",
-                              (long long)s->key, s->per_s, s->burst, wanted / n);
+        int length = snprintf(body, sizeof(body), "{\"of\":%lld,\"per_s\":%.17g,\"burst\":%.17g,\"wanted\":%.17g,\"owed\":%.17g}",
+                              (long long)s->key, s->per_s, s->burst, (wanted - owed) / n, owed / n);
         for (unsigned i = 0; i < n; i++)
                 calls[i].rq = (struct rpc_request){ .method = "POST",
                                                     .target = STR("/node/rate"),
                                                     .body = { body, (size_t)length } };
         rpc_fanout(rpc, calls, n, clock_mono_ns() + ANSWER_NS);
         for (unsigned i = 0; i < n; i++) {
-                got += lent(&calls[i]);
+                got += lent(&calls[i]) + (calls[i].err == NULL ? owed / n : 0);
                 err_free(calls[i].err);
                 buf_fini(&calls[i].body);
         }
         LOCK_SCOPE(&rates->lock);
         struct rate_slot *slot = rates_slot_locked(rates, s->key);
-        slot->tokens.left = MIN(slot->tokens.left + got, s->burst);
-        slot->ask_ns = clock_mono_ns() + (got > wanted / 10 ? AGAIN_NS : LATER_NS);
+        slot->tokens.left = MIN(slot->tokens.left + got, own.burst);
+        slot->ask_ns = clock_mono_ns() + (got > wanted / 10 || r->api->is_gateway ? AGAIN_NS : LATER_NS);
 }
 
 struct err *api__rate_lend(struct rpc_req *rq)
@@ -94,7 +102,10 @@ struct err *api__rate_lend(struct rpc_req *rq)
         if (!(per_s > 0 && burst > 0 && wanted >= 0))
                 return err_new(ERR_INVALID, "cannot get a share of the rate limit");
         mutex_lock(&a->rates->lock);
-        double gives = rate_give(&rates_slot_locked(a->rates, key)->tokens, per_s, burst, wanted, clock_mono_ns());
+        struct rate_tokens *tokens = &rates_slot_locked(a->rates, key)->tokens;
+        rate_refill(tokens, per_s, burst, clock_mono_ns());
+        tokens->left -= MAX(json_number_value(json_object_get(ask, "owed")), 0.0);
+        double gives = rate_give(tokens, per_s, burst, wanted, clock_mono_ns());
         mutex_unlock(&a->rates->lock);
         return rpc_reply_json(rq, json_pack("{sf}", "tokens", gives));
 }

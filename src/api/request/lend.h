@@ -1,7 +1,7 @@
 /* api/request/lend.h (inside api): the rate of a limit among several nodes.
  *
  * Each gives out its share. One that runs short asks others for tokens that they do not use, so a client gets his whole
- * rate at any node, and all together never give out more than the limit. */
+ * rate at any node, and all together never give out more than the limit. A gateway has no share, and only borrows. */
 #ifndef ORLOP_API_REQUEST_LEND_H
 #define ORLOP_API_REQUEST_LEND_H
 
@@ -14,6 +14,8 @@ struct rate_share {
         double per_s, burst;
         bool targets; /* they have the others; else proxies */
 };
+/* What this node's own tokens grow by. */
+struct rate_share api__rate_own(const struct api_req *r, const struct rate_share *s);
 /* Asks others if little is left here, but not again and again. Workers; blocks for a moment. */
 void api__rate_borrow(struct api_req *r, const struct rate_share *s);
 /* Answers another node. */

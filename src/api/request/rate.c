@@ -27,25 +27,34 @@ static unsigned proxies(const struct snapshot *s)
         return MAX(n, 1u);
 }
 
+/* Whether the request has not been counted where it came in. */
+static bool is_first(const struct api_req *r)
+{
+        return r->api->is_gateway || (r->snap->proxy != NULL && api_param(r, "pid").n == 0);
+}
+
+static bool take_request(struct api_req *r, const struct rate_share *s)
+{
+        const struct rate_share own = api__rate_own(r, s);
+        LOCK_SCOPE(&r->api->rates->lock);
+        return rate_take(&rates_slot_locked(r->api->rates, s->key)->tokens, own.per_s, own.burst, clock_mono_ns());
+}
+
 static struct err *check_frontend(struct api_req *r, const struct bucket *b)
 {
         const struct rate_limit *l = &b->props.rate_limit.frontend;
         struct str kind = kind_of(r->rq->method);
-        struct rate_slot *slot;
-        uint64_t key;
-        double share;
         char text[192];
-        bool ok;
 
-        if (!l->enabled || r->internal || !r->snap->proxy || api_param(r, "pid").n > 0)
+        if (!l->enabled || r->internal || !is_first(r))
                 return NULL;
-        share = 1.0 / proxies(r->snap);
-        key = hash_xxh64(kind.p, kind.n, b->bid);
-        mutex_lock(&r->api->rates->lock);
-        slot = rates_slot_locked(r->api->rates, key);
-        ok = rate_take(&slot->tokens, (double)rate_allowed(l, kind) * share * 1e9 / (double)l->interval_ns,
-                       MAX((double)l->burst_size * share, 1.0), clock_mono_ns());
-        mutex_unlock(&r->api->rates->lock);
+        double part = 1.0 / proxies(r->snap);
+        const struct rate_share share = { .key = hash_xxh64(kind.p, kind.n, b->bid),
+                                          .per_s = (double)rate_allowed(l, kind) * part * 1e9 / (double)l->interval_ns,
+                                          .burst = MAX((double)l->burst_size * part, 1.0) };
+        if (r->api->is_gateway)
+                api__rate_borrow(r, &share);
+        bool ok = take_request(r, &share);
         return ok ? NULL
                   : err_new(ERR_RATE_LIMIT, "%s: too many requests (" STR_FMT ")",
                             bck_text(&b->bck, text), STR_ARG(kind));
@@ -61,10 +70,13 @@ struct err *api__rate_check(struct api_req *r)
 #define TRAFFIC_SALT 7u /* requests and traffic of one limit have places of their own */
 
 /* What may pass is what is left of a second's worth; the last answer may take more, and is paid for later. */
-static bool has_traffic(struct rate_tokens *t, double per_s, int64_t now_ns, double *ret_wait_s)
+static bool has_traffic(struct api_req *r, const struct rate_share *s, double *ret_wait_s)
 {
-        rate_refill(t, per_s, per_s, now_ns);
-        *ret_wait_s = -t->left / per_s;
+        const struct rate_share own = api__rate_own(r, s);
+        LOCK_SCOPE(&r->api->rates->lock);
+        struct rate_tokens *t = &rates_slot_locked(r->api->rates, s->key)->tokens;
+        rate_refill(t, own.per_s, own.burst, clock_mono_ns());
+        *ret_wait_s = -t->left / s->per_s;
         return t->left > 0;
 }
 
@@ -72,22 +84,21 @@ static bool has_traffic(struct rate_tokens *t, double per_s, int64_t now_ns, dou
 static struct err *check(struct api_req *r, const struct flow_limit *l, uint64_t key, const char *whose, uint64_t *ret_charge)
 {
         struct rates *rates = r->api->rates;
-        bool first = r->snap->proxy != NULL && api_param(r, "pid").n == 0; /* else it was counted where it came in */
         double wait_s = 0;
         const char *what = NULL;
         if (l->traffic != 0) {
                 double per_s = (double)l->traffic / MAX(r->snap->target_count, 1u);
                 *ret_charge = hash_mix(key + TRAFFIC_SALT) | 1;
-                api__rate_borrow(r, &(struct rate_share){ *ret_charge, per_s, per_s, .targets = true });
-                LOCK_SCOPE(&rates->lock);
-                if (!has_traffic(&rates_slot_locked(rates, *ret_charge)->tokens, per_s, clock_mono_ns(), &wait_s))
+                const struct rate_share share = { *ret_charge, per_s, per_s, .targets = true };
+                api__rate_borrow(r, &share);
+                if (!has_traffic(r, &share, &wait_s))
                         what = "bytes";
         }
-        if (l->requests != 0 && what == NULL && first) {
-                double per_s = (double)l->requests / proxies(r->snap), burst = MAX(per_s, 1.0);
-                api__rate_borrow(r, &(struct rate_share){ key, per_s, burst, .targets = false });
-                LOCK_SCOPE(&rates->lock);
-                if (!rate_take(&rates_slot_locked(rates, key)->tokens, per_s, burst, clock_mono_ns()))
+        if (l->requests != 0 && what == NULL && is_first(r)) {
+                double per_s = (double)l->requests / proxies(r->snap);
+                const struct rate_share share = { key, per_s, MAX(per_s, 1.0), .targets = false };
+                api__rate_borrow(r, &share);
+                if (!take_request(r, &share))
                         what = "requests";
         }
         if (what == NULL)

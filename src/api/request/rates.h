@@ -18,7 +18,7 @@ struct rate_tokens {
 };
 /* Adds what came since the last time. Pure. */
 void rate_refill(struct rate_tokens *t, double per_s, double burst, int64_t now_ns);
-/* The same, and takes a token; false: there is none yet. per_s > 0. Pure. */
+/* The same, and takes a token; false: there is none yet. Pure. */
 bool rate_take(struct rate_tokens *t, double per_s, double burst, int64_t now_ns);
 
 /* Takes as many as are wanted, but at most half of what is there. Pure. */

@@ -83,7 +83,7 @@ static bool is_mark(struct str key)
 
 const char *api__own_id(const struct snapshot *s)
 {
-        return s->proxy != NULL ? s->proxy->id : s->target->id;
+        return s->proxy != NULL ? s->proxy->id : s->target != NULL ? s->target->id : s->member_id;
 }
 
 static void add_query(const struct snapshot *s, const struct redirect *d, struct buf *url)
@@ -363,6 +363,22 @@ static struct err *named_target(struct api_req *r, const struct cluster_node **r
         return NULL;
 }
 
+struct err *api__target_of(struct api_req *r, const struct cluster_node **ret)
+{
+        TRY(named_target(r, ret));
+        if (*ret == NULL)
+                *ret = snapshot_owner_of(r->snap, snapshot_digest(r->bucket, r->object));
+        return NULL;
+}
+
+/* The node that has relayed the request finds the right target itself. */
+static struct err *check_relayed(struct api_req *r)
+{
+        const struct cluster_node *target;
+        TRY(api__target_of(r, &target));
+        return target != NULL && is_this(r->snap, target) ? NULL : err_static(ERR_NOT_OWNER);
+}
+
 static struct err *refusal(struct api_req *r, enum route_kind kind)
 {
         char text[192];
@@ -454,6 +470,8 @@ static struct err *route_object(struct api_req *r, bool to_owner, bool *ret_done
 
 struct err *api__route_object(struct api_req *r, bool *ret_done)
 {
+        if (r->relayed)
+                return check_relayed(r);
         return route_object(r, r->internal || !str_eq(r->items[0], STR("objects")), ret_done);
 }
 
@@ -477,5 +495,7 @@ static struct err *api__route_again(struct api_req *r, struct err *e)
 
 struct err *api__core_outcome(struct api_req *r, struct err *e)
 {
-        return err_code(e) == ERR_NOT_OWNER && r->object.n > 0 ? api__route_again(r, e) : e;
+        if (err_code(e) != ERR_NOT_OWNER || r->object.n == 0 || r->relayed)
+                return e;
+        return r->relay == RELAY_NEVER ? api__route_again(r, e) : err_recode(e, ERR_UNAVAILABLE, "ownership is changing");
 }

@@ -72,6 +72,8 @@ void api__route_sender(struct api_req *r);
  * wait some seconds for the state that the sender knew. Errors in the wire's words: INVALID,
  * DIRECT_ACCESS, UNAVAILABLE. */
 MUST_CHECK struct err *api__route_object(struct api_req *r, bool *ret_done);
+/* The target that the request names, else its object's owner; null: there is none. UNAVAILABLE, NOT_FOUND. */
+MUST_CHECK struct err *api__target_of(struct api_req *r, const struct cluster_node **ret);
 /* A GET with this parameter reads a slice. It is never redirected, so only api__signed_url() signs it. */
 #define ROUTE_SLICE_KEY "orlop-slice"
 /* Appends the URL to which r would be redirected at this target, with one more "key=value". Worker. */

@@ -144,7 +144,7 @@ bool api__query_has(struct str query, const char *key)
         return false;
 }
 
-static struct str param(struct str query, const char *key)
+struct str api__query_value(struct str query, const char *key)
 {
         struct str k, v;
         while (http_query_next(&query, &k, &v))
@@ -156,12 +156,12 @@ static struct str param(struct str query, const char *key)
 uint64_t api__sign_number(struct str query, const char *key)
 {
         uint64_t v;
-        return str_from_base36(param(query, key), &v) ? v : 0;
+        return str_from_base36(api__query_value(query, key), &v) ? v : 0;
 }
 
 struct str api__sign_user(struct arena *a, struct str query)
 {
-        struct str raw = param(query, "who"), user;
+        struct str raw = api__query_value(query, "who"), user;
         if (raw.n == 0)
                 return STR_NONE;
         struct err *e = str_percent_decode(a, raw, true, &user);
@@ -235,11 +235,11 @@ enum sign_result api__sign_check(const struct snapshot *s, const struct sign_req
         struct text t;
         unsigned count;
         char expected[SIGN_HMAC_CHARS];
-        struct str u = param(rq->query, "u");
+        struct str u = api__query_value(rq->query, "u");
         if (u.p == NULL)
                 return SIGN_NONE;
-        if (!parse_x(param(rq->query, "x"), &c, &id) ||
-            !str_from_base36(param(rq->query, "vpams"), &c.smap_version))
+        if (!parse_x(api__query_value(rq->query, "x"), &c, &id) ||
+            !str_from_base36(api__query_value(rq->query, "vpams"), &c.smap_version))
                 return SIGN_BAD;
         struct cluster_key key;
         enum sign_result known = choose_key(s, id, c.index, &key);

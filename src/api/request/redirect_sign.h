@@ -60,6 +60,8 @@ bool api__sign_add(const struct snapshot *s, const struct sign_request *rq, unsi
 uint64_t api__sign_number(struct str query, const char *key);
 /* The user whom a redirect names, decoded; only to be believed where its signature is good. */
 struct str api__sign_user(struct arena *a, struct str query);
+/* The raw value of a parameter, or STR_NONE. */
+struct str api__query_value(struct str query, const char *key);
 /* Whether a query has this parameter (by its raw name). */
 bool api__query_has(struct str query, const char *key);
 struct api;

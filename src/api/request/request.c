@@ -17,6 +17,7 @@
 #include "api/request/traffic.h"
 #include "api/state.h"
 #include "auth/authorize.h"
+#include "cluster/gateway.h"
 #include "meta/validation.h"
 #include "os/clock.h"
 #include "os/trace.h"
@@ -36,8 +37,10 @@ struct api_req *api__request_new(struct api *a, struct http_req *rq, struct http
         r->rq = rq;
         r->rs = rs;
         r->snap = snap;
-        /* Without a lease the node may have been paused, so the request can be of any age. */
-        r->map = cluster_has_lease(a->node->cluster, clock_mono_ns()) ? snap->smap_version : 0;
+        r->by_gateway = cluster_id_is_gateway(rq->peer_id);
+        /* Without a lease the node may have been paused, so the request can be of any age. So may a gateway. */
+        bool is_timely = !a->is_gateway && !r->by_gateway && cluster_has_lease(a->node->cluster, clock_mono_ns());
+        r->map = is_timely ? snap->smap_version : 0;
         r->arena = rq->arena;
         r->caller = "";
         r->role_target = snap->proxy == NULL;
@@ -343,8 +346,36 @@ void api__request_end(struct api_req *r)
         r->snap = NULL;
 }
 
+void api__wrap_response(struct api_req *r)
+{
+        AUTO_SNAPSHOT const struct snapshot *after = cluster_pin(r->node->cluster);
+        http_resp_headerf(r->rs, "Orlop-Status", "%d", r->rs->status);
+        http_resp_headerf(r->rs, "Orlop-Index", "%lu", (unsigned long)after->index);
+        http_resp_status(r->rs, 200);
+}
+
+static void finish_relayed(struct api_req *r, struct err *e)
+{
+        if (err_code(e) == ERR_NOT_OWNER) {
+                err_free(e);
+                http_resp_reset(r->rs);
+                http_resp_status(r->rs, 503);
+                http_resp_mem(r->rs, STR_NONE, NULL, NULL);
+                http_resp_header(r->rs, "Orlop-Not-Owner", STR("yes"));
+        } else if (e != NULL) {
+                api__count_failed(r, e->code);
+                api_reply_err(r, e);
+        }
+        api__wrap_response(r);
+        api__request_end(r);
+}
+
 void api__core_finish(struct api_req *r, struct err *e)
 {
+        if (r->relayed) {
+                finish_relayed(r, e);
+                return;
+        }
         r->judged = r->judged || e == NULL;
         if (e != NULL) {
                 api__refused(r, e);
@@ -422,7 +453,7 @@ struct err *api_find_bucket(struct api_req *r, const struct bck *bck, const stru
         const struct bucket *b = snapshot_bucket(r->snap, bck);
         char text[192];
         if (b == NULL && bck->provider != PROVIDER_AIS && config_has_backend(r->snap->config, str_of(provider_name(bck->provider))) &&
-            !backends_has(r->node->backends, bck))
+            !r->api->is_gateway && !backends_has(r->node->backends, bck))
                 return err_new(ERR_REMOTE_BUCKET_NOT_FOUND, "remote bucket \"%s\" cannot be reached: this node has no usable credentials for %s",
                                bck_text(bck, text), provider_name(bck->provider));
         if (b == NULL && bck->provider != PROVIDER_AIS && config_has_backend(r->snap->config, str_of(provider_name(bck->provider))))

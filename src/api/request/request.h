@@ -26,6 +26,13 @@ enum api_op {
         API_OP_RENAME,
         API_OP_NONE
 };
+/* What becomes of a request that belongs to another node (relay.h). */
+enum api_relay {
+        RELAY_NEVER,      /* it is redirected */
+        RELAY_IF_REACHED, /* it is redirected if this node cannot reach that one either */
+        RELAY_ALWAYS,
+};
+
 #define API_QUERY_MAX 100
 struct api_param {
         struct str key, value; /* decoded */
@@ -66,6 +73,9 @@ struct api_req {
         bool role_target;            /* errors name t[ID] instead of p[ID] */
         enum api_op op;              /* what it counts as */
         bool internal;               /* a member passed it on (answer.c, s3/answer.c) */
+        bool by_gateway;             /* a gateway passed it on; unless it is `internal`, it counts as its client's */
+        bool relayed;                /* it is internal, and has come through RELAY_MOUNT */
+        enum api_relay relay;
         bool by_authn;               /* it came by the port of the AuthN wire (authn_port.c) */
         const char *caller;          /* "p[ID]" of the member that passed it on, else "" */
         struct str user;             /* who asks by S3; p null: by a token, or nobody knows */
@@ -127,6 +137,8 @@ void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64
 void api__refused(struct api_req *r, const struct err *e);
 /* Answers with e, unless it is null, and ends the request. */
 void api__core_finish(struct api_req *r, struct err *e);
+/* Turns the response into that of a call between nodes (ask.h). */
+void api__wrap_response(struct api_req *r);
 /* Fills params, items and object from the request's target. */
 MUST_CHECK struct err *api__parse_target(struct api_req *r);
 /* Fills params only. */

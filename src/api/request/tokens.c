@@ -78,8 +78,8 @@ struct tokens {
         struct last_use *uses;
         const char *file;     /* null: none */
         char *secret;         /* null: that of the configuration */
-        bool always;          /* the native port is beyond loopback: no configuration opens it */
-        bool s3_always;       /* the same for the S3 port */
+        atomic_bool always;   /* the native port is beyond loopback: no configuration opens it */
+        atomic_bool s3_always; /* the same for the S3 port */
         bool s3_needs_tokens; /* and no access key existed when the node started */
         struct arena arena;   /* of `proxies` */
         struct http_proxies proxies; /* for requests to issuers */
@@ -258,6 +258,14 @@ void api__tokens_always(struct tokens *t, bool native, bool s3, bool s3_keys)
         t->always = native;
         t->s3_always = s3;
         t->s3_needs_tokens = s3 && !s3_keys;
+}
+
+void api__tokens_require(struct tokens *t, bool native, bool s3)
+{
+        if (native && !t->always)
+                t->always = true;
+        if (s3 && !t->s3_always)
+                t->s3_always = true;
 }
 
 const char *api__tokens_source(const struct tokens *t, const struct snapshot *s)

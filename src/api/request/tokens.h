@@ -25,6 +25,8 @@ void api__tokens_follow(struct tokens *t, const struct config *c);
 bool api__tokens_asked(const struct tokens *t, const struct snapshot *s);
 /* See api_always_ask(). s3_keys: an access key exists. */
 void api__tokens_always(struct tokens *t, bool native, bool s3, bool s3_keys);
+/* Makes the ports for which this is true require credentials from now on. Any thread. */
+void api__tokens_require(struct tokens *t, bool native, bool s3);
 /* Whether S3 requires credentials even if no access key exists. */
 bool api__tokens_s3_asked(const struct tokens *t, const struct snapshot *s);
 /* Whether r may switch auth.client_auth_required off. FORBIDDEN: a port of this node beyond loopback depends on it. */

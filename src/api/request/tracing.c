@@ -57,8 +57,8 @@ static struct err *describe_node(const struct snapshot *s, json_t **ret)
         if (attributes[0] != '\0')
                 TRY(json_parse(str_of(attributes), SIZE_MAX, &extra));
         *ret = json_pack("{s:s%+, s:s, s:s, s:s}", "service.name", prefix.p, prefix.n,
-                         s->proxy == NULL ? "-target" : s->target == NULL ? "-proxy" : "", "service.version", ORLOP_VERSION,
-                         "service.instance.id", self != NULL ? self->id : "", "orlop.cluster", s->uuid);
+                         self == NULL ? "-gateway" : s->proxy == NULL ? "-target" : s->target == NULL ? "-proxy" : "", "service.version", ORLOP_VERSION,
+                         "service.instance.id", self != NULL ? self->id : s->member_id, "orlop.cluster", s->uuid);
         return *ret == NULL || (extra != NULL && json_object_update(*ret, extra) != 0) ? err_static(ERR_NO_MEMORY) : NULL;
 }
 

@@ -506,25 +506,38 @@ bool s3_is_withheld(struct s3_req *q, enum s3_op op, struct str key, struct str 
         return e != NULL || auth_is_denied(d.reason);
 }
 
+static const struct {
+        const char *start;
+        enum s3_op op;
+} lines[] = {
+        { "\nx-amz-tagging-count:", S3_OP_GET_OBJECT_TAGGING },
+        { "\nx-amz-object-lock-mode:", S3_OP_GET_RETENTION },
+        { "\nx-amz-object-lock-retain-until-date:", S3_OP_GET_RETENTION },
+        { "\nx-amz-object-lock-legal-hold:", S3_OP_GET_LEGAL_HOLD },
+};
+
+static bool may_withhold(const struct s3_req *q)
+{
+        const struct api_req *r = q->r;
+        if (q->open || (q->t.op != S3_OP_GET_OBJECT && q->t.op != S3_OP_HEAD_OBJECT))
+                return false;
+        const struct api_front *front = api_front_of(r, &r->bucket->bck);
+        return auth_has_policies(r->grant) || snapshot_may_have_policy(r->snap, front != NULL ? front->bid : r->bucket->bid);
+}
+
+bool s3_withholds_any(struct s3_req *q)
+{
+        for (size_t i = 0; i < ARRAY_LEN(lines) && may_withhold(q); i++)
+                if (s3_is_withheld(q, lines[i].op, q->t.key, s3_param(q, S3_P_VERSION_ID)))
+                        return true;
+        return false;
+}
+
 void s3_withhold_headers(struct s3_req *q)
 {
-        static const struct {
-                const char *start;
-                enum s3_op op;
-        } lines[] = {
-                { "\nx-amz-tagging-count:", S3_OP_GET_OBJECT_TAGGING },
-                { "\nx-amz-object-lock-mode:", S3_OP_GET_RETENTION },
-                { "\nx-amz-object-lock-retain-until-date:", S3_OP_GET_RETENTION },
-                { "\nx-amz-object-lock-legal-hold:", S3_OP_GET_LEGAL_HOLD },
-        };
-        struct api_req *r = q->r;
-        if (q->open || (q->t.op != S3_OP_GET_OBJECT && q->t.op != S3_OP_HEAD_OBJECT))
+        struct buf *head = &q->r->rs->head;
+        if (!may_withhold(q))
                 return;
-        const struct api_front *front = api_front_of(r, &r->bucket->bck);
-        if (!auth_has_policies(r->grant) &&
-            !snapshot_may_have_policy(r->snap, front != NULL ? front->bid : r->bucket->bid))
-                return;
-        struct buf *head = &r->rs->head;
         for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
                 ptrdiff_t at = str_find_str(buf_str(head), str_of(lines[i].start));
                 if (at < 0 ||

@@ -20,6 +20,8 @@ bool s3_reaches_too_far(const struct api_req *r, const struct auth_grant *g, enu
 /* Whether a response must omit what this operation would return for an object of q's bucket: a
  * policy denies the operation, or that cannot be decided. */
 bool s3_is_withheld(struct s3_req *q, enum s3_op op, struct str key, struct str version);
+/* Whether that can apply to a header of the response to GetObject. */
+bool s3_withholds_any(struct s3_req *q);
 /* Removes such headers from the response to GetObject or HeadObject. */
 void s3_withhold_headers(struct s3_req *q);
 

@@ -8,8 +8,10 @@
 #include "api/request/body.h"
 #include "api/request/browser.h"
 #include "api/request/count.h"
+#include "api/request/gateway.h"
 #include "api/request/loop.h"
 #include "api/request/rate.h"
+#include "api/request/redirect_sign.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
 #include "api/request/traffic.h"
@@ -25,6 +27,7 @@
 #include "api/s3/logs.h"
 #include "api/s3/minio.h"
 #include "api/s3/ops.h"
+#include "api/s3/redirect.h"
 #include "api/s3/request.h"
 #include "api/s3/route.h"
 #include "api/s3/signed.h"
@@ -262,6 +265,16 @@ static struct err *run_cached(struct s3_req *q)
         return NULL;
 }
 
+static struct err *run_redirected(struct s3_req *q)
+{
+        TRY(api__needs_worker());
+        TRY(s3_redirect_verify(q));
+        TRY(s3_find_bucket(q));
+        q->r->judged = true;
+        struct err *e = s3_handle(q);
+        return err_code(e) == ERR_NOT_OWNER ? err_recode(e, ERR_UNAVAILABLE, "the object has moved: repeat the original request") : e;
+}
+
 static struct err *run(struct s3_req *q, const struct s3_target_rules *rules)
 {
         struct http_req *rq = q->r->rq;
@@ -278,6 +291,8 @@ static struct err *run(struct s3_req *q, const struct s3_target_rules *rules)
         if (parsed != S3_OK) /* the bucket's CORS rules apply to the error too */
                 q->t.bucket = s3_target_bucket(rules, rq->head, q->r->arena);
         TRY(s3_judge(q, parsed));
+        if (rq->method == HTTP_GET && api__query_has(rq->query, S3_GRANT_KEY))
+                return run_redirected(q);
         if (api__on_loop() && !s3_cached_open(q))
                 return api__needs_worker();
         TRY(s3_minio_intercept(q, &done));
@@ -406,7 +421,7 @@ static void serve(struct api *a, struct http_req *rq, struct http_resp *rs, cons
 /* On a loop: see cached.h. False: the request is a worker's. */
 static bool serve_cached(struct api *a, struct http_req *rq, struct http_resp *rs, const struct s3_target_rules *rules)
 {
-        if (!s3_cached_wants(rq))
+        if (a->is_gateway || !s3_cached_wants(rq))
                 return false;
         struct s3_req *q = request_new(a, rq, rs, cluster_pin(a->node->cluster));
         if (q == NULL) {
@@ -467,11 +482,14 @@ static struct s3_target_rules own_rules(const struct api *a)
 static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         const struct s3_target_rules rules = own_rules(ctx);
-        serve(ctx, rq, rs, &rules);
+        struct err *e = api__gateway_admit(ctx);
+        if (e != NULL)
+                s3_refuse_with(ctx, rq, rs, e);
+        else
+                serve(ctx, rq, rs, &rules);
 }
 
-/* An answer without a target. */
-static void refuse_with(struct api *a, struct http_req *rq, struct http_resp *rs, struct err *e)
+void s3_refuse_with(struct api *a, struct http_req *rq, struct http_resp *rs, struct err *e)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(a->node->cluster);
         struct api_req *r = api__request_new(a, rq, rs, snap);
@@ -487,7 +505,7 @@ static void refuse_with(struct api *a, struct http_req *rq, struct http_resp *rs
 /* What the server itself refuses: there may be no target yet. */
 static void refuse(void *ctx, struct http_req *rq, struct http_resp *rs, enum err_code code, const char *why)
 {
-        refuse_with(ctx, rq, rs, err_new(code, "%s", why));
+        s3_refuse_with(ctx, rq, rs, err_new(code, "%s", why));
 }
 
 /* By a signature, or by the name of those who ask without one. */
@@ -508,8 +526,7 @@ bool s3_astray(struct http_req *rq)
 
 void s3_show_way(struct api *a, struct http_req *rq, struct http_resp *rs)
 {
-        refuse_with(a, rq, rs,
-                    err_new(ERR_MALFORMED, "This port has the native API. S3 is at %s", a->s3_url));
+        s3_refuse_with(a, rq, rs, err_new(ERR_MALFORMED, "This port has the native API. S3 is at %s", a->s3_url));
 }
 
 /* Bodies have workers of their own, so that writers do not keep readers waiting; documents are

@@ -15,6 +15,8 @@ bool s3_wants(const struct snapshot *s, struct str path);
 void s3_mounted(struct api *a, struct http_req *rq, struct http_resp *rs);
 /* The same on a loop, if it reads a cached object (cached.h). False: nothing was done. */
 bool s3_mounted_cached(struct api *a, struct http_req *rq, struct http_resp *rs);
+/* Responds with S3's error document to a request that has not been parsed. Takes e. */
+void s3_refuse_with(struct api *a, struct http_req *rq, struct http_resp *rs, struct err *e);
 /* Whether a client of S3 speaks at the root of the public port, and its answer: where S3 is. */
 bool s3_astray(struct http_req *rq);
 void s3_show_way(struct api *a, struct http_req *rq, struct http_resp *rs);

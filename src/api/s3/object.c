@@ -9,6 +9,7 @@
 #include "api/s3/find.h"
 #include "api/s3/headers.h"
 #include "api/s3/ops.h"
+#include "api/s3/redirect.h"
 #include "api/s3/relay.h"
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
@@ -85,6 +86,7 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
         struct wanted w;
         AUTO_KEY struct data_key key;
         char etag[80];
+        TRY(s3_redirect_check_version(q, m));
         struct err *e = s3_judge_conditions(q, "", m);
         if (e != NULL) {
                 if (q->fault.code == S3_NOT_MODIFIED)
@@ -96,6 +98,8 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
                 TRY(s3_rules_load(q, &rules));
         TRY(judge_range(q, m, &w));
         TRY(s3_seal_of(q, "", m->custom, &key));
+        if (s3_redirect_accept(q, m, w.length))
+                return NULL;
         if (q->r->rq->method == HTTP_GET)
                 s3_relay_describe(q, m, w.offset, w.length);
         TRY(flow_object_decrypt_with(o, &key));

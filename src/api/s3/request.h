@@ -32,6 +32,7 @@ struct s3_req {
         bool sts;               /* it asks the security token service (sts.h) */
         const char *sts_code;   /* of its error, where S3 has none for it; may be null */
         bool passed_on;         /* by the edge, which has judged it */
+        bool redirected;        /* by the edge, which has authorized it for one version (redirect.h) */
         bool kept_alive;        /* status 200 has been sent already (keep_alive.h) */
         bool for_cloud;         /* signed for the bucket's cloud, which answers it (signed.h) */
         struct str user;        /* who asks; p null: anonymous */

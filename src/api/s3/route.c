@@ -21,10 +21,12 @@
 #include "api/s3/forward.h"
 #include "api/s3/ops.h"
 #include "api/s3/outside.h"
+#include "api/s3/redirect.h"
 #include "api/s3/relay.h"
 #include "api/s3/request.h"
 #include "api/state.h"
 #include "base/log.h"
+#include "cluster/gateway.h"
 #include "flow/object/writer.h"
 #include "flow/own/gate.h"
 #include "net/rpc.h"
@@ -193,6 +195,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 TRY(s3_read(q, &(char){ 0 }, 1, &(size_t){ 0 }));
         TRY(s3_find_peer(q, m, &c, &peer));
         call_head(q, &head);
+        if (is_plain_get(q))
+                s3_redirect_offer(q, m, &head);
         call_target(q, &target);
         TRY(buf_err(&head));
         TRY(buf_err(&target));
@@ -223,6 +227,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 http_reply_close(reply);
                 return err_static(ERR_NOT_OWNER);
         }
+        if (is_plain_get(q) && s3_redirect_is_accepted(reply))
+                return s3_redirect(q, m, reply);
         if (is_plain_get(q) && http_reply_length(reply) > 0 && str_starts(http_reply_header(reply, STR("Orlop-Status")), STR("2")))
                 api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, (uint64_t)http_reply_length(reply), 0);
         if (q->t.op != S3_OP_GET_OBJECT)
@@ -336,8 +342,32 @@ static struct err *read_document(struct s3_req *q)
         return s3_read_all(q, op == S3_OP_COMPLETE_UPLOAD ? S3_READ_COMPLETE_MAX : S3_READ_MAX, &unused);
 }
 
+/* A gateway has no credentials for clouds. */
+static bool lists_cloud(const struct s3_req *q)
+{
+        return (q->t.op == S3_OP_LIST_OBJECTS || q->t.op == S3_OP_LIST_OBJECTS_V2) && bck_is_remote(&q->r->bucket->bck);
+}
+
+struct passing_on {
+        struct s3_req *q;
+        unsigned failures;
+};
+
+static struct err *attempt_at_proxy(void *passing_on, bool *ret_again)
+{
+        struct passing_on *x = passing_on;
+        const struct cluster_member *m = cluster_gateway_proxy(x->q->r->snap, x->failures++);
+        bool answered = true;
+        uint64_t index;
+        struct err *e = m != NULL ? call(x->q, m, &answered, &index) : err_static(ERR_NOT_PRIMARY);
+        *ret_again = api__did_nothing(err_code(e), answered);
+        return e;
+}
+
 struct err *s3_do(struct s3_req *q)
 {
+        if (q->r->api->is_gateway && lists_cloud(q))
+                return api__do_at(q->r, attempt_at_proxy, &(struct passing_on){ .q = q }, "no proxy responds");
         if (s3_ops[q->t.op].where == S3_HERE)
                 return s3_handle(q);
         TRY(read_document(q));

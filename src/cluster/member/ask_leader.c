@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cluster/disk_losses.h"
 #include "cluster/document.h"
+#include "cluster/gateway.h"
 #include "cluster/member/member.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
@@ -152,6 +153,8 @@ static struct err *take_report(struct many *m, const char *reporter, struct str 
 struct err *cluster_report_unreachable(struct cluster *c, const char *target)
 {
         struct rpc_peer p;
+        if (c->many != NULL && c->many->gateway != NULL)
+                return err_new(ERR_UNSUPPORTED, "a gateway cannot take a target out of service");
         if (c->many != NULL && cluster__many_leads(c->many))
                 return take_report(c->many, c->id.member, str_of(target));
         if (c->many == NULL || !cluster__leader_peer(c, &p))
@@ -292,6 +295,8 @@ struct err *cluster_sync(struct cluster *c, int64_t deadline_mono_ns)
         uint64_t index;
         if (!c->many)
                 return NULL;
+        if (c->many->await != NULL)
+                return c->many->await(c->many, 0, deadline_mono_ns);
         if (cluster__many_leads(c->many)) {
                 TRY(fenced_index(c->many, deadline_mono_ns, &index));
         } else {
@@ -331,7 +336,8 @@ static struct err *relay_doc(struct cluster *c, const struct rpc_peer *leader, s
         if (err_code(e) == ERR_IO || err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT || err_code(e) == ERR_CANCELLED)
                 return err_recode(e, ERR_UNAVAILABLE, "the primary did not respond: the change may or may not have taken effect");
         TRY(e);
-        return cluster__wait_index(c, (uint64_t)json_integer_value(json_object_get(out, "index")), deadline);
+        uint64_t index = (uint64_t)json_integer_value(json_object_get(out, "index"));
+        return c->many->await != NULL ? c->many->await(c->many, index, deadline) : cluster__wait_index(c, index, deadline);
 }
 
 struct err *cluster_doc_put(struct cluster *c, struct str key, struct str body)
@@ -378,6 +384,8 @@ static struct err *handle_doc(struct rpc_req *rq)
         TRY(rpc_read_json(rq, &j));
         const json_t *old = json_object_get(j, "old");
         struct str key = json_str(json_object_get(j, "key")), body = removes ? STR_NONE : json_str(json_object_get(j, "body"));
+        if (cluster_id_is_gateway(rq->peer_id) && str_starts(key, STR("leave/")))
+                return err_new(ERR_FORBIDDEN, "a gateway cannot change the cluster's membership");
         TRY(old ? cluster_doc_replace(m->c, key, json_is_string(old) ? json_str(old) : STR_NONE, body) : cluster__doc_put(m->c, key, body));
         return rpc_reply_json(rq, json_pack("{s:I}", "index", (json_int_t)cluster__fed_index(m)));
 }

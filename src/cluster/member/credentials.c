@@ -16,7 +16,6 @@
 
 #include <stdio.h>
 
-#define CERT_LIFE_S (INT64_C(90) * 86400)
 #define KEY_LIFE_NS (24 * 3600 * NS_PER_SEC)
 #define FOLLOW_AGAIN_NS (5 * NS_PER_SEC) /* after a failure */
 #define KEYS_FILE "keys.json"

@@ -291,7 +291,7 @@ static struct err *step(void *arg)
                 log_err(LOG_WARN, LOG_FOLDER, read_floor(c), "read " CLUSTER_FLOOR_DOC);
         }
         log_changes();
-        return save(c->dir);
+        return c->dir >= 0 ? save(c->dir) : NULL; /* a gateway stores nothing */
 }
 
 /* Tests that let hours pass by setting the clock raise the limit. */
@@ -312,7 +312,7 @@ struct err *cluster_date_start(struct cluster *c)
         ASSERT(keeper.cluster == NULL);
         if (c->many != NULL && c->many->rpc != NULL)
                 TRY(rpc_server_add(c->many->rpc, routes, NULL));
-        if (load(c->dir, &saved))
+        if (c->dir >= 0 && load(c->dir, &saved))
                 keeper.saved_ns = saved.trusted_ns;
         else
                 saved = (struct dates_saved){ clock_wall_ns(), clock_wall_ns(), 0 };

@@ -196,13 +196,7 @@ struct err *cluster__watch_fetch(struct rpc_client *client, const struct rpc_pee
         return json_parse(buf_str(&b), WHOLE_MAX, ret);
 }
 
-struct watch_doc {
-        uint64_t generation, index;
-        bool whole, again;
-        const json_t *documents;
-};
-
-static struct err *answer_decode(const json_t *j, struct watch_doc *ret, struct doc **ret_docs, size_t *ret_n)
+struct err *cluster__watch_decode(const json_t *j, struct watch_doc *ret, struct doc **ret_docs, size_t *ret_n)
 {
         static const struct json_field fields[] = {
                 JSON_FIELD(struct watch_doc, "generation", JSON_F_U64S, generation),
@@ -236,7 +230,7 @@ struct err *cluster__watch_take(const json_t *j, struct docs *table, uint64_t *r
         struct watch_doc d;
         struct doc *docs;
         size_t n;
-        TRY(answer_decode(j, &d, &docs, &n));
+        TRY(cluster__watch_decode(j, &d, &docs, &n));
         struct err *e = d.whole && d.index ? NULL : err_new(ERR_MALFORMED, "the cluster metadata is incomplete");
         for (size_t i = 0; !e && i < n; i++)
                 e = cluster__docs_put(table, docs[i].key, docs[i].body, docs[i].modified);
@@ -255,7 +249,7 @@ static struct err *follow_once(struct many *m, const struct rpc_peer *peer)
         uint64_t generation = m->fed_generation, from = m->fed_index;
         mutex_unlock(&m->feed);
         TRY(cluster__watch_fetch(m->watch_client, peer, generation, from, clock_mono_ns() + 5 * WATCH_WAIT_NS, &j));
-        TRY(answer_decode(j, &d, &docs, &n));
+        TRY(cluster__watch_decode(j, &d, &docs, &n));
         if (!d.again && d.generation > generation)
                 cluster__outdate_log(m);
         if (!d.again)

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "cluster/date.h"
+#include "cluster/gateway.h"
 #include "cluster/member/join.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
@@ -39,20 +40,17 @@ static struct err *token_text(struct many *m, const char *id, const char *secret
         return cluster__token_text(m->c->id.uuid, fingerprint, id, str_of(secret), at, n, ret);
 }
 
-struct err *cluster_token_new(struct cluster *c, int64_t ttl_ns, unsigned uses, struct buf *ret_text)
+struct err *cluster__token_new(struct cluster *c, const char *id, int64_t expires_ns, unsigned uses, struct buf *ret_text)
 {
         struct many *m = c->many;
         if (!m)
                 return err_new(ERR_INVALID, "this node has no cluster port: restart it with --cluster-listen "
                                             "ADDRESS:9080, so that other nodes can join");
-        if (ttl_ns <= 0 || uses == 0 || uses > 1000)
-                return err_new(ERR_INVALID, "a join token requires a lifetime above 0, and 1 to 1000 uses");
-        char id[13], secret[33], key[32], hex[2 * TOKEN_KEY_BYTES + 1];
+        char secret[33], key[32], hex[2 * TOKEN_KEY_BYTES + 1];
         unsigned char k[TOKEN_KEY_BYTES];
         AUTO_BUF struct buf sealed = BUF_INIT, doc = BUF_INIT;
         struct json_w w;
         AUTO_CHANGE struct change ch = { .c = NULL };
-        random_id(id, 12);
         random_id(secret, 32);
         cluster__token_key(str_of(secret), k);
         str_to_hex(k, sizeof(k), hex);
@@ -61,7 +59,7 @@ struct err *cluster_token_new(struct cluster *c, int64_t ttl_ns, unsigned uses, 
         jw_init(&w, &doc, false);
         jw_object(&w, NULL);
         jw_str(&w, "key", buf_str(&sealed));
-        jw_i64s(&w, "expires", date_now_ns() + ttl_ns);
+        jw_i64s(&w, "expires", expires_ns);
         jw_int(&w, "uses", uses);
         jw_object_end(&w);
         TRY(buf_err(&doc));
@@ -69,6 +67,15 @@ struct err *cluster_token_new(struct cluster *c, int64_t ttl_ns, unsigned uses, 
         TRY(cluster__docs_put(&ch.next.docs, str_of(key), buf_str(&doc), 0));
         TRY(cluster__change_commit(&ch));
         return token_text(m, id, secret, ret_text);
+}
+
+struct err *cluster_token_new(struct cluster *c, int64_t ttl_ns, unsigned uses, struct buf *ret_text)
+{
+        char id[13];
+        if (ttl_ns <= 0 || uses == 0 || uses > 1000)
+                return err_new(ERR_INVALID, "a join token requires a lifetime above 0, and 1 to 1000 uses");
+        random_id(id, sizeof(id) - 1);
+        return cluster__token_new(c, id, date_now_ns() + ttl_ns, uses, ret_text);
 }
 
 struct token_doc {
@@ -84,6 +91,15 @@ static struct err *token_decode(const json_t *j, struct token_doc *ret)
                 JSON_FIELD(struct token_doc, "uses", JSON_F_INT, uses),
         };
         return json_decode(j, fields, ARRAY_LEN(fields), true, "token", ret);
+}
+
+struct err *cluster__token_doc_key(struct many *m, struct str doc, unsigned char ret[static TOKEN_KEY_BYTES])
+{
+        AUTO_JSON json_t *j = NULL;
+        AUTO_BUF struct buf plain = BUF_INIT;
+        TRY(json_parse(doc, DOC_BODY_MAX, &j));
+        TRY(pki_unseal(m->cred.voter_key, json_str(json_object_get(j, "key")), &plain));
+        return str_from_hex(buf_str(&plain), ret, TOKEN_KEY_BYTES) ? NULL : err_new(ERR_MALFORMED, "join token");
 }
 
 struct token_sweep {
@@ -137,20 +153,20 @@ static struct err *token_use(struct many *m, struct state *s, struct str id, str
         char key[64];
         unsigned char k[TOKEN_KEY_BYTES];
         AUTO_JSON json_t *j = NULL;
-        AUTO_BUF struct buf plain = BUF_INIT, next = BUF_INIT;
+        AUTO_BUF struct buf next = BUF_INIT;
         struct token_doc d = { .uses = 0 };
         struct json_w w;
         if (str_eq(id, STR(TOKEN_OF_SECRET)))
                 return secret_use(m, nonce, request, proof);
+        if (str_starts(id, STR(TOKEN_OF_GATEWAYS)))
+                return err_new(ERR_FORBIDDEN, "this join token admits only gateways: add --role gateway, or create a token for nodes");
         snprintf(key, sizeof(key), "join/%.*s", (int)MIN(id.n, (size_t)32), id.p ? id.p : "");
         const struct doc_ref *doc = cluster__docs_get(&s->docs, str_of(key));
         if (!doc)
                 return err_new(ERR_FORBIDDEN, "the join token is not known, or used up");
         TRY(json_parse(doc->body, DOC_BODY_MAX, &j));
         TRY(token_decode(j, &d));
-        TRY(pki_unseal(m->cred.voter_key, d.key, &plain));
-        if (!str_from_hex(buf_str(&plain), k, sizeof(k)))
-                return err_new(ERR_MALFORMED, "join token");
+        TRY(cluster__token_doc_key(m, doc->body, k));
         TRY(proof_check(k, nonce, request, proof));
         if (date_now_ns() > d.expires)
                 return err_new(ERR_FORBIDDEN, "the join token has expired");
@@ -211,6 +227,8 @@ struct request_doc {
 static struct err *ids_are_free(const struct state *s, const struct member *new)
 {
         const char *ids[] = { new->m.id, new->m.proxy, new->m.target };
+        if (cluster_id_is_gateway(new->m.id))
+                return err_new(ERR_FORBIDDEN, "the ID %s is that of a gateway", new->m.id);
         for (unsigned i = 0; i < ARRAY_LEN(ids); i++)
                 if (cluster__state_member_of(s, str_of(ids[i])))
                         return err_new(ERR_FORBIDDEN, "a node with the ID %s already exists", ids[i]);

@@ -3,12 +3,29 @@
 #define ORLOP_CLUSTER_MEMBER_JOIN_H
 
 #include "base/hash.h"
+#include "base/json.h"
 #include "cluster/member/member.h"
 
 #define TOKEN_PREFIX "orlop-join-"
 #define TOKEN_KEY_BYTES 32
 #define TOKEN_ADDRESSES 8
 #define TOKEN_OF_SECRET "secret" /* id of the token that --join-secret makes: the state has no document of it */
+#define TOKEN_OF_GATEWAYS "gateway-" /* begins the id of a token that admits only gateways */
+
+struct many;
+
+/* The contents of a token's text. */
+struct join_token {
+        struct str cluster, authority, id, secret;
+        const json_t *addresses;
+};
+
+/* Reads one. It borrows from *ret_j, which the caller releases in any case. INVALID. */
+MUST_CHECK struct err *cluster__token_parse(struct arena *arena, struct str text, json_t **ret_j, struct join_token *ret);
+/* At the primary: stores a new token, and appends its text. */
+MUST_CHECK struct err *cluster__token_new(struct cluster *c, const char *id, int64_t expires_ns, unsigned uses, struct buf *ret_text);
+/* At a proxy: reads the key from a token's document. */
+MUST_CHECK struct err *cluster__token_doc_key(struct many *m, struct str doc, unsigned char ret[static TOKEN_KEY_BYTES]);
 
 /* The key that the token's secret gives: SHA-256 of it. The state holds this, sealed, and never the secret. */
 void cluster__token_key(struct str secret, unsigned char ret[static TOKEN_KEY_BYTES]);

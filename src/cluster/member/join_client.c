@@ -16,21 +16,16 @@
 #define JOIN_WAIT_NS (60 * NS_PER_SEC)
 #define CALL_WAIT_NS (10 * NS_PER_SEC)
 
-struct token {
-        struct str cluster, authority, id, secret;
-        const json_t *addresses;
-};
-
-static struct err *token_parse(struct arena *arena, const char *text, json_t **ret_j, struct token *ret)
+struct err *cluster__token_parse(struct arena *arena, struct str text, json_t **ret_j, struct join_token *ret)
 {
         static const struct json_field fields[] = {
-                JSON_FIELD(struct token, "cluster", JSON_F_STR, cluster),
-                JSON_FIELD(struct token, "authority", JSON_F_STR, authority),
-                JSON_FIELD(struct token, "id", JSON_F_STR, id),
-                JSON_FIELD(struct token, "secret", JSON_F_STR, secret),
-                JSON_FIELD(struct token, "addresses", JSON_F_ARRAY, addresses),
+                JSON_FIELD(struct join_token, "cluster", JSON_F_STR, cluster),
+                JSON_FIELD(struct join_token, "authority", JSON_F_STR, authority),
+                JSON_FIELD(struct join_token, "id", JSON_F_STR, id),
+                JSON_FIELD(struct join_token, "secret", JSON_F_STR, secret),
+                JSON_FIELD(struct join_token, "addresses", JSON_F_ARRAY, addresses),
         };
-        struct str t = str_trim(str_of(text)), plain;
+        struct str t = str_trim(text), plain;
         if (!str_starts(t, STR(TOKEN_PREFIX)))
                 return err_new(ERR_INVALID, "this is not a join token");
         struct err *e = str_base64_decode(arena, str_skip(t, strlen(TOKEN_PREFIX)), &plain);
@@ -50,9 +45,9 @@ struct err *cluster__join_agrees(const struct identity *id, const char *token, c
 {
         AUTO_ARENA struct arena arena;
         AUTO_JSON json_t *j = NULL;
-        struct token t;
+        struct join_token t;
         arena_init(&arena, 4096, 1 << 20);
-        struct err *e = token_parse(&arena, token, &j, &t);
+        struct err *e = cluster__token_parse(&arena, str_of(token), &j, &t);
         if (e) { /* it is not needed any more */
                 err_free(e);
                 return NULL;
@@ -67,7 +62,7 @@ struct err *cluster__join_agrees(const struct identity *id, const char *token, c
 struct joining {
         struct cluster *c;
         const struct cluster_opts *o;
-        struct token token;
+        struct join_token token;
         struct identity id;
         char *key, *csr;
         struct rpc_client *client; /* pinned: it takes nobody but the token's authority */
@@ -256,7 +251,7 @@ struct err *cluster__join(struct cluster *c, const struct cluster_opts *o, struc
         arena_init(&arena, 4096, 1 << 20);
         if (!o->cluster_host)
                 return err_new(ERR_INVALID, "a joining node requires --cluster-listen HOST:PORT");
-        TRY(token_parse(&arena, o->join, &t, &j.token));
+        TRY(cluster__token_parse(&arena, str_of(o->join), &t, &j.token));
         str_copy(fingerprint, sizeof(fingerprint), j.token.authority);
         str_copy(uuid, sizeof(uuid), j.token.cluster);
         if (o->cluster_uuid && strcmp(o->cluster_uuid, uuid) != 0)

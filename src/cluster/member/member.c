@@ -442,7 +442,7 @@ static struct err *count_recovery(void *arg, const char *name, unsigned char typ
         return NULL;
 }
 
-struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, struct found *f)
+struct err *cluster__many_new(struct cluster *c, struct pool *pool)
 {
         struct many *m = calloc(1, sizeof(*m));
         if (!m)
@@ -451,14 +451,7 @@ struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, 
         c->order = order;
         c->many = m;
         m->c = c;
-        m->port = o->cluster_port;
-        m->rpc = o->rpc;
-        m->pool = o->pool;
-        m->non_electable = o->non_electable;
-        m->join_secret = o->join_secret;
-        str_copy(m->label, sizeof(m->label), o->label);
-        m->credentials = o->credentials;
-        m->credentials_arg = o->credentials_arg;
+        m->pool = pool;
         mutex_init(&m->feed, "cluster.feed", RANK_LEAF);
         mutex_init(&m->lease, "cluster.lease", RANK_LEAF);
         mutex_init(&m->beat, "cluster.beat", RANK_LEAF);
@@ -469,6 +462,20 @@ struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, 
         cond_init(&m->duty_now);
         cond_init(&m->voters_now);
         list_init(&m->waiters);
+        return NULL;
+}
+
+struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, struct found *f)
+{
+        TRY(cluster__many_new(c, o->pool));
+        struct many *m = c->many;
+        m->port = o->cluster_port;
+        m->rpc = o->rpc;
+        m->non_electable = o->non_electable;
+        m->join_secret = o->join_secret;
+        str_copy(m->label, sizeof(m->label), o->label);
+        m->credentials = o->credentials;
+        m->credentials_arg = o->credentials_arg;
         random_bytes(m->nonce_key, sizeof(m->nonce_key));
         TRY(cluster__moved_begin(m, str_of(o->peers ? o->peers : "")));
         for (unsigned i = 0; i < CLUSTER_NETS; i++) {
@@ -545,6 +552,12 @@ void cluster_stop(struct cluster *c)
         struct many *m = c->many;
         if (!m || atomic_load(&c->ending))
                 return;
+        if (m->gateway != NULL) {
+                atomic_store(&c->ending, true);
+                task_stop(&m->local_state);
+                cluster__news(c);
+                return;
+        }
         cluster__leader_leaves(m);
         cluster__heir_inherits(m);
         atomic_store(&c->ending, true);

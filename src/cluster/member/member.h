@@ -26,6 +26,7 @@ struct found {
 };
 
 #define RECOVERY_PREFIX "raft.before-recover-"
+#define CERT_LIFE_S (INT64_C(90) * 86400)
 
 /* keys.json: what this process proves itself with. Texts are heap memory. */
 struct credentials {
@@ -37,6 +38,7 @@ struct credentials {
 };
 
 struct feed_item;
+struct gateway;
 struct moved;
 struct watch_waiter;
 #define NEWS_MAX 64
@@ -169,12 +171,23 @@ struct many {
         bool founder;                  /* the state was brought along in this run: nobody ever led before */
         unsigned char nonce_key[32];   /* join.c */
         _Atomic uint64_t joins_refused;
+
+        /* gateway_admit.c */
+        unsigned gateway_rules;
+        _Atomic int64_t gateways_seen_ns[4096]; /* the last poll, by a hash of the gateway's ID */
+
+        /* Both are null in a member. A gateway uses only the credentials, the clients, the clock and the task local_state. */
+        struct gateway *gateway;
+        /* Polls at least once, and until the cluster metadata has reached this index. */
+        struct err *(*await)(struct many *m, uint64_t index, int64_t deadline_mono_ns);
 };
 
 /* ---- member.c ---- */
 
 /* Whether a voter's directory is there. */
 bool cluster__many_has_engine(struct cluster *c);
+/* Makes an empty c->many. */
+MUST_CHECK struct err *cluster__many_new(struct cluster *c, struct pool *pool);
 /* Makes c->many: credentials, client. */
 MUST_CHECK struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, struct found *f);
 /* After the first snapshot: opens the engine, brings the state of a cluster of one along, starts publishing. */
@@ -283,6 +296,8 @@ void cluster__feed_stop(struct many *m);
 /* Documents from an engine or a watch, borrowed; older than what is here is dropped. Any thread, does not block. */
 void cluster__feed(struct many *m, uint64_t generation, uint64_t index, bool whole, const struct doc *docs, size_t n);
 
+/* Ends the calls to members that have been declared down since this snapshot. */
+void cluster__cut_dead(struct many *m, const struct snapshot *before);
 /* Index of the last command that was fed. */
 uint64_t cluster__fed_index(struct many *m);
 /* Takes what was fed before the publisher runs into a table. */
@@ -332,6 +347,13 @@ void cluster__watch_removed(struct many *m, uint64_t index, struct str key);
 /* The whole state of a peer: for a joiner. */
 MUST_CHECK struct err *cluster__watch_fetch(struct rpc_client *client, const struct rpc_peer *peer, uint64_t generation,
                                             uint64_t from, int64_t deadline_ns, json_t **ret);
+struct watch_doc {
+        uint64_t generation, index;
+        bool whole, again;
+        const json_t *documents;
+};
+/* Decodes what cluster__watch_fetch() has brought. The caller frees *ret_docs, whose texts are borrowed from j. */
+MUST_CHECK struct err *cluster__watch_decode(const json_t *j, struct watch_doc *ret, struct doc **ret_docs, size_t *ret_n);
 /* Whether this process's own engine brings the state; else it follows another process. Pure. */
 bool cluster__engine_feeds(const struct raft_voter *voters, unsigned n, uint64_t own, uint64_t leader);
 /* Feeds what cluster__watch_fetch has brought. */

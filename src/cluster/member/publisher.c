@@ -86,7 +86,7 @@ uint64_t cluster__fed_index(struct many *m)
 }
 
 /* Who waits for one that is down now would wait for long: a machine that lost its power, or its network, closes no connection. */
-static void cut_dead(struct many *m, const struct snapshot *before)
+void cluster__cut_dead(struct many *m, const struct snapshot *before)
 {
         AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(m->c);
         for (unsigned i = 0; now->smap_version != before->smap_version && i < now->member_count; i++) {
@@ -129,7 +129,7 @@ static struct err *publish_item(struct many *m, const struct feed_item *i)
         uint64_t generation = p.state.generation;
         AUTO_SNAPSHOT const struct snapshot *before = cluster_pin(c);
         cluster__publish(c, &p);
-        cut_dead(m, before);
+        cluster__cut_dead(m, before);
         rpc_client_expect(m->client, c->state.member_count);
         LOCK_SCOPE(&m->feed);
         m->fed_generation = MAX(m->fed_generation, generation);

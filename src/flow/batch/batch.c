@@ -77,6 +77,7 @@ struct err *flow_batch_open(struct node *n, const struct flow_batch_item *items,
         b->count = count;
         b->o = *o;
         arena_init(&b->scratch, 4096, 0);
+        arena_init(&b->records, 4096, 0);
         b->entries = calloc(count, sizeof(*b->entries));
         struct err *e = b->entries ? find(b, 0) : err_static(ERR_NO_MEMORY);
         if (e) {
@@ -106,6 +107,7 @@ void flow_batch_close(struct flow_batch *b)
         flow__batch_window_end(b);
         flow_spool_free(b->changed);
         arena_fini(&b->scratch);
+        arena_fini(&b->records);
         free(b->entries);
         free(b);
 }

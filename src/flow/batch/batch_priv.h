@@ -62,6 +62,7 @@ struct flow_batch {
         uint64_t requested;            /* the sum of the entries' `requested` */
         unsigned unrequested;          /* no earlier entry waits for its read-ahead */
         struct arena scratch;          /* until what was taken has left */
+        struct arena records;          /* of encrypted items that a gateway reads itself */
         struct batch_shard {           /* shards that stay open because members will be unpacked from them */
                 struct flow_shard *open;
                 const struct flow_batch_item *item;

@@ -5,6 +5,7 @@
  * then with their contents in one go. So all targets find, read and send at the same time, and what the reader is not
  * ready for waits in sockets. */
 #include "flow/batch/batch_priv.h"
+#include "flow/host/cache.h"
 #include "flow/own/held.h"
 #include "flow/object/heat.h"
 #include "os/clock.h"
@@ -177,6 +178,7 @@ static struct err *take_place(struct flow_batch *b, unsigned i, const struct bat
         x->place = t->place;
         x->offset = t->place.offset;
         x->size = t->size;
+        x->gathered = x->gathered || x->offer == BATCH_OFFER_HOST;
         flow__batch_adopt(b, i, &o);
         return flow__batch_note(x, t->size, t->stamp);
 }
@@ -256,7 +258,7 @@ struct err *flow__batch_ask_owners(struct flow_batch *b, const struct snapshot *
         if (!c)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
         struct round r = { calloc(2 * (size_t)s->placement.n, sizeof(*r.slots)), 2 * s->placement.n,
-                           b->node->store && flow_can_spread(s), clock_mono_ns() };
+                           flow_can_spread(s) || flow_host_has_disk(b->node), clock_mono_ns() };
         AUTO_FREE struct rpc_fan *calls = calloc(r.n, sizeof(*calls));
         if (!r.slots || !calls) {
                 free(r.slots);

@@ -10,12 +10,16 @@ enum batch_offer {
         BATCH_OFFER_NONE,
         BATCH_OFFER_COPY, /* it should have a copy */
         BATCH_OFFER_HOT,  /* it reads the object through its cache */
+        BATCH_OFFER_HOST, /* the same at a gateway, also for encrypted objects and for members of sliced shards */
 };
 /* Where an item is, if the owner accepts the offer and sends no data. */
 struct batch_place {
         uint64_t object_size; /* 0: the owner sends the data */
         uint64_t offset, layout;
 };
+/* In place of a layout: the size and the offset are those of the plaintext, and the reader must ask for the key. */
+#define BATCH_PLACE_ENCRYPTED UINT64_MAX
+
 /* An item as it is asked for; strings are borrowed. */
 struct batch_question {
         uint64_t bid;

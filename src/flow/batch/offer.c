@@ -1,8 +1,11 @@
 /* flow/batch/offer.c: items whose data does not come from their owner.
  *
  * The target that assembles a batch offers to read an item itself if it has a copy, or if the object is hot. An
- * owner that accepts responds with the version and the item's place in it. This costs no further call. */
+ * owner that accepts responds with the version and the item's place in it. This costs no further call.
+ *
+ * A gateway with a disk offers to read every item, so that the next epoch finds it in the cache. */
 #include "flow/batch/batch_priv.h"
+#include "flow/host/cache.h"
 #include "flow/object/heat.h"
 #include "flow/own/pins.h"
 #include "flow/replica/holders.h"
@@ -15,21 +18,42 @@ enum batch_offer flow__batch_offer(struct flow_batch *b, const struct snapshot *
 {
         const struct bucket *bucket = b->items[i].bucket;
         const struct batch_entry *x = &b->entries[i];
-        if (x->offer_failed || x->promised || b->offers == OFFERS_MAX || s->target == NULL ||
-            bck_is_hub(&bucket->bck))
+        if (x->offer_failed || x->promised || b->offers == OFFERS_MAX || bck_is_hub(&bucket->bck))
                 return BATCH_OFFER_NONE;
+        if (flow_host_has_disk(b->node))
+                return BATCH_OFFER_HOST;
         bool hot = flow_heat_of(b->node, x->digest, now_mono_ns).hot;
         /* During a rebalance, many copies are missing. */
-        if (!hot && (s->earlier_count > 0 || !flow__is_replicated(s, bucket) ||
+        if (!hot && (s->target == NULL || s->earlier_count > 0 || !flow__is_replicated(s, bucket) ||
                      !flow__holds(&s->placement, bucket, x->digest, s->target->id)))
                 return BATCH_OFFER_NONE;
         b->offers++;
         return hot ? BATCH_OFFER_HOT : BATCH_OFFER_COPY;
 }
 
+static bool accept_host(struct flow_batch *b, struct batch_entry *x, const struct flow_object *o)
+{
+        const struct flow_object *stored = flow_object_stored(o);
+        if (x->size == 0 || (stored->content == NULL && stored->meta.layout == 0))
+                return false;
+        if (stored->content != NULL) {
+                content_touch(stored->content);
+                flow__pins_retain(b->node, stored->content);
+        }
+        uint64_t offset = x->offset + (x->unpacked ? x->member_at : 0);
+        x->place = (struct batch_place){ o->meta.size, offset,
+                                         flow_object_decrypts(o) ? BATCH_PLACE_ENCRYPTED
+                                                                 : o->meta.layout };
+        return true;
+}
+
 bool flow__batch_accept(struct flow_batch *b, unsigned i, const struct flow_object *o)
 {
         struct batch_entry *x = &b->entries[i];
+        if (b->o.offers[i] == BATCH_OFFER_HOST)
+                return accept_host(b, x, o);
+        if (x->unpacked)
+                return false;
         bool sliced = o->meta.layout != 0 && !flow_object_decrypts(o);
         bool hot =
                 b->o.offers[i] == BATCH_OFFER_HOT && x->size > 0 && (o->content != NULL || sliced);
@@ -46,6 +70,18 @@ bool flow__batch_accept(struct flow_batch *b, unsigned i, const struct flow_obje
         return true;
 }
 
+static bool open_encrypted(struct flow_batch *b, const struct flow_batch_item *it,
+                           struct stamp stamp, struct flow_object *ret)
+{
+        AUTO_ERR struct err *e =
+                flow_open(b->node, it->bucket, it->name, FLOW_OPEN(.hot = true), &b->records, ret);
+        if (e == NULL && stamp_cmp(ret->meta.stamp, stamp) == 0)
+                return true;
+        if (e == NULL)
+                flow_object_close(ret);
+        return false;
+}
+
 bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct batch_answer *a,
                               struct flow_object *ret)
 {
@@ -53,7 +89,9 @@ bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct bat
         const struct obj_meta current = { .stamp = a->stamp,
                                           .size = a->place.object_size,
                                           .layout = a->place.layout };
-        bool hot = b->entries[i].offer == BATCH_OFFER_HOT;
+        if (a->place.layout == BATCH_PLACE_ENCRYPTED)
+                return open_encrypted(b, it, a->stamp, ret);
+        bool hot = b->entries[i].offer != BATCH_OFFER_COPY;
         const struct flow_open_options how = {
                 .stored = true, .hot = hot, .nearby = !hot, .current = &current
         };

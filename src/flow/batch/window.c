@@ -4,13 +4,17 @@
  *
  * No helper outlives the call, so a reader who stops holds the memory alone. What does not get into
  * a window, for whatever reason, is read as any other content. */
+#include <stdlib.h>
+
 #include "flow/batch/batch_priv.h"
 #include "os/file.h"
 #include "os/helpers.h"
+#include "os/sysinfo.h"
 
 #define READERS 16u
 #define GATHER_MIN ((uint64_t)32 << 10) /* smaller members share a block, which their shard keeps */
 #define GATHER_MAX (STORE_WINDOW_MAX / 4)
+#define HOST_MEMORY_PART 16u
 
 struct filling {
         struct flow_batch *b;
@@ -19,7 +23,23 @@ struct filling {
 
 size_t flow__batch_gather_room(const struct batch_entry *x)
 {
-        return x->gathered && x->size > GATHER_MIN && x->size <= GATHER_MAX ? file_direct_room((size_t)x->size) : 0;
+        bool is_worth_it = x->size > GATHER_MIN || x->offer == BATCH_OFFER_HOST; /* each of those may need a call */
+        return x->gathered && is_worth_it && x->size <= GATHER_MAX ? file_direct_room((size_t)x->size) : 0;
+}
+
+static atomic_size_t host_window_bytes; /* in a node without a store */
+
+static char *take_memory(struct node *n, size_t size)
+{
+        if (n->store != NULL)
+                return store_window_take(n->store, size);
+        static _Atomic uint64_t budget;
+        if (budget == 0)
+                budget = MAX(sysinfo_memory_limit() / HOST_MEMORY_PART, (uint64_t)STORE_WINDOW_MAX);
+        char *p = atomic_fetch_add(&host_window_bytes, size) + size <= budget ? malloc(size) : NULL;
+        if (p == NULL)
+                atomic_fetch_sub(&host_window_bytes, size);
+        return p;
 }
 
 void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, size_t room)
@@ -110,7 +130,7 @@ void flow__batch_window_fill(struct flow_batch *b)
         if (b->released < b->window.end)
                 return; /* the last one has not left */
         if (!b->window.mem)
-                b->window.mem = store_window_take(b->node->store, b->window.size);
+                b->window.mem = take_memory(b->node, b->window.size);
         if (!b->window.mem) {
                 do_without(b);
                 return;
@@ -124,5 +144,10 @@ void flow__batch_window_fill(struct flow_batch *b)
 
 void flow__batch_window_end(struct flow_batch *b)
 {
-        store_window_give(b->node->store, b->window.mem, b->window.size);
+        if (b->node->store != NULL) {
+                store_window_give(b->node->store, b->window.mem, b->window.size);
+        } else if (b->window.mem != NULL) {
+                free(b->window.mem);
+                atomic_fetch_sub(&host_window_bytes, b->window.size);
+        }
 }

@@ -3,9 +3,12 @@
  * Blocks are cached as they are stored, so encrypted data stays encrypted. Their holder has verified them.
  * A block's key has the version's timestamp, which changes whenever the stored bytes do. One reader at a
  * time fetches the missing blocks of a unit, and the others then find them in the cache. A reader holds
- * no block between two reads, so slow clients cannot exceed the cache's limit. */
+ * no block between two reads, so slow clients cannot exceed the cache's limit.
+ *
+ * A node without a store has its own cache (host/cache.h), and uses only the fetches from here. */
 #include "flow/object/block_reader.h"
 
+#include "flow/host/cache.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
@@ -29,7 +32,8 @@ struct block_reader {
         struct flow_object source;
         struct rpc_peer owner; /* at the open; it retains a copy after an overwrite */
         struct flow_pin pin;
-        uint64_t until; /* the end of the selected range */
+        uint64_t until;          /* the end of the selected range */
+        struct host_reader host; /* its `node` is null in a target */
 };
 
 /* The blocks from `from` to `to`. The caller wants n bytes at `offset`, which are in the first one. */
@@ -60,6 +64,8 @@ static bool read_cached(const struct block_reader *r, uint64_t offset, char *p, 
 static struct err *fill(const struct block_reader *r, const struct fetch *f,
                         struct flow_reader from)
 {
+        if (r->host.node != NULL)
+                return flow_reader_read(from, f->offset, f->p, f->n);
         for (uint64_t at = f->from; at < f->to; at += BLOCK) {
                 char memory[KEY_MAX];
                 size_t size = (size_t)MIN(BLOCK, f->to - at);
@@ -131,12 +137,6 @@ static bool fetch_at_least_busy(const struct block_reader *r, const struct fetch
 
 static struct err *fetch(struct block_reader *r, struct fetch f)
 {
-        uint64_t end = MIN(r->until, f.offset - f.offset % UNIT + UNIT);
-        f.from = f.offset - f.offset % BLOCK;
-        f.to = f.from + BLOCK;
-        while (f.to < end && !read_cached(r, f.to, NULL, 0))
-                f.to += BLOCK;
-        f.to = MIN(f.to, r->source.meta.size);
         if (r->source.reader.ops == NULL) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
                 const struct bucket *b = snapshot_bucket_by_id(s, r->key.bid);
@@ -151,6 +151,24 @@ static struct err *fetch(struct block_reader *r, struct fetch f)
         return fill(r, &f, r->source.reader);
 }
 
+static struct err *fetch_missing(struct block_reader *r, struct fetch f)
+{
+        uint64_t end = MIN(r->until, f.offset - f.offset % UNIT + UNIT);
+        f.from = f.offset - f.offset % BLOCK;
+        f.to = f.from + BLOCK;
+        while (f.to < end && !read_cached(r, f.to, NULL, 0))
+                f.to += BLOCK;
+        f.to = MIN(f.to, r->source.meta.size);
+        return fetch(r, f);
+}
+
+static struct err *fetch_for_host(void *reader, uint64_t offset, char *p, size_t n)
+{
+        return fetch(reader,
+                     (struct fetch){
+                             .from = offset, .to = offset + n, .offset = offset, .p = p, .n = n });
+}
+
 /* Reads within one block. */
 static struct err *read_block(struct block_reader *r, uint64_t offset, char *p, size_t n)
 {
@@ -161,9 +179,10 @@ static struct err *read_block(struct block_reader *r, uint64_t offset, char *p, 
         struct obj_key unit = key_at(r, offset - offset % UNIT, memory);
         AUTO_ERR struct err *late =
                 flow__claim(r->node, unit.bid, unit.name, clock_mono_ns() + SHARE_WAIT_NS, &claim);
-        struct err *e = read_cached(r, offset, p, n)
-                                ? NULL
-                                : fetch(r, (struct fetch){ .offset = offset, .p = p, .n = n });
+        struct err *e =
+                read_cached(r, offset, p, n)
+                        ? NULL
+                        : fetch_missing(r, (struct fetch){ .offset = offset, .p = p, .n = n });
         if (late == NULL)
                 flow__unclaim(r->node, &claim);
         return e;
@@ -174,6 +193,8 @@ static struct err *read_blocks(void *reader, uint64_t offset, void *p, size_t n)
         struct block_reader *r = reader;
         ASSERT(offset <= r->source.meta.size && n <= r->source.meta.size - offset);
         r->until = MAX(r->until, offset + n);
+        if (r->host.node != NULL)
+                return flow__host_read(&r->host, offset, p, n, r->until);
         for (size_t done = 0, step; done < n; done += step) {
                 step = MIN(n - done, (size_t)(BLOCK - (offset + done) % BLOCK));
                 TRY(read_block(r, offset + done, (char *)p + done, step));
@@ -187,12 +208,13 @@ static struct err *select_blocks(struct flow_object *o, uint64_t offset, uint64_
         struct block_reader *r = o->reader.arg;
         char first;
         r->until = offset + length;
-        return read_blocks(r, offset, &first, 1);
+        return read_blocks(r, offset, r->host.node != NULL ? NULL : &first, 1);
 }
 
 static void close_blocks(void *reader)
 {
         struct block_reader *r = reader;
+        flow__host_reader_fini(&r->host);
         flow_object_close(&r->source);
         flow__unpin(r->node, &r->pin);
         free(r);
@@ -209,6 +231,8 @@ struct err *flow__read_cached(struct node *n, const struct bucket *b, struct str
         ASSERT(o->content == NULL && name.n <= OBJECT_KEY_MAX);
         if (o->reader.ops == &ops)
                 return NULL;
+        if (n->store == NULL && n->host == NULL)
+                return err_new(ERR_UNSUPPORTED, "this node has no cache");
         TRY(flow__owner_of(s, b, name, &owner));
         struct block_reader *r = malloc(sizeof(*r) + name.n);
         if (r == NULL)
@@ -218,6 +242,12 @@ struct err *flow__read_cached(struct node *n, const struct bucket *b, struct str
                 .node = n, .key = { b->bid, name }, .source = *o, .owner = cluster_peer_of(owner)
         };
         r->source.meta.custom = r->source.meta.cksum = STR_NONE;
+        if (n->store == NULL)
+                r->host = (struct host_reader){ .node = n,
+                                                .first = flow__host_key(s->uuid, &r->key, &o->meta),
+                                                .size = o->meta.size,
+                                                .fetch = fetch_for_host,
+                                                .arg = r };
         if (o->meta.layout == 0)
                 flow__pin(n, &r->pin, flow__pin_id(o->meta.stamp), owner);
         o->reader = (struct flow_reader){ &ops, r };

@@ -4,6 +4,7 @@
  * exist`. */
 #include "flow/cloud/cache.h"
 #include "flow/cloud/open.h"
+#include "flow/host/cache.h"
 #include "flow/layout/local.h"
 #include "flow/object/block_reader.h"
 #include "flow/object/condition.h"
@@ -189,7 +190,7 @@ static bool open_described_hot(struct node *n, const struct bucket *b, struct st
 static bool open_hot(struct node *n, const struct bucket *b, struct str name, bool unaliased, struct arena *a, struct flow_object *ret)
 {
         if (unaliased || !bck_is_hub(&b->bck)) {
-                struct flow_question *q = n->store != NULL ? flow__question_join(n, b, name) : NULL;
+                struct flow_question *q = flow__question_join(n, b, name);
                 struct obj_meta current;
                 return q != NULL && flow__question_finish(n, b, q, a, &current) && open_described_hot(n, b, name, &current, ret);
         }
@@ -202,7 +203,7 @@ static bool open_hot(struct node *n, const struct bucket *b, struct str name, bo
 
 static bool is_warm(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name)
 {
-        return n->store != NULL && flow_can_spread(s) && flow_heat_of(n, snapshot_digest(b, name), clock_mono_ns()).warm;
+        return flow_host_has_disk(n) || (flow_can_spread(s) && flow_heat_of(n, snapshot_digest(b, name), clock_mono_ns()).warm);
 }
 
 static void cache_if_warm(struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
@@ -230,6 +231,8 @@ static bool has_slice(struct node *n, const struct bucket *b, struct str name)
 static bool is_worth_asking(struct node *n, const struct bucket *b, struct str name, struct arena *a)
 {
         struct obj_meta here;
+        if (n->store == NULL) /* a copy crosses the same links whether the owner or another holder sends it */
+                return b->props.data_slices > 0;
         AUTO_ERR struct err *e = store_head(n->store, &(struct obj_key){ b->bid, name }, a, &here);
         return e == NULL ? here.size > store_small_max(n->store) : b->props.data_slices > 0 && has_slice(n, b, name);
 }
@@ -243,7 +246,7 @@ static bool open_nearby(struct node *n, const struct bucket *b, struct str name,
                 return open_hot(n, b, name, false, a, ret);
         if (b->props.lru.enabled || flow_is_cache(b)) /* eviction goes by the reads that the owner sees */
                 return false;
-        if (n->store == NULL || !flow__is_replicated(s, b) || !is_worth_asking(n, b, name, a))
+        if (!flow__is_replicated(s, b) || !is_worth_asking(n, b, name, a))
                 return false;
         AUTO_ERR struct err *e = flow__owner_of(s, b, name, &owner);
         if (e == NULL)
@@ -288,9 +291,10 @@ static bool open_hub_file(struct node *n, const struct bucket *b, struct str nam
 {
         struct obj_meta here;
         AUTO_ERR struct err *foreign = flow__check_owner(n, b, name);
-        if (foreign == NULL || n->store == NULL || !str_starts(name, STR(HUB_FILES)))
+        if (foreign == NULL || !str_starts(name, STR(HUB_FILES)))
                 return false;
-        AUTO_ERR struct err *e = store_head(n->store, &(struct obj_key){ b->bid, name }, a, &here);
+        AUTO_ERR struct err *e =
+                n->store != NULL ? store_head(n->store, &(struct obj_key){ b->bid, name }, a, &here) : err_static(ERR_NOT_FOUND);
         if (e == NULL && here.layout == 0 && open_described(n, b, name, &here, ret))
                 return true;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);

@@ -140,8 +140,6 @@ static struct err *locate(struct node *n, const struct bucket *b, struct str nam
                           struct upload_record *ret)
 {
         *ret = (struct upload_record){ .node = n, .snap = cluster_pin(n->cluster) };
-        if (n->store == NULL)
-                return err_static(ERR_NOT_OWNER);
         if (!flow__upload_is_replicated(id) || !id_check(id))
                 return flow__no_upload(id);
         ret->uploads = uploads_bucket(ret->snap, str_skip(id, UPLOAD_RANDOM_ID + 1));

@@ -4,6 +4,7 @@
  * earlier epoch, the transaction (replica/txn.c) reads the source and stores the data as for any other write. */
 #include "flow/object/write_ids.h"
 
+#include "cluster/gateway.h"
 #include "flow/layout/read.h"
 #include "flow/layout/write.h"
 #include "flow/object/commit.h"
@@ -277,6 +278,9 @@ static struct err *do_commit(struct rpc_req *rq)
         struct change_cause cause;
         TRY(read_report(rq, &r));
         TRY(flow__peer_read_cause(rq, &cause));
+        if (cluster_id_is_gateway(
+                    rq->peer_id)) /* no epoch tells that it has died, or has given up waiting */
+                cause.client = rq->http;
         CAUSE_SCOPE(cause);
         TRY(flow__again_if_unstored(commit_id(rq->ctx, &r, rq->http->arena)));
         if (r.meta.size == 0) /* a part */

@@ -2,6 +2,7 @@
 #include "flow/object/writer.h"
 
 #include "base/log.h"
+#include "cluster/gateway.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/layout/later.h"
 #include "flow/layout/read.h"
@@ -48,9 +49,14 @@ struct flow_stream {
         char names[];
 };
 
+static uint64_t small_max(const struct node *n)
+{
+        return n->store != NULL ? store_small_max(n->store) : STORE_SMALL_MAX_DEFAULT;
+}
+
 static uint64_t unstreamed_max(const struct node *n)
 {
-        return 8 * (uint64_t)store_small_max(n->store);
+        return 8 * small_max(n);
 }
 
 void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put)
@@ -61,10 +67,12 @@ void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *p
 
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
 {
-        if (b->props.redundancy < 2 || n->store == NULL || size <= (int64_t)unstreamed_max(n))
+        if (b->props.redundancy < 2 || size <= (int64_t)unstreamed_max(n))
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return s->placement.n > 1 && s->target != NULL && flow__commits_in_place(b);
+        /* A proxy has many clients, and slices would multiply the bytes that leave through its one network card. */
+        bool is_writer = (n->store != NULL && s->target != NULL) || snapshot_is_gateway(s);
+        return s->placement.n > 1 && is_writer && flow__commits_in_place(b);
 }
 
 static bool is_owner(const struct flow_stream *x)
@@ -138,7 +146,7 @@ static struct err *begin_copies(struct flow_stream *x, const struct bucket *into
         const struct obj_key key = { into->bid, x->ref.name };
         struct holders h = flow__holders(p, into, snapshot_digest(into, key.name));
         x->chain = (struct chain){ .node = x->node, .ticket = x->ref.layout, .size = x->size };
-        if (x->size <= store_small_max(x->node->store)) /* the others get it with the record */
+        if (x->size <= small_max(x->node)) /* the others get it with the record */
                 h.n = 1;
         for (unsigned i = 0; i < h.n; i++) {
                 if (flow__is_self(x->snap, p->ids[h.at[i]]))
@@ -187,7 +195,7 @@ static void keep_copy(struct flow_stream *x)
         if (x->chain.put != NULL)
                 x->kept = store_put_hold(x->chain.put);
         else
-                flow_held_body_init(&x->held, x->node->store, NULL, x->size,
+                flow_held_body_init(&x->held, x->node->store, x->node->scratch_dir, x->size,
                                     (unsigned)atomic_load(&x->node->work->streams) - 1);
 }
 

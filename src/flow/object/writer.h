@@ -1,5 +1,5 @@
 /* flow/object/writer.h: a large write whose bytes go to their targets as they arrive
- * (docs/design/redundancy.md). The writer is the target that receives the body. The object's owner opens the
+ * (docs/design/redundancy.md). The writer is the target or gateway that receives the body. The object's owner opens the
  * write and commits it (write_ids.h). Threads: workers, one at a time for each stream. */
 #ifndef ORLOP_FLOW_OBJECT_WRITER_H
 #define ORLOP_FLOW_OBJECT_WRITER_H

@@ -11,7 +11,8 @@
 #define CALL_NS (2 * NS_PER_SEC)
 #define LEASE_NS (60 * NS_PER_SEC)
 #define LIST_MAX ((size_t)16 << 20)
-#define RETAINED_MAX 1024u /* copies; each is a descriptor, or a small object in memory */
+#define RETAINED_MAX 1024u        /* copies; each is a descriptor, or a small object in memory */
+#define LARGE ((uint64_t)4 << 20) /* its reader needs several calls */
 
 struct lease {
         struct list link;
@@ -32,7 +33,8 @@ struct flow_pins {
         uint64_t told;     /* the task's: the targets that got ids in the last round */
         struct mutex lock; /* guards the members below */
         struct list readers, leases, waiting;
-        unsigned room; /* for retained copies */
+        unsigned room;     /* for retained copies */
+        unsigned reserved; /* of that room, for large ones */
         bool stopped;
 };
 
@@ -139,7 +141,8 @@ void flow__pins_retain(struct node *n, struct content *c)
                         return;
                 }
         }
-        if (p->room >= files && add_locked(p, item)) {
+        if (p->room >= files + (content_meta(c)->size > LARGE ? 0 : p->reserved) &&
+            add_locked(p, item)) {
                 p->room -= files;
                 (void)content_ref(c);
         }
@@ -283,6 +286,7 @@ struct err *flow__pins_start(struct node *n)
         p->room = getrlimit(RLIMIT_NOFILE, &files) == 0
                           ? (unsigned)MIN(files.rlim_cur / 16, (rlim_t)RETAINED_MAX)
                           : 0;
+        p->reserved = p->room / 4;
         n->work->pins = p;
         return task_start(&p->task, "pins", 0, step, n);
 }

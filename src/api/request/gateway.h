@@ -1,0 +1,16 @@
+/* api/request/gateway.h (inside api): what is different about requests at a gateway, and about those that come from one.
+ * Threads: workers. */
+#ifndef ORLOP_API_REQUEST_GATEWAY_H
+#define ORLOP_API_REQUEST_GATEWAY_H
+
+#include "api/request/request.h"
+
+/* At a gateway, it waits until the cluster metadata is current, so that the request is judged as any node would judge it.
+ * It precedes the request's snapshot. Elsewhere it does nothing. UNAVAILABLE. */
+MUST_CHECK struct err *api__gateway_admit(struct api *a);
+/* Whether the request is one that this node, being a gateway, passes to a proxy. */
+bool api__gateway_passes(const struct api_req *r, struct str resource);
+/* FORBIDDEN if the request comes from a gateway, and administers the cluster. After its message has been read. */
+MUST_CHECK struct err *api__check_from_gateway(const struct api_req *r, struct str resource);
+
+#endif

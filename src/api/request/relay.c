@@ -1,0 +1,249 @@
+/* api/request/relay.c: see relay.h.
+ *
+ * A long body is sent only after the target has agreed to take it, and is not retained. So a request is repeated only
+ * while its body is whole here. If the owner changes later than that, the client gets 503 and repeats it. */
+#include "api/request/relay.h"
+
+#include "api/request/ask.h"
+#include "api/request/author.h"
+#include "api/request/redirect.h"
+#include "api/request/redirect_sign.h"
+#include "cluster/gateway.h"
+#include "flow/own/gate.h"
+#include "net/http_client.h"
+#include "net/rpc.h"
+#include "os/clock.h"
+
+#define SHORT ((int64_t)256 << 10)         /* a body that is received before a target is called */
+#define READ_SILENCE_NS (120 * NS_PER_SEC) /* a cloud or an ETL may be slow */
+#define LONG_CALL_NS                                                                               \
+        (NS_PER_SEC * 6 * 3600) /* a call to a member that is declared down ends at once */
+
+enum api_relay api__relay_wanted(const struct snapshot *s, const struct http_req *rq)
+{
+        if (snapshot_is_gateway(s) || cluster_id_is_gateway(rq->peer_id))
+                return RELAY_ALWAYS;
+        struct str wish = http_req_header(rq, STR("Orlop-Relay"));
+        if (wish.n == 0 || s->proxy == NULL || s->feature_level < FEATURE_LEVEL_9 ||
+            api__query_has(rq->query, "u"))
+                return RELAY_NEVER;
+        return str_eq(wish, STR("try")) ? RELAY_IF_REACHED : RELAY_ALWAYS;
+}
+
+/* ---- one call ---- */
+
+static bool is_read(const struct api_req *r)
+{
+        return r->rq->method == HTTP_GET || r->rq->method == HTTP_HEAD;
+}
+
+static bool goes_along(struct str name)
+{
+        static const char *const own[] = { "Orlop-Continues", "Orlop-Edit", "Orlop-Parallel" };
+        for (size_t i = 0; i < ARRAY_LEN(own); i++)
+                if (str_eq_nocase(name, str_of(own[i])))
+                        return true;
+        return api__goes_along(name) || str_starts_nocase(name, STR("If-"));
+}
+
+static void write_head(const struct api_req *r, struct buf *b)
+{
+        const struct http_head *h = r->rq->head;
+        bool of_hub = r->nitems == 0; /* its Authorization has the client's token for the hub */
+        for (unsigned i = 0; i < h->nheaders; i++)
+                if (of_hub ? str_eq_nocase(h->headers[i].name, STR("Range"))
+                           : goes_along(h->headers[i].name))
+                        buf_printf(b, STR_FMT ": " STR_FMT "\r\n", STR_ARG(h->headers[i].name),
+                                   STR_ARG(h->headers[i].value));
+        api__add_client(r, b);
+        buf_printf(b, "Orlop-Epoch: %llu\r\n", (unsigned long long)r->snap->placement.epoch);
+}
+
+/* The client's body on its way. */
+struct passing {
+        struct api_req *r;
+        bool failed; /* at the client's end */
+};
+
+static struct err *read_client(void *passing, void *p, size_t n, size_t *ret_n)
+{
+        struct passing *x = passing;
+        struct err *e = http_req_read(x->r->rq, p, n, ret_n);
+        x->failed = e != NULL;
+        x->r->taken_bytes += e == NULL ? *ret_n : 0;
+        return e;
+}
+
+static struct err *receive_short_body(struct api_req *r)
+{
+        int64_t length = r->rq->body_length;
+        if (r->body.p != NULL || length <= 0 || length > SHORT)
+                return NULL;
+        TRY(api__reserve_held(r, (size_t)length));
+        return http_req_read_all(r->rq, (size_t)length, &r->body);
+}
+
+/* *ret_again: nothing was done, and the request can be sent elsewhere. */
+static struct err *call(struct api_req *r, const struct cluster_member *m, struct str path,
+                        bool *ret_again)
+{
+        AUTO_BUF struct buf head = BUF_INIT, target = BUF_INIT;
+        struct rpc_peer peer = cluster_peer_of(m);
+        struct passing passing = { .r = r };
+        struct http_reply *reply = NULL;
+        bool answered = false;
+        uint64_t index;
+        TRY(receive_short_body(r));
+        write_head(r, &head);
+        buf_printf(&target, RELAY_MOUNT STR_FMT, STR_ARG(path));
+        TRY(err_first(buf_err(&head), buf_err(&target)));
+        struct rpc_request rq = { .method = http_method_name(r->rq->method),
+                                  .target = buf_str(&target),
+                                  .head = buf_str(&head),
+                                  .body = r->body,
+                                  .contents = r->rq->method == HTTP_GET,
+                                  .at_most_once = !is_read(r),
+                                  .idle_timeout_ns = is_read(r) ? READ_SILENCE_NS : LONG_CALL_NS,
+                                  .ret_answered = &answered };
+        bool streams = r->body.p == NULL && r->rq->body_length != 0;
+        if (streams) {
+                rq.body_read = read_client;
+                rq.body_arg = &passing;
+                rq.body_length = r->rq->body_length;
+                rq.expect_continue = rq.needs_continue = true;
+        }
+        struct err *e = rpc_send(cluster_rpc(r->node->cluster), &peer, &rq, &reply);
+        if (e == NULL && http_reply_header(reply, STR("Orlop-Not-Owner")).p == NULL)
+                return api__take_answer(r, reply, &index);
+        if (e == NULL) {
+                http_reply_close(reply);
+                answered = true;
+                e = err_new(ERR_NOT_OWNER, "target %s no longer owns the object", m->target);
+        }
+        if (passing.failed)
+                return e;
+        bool lost = !answered && (e->code == ERR_CLOSED || e->code == ERR_TIMEOUT);
+        bool did_nothing = api__did_nothing(e->code, answered) ||
+                           (lost && (is_read(r) || (streams && r->taken_bytes == 0)));
+        *ret_again = did_nothing && r->taken_bytes == 0;
+        if (*ret_again || answered)
+                return e;
+        return err_recode(e, ERR_UNAVAILABLE,
+                          "target %s does not respond, and the change may or may not take effect",
+                          m->target);
+}
+
+struct err *api__relay_to(struct api_req *r, const struct cluster_node *target, struct str path)
+{
+        const struct cluster_member *m =
+                target != NULL ? snapshot_member(r->snap, str_of(target->member)) : NULL;
+        bool again = false;
+        if (m == NULL || path.p == NULL)
+                return err_new(ERR_UNAVAILABLE, "the cluster's targets are changing");
+        struct err *e = call(r, m, path, &again);
+        return again ? err_recode(e, ERR_UNAVAILABLE, "target %s is not available", target->id) : e;
+}
+
+/* ---- objects ---- */
+
+struct relaying {
+        struct api_req *r;
+        api_handler_fn *own, *nearby;
+};
+
+static struct err *serve_here(struct api_req *r, api_handler_fn *fn)
+{
+        struct err *e = fn(r);
+        if (err_code(e) == ERR_NOT_OWNER)
+                http_resp_reset(r->rs);
+        return e;
+}
+
+static struct err *call_target(struct api_req *r, const struct cluster_node *target,
+                               bool *ret_again)
+{
+        const struct cluster_member *m = snapshot_member(r->snap, str_of(target->member));
+        struct str path = str_printf(r->arena, STR_FMT "?" STR_FMT, STR_ARG(r->rq->path),
+                                     STR_ARG(r->rq->query));
+        if (m == NULL || path.p == NULL)
+                return err_static(m == NULL ? ERR_UNAVAILABLE : ERR_NO_MEMORY);
+        TRY(call(r, m, path, ret_again));
+        if (r->op == API_OP_GET && r->rs->status < 300 && r->rs->length > 0) {
+                stat_add(&r->node->stats, STAT_READ_RELAYED, 1);
+                api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object,
+                                (uint64_t)r->rs->length, 0);
+        }
+        return NULL;
+}
+
+/* The client then waits for the failover in its own way. Takes e. */
+static struct err *redirect_instead(struct api_req *r, struct err *e)
+{
+        bool done = false;
+        r->relay = RELAY_NEVER;
+        http_resp_reset(r->rs);
+        struct err *refusal = api__route_object(r, &done);
+        if (refusal == NULL && !done)
+                return err_recode(e, ERR_UNAVAILABLE, "ownership is changing");
+        err_free(e);
+        return refusal;
+}
+
+static struct err *attempt(void *relaying, bool *ret_again)
+{
+        const struct relaying *x = relaying;
+        struct api_req *r = x->r;
+        const struct cluster_node *target;
+        TRY(flow_check_awaited(r->snap, is_read(r) ? NULL : r->rq, r->map));
+        TRY(api__target_of(r, &target));
+        if (target == NULL)
+                return err_new(ERR_UNAVAILABLE, "the cluster has no target");
+        bool own = api__is_own(r, target);
+        if (own && r->rq->method == HTTP_PUT && r->body.p != NULL &&
+            r->rq->body_mem.p == NULL) /* a handler cannot read it again */
+                return err_new(ERR_UNAVAILABLE, "ownership is changing");
+        struct err *e = serve_here(r, own ? x->own : x->nearby);
+        if (err_code(e) != ERR_NOT_OWNER || own) {
+                *ret_again = err_code(e) == ERR_NOT_OWNER && r->taken_bytes == 0;
+                return e;
+        }
+        err_free(e);
+        e = call_target(r, target, ret_again);
+        if (!*ret_again || r->relay != RELAY_IF_REACHED || err_code(e) == ERR_NOT_OWNER)
+                return e;
+        *ret_again = false;
+        return redirect_instead(r, e);
+}
+
+struct err *api__relay_object(struct api_req *r, api_handler_fn *own, api_handler_fn *nearby)
+{
+        if (api_param(r, ROUTE_SLICE_KEY).p != NULL)
+                return err_new(ERR_DIRECT_ACCESS, "direct target access denied");
+        return api__do_at(r, attempt, &(struct relaying){ r, own, nearby },
+                          "the object's owner does not respond");
+}
+
+/* ---- everything else ---- */
+
+struct passing_on {
+        struct api_req *r;
+        unsigned failures;
+};
+
+static struct err *attempt_at_proxy(void *passing_on, bool *ret_again)
+{
+        struct passing_on *x = passing_on;
+        struct api_req *r = x->r;
+        const struct cluster_member *m = cluster_gateway_proxy(r->snap, x->failures++);
+        TRY(flow_check_awaited(r->snap, is_read(r) ? NULL : r->rq, r->map));
+        if (m != NULL)
+                return api__relay_client(r, m, ret_again);
+        *ret_again = true;
+        return err_static(ERR_NOT_PRIMARY);
+}
+
+struct err *api__relay_proxy(struct api_req *r)
+{
+        r->judged = true;
+        return api__do_at(r, attempt_at_proxy, &(struct passing_on){ .r = r }, "no proxy responds");
+}
