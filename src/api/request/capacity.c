@@ -50,7 +50,8 @@ json_t *capacity_share(struct node *n, const struct snapshot *s)
         store_usage(n->store, &u);
         uint64_t room = store_room(n->store);
         room -= MIN(room, (u.used + u.avail) / 100 * STORE_HEADROOM_PCT);
-        return json_pack("{s:I, s:o}", "room", (json_int_t)room, "owned", owned);
+        return json_pack("{s:I, s:I, s:o}", "room", (json_int_t)room, "used", (json_int_t)u.used,
+                         "owned", owned);
 }
 
 static bool is_other_target(const struct snapshot *s, const struct cluster_member *m)
@@ -128,12 +129,33 @@ static void add_load(struct load *l, struct bucket_props p, struct size size)
                         size.bytes * (p.mirror.enabled ? (double)p.mirror.copies : 1);
 }
 
+/* The sizes of buckets count shared files once for each copy and version. The data cannot be more than the disks
+ * hold, so this reduces the load to that. Returns whether it did. */
+static bool discount_shared(const struct snapshot *s, const json_t *shares, struct load *l)
+{
+        double counted = 0, used = 0;
+        unsigned reports = 0;
+        for (size_t i = 0; i < json_array_size(shares); i++) {
+                const json_t *bytes = reported(shares, i, "used");
+                reports += bytes != NULL;
+                used += json_number_value(bytes);
+        }
+        for (unsigned width = 1; width < ARRAY_LEN(l->by_width); width++)
+                counted += l->by_width[width] * MIN(width, s->placement.n);
+        if (reports < s->placement.n || snapshot_misses_target(s) || counted <= used)
+                return false;
+        for (unsigned width = 1; width < ARRAY_LEN(l->by_width); width++)
+                l->by_width[width] *= used / counted;
+        return true;
+}
+
 static struct load load_of_all(const struct snapshot *s, const json_t *shares)
 {
         struct load l = { { 0 } };
         for (size_t i = 0; i < s->bucket_count; i++)
                 add_load(&l, snapshot_bucket_at(s, i)->props,
                          size_of(shares, snapshot_bucket_at(s, i)));
+        discount_shared(s, shares, &l);
         return l;
 }
 
@@ -188,13 +210,26 @@ static struct err *find_shortage(const struct snapshot *s, const json_t *shares,
 
 /* ---- the checks ---- */
 
+static bool stores_in_full(const struct bucket_props *p)
+{
+        return p->mirror.enabled || p->ec.enabled || p->data_slices > 0;
+}
+
+/* Whether objects that share files get their own. With chunks.single_disk, those on different disks do. */
+static bool ends_sharing(const struct bucket_props *before, const struct bucket_props *after)
+{
+        return !stores_in_full(before) && (stores_in_full(after) || (after->chunks.single_disk &&
+                                                                     !before->chunks.single_disk));
+}
+
 struct err *capacity_check_props(struct node *n, const struct snapshot *s, const struct bucket *b,
                                  const struct bucket_props *after)
 {
         const struct bucket_props *p = &b->props;
         if (p->redundancy == after->redundancy && p->data_slices == after->data_slices &&
             p->ec.enabled == after->ec.enabled && p->ec.objsize_limit == after->ec.objsize_limit &&
-            p->mirror.enabled == after->mirror.enabled && p->mirror.copies == after->mirror.copies)
+            p->mirror.enabled == after->mirror.enabled &&
+            p->mirror.copies == after->mirror.copies && !ends_sharing(p, after))
                 return NULL;
         AUTO_JSON json_t *shares = json_array();
         struct load old = { { 0 } }, new = { { 0 } };
@@ -202,9 +237,15 @@ struct err *capacity_check_props(struct node *n, const struct snapshot *s, const
         TRY(gather(n, s, shares));
         add_load(&old, *p, size_of(shares, b));
         add_load(&new, *after, size_of(shares, b));
+        bool unshares = ends_sharing(p, after) && discount_shared(s, shares, &old);
         TRY(find_shortage(s, shares, &old, &new, &s->placement, NULL, shortage));
         if (shortage[0] == '\0')
                 return NULL;
+        if (unshares)
+                return err_new(ERR_NO_SPACE,
+                               "%s may not fit if its copies and versions stop sharing files: %s; "
+                               "free space, or skip this check with --force",
+                               bck_text(&b->bck, uri), shortage);
         return err_new(
                 ERR_NO_SPACE,
                 "the new redundancy of %s does not fit: %s; delete objects, or add disks or nodes",

@@ -6,7 +6,7 @@
 
 #include "api/request/request.h"
 
-/* The member "space" of this target's share of the health report: {room, owned: {BUCKET-ID: [BYTES, OBJECTS]}}. */
+/* The member "space" of this target's share of the health report: {room, used, owned: {BUCKET-ID: [BYTES, OBJECTS]}}. */
 json_t *capacity_share(struct node *n, const struct snapshot *s);
 /* NO_SPACE, with the numbers: the bucket would not fit with these properties. */
 MUST_CHECK struct err *capacity_check_props(struct node *n, const struct snapshot *s,
