@@ -22,6 +22,7 @@
 #include "os/clock.h"
 #include "os/trace.h"
 
+#define UNSHARED_MAX ((size_t)1 << 20) /* of a request's memory that counts for no address */
 #define BODY_STEP ((size_t)256 * 1024)
 
 struct api_req *api__request_new(struct api *a, struct http_req *rq, struct http_resp *rs, const struct snapshot *snap)
@@ -214,6 +215,10 @@ struct err *api_reserve(struct api_req *r, size_t n)
         /* A node must be able to report its state to the others, also when it is short of memory. */
         if (n == 0 || !r->rq->connected || (r->internal && n <= SMALL_BODY_MAX))
                 return NULL;
+        /* A long list takes long to work off, so it counts for its client's share. */
+        struct str address = api__asker_address(r);
+        if (r->rq->charge.used + n > UNSHARED_MAX && address.n > 0)
+                return http_budget_hold_message(&r->node->memory, &r->rq->charge, address, n);
         return http_budget_take(&r->node->memory, &r->rq->charge, n);
 }
 

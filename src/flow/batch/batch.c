@@ -13,6 +13,8 @@
 #define ROOM_LEFT ((size_t)16 * 1024) /* parts are full with less */
 #define READ_AT_ONCE ((uint64_t)4 << 20)
 #define ROUND_NS (50 * NS_PER_MS) /* before a target that did not answer is asked again */
+#define LONG_BATCH 4096u
+#define LONG_BATCH_PATIENCE_NS NS_PER_SEC /* for memory at another target, whose own long batch may wait for ours */
 #define CORRUPT_ROUNDS 3u /* more than one, because a file that was just replaced also counts as corrupt */
 
 static bool any_is(const struct flow_batch *b, unsigned from, enum batch_state state)
@@ -29,9 +31,10 @@ static bool owns_all(const struct snapshot *s)
 }
 
 /* Finds everything from an item on that is not known yet. */
-static struct err *find(struct flow_batch *b, unsigned from)
+static struct err *find(struct flow_batch *b, unsigned from, bool opening)
 {
         int64_t begun = clock_mono_ns(), deadline = begun + b->o.wait_ns;
+        int64_t memory_deadline = opening && b->count > LONG_BATCH ? begun + LONG_BATCH_PATIENCE_NS : deadline;
         for (unsigned corruptions = 0;;) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(b->node->cluster);
                 AUTO_ERR struct err *failed = NULL;
@@ -48,7 +51,8 @@ static struct err *find(struct flow_batch *b, unsigned from)
                 /* A target that is down may return with an intact copy. */
                 bool corrupt = err_code(failed) == ERR_CORRUPT && !snapshot_misses_target(s);
                 corruptions += corrupt;
-                if (corruptions == CORRUPT_ROUNDS || begun >= deadline) {
+                if (corruptions == CORRUPT_ROUNDS || begun >= deadline ||
+                    (err_code(failed) == ERR_OVERLOAD && begun >= memory_deadline)) {
                         struct err *e = failed;
                         failed = NULL;
                         if (corrupt)
@@ -79,7 +83,7 @@ struct err *flow_batch_open(struct node *n, const struct flow_batch_item *items,
         arena_init(&b->scratch, 4096, 0);
         arena_init(&b->records, 4096, 0);
         b->entries = calloc(count, sizeof(*b->entries));
-        struct err *e = b->entries ? find(b, 0) : err_static(ERR_NO_MEMORY);
+        struct err *e = b->entries ? find(b, 0, true) : err_static(ERR_NO_MEMORY);
         if (e) {
                 flow_batch_close(b);
                 return e;
@@ -136,7 +140,7 @@ struct flow_batch_work flow_batch_work(const struct flow_batch *b)
 
 static struct err *find_again(struct flow_batch *b)
 {
-        TRY(find(b, b->cur));
+        TRY(find(b, b->cur, false));
         if (b->entries[b->cur].stream)
                 b->entries[b->cur].stream->skip = b->at;
         for (unsigned i = b->cur; i < b->count; i++) /* what was promised must be there */
