@@ -185,7 +185,10 @@ enum s3_code s3_life_read(struct arena *a, struct str text, struct s3_life *ret,
         enum s3_code c = s3__read_root(a, text, "LifecycleConfiguration", S3_READ_MAX, &root, f);
         if (c != S3_OK || (c = s3__read_only(root, names, f)) != S3_OK)
                 return c;
-        if (root->count == 0 || root->count > S3_LIFE_RULES_MAX)
+        if (root->count > S3_LIFE_RULES_MAX)
+                return s3_fault_set(f, S3_MALFORMED_XML, "A bucket can have at most %d lifecycle rules, and this request has %zu",
+                                    S3_LIFE_RULES_MAX, (size_t)root->count);
+        if (root->count == 0)
                 return s3__read_bad(f, root);
         struct s3_life l = { .rules = arena_alloc(a, root->count * sizeof(*l.rules)) };
         if (l.rules == NULL)

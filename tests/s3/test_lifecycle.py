@@ -43,7 +43,10 @@ def test_rules_at_the_limits(s3, bucket):
 
     put(1000)
     assert 'rule-id="r999"' in s3.put_object(Bucket=bucket, Key="999/o", Body=b"x")["Expiration"]
-    assert refusal(lambda: put(1001))[1] == 400
+    with pytest.raises(s3.exceptions.ClientError, match="MalformedXML.*at most 1000 lifecycle rules"):
+        put(1001)
+    with pytest.raises(s3.exceptions.ClientError, match="MaxMessageLengthExceeded.*at most 262144 bytes"):
+        put(1000, "x" * 200)
     put(1000, "x" * 100)
     cors = {"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["http://" + "x" * 500]}] * 100}
     assert refusal(s3.put_bucket_cors, Bucket=bucket, CORSConfiguration=cors) == ("MaxMessageLengthExceeded", 400)

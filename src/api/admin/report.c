@@ -78,7 +78,12 @@ static void add_disk_blocker(struct report *r, const struct cluster_member *m, c
         char uri[192] = "a bucket";
         if (single != NULL && r->options->scan_ns > 0)
                 bck_text(&single->bck, uri);
-        if (json_is_true(json_object_get(d, "away")) && (single != NULL || snapshot_is_pending(r->snap, str_of(m->target))))
+        bool away = json_is_true(json_object_get(d, "away"));
+        if (away && single == NULL && snapshot_is_pending(r->snap, str_of(m->target)))
+                say(r->blockers, "the repair of mountpath %s of node %s is not complete. It needs no action if other targets have all of "
+                                 "its objects. Otherwise bring it back, or declare it lost with \"orlop mountpath detach %s --node %s\"",
+                    path, m->id, path, m->target);
+        else if (away && single != NULL)
                 say(r->blockers, "mountpath %s of node %s may have the only copy of objects of %s: bring it back, or declare it lost with "
                                  "\"orlop mountpath detach %s --node %s\"; \"orlop fsck --rebuild\" repairs damaged metadata",
                     path, m->id, uri, path, m->target);
@@ -345,7 +350,7 @@ static bool may_hide_losses(const struct report *r, const struct bucket *b, cons
         if (e != NULL)
                 say(r->problems, "%s could not be checked for missing objects: %s", uri, err_text(e, why, sizeof(why)));
         else if (missing[0] != '\0')
-                say(r->problems, "objects of %s may have all their copies on targets that are down, such as %s", uri, missing);
+                say(r->problems, "objects of %s may have all their copies on targets that are down or lack a disk, such as %s", uri, missing);
         return e != NULL || missing[0] != '\0';
 }
 

@@ -52,7 +52,7 @@ struct err *s3_read_all(struct s3_req *q, size_t max, struct str *ret)
                 if (n == 0)
                         break;
                 if (b.n > max)
-                        return s3_refuse(q, S3_MAX_MESSAGE_LENGTH, NULL);
+                        return s3_refuse(q, S3_MAX_MESSAGE_LENGTH, "Your request was too big: its body can have at most %zu bytes", max);
                 if (b.n > 16384)
                         TRY(api__reserve_message(q->r, n));
         }

@@ -61,7 +61,7 @@ static struct err *findings(struct scrub_report r)
                          (unsigned long long)r.objects, (unsigned long long)r.repaired);
         if (r.bad == r.repaired)
                 return NULL;
-        return err_new(ERR_CORRUPT, "%llu objects are corrupt and were not repaired: \"orlop health\" and the log say why",
+        return err_new(ERR_CORRUPT, "%llu objects are corrupt or lack a disk, and were not repaired: \"orlop health\" and the log say why",
                        (unsigned long long)(r.bad - r.repaired));
 }
 

@@ -125,9 +125,11 @@ static struct err *check_attach(struct store *s, const char *path)
 {
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                 struct mountpath *mp = s->mp[i];
-                if (!atomic_load(&mp->detached) && mountpath__nested(path, mp->path))
-                        return err_new(ERR_INVALID, "mountpaths %s and %s are the same or nested%s", path, mp->path,
-                                       strcmp(path, mp->path) == 0 ? "; if it is disabled, use `orlop mountpath enable`" : "");
+                if (atomic_load(&mp->detached) || !mountpath__nested(path, mp->path))
+                        continue;
+                if (strcmp(path, mp->path) == 0)
+                        return err_new(ERR_INVALID, "it is attached already; if it is disabled, use `orlop mountpath enable`");
+                return err_new(ERR_INVALID, "mountpaths %s and %s are the same or nested", path, mp->path);
         }
         struct stat st;
         return file_stat_at(AT_FDCWD, path, &st);

@@ -37,7 +37,7 @@ static struct err *make_current(struct fsck_disk *d, const struct obj_key *key, 
                 { RECORDS_SMALL, to, buf_str(&small), false },
         };
         TRY(fsck_write_rows(d, rows, r->where == RECORD_SMALL ? 4 : 2));
-        fsck_say(d->fsck, "%s: an older version of %s of bucket %016llx is the current one now", d->path,
+        fsck_say(d->fsck, "%s: the newest version that was found of %s of bucket %016llx is the current one now", d->path,
                  fsck_name(current.name, name), (unsigned long long)key->bid);
         return NULL;
 }
