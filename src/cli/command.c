@@ -500,7 +500,8 @@ static const struct cli_command commands[] = {
           .options = shard_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_shard_ls },
         { .name = "shard sort", .synopsis = "SOURCE DESTINATION", .summary = "sort or shuffle the samples of shards into new shards",
           .details = "SOURCE is a prefix or a template. DESTINATION is a template with enough names for the new shards;\n"
-                     "they replace objects of those names. The targets do the work, and the command waits for it.",
+                     "they replace objects of those names, and objects of unused names stay. The two must not overlap.\n"
+                     "The targets do the work, and the command waits for it.",
           .examples = "  orlop shard sort --by shuffle --seed 7 'ais://data/train-{000000..000127}.tar' 'ais://mixed/train-{000..999}.tar'",
           .options = shard_sort_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_shard_sort },
         { .name = "head", .alias = "stat", .synopsis = "URI...", .summary = "show the size, checksum, version and metadata of objects",

@@ -39,6 +39,12 @@ static const char *advice(const struct orlop_error *e)
                 return "give every node the cloud's credentials (docs/use/cloud-buckets.md); \"orlop log\" shows why a node cannot use them";
         if (strstr(e->message, "invalid xaction (job) kind"))
                 return "\"orlop job start --help\" lists the kinds that can be started";
+        if (strstr(e->message, "is already running - not starting another"))
+                return "\"orlop job wait ID\" waits for that job, and \"orlop job stop ID\" stops it";
+        if (strstr(e->message, "etl job \"") && strstr(e->message, "is not running"))
+                return "\"orlop etl show NAME\" shows its state, and \"orlop etl start NAME\" starts it";
+        if (strstr(e->message, "etl job \"") && strstr(e->message, "does not exist"))
+                return "\"orlop etl list\" lists the ETLs";
         if (strstr(e->message, "EC configuration") && strstr(e->message, "requires at least"))
                 return "ec.enabled needs D+P targets and one spare; add targets, use fewer slices, or skip the spare with \"bucket props set --force\"";
         if (strstr(e->message, "node ID") && strstr(e->message, "is too short"))

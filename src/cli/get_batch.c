@@ -90,33 +90,6 @@ static const char *format_of(const struct cli_args *a, const char *path)
         return said;
 }
 
-/* As orlop_batch_archive(), which takes no ETL. */
-static enum orlop_code fetch_transformed(struct cli *c, const struct cli_args *a, const struct cli_uri *u, const struct names *l,
-                                         const char *format, struct sink *s, struct orlop_error *ret_error)
-{
-        AUTO_TARGET struct cli_target t = { .path = "" };
-        AUTO_BUF struct buf body = BUF_INIT;
-        struct json_w w;
-        cli__target_of("ml/moss", &u->bucket, "", NULL, &t);
-        cli__etl_query(c, &t.query);
-        jw_init(&w, &body, false);
-        jw_object(&w, NULL);
-        jw_array(&w, "in");
-        for (size_t i = 0; i < l->n; i++) {
-                jw_object(&w, NULL);
-                jw_cstr(&w, "objname", l->items[i].object);
-                jw_cstr(&w, "archpath", l->items[i].member);
-                jw_object_end(&w);
-        }
-        jw_array_end(&w);
-        jw_cstr(&w, "mime", format ? format : ".tar");
-        jw_bool(&w, "coer", cli_has(a, "missing-ok"));
-        jw_bool(&w, "strm", true);
-        jw_object_end(&w);
-        const struct orlop_call call = { .method = "GET", .path = t.path, .query = buf_cstr(&t.query), .json = buf_cstr(&body) };
-        return orlop_call_stream(c->h, &call, NULL, to_file, s, ret_error);
-}
-
 static int fetch(struct cli *c, const struct cli_args *a, const struct cli_uri *u, const struct names *l, const char *path)
 {
         bool out = strcmp(path, "-") == 0;
@@ -126,8 +99,8 @@ static int fetch(struct cli *c, const struct cli_args *a, const struct cli_uri *
         if (e)
                 return cli__fail_err(e);
         struct sink s = { .fd = out ? STDOUT_FILENO : file.fd };
-        if (c->etl || c->etl_args ? fetch_transformed(c, a, u, l, format_of(a, path), &s, &error) :
-            orlop_batch_archive(c->h, &u->bucket, l->items, l->n, format_of(a, path), cli_has(a, "missing-ok"), to_file, &s, &error))
+        if (orlop_batch_archive_through(c->h, &u->bucket, l->items, l->n, format_of(a, path), cli_has(a, "missing-ok"), c->etl, c->etl_args,
+                                        to_file, &s, &error))
                 return s.failed ? cli__fail_err(err_wrap(s.failed, "%s", path)) : cli__fail(&error, "get-batch from bucket %s", u->bucket.name);
         e = cli_output_commit(&file, false);
         return e ? cli__fail_err(e) : CLI_OK;
@@ -160,6 +133,8 @@ int cli__run_get_batch(struct cli *c, const struct cli_args *a)
                         e = err_static(ERR_NO_MEMORY);
         if (!code && !e && l.n == 0)
                 code = cli__usage(a, err_new(ERR_INVALID, "no object names: give them as arguments or with --from"));
+        if (!code && !e && (c->etl ? c->etl[0] == '\0' : c->etl_args != NULL))
+                e = err_new(ERR_INVALID, "--etl requires the name of an ETL");
         if (e)
                 code = cli__fail_err(e);
         for (size_t i = 0; !code && c->dry && i < l.n; i++)

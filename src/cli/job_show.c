@@ -255,6 +255,12 @@ static int follow(struct cli *c, const struct cli_args *a, const char *id, int64
         return CLI_OK;
 }
 
+/* "orlop etl run" lists the objects and samples that failed by itself. */
+static bool is_listed_later(const struct cli *c, const char *error)
+{
+        return strcmp(c->command, "etl run") == 0 && (strstr(error, "\" was not transformed: ") || strstr(error, "\" was left out: "));
+}
+
 /* Each target has its own errors, and `shown` has those of one. */
 static void print_other_errors(struct cli *c, const struct cli_args *a, const char *id, const char *shown)
 {
@@ -265,7 +271,7 @@ static void print_other_errors(struct cli *c, const struct cli_args *a, const ch
                 return;
         json_object_foreach(nodes, node, snaps) {
                 const char *err = cli__field(json_array_get(snaps, 0), "err");
-                if (err[0] && !strstr(shown, err))
+                if (err[0] && !strstr(shown, err) && !is_listed_later(c, err))
                         cli__error("job %s on target %s: %s%s", id, node, err, cli_hosts_in(c, node));
         }
 }
@@ -288,7 +294,7 @@ int cli__job_wait(struct cli *c, const struct cli_args *a, const char *id, int64
                 cli__error("%s", error.message);
                 return CLI_FAILED;
         }
-        code = cli__fail(&error, "%s", what);
+        code = is_listed_later(c, error.message) ? CLI_FAILED : cli__fail(&error, "%s", what);
         if (error.code == ORLOP_FAILED)
                 print_other_errors(c, a, id, error.message);
         return code;

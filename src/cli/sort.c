@@ -1,5 +1,6 @@
 /* cli/sort.c: writes the samples of many shards into new shards, in another order (POST /v1/sort). */
 #include "cli/data_jobs.h"
+#include "meta/selection.h"
 
 #define SHARD_SIZE ((uint64_t)256 << 20)
 
@@ -55,6 +56,44 @@ static struct err *write_request(const struct cli_args *a, const struct cli_uri 
         return buf_err(out);
 }
 
+/* A template may omit ".tar". */
+static struct str shard_name(const struct selection *s, uint64_t i, struct buf *b)
+{
+        buf_clear(b);
+        selection_name(s, i, b);
+        struct str name = buf_str(b);
+        return str_ends(name, STR(".tar")) ? (struct str){ name.p, name.n - 4 } : name;
+}
+
+static bool has_first_of(const struct selection *s, const struct selection *other)
+{
+        AUTO_BUF struct buf first = BUF_INIT, each = BUF_INIT;
+        struct str name = shard_name(other, 0, &first);
+        if (s->kind != SELECT_TEMPLATE)
+                return s->kind == SELECT_ALL || str_starts(buf_str(&first), s->prefix);
+        for (uint64_t i = 0; i < s->count && str_starts(name, s->range[0].before); i++)
+                if (str_eq(shard_name(s, i, &each), name))
+                        return true;
+        return false;
+}
+
+/* New shards among the old ones would double the samples, and a failure could lose some. */
+static struct err *check_apart(const struct cli_uri *from, const struct cli_uri *to)
+{
+        struct selection in, out;
+        if (strcmp(from->bucket.name, to->bucket.name) != 0 ||
+            strcmp(from->bucket.provider, to->bucket.provider) != 0 ||
+            strcmp(from->bucket.namespace_, to->bucket.namespace_) != 0)
+                return NULL;
+        TRY(selection_parse(str_of(from->object), &in));
+        TRY(selection_parse_new(str_of(to->object), &out));
+        if (out.kind == SELECT_TEMPLATE &&
+            (has_first_of(&in, &out) || (in.kind == SELECT_TEMPLATE && has_first_of(&out, &in))))
+                return err_new(ERR_INVALID, "the source and the destination overlap: "
+                                            "give the new shards other names");
+        return NULL;
+}
+
 int cli__run_shard_sort(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf request = BUF_INIT;
@@ -68,6 +107,8 @@ int cli__run_shard_sort(struct cli *c, const struct cli_args *a)
         if (code)
                 return code;
         struct err *e = write_request(a, &from, &to, &request);
+        if (!e)
+                e = check_apart(&from, &to);
         if (e)
                 return cli__usage(a, e);
         const struct orlop_call call = { .method = "POST",

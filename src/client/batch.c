@@ -59,12 +59,19 @@ enum orlop_code client__batch_ask(struct orlop *h, const struct orlop_bucket *b,
 enum orlop_code orlop_batch_archive(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, const char *format,
                                     bool missing_ok, bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_error *ret_error)
 {
+        return orlop_batch_archive_through(h, b, items, n, format, missing_ok, NULL, NULL, write, arg, ret_error);
+}
+
+enum orlop_code orlop_batch_archive_through(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n,
+                                            const char *format, bool missing_ok, const char *etl, const char *args,
+                                            bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_error *ret_error)
+{
         AUTO_REPLY struct http_reply *r = NULL;
         AUTO_FREE char *piece = malloc(READ_SIZE);
         if (!piece)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         const struct client_question q = {
-                .items = items, .n = n, .format = format ? format : ".tar", .missing_ok = missing_ok
+                .items = items, .n = n, .format = format ? format : ".tar", .missing_ok = missing_ok, .etl = etl, .etl_args = args
         };
         enum orlop_code code = client__batch_ask(h, b, &q, &r, ret_error);
         while (!code) {

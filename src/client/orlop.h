@@ -326,6 +326,10 @@ struct orlop_item {
  * NOT_FOUND. write() works as in orlop_get(). A truncated response is an error. */
 enum orlop_code orlop_batch_archive(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, const char *format,
                                     bool missing_ok, bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_error *ret_error);
+/* Like orlop_batch_archive(), with an ETL as in orlop_batch_get_through(). */
+enum orlop_code orlop_batch_archive_through(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n,
+                                            const char *format, bool missing_ok, const char *etl, const char *args,
+                                            bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_error *ret_error);
 struct orlop_batch;
 /* Like orlop_batch_archive(), but unpacks the result in memory (at most 1 GiB). Each target gets a request for its own objects,
  * in parallel. Whole objects are verified if the server sends their checksums (CHECKSUM). With missing_ok, any number of

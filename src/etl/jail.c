@@ -382,11 +382,15 @@ static struct err *take_limits(const struct etl_jail *j)
         TRY(limit(RLIMIT_DATA, j->memory));
         CPU_ZERO(&want);
         if (j->cpus > 0 && sched_getaffinity(0, sizeof(have), &have) == 0) {
-                for (unsigned i = 0, n = 0; i < CPU_SETSIZE && n < j->cpus; i++)
-                        if (CPU_ISSET(i, &have)) {
-                                CPU_SET(i, &want);
+                /* From the core that the scheduler has chosen, so that transformers do not all share the first ones. */
+                int here = sched_getcpu();
+                for (unsigned i = 0, n = 0; i < CPU_SETSIZE && n < j->cpus; i++) {
+                        unsigned cpu = ((unsigned)MAX(here, 0) + i) % CPU_SETSIZE;
+                        if (CPU_ISSET(cpu, &have)) {
+                                CPU_SET(cpu, &want);
                                 n++;
                         }
+                }
                 if (sched_setaffinity(0, sizeof(want), &want) != 0)
                         return err_sys(errno, "CPUs");
         }

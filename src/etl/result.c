@@ -10,9 +10,7 @@
 #include "flow/crypt/plaintext.h"
 #include "meta/edit.h"
 
-#define ORIGIN_KEY "orlop-etl"
-#define ORIGIN_KEY_S3 "x-amz-meta-orlop-etl" /* as it comes back from a cloud */
-#define DROPPED_SLOTS_MAX ((size_t)1 << 22)  /* 32 MiB */
+#define DROPPED_SLOTS_MAX ((size_t)1 << 22) /* 32 MiB */
 
 /* ---- origins ---- */
 
@@ -21,7 +19,7 @@ static bool is_inherited(struct str pairs, struct str key)
 {
         static const char *const of_data[] = {
                 "content-type", "content-encoding", "content-disposition", "content-md5",
-                "ETag",         ORIGIN_KEY,         ORIGIN_KEY_S3
+                "ETag",         ETL_ORIGIN,         ETL_ORIGIN_S3
         };
         for (size_t i = 0; i < ARRAY_LEN(of_data); i++)
                 if (str_eq_nocase(key, str_of(of_data[i])))
@@ -80,10 +78,10 @@ struct etl_origin etl_origin_of(const struct bucket *b, struct str name,
 
 bool etl_origin_read(const struct obj_meta *result, struct etl_origin *ret)
 {
-        struct str text = store_custom_get(result->custom, STR(ORIGIN_KEY));
+        struct str text = store_custom_get(result->custom, STR(ETL_ORIGIN));
         struct etl_origin o;
         if (text.n == 0)
-                text = store_custom_get(result->custom, STR(ORIGIN_KEY_S3));
+                text = store_custom_get(result->custom, STR(ETL_ORIGIN_S3));
         if (!str_hex64(str_cut(&text, '-'), &o.source) ||
             !str_hex64(str_cut(&text, '-'), &o.version) ||
             !str_hex64(str_cut(&text, '-'), &o.transformer))
@@ -149,7 +147,7 @@ struct err *etl_result_store(struct node *n, const struct etl_result *r, const s
                 buf_add_lstr(&own, STR("content-type"));
                 buf_add_lstr(&own, str_of(type));
         }
-        buf_add_lstr(&own, STR(ORIGIN_KEY));
+        buf_add_lstr(&own, STR(ETL_ORIGIN));
         buf_add_lstr(&own, str_of(origin));
         add_inherited(r->source_pairs, &inherited);
         TRY(buf_err(&inherited));

@@ -223,8 +223,10 @@ static struct err *finish_sample(struct pass *p, struct sample *s)
         p->samples++;
         struct err *e =
                 p->how->members.n > 0 ? transform_members(p, s) : transform_whole(p, s, key);
-        if (e == NULL)
+        if (e == NULL) {
+                p->how->kept++;
                 return write_sample(s, p->writer);
+        }
         if (e->code != ERR_NOT_FOUND)
                 return e->code == ERR_INVALID ? p->how->failed(p->how->arg, key, e) : e;
         err_free(e);

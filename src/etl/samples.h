@@ -21,7 +21,7 @@ struct etl_samples {
         /* Takes the error of a sample. It returns null to continue without the sample, or an error. */
         struct err *(*failed)(void *arg, struct str sample, struct err *e);
         void *arg;
-        uint64_t dropped; /* out: the number of samples */
+        uint64_t kept, dropped; /* out: numbers of samples */
 };
 /* *ret is the new shard, and the caller's. INVALID: no member has one of the extensions. Errors of archive.h. */
 MUST_CHECK struct err *etl_transform_samples(struct etls *t, struct etl_samples *s,

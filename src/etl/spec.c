@@ -163,13 +163,18 @@ static struct str variable(const struct message *m, const char *name)
         return STR_NONE;
 }
 
+static unsigned cores_of(const struct etl_spec *s)
+{
+        return s->start.cpus > 0 ? MIN(s->start.cpus, sysinfo_cpus()) : sysinfo_cpus();
+}
+
 /* What class_worker.py is told. Without a limit, the numerical libraries of every worker would each use all cores. */
 static void add_class_env(struct buf *b, const struct etl_image *image, const struct message *m, const struct etl_spec *s)
 {
         buf_printf(b, "ORLOP_IMAGE=" STR_FMT "%c", STR_ARG(m->image), '\0');
         buf_printf(b, "ORLOP_BY_HTTP=%s%c", s->way == ETL_PULL || s->by_file ? "true" : "false", '\0');
         if (variable(m, "OMP_NUM_THREADS").n == 0 && json_object_get(image->env, "OMP_NUM_THREADS") == NULL)
-                buf_printf(b, "OMP_NUM_THREADS=%u%c", MAX(sysinfo_cpus() / s->workers, 1u), '\0');
+                buf_printf(b, "OMP_NUM_THREADS=%u%c", MAX(cores_of(s) / s->workers, 1u), '\0');
 }
 
 static struct err *make_env(const struct etl_image *image, const struct message *m, struct str url, struct arena *a, struct etl_spec *s)
@@ -205,7 +210,7 @@ static struct err *make_env(const struct etl_image *image, const struct message 
 static struct err *read_workers(const struct message *m, const json_t *server, struct etl_spec *s)
 {
         struct str text = variable(m, "NUM_WORKERS");
-        uint64_t n = s->start.cpus > 0 ? MIN(s->start.cpus, sysinfo_cpus()) : sysinfo_cpus();
+        uint64_t n = cores_of(s);
         if (s->is_class && s->start.devices.n > 0) /* each worker would load its model into the same GPU */
                 n = 1;
         for (size_t i = 0; text.n == 0 && i + 1 < json_array_size(server); i++) {
@@ -243,6 +248,26 @@ static struct err *read_memory(const struct message *m, uint64_t *memory)
         if (!str_size(text, &asked) || asked == 0)
                 return err_new(ERR_INVALID, "resources.limits.memory: \"" STR_FMT "\"", STR_ARG(text));
         *memory = MIN(*memory, asked);
+        return NULL;
+}
+
+/* A quantity of Kubernetes, such as 2, "1.5" or "500m", rounded up to whole cores. 0 is no limit. */
+static struct err *read_cpus(const struct message *m, struct etl_spec *s)
+{
+        const json_t *given = json_get_nocase(json_get_nocase(m->resources, "limits"), "cpu");
+        double asked = json_number_value(given);
+        if (json_is_string(given)) {
+                char *unit;
+                asked = strtod(json_string_value(given), &unit);
+                if (strcmp(unit, "m") == 0)
+                        asked /= 1000;
+                else if (unit[0] != '\0')
+                        asked = -1;
+        }
+        if (!(asked >= 0))
+                return err_new(ERR_INVALID, "resources.limits.cpu: expecting a number of cores, such as 2 or \"500m\"");
+        if (asked > 0 && asked <= cores_of(s) - 1)
+                s->start.cpus = (unsigned)asked + ((unsigned)asked < asked);
         return NULL;
 }
 
@@ -339,6 +364,7 @@ static struct err *make_start(const struct etl_rules *rules, const struct messag
         s->start = (struct etl_start){ .memory = rules->memory, .scratch = rules->scratch, .processes = rules->processes,
                                        .cpus = rules->cpus, .open = rules->open };
         TRY(read_memory(m, &s->start.memory));
+        TRY(read_cpus(m, s));
         if (image == NULL)
                 return err_new(ERR_INVALID, "image \"" STR_FMT "\" is not known here: see \"images\" in the --etl file", STR_ARG(m->image));
         if (s->is_class)

@@ -11,11 +11,14 @@
 #define EDIT_UNKNOWN_ETAG "\"unknown\"" /* in a response: the object has changed again */
 #define FILE_MTIME "x-amz-meta-mtime"   /* as in rclone and s3fs */
 #define FILE_LINK "x-amz-meta-orlop-link"
+#define ETL_ORIGIN "orlop-etl"               /* what a result was made from (docs/format/etl.md) */
+#define ETL_ORIGIN_S3 "x-amz-meta-orlop-etl" /* as it comes back from a cloud */
 
 /* Whether a metadata key describes the data, so that new data must not inherit it. */
 static inline bool edit_key_is_of_data(struct str key)
 {
-        return str_eq(key, STR(FILE_MTIME)) || str_eq(key, STR(FILE_LINK));
+        return str_eq(key, STR(FILE_MTIME)) || str_eq(key, STR(FILE_LINK)) ||
+               str_eq(key, STR(ETL_ORIGIN)) || str_eq(key, STR(ETL_ORIGIN_S3));
 }
 
 struct edit_header {

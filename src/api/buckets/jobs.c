@@ -124,7 +124,7 @@ static struct err *transform_options(struct api_req *r, const struct copy_msg *m
                 return err_new(ERR_INVALID, "relative requires etl-bck, which has a prefix");
         if (r->snap->feature_level < FEATURE_LEVEL_9)
                 return err_new(ERR_CONFLICT, "earlier releases would ignore the options of this ETL job: "
-                                             "upgrade all nodes, and run \"orlop upgrade finish\"");
+                                             "upgrade all nodes, and run \"orlop cluster upgrade finish\"");
         *ret = (struct job_transform_options){ .args = m->args, .samples = m->samples, .incremental = m->incremental,
                                                .strip = slash ? slash - m->prefix.p + 1 : 0 };
         return join_members(r, m->members, &ret->members);

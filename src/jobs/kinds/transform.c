@@ -83,7 +83,7 @@ struct item {
         struct etl_origin old; /* if is_own */
         /* Of a shard's samples. They are reported after the shard is stored, because it may be repeated until then. */
         struct buf failures;
-        uint64_t dropped;
+        uint64_t kept, dropped;
 };
 
 static void count(const struct item *it, enum transform_count what, uint64_t bytes)
@@ -105,6 +105,19 @@ static struct err *look_at_destination(struct item *it, uint64_t source)
         return NULL;
 }
 
+static struct err *refuse_to_replace(const struct item *it, const struct obj_meta *source)
+{
+        struct etl_origin o;
+        bool swapped = etl_origin_read(source, &o) &&
+                       o.source == etl_origin_of(it->to, it->to_name, source, 0).source;
+        return err_new(ERR_INVALID,
+                       "\"" STR_FMT
+                       "\" exists in the destination, and is not a result of this object%s",
+                       STR_ARG(it->to_name),
+                       swapped ? " but its original: are source and destination swapped?"
+                               : "; a job that is not incremental (--all) replaces it");
+}
+
 /* Counts the object if it needs no work. */
 static struct err *skip_if_current(struct item *it, bool *ret_skipped)
 {
@@ -114,11 +127,7 @@ static struct err *skip_if_current(struct item *it, bool *ret_skipped)
         struct etl_origin now = etl_origin_of(it->from, it->name, &m, it->t->identity);
         TRY(look_at_destination(it, now.source));
         if (it->exists && !it->is_own)
-                return err_new(ERR_INVALID,
-                               "\"" STR_FMT
-                               "\" exists in the destination, and is not a result of this object; "
-                               "a job that is not incremental (--all) replaces it",
-                               STR_ARG(it->to_name));
+                return refuse_to_replace(it, &m);
         *ret_skipped = it->is_own
                                ? it->old.version == now.version &&
                                          it->old.transformer == now.transformer && !it->old.partial
@@ -161,12 +170,21 @@ static struct err *drop(struct item *it, const struct etl_origin *origin)
         return NULL;
 }
 
+/* Members are chosen without regard to case, so they are renamed that way too. */
 static struct str rename_member(void *item, struct str member, struct arena *a)
 {
         const struct job_copy_options *o = ((struct item *)item)->o;
-        return job_copy_name(&(struct job_copy_options){ .extensions = o->extensions,
-                                                         .nextensions = o->nextensions },
-                             member, a);
+        for (unsigned i = 0; i < o->nextensions; i++) {
+                struct job_extension x = o->extensions[i];
+                if (member.n <= x.from.n || member.p[member.n - x.from.n - 1] != '.')
+                        continue;
+                x.from = str_skip(member, member.n - x.from.n);
+                if (str_eq_nocase(x.from, o->extensions[i].from))
+                        return job_copy_name(
+                                &(struct job_copy_options){ .extensions = &x, .nextensions = 1 },
+                                member, a);
+        }
+        return member;
 }
 
 static struct err *sample_failed(void *item, struct str sample, struct err *e)
@@ -220,6 +238,7 @@ static struct err *compute(struct item *it, struct etl_input *in, struct etl_res
                 return err_new(ERR_INVALID, "\"" STR_FMT "\" is not the name of a shard",
                                STR_ARG(it->to_name));
         struct err *e = etl_transform_samples(etls, &s, in, &r->data, &r->size);
+        it->kept = s.kept;
         it->dropped = s.dropped;
         r->origin.partial = it->failures.n > 0;
         return err_code(e) == ERR_NOT_FOUND
@@ -261,7 +280,8 @@ static struct err *transform_open(struct item *it, struct flow_object *source)
         TRY(e);
         stat_transfer(&n->stats, stat_series(&n->stats, it->from->bid, job__kind(it->t->job)->name),
                       STAT_ETL_OFFLINE_N, r.size, clock_mono_ns() - begun);
-        e = store(it, &r);
+        /* An empty shard must not replace an earlier result because the transformer is broken. */
+        e = r.origin.partial && it->kept == 0 ? report_samples(it) : store(it, &r);
         flow_spool_free(r.data);
         return e;
 }
