@@ -136,6 +136,12 @@ def named(table: list[Script], names: Iterable[str], long: bool) -> list[Script]
     return chosen
 
 
+def paths(script: Script) -> list[str]:
+    """The paths of the script's `for=` option, and the files of tests/ that its command names."""
+    files = re.findall(r"(?<![\w/.-])(?:python/)?tests/[\w./-]+", script.command)
+    return [path for path in (*script.covers, *files) if path != "*"]
+
+
 def _below(path: str, folders: Iterable[str]) -> bool:
     return any(folder == "*" or f"{path}/".startswith(f"{folder}/") for folder in folders)
 
