@@ -42,7 +42,7 @@ static void print_status(const struct cli *c, json_t *status)
         else
                 cli__say(c, "The upgrade is not finished: nodes can still be rolled back.\n%s\n",
                          ready ? "\"orlop cluster upgrade finish\" enables the new features."
-                               : "It can be finished when all nodes are upgraded and up, and no rebalance is in progress.");
+                               : "It can be finished when all nodes are upgraded and up, none has --feature-level, and no rebalance is in progress.");
         if (json_object_get(status, "objects_searched") != NULL)
                 cli__say(c,
                          "The search for rights of removed identity providers has read %" PRIu64

@@ -29,7 +29,8 @@ static struct err *check_member(const struct cluster *c, const struct member *m)
         if (!m->m.up)
                 return err_new(ERR_CONFLICT, "cannot finish the upgrade: node %s is down; start it, or remove it from the cluster", m->m.id);
         if (level_of(c, m) < FEATURE_LEVEL)
-                return err_new(ERR_CONFLICT, "cannot finish the upgrade: node %s supports feature level %u, not %u; upgrade that node first",
+                return err_new(ERR_CONFLICT,
+                               "cannot finish the upgrade: node %s supports feature level %u, not %u; upgrade that node first, or restart it without --feature-level",
                                m->m.id, level_of(c, m), cluster_newest_level());
         return NULL;
 }

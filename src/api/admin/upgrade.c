@@ -47,7 +47,8 @@ struct err *api__upgrade_finish(struct api_req *r)
         bool relayed = false;
         /* A primary of an earlier release would report that the upgrade to its own level is finished. */
         if (primary != NULL && cluster_member_level(c, primary) < cluster_newest_level())
-                return err_new(ERR_CONFLICT, "cannot finish the upgrade: node %s supports feature level %u, not %u; upgrade that node first",
+                return err_new(ERR_CONFLICT,
+                               "cannot finish the upgrade: node %s supports feature level %u, not %u; upgrade that node first, or restart it without --feature-level",
                                primary->id, cluster_member_level(c, primary), cluster_newest_level());
         TRY(api__relay_primary(r, &relayed));
         if (relayed)

@@ -389,7 +389,8 @@ static struct err *take_beat(struct rpc_req *rq)
                 return err_new(ERR_UNAVAILABLE, "other targets cannot write to this node, so it is out of service for a while");
         TRY(cluster__decode_member(str_of(rq->peer_id), d.self, &self));
         if (self.feature_level < s->feature_level)
-                return err_new(ERR_FORMAT, "the cluster has feature level %u, and node %s supports %llu: install the release of the other nodes",
+                return err_new(ERR_FORMAT,
+                               "the cluster has feature level %u, and node %s supports %llu: install the release of the other nodes, or remove --feature-level",
                                s->feature_level, rq->peer_id, (unsigned long long)self.feature_level);
         if (d.mark)
                 TRY(json_decode(d.mark, mark_fields, ARRAY_LEN(mark_fields), false, "mark", &mark));

@@ -310,7 +310,9 @@ static struct err *join_decided(struct many *m, struct rpc_req *rq, const struct
         if (!e)
                 e = token_use(m, &ch.next, r->token, d->nonce, d->request, d->proof);
         if (!e && new->feature_level < ch.next.feature_level)
-                e = err_new(ERR_FORMAT, "the joining node is too old for this cluster: it supports feature level %llu, and the cluster requires %llu",
+                e = err_new(ERR_FORMAT,
+                            "the joining node is too old for this cluster: it supports feature level %llu, and the cluster requires %llu; "
+                            "upgrade it, or remove --feature-level",
                             (unsigned long long)new->feature_level, (unsigned long long)ch.next.feature_level);
         if (!e)
                 e = ids_are_free(&ch.next, new);

@@ -143,8 +143,9 @@ struct err *cluster__prepare(struct cluster *c, uint64_t index, bool whole, cons
         struct prepared p = { .index = 0 };
         struct err *e = prepare(c, index, whole, docs, n, &p);
         if (!e && p.state.feature_level > c->feature_level)
-                e = err_new(ERR_FORMAT, "the cluster's state has feature level %llu, this program understands %llu",
-                            (unsigned long long)p.state.feature_level, (unsigned long long)c->feature_level);
+                e = err_new(ERR_FORMAT, "the cluster's state has feature level %llu, this program understands %llu: %s",
+                            (unsigned long long)p.state.feature_level, (unsigned long long)c->feature_level,
+                            p.state.feature_level > FEATURE_LEVEL ? "install a later release" : "remove --feature-level");
         if (e) {
                 cluster__prepared_fini(&p);
                 return e;
