@@ -33,7 +33,8 @@ static const struct setting table[] = {
         TEXT("config", "ORLOP_CONFIG", config, "FILE", "JSON file with any of these options; its \"cluster\" member is the initial cluster configuration"),
         TEXT("loops", "ORLOP_LOOPS", loops, "N", "number of event loops (default: one per core); workers, cache and the loops of the cluster port follow it"),
         TEXT("memory", "ORLOP_MEMORY", memory, "SIZE", "memory for requests in progress (default: a quarter of the machine or cgroup)"),
-        TEXT("cache", "ORLOP_CACHE", cache, "DIR", "at a gateway: cache the data that it reads in this directory, across restarts (default: none)"),
+        /* ORLOP_CACHE is the Python package's directory, so users have it in their environment. */
+        TEXT("cache", "ORLOP_GATEWAY_CACHE", cache, "DIR", "at a gateway: cache the data that it reads in this directory, across restarts (default: none)"),
         TEXT("cache-size", "ORLOP_CACHE_SIZE", cache_size, "SIZE",
              "limit of the object cache (default: 64MiB, growing to half of the free memory on machines with 1GiB or more); "
              "with --cache, of its disk space (default: half of what is free)"),
