@@ -28,7 +28,7 @@ import orlop
 import orlop.torch
 from lib import prefix_key
 from lib.interleave import relayed
-from lib.orlop import ROOT, Node, free_port
+from lib.orlop import ROOT, Cluster, Node, free_port
 from orlop.fs import OrlopFileSystem
 
 
@@ -431,3 +431,37 @@ def test_sign():
         assert urllib.request.urlopen(link).read() == b"data"
         with pytest.raises(urllib.error.HTTPError, match="403"):
             urllib.request.urlopen(link.replace("Expires=3600", "Expires=3601"))
+
+
+def test_through_one_forwarded_port(tmp_path):
+    """Redirects name an address that cannot be reached, so the endpoint relays."""
+    with Cluster(proxies=1, targets=0, mountpaths=1, copies=1) as c:
+        for _ in range(2):
+            c.add("target").start("--join", c.token(), "--public-url", f"http://127.0.0.1:{free_port()}")
+        c.wait_map(lambda smap: len(smap["tmap"]) == 2)
+        endpoint = c.rebalanced().proxies[0].node.url
+
+        def fresh():
+            """A new client has not yet learned that it needs the relay."""
+            return OrlopFileSystem(endpoint=endpoint, skip_instance_cache=True)
+
+        files = {f"far/d/{i}": bytes([i]) * 100_000 for i in range(8)}
+        large = bytes(range(256)) * (48 << 10)
+        fresh().mkdir("far")
+        fresh().pipe(files)
+        assert fresh().cat(list(files)) == files
+        assert fresh().cat_ranges(list(files), 5, 9) == [data[5:9] for data in files.values()]
+        assert fresh().find("far") == list(files) and fresh().size("far/d/1") == 100_000
+        with fresh().open("far/large", "wb", block_size=5 << 20) as f:
+            f.write(large[: 6 << 20])
+            f.write(large[6 << 20 :])
+        with fresh().open("far/large") as f:
+            f.seek(7 << 20)
+            assert f.read() == large[7 << 20 :]
+        fresh().get_file("far/large", tmp_path / "large")
+        fresh().put_file(tmp_path / "large", "far/again")
+        fresh().cp_file("far/again", "far/copy")
+        fresh().mv("far/copy", "far/moved")
+        assert fresh().cat_file("far/moved") == large
+        fresh().rm("far/d", recursive=True)
+        assert fresh().find("far") == ["far/again", "far/large", "far/moved"]

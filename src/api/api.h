@@ -72,6 +72,8 @@ void api_s3_app(struct api *a, struct http_app *ret);
 void api_authn_app(struct api *a, struct http_app *ret);
 /* Reads the file of the key for tokens again. */
 void api_reload_keys(struct api *a);
+/* The fingerprints of the new and the old key of --token-key; 0: none. Any thread. */
+void api_token_fingerprints(const struct api *a, uint64_t ret[static 2]);
 /* Begins a new file of the audit, if there is one. */
 MUST_CHECK struct err *api_rotate_audit(struct api *a);
 /* Creates what api_options.provision lists, now or when this node becomes the primary. After the cluster was started. */

@@ -323,7 +323,7 @@ static void refuse_unjudged(struct api *api, struct http_req *rq, struct http_re
 void api__core_handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         struct api *api = ctx;
-        struct err *e = is_probe(rq->path) ? NULL : api__gateway_admit(api);
+        struct err *e = is_probe(rq->path) ? NULL : api__gateway_admit(api, rq);
         if (e != NULL) {
                 refuse_unjudged(api, rq, rs, e);
                 return;

@@ -58,5 +58,7 @@ void hash_hmac_init(struct hash_hmac_key *k, const void *key, size_t key_n);
 void hash_hmac(const struct hash_hmac_key *k, const void *data, size_t n, unsigned char out[static HASH_SHA256_BYTES]);
 /* Whether n bytes are equal, in a time that tells nothing about them. */
 bool hash_equal_ct(const void *a, const void *b, size_t n);
+/* Identifies a secret key without revealing it (docs/format/gateway.md). */
+uint64_t hash_fingerprint(const void *key, size_t n);
 
 #endif

@@ -66,3 +66,10 @@ bool hash_equal_ct(const void *a, const void *b, size_t n)
 {
         return CRYPTO_memcmp(a, b, n) == 0;
 }
+
+uint64_t hash_fingerprint(const void *key, size_t n)
+{
+        unsigned char mac[HASH_SHA256_BYTES];
+        hash_hmac_sha256(key, n, "fingerprint", sizeof("fingerprint") - 1, mac);
+        return hash_xxh3(mac, sizeof(mac));
+}

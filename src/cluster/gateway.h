@@ -11,6 +11,7 @@
 
 /* No member's ID can begin like this. */
 #define GATEWAY_ID_PREFIX "gw-"
+#define GATEWAY_ADDRESS_SIZE 64
 
 /* Whether this is the name in a gateway's certificate. Null is fine. */
 static inline bool cluster_id_is_gateway(const char *id)
@@ -36,12 +37,26 @@ enum gateway_rule {
         GATEWAY_MASTER_KEYS = 32,
         GATEWAY_AUDIT_REQUIRED = 64,
         GATEWAY_CLIENT_CERTIFICATES = 128,
+        /* Without the same option, it only warns. */
+        GATEWAY_AUDIT = 256,
+};
+
+/* The fingerprints of a process's keys, in the order of their files, and then zeros. */
+struct gateway_keys {
+        uint64_t token[2], master[16];
+};
+
+/* What a member and a gateway compare in each poll. */
+struct gateway_terms {
+        unsigned rules;
+        void (*keys)(void *arg, struct gateway_keys *ret); /* any thread; it must not block */
+        void *arg;
 };
 
 /* ---- at members ---- */
 
-/* Admits gateways to the cluster port, before that starts. `rules` are this node's. */
-MUST_CHECK struct err *cluster_gateway_routes(struct cluster *c, unsigned rules);
+/* Admits gateways to the cluster port, before that starts. */
+MUST_CHECK struct err *cluster_gateway_routes(struct cluster *c, const struct gateway_terms *own);
 /* At the primary: creates a token for any number of gateways. With ttl_ns 0 it does not expire. */
 MUST_CHECK struct err *cluster_gateway_token_new(struct cluster *c, int64_t ttl_ns,
                                                  struct buf *ret_text);
@@ -58,7 +73,7 @@ struct gateway_opts {
         const char *token; /* null: it joins with `secret` */
         struct str secret;
         struct str names; /* "NAME:PORT[,…]": proxies besides those that the token names */
-        unsigned rules;   /* its own */
+        struct gateway_terms own;
         struct pool *pool;
 };
 
@@ -73,6 +88,8 @@ MUST_CHECK struct err *cluster_gateway_start(struct cluster *c);
 MUST_CHECK struct err *cluster_gateway_refresh(struct cluster *c);
 /* The rules of all members that it has heard from. Any thread. */
 unsigned cluster_gateway_rules(struct cluster *c);
+/* Copies "IP:PORT" of the gateway, as the member of the last poll has seen it. Any thread. */
+void cluster_gateway_address(struct cluster *c, char ret[static GATEWAY_ADDRESS_SIZE]);
 /* The proxy to which it should pass a request, after `failures` others. Null: none is up. Borrowed from s. */
 const struct cluster_member *cluster_gateway_proxy(const struct snapshot *s, unsigned failures);
 

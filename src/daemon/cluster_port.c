@@ -77,7 +77,8 @@ static struct err *check_flags(const struct settings *s)
         if (s->cluster_listen.n == 0 && (s->init || s->join.n > 0 || s->cluster_url.n > 0 || s->label.n > 0 ||
                                          (s->role.n > 0 && !str_eq(s->role, STR("both")))))
                 return err_new(ERR_INVALID, "--init, --join, --role, --label and --cluster-url require --cluster-listen HOST:PORT, "
-                                            "the address for traffic between nodes");
+                                            "the address for traffic between nodes%s",
+                               s->join.n > 0 ? "; for a gateway, add --role gateway instead" : "");
         if (s->init && s->join.n > 0)
                 return err_new(ERR_INVALID, "--init and --join cannot be combined");
         return NULL;

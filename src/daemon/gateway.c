@@ -24,6 +24,7 @@ unsigned gateway_rules_of(const struct settings *s, const char *home)
                       { s->token_key.n > 0, GATEWAY_TOKEN_KEY },
                       { s->s3_seal_keys.n > 0, GATEWAY_MASTER_KEYS },
                       { s->audit_required, GATEWAY_AUDIT_REQUIRED },
+                      { s->audit.n > 0, GATEWAY_AUDIT },
                       { https_requires_certificates(s, home), GATEWAY_CLIENT_CERTIFICATES } };
         unsigned all = 0;
         for (size_t i = 0; i < ARRAY_LEN(rules); i++)
@@ -37,17 +38,21 @@ const char *gateway_scratch_dir(void)
         return dir != NULL && dir[0] != '\0' ? dir : "/tmp";
 }
 
-struct err *gateway_join(const struct settings *s, struct pool *pool, struct cluster **ret)
+struct err *gateway_join(const struct settings *s, struct pool *pool,
+                         const struct gateway_terms *own, struct cluster **ret)
 {
         const struct gateway_opts o = { .token = s->join.n > 0 ? s->join.p : NULL,
                                         .secret = s->join_secret_text,
                                         .names = s->discover,
-                                        .rules = gateway_rules_of(s, NULL),
+                                        .own = *own,
                                         .pool = pool };
         TRY(cluster_gateway_new(&o, ret));
         TRY(cluster_date_start(*ret));
         for (int64_t log_ns = 0;;) {
                 struct err *e = cluster_gateway_join(*ret);
+                if (e == NULL && (cluster_gateway_rules(*ret) & ~own->rules & GATEWAY_AUDIT))
+                        log_warn("the cluster's nodes have --audit, but they do not record the "
+                                 "requests at a gateway: give it --audit too");
                 if (err_code(e) != ERR_UNAVAILABLE)
                         return err_wrap(e, "join the cluster");
                 bool logs = clock_mono_ns() >= log_ns;

@@ -11,6 +11,6 @@ unsigned gateway_rules_of(const struct settings *s, const char *home);
 const char *gateway_scratch_dir(void);
 /* Joins the cluster, and waits for it without a limit. *ret may be set after an error too. CANCELLED: a signal came. */
 MUST_CHECK struct err *gateway_join(const struct settings *s, struct pool *pool,
-                                    struct cluster **ret);
+                                    const struct gateway_terms *own, struct cluster **ret);
 
 #endif

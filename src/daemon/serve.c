@@ -365,6 +365,13 @@ static uint64_t size_of_disks(const struct settings *s)
         return store_size_of(paths, s->ndirs);
 }
 
+static void tell_keys(void *service, struct gateway_keys *ret)
+{
+        const struct service *v = service;
+        api_token_fingerprints(v->api, ret->token);
+        flow_master_fingerprints(v->node.master_keys, ret->master);
+}
+
 static struct err *open_cluster(struct service *v)
 {
         struct cluster_opts o = { .state_dir = v->home, .disks = v->set->ndirs, .config_base = config_base,
@@ -376,7 +383,8 @@ static struct err *open_cluster(struct service *v)
         TRY(s3_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(authn_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         if (settings_is_gateway(v->set)) {
-                TRY(gateway_join(v->set, v->pool, &v->node.cluster));
+                const struct gateway_terms own = { gateway_rules_of(v->set, NULL), tell_keys, v };
+                TRY(gateway_join(v->set, v->pool, &own, &v->node.cluster));
                 cluster_watch(v->node.cluster, on_change, v);
                 return NULL;
         }
@@ -567,7 +575,7 @@ static struct err *start_member(struct service *v, bool native, bool s3)
         if (v->port != NULL) {
                 unsigned rules = gateway_rules_of(v->set, v->home) | (native ? GATEWAY_ASKS_TOKENS : 0u) | (s3 ? GATEWAY_ASKS_S3 : 0u);
                 TRY(cluster_handover_routes(v->node.cluster));
-                TRY(cluster_gateway_routes(v->node.cluster, rules));
+                TRY(cluster_gateway_routes(v->node.cluster, &(struct gateway_terms){ rules, tell_keys, v }));
                 TRY(flow_routes(&v->node, rpc));
                 TRY(jobs_join(v->jobs, rpc));
         } else {

@@ -268,7 +268,7 @@ static struct err *check_gateway(const struct settings *s)
         static const char *const for_nodes[] = {
                 "state", "cluster-listen", "cluster-url", "init", "expect", "label", "weight", "non-electable", "peers", "feature-level",
                 "authn-listen", "provision", "s3-webhook", "s3-webhook-token-file", "s3-redirect", "s3-day", "ui-client",
-                "cloud-identity", "cluster-tokens", "download-from", "etl", "local-config", "daemon-id",
+                "cloud-identity", "cluster-tokens", "download-from", "etl", "local-config", "daemon-id", "attach-empty-disks",
         };
         for (size_t i = 0; i < ARRAY_LEN(for_nodes); i++)
                 if (is_set(s, find(str_of(for_nodes[i]))))

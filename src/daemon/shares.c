@@ -64,6 +64,9 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
         if (settings_is_gateway(s))
                 cache = MIN(requests / 4, GATEWAY_CACHE);
         TRY(size_setting(s->cache_size, "cache-size", LEAST_CACHE, s->cache.n > 0 ? &disk_cache : &cache));
+        if (settings_is_gateway(s) && cache > all / 2)
+                return err_new(ERR_INVALID, "--cache-size is more than half of the memory (%lu MiB): add --cache DIR to cache on a disk",
+                               (unsigned long)(all / MIB));
         if (all < ENOUGH)
                 sysinfo_save_memory();
         unsigned eighth = (unsigned)MIN(files / 8, (uint64_t)1 << 20);

@@ -106,8 +106,8 @@ struct err *file_mkdir(int dirfd, const char *path, mode_t mode)
         CALL(r, "mkdir", true, NULL, mkdirat(dirfd, path, mode));
         if (r == 0)
                 return NULL;
-        if (errno == EEXIST && fstatat(dirfd, path, &st, 0) == 0 && S_ISDIR(st.st_mode))
-                return NULL;
+        if (errno == EEXIST && fstatat(dirfd, path, &st, 0) == 0)
+                return S_ISDIR(st.st_mode) ? NULL : os__err(EEXIST, "make directory %s: a file has that name", path);
         return os__err(errno, "make directory %s", path);
 }
 

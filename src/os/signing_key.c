@@ -290,6 +290,19 @@ void signing_key_free(struct signing_key *k)
         free(k);
 }
 
+uint64_t signing_key_fingerprint(const struct signing_key *k)
+{
+        if (k == NULL)
+                return 0;
+        if (k->pair == NULL)
+                return hash_fingerprint(k->secret, k->secret_n);
+        unsigned char *der = NULL;
+        int n = i2d_PUBKEY(k->pair, &der);
+        uint64_t fingerprint = n > 0 ? hash_fingerprint(der, (size_t)n) : 0;
+        OPENSSL_free(der);
+        return fingerprint;
+}
+
 const char *signing_key_method(const struct signing_key *k)
 {
         return k->method->name;

@@ -26,6 +26,8 @@ static inline void cleanup_signing_key(struct signing_key **k)
 #define AUTO_SIGNING_KEY __attribute__((cleanup(cleanup_signing_key)))
 /* Its algorithm, as tokens name it. */
 const char *signing_key_method(const struct signing_key *k);
+/* Identifies the key without revealing it. Both halves of a pair have the same one. 0: k is null, or memory is short. */
+uint64_t signing_key_fingerprint(const struct signing_key *k);
 /* Whether this is the text's signature; in a time that tells nothing about the right one. */
 bool signing_key_verify(const struct signing_key *k, struct str text, struct str signature);
 /* Appends the text's signature. INVALID: a public key. */

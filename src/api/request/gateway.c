@@ -1,10 +1,29 @@
 /* api/request/gateway.c: see gateway.h. */
 #include "api/request/gateway.h"
 
+#include "api/request/author.h"
 #include "api/request/tokens.h"
 #include "cluster/gateway.h"
+#include "os/sock.h"
 
-struct err *api__gateway_admit(struct api *a)
+/* Otherwise the clients on all hosts would have the same address, in policies, logs and the nodes' shares of memory. */
+static struct err *name_by_host(struct api *a, struct http_req *rq)
+{
+        char host[GATEWAY_ADDRESS_SIZE];
+        struct str peer = str_of(rq->peer), ip = api__bare_address(peer);
+        if (str_starts(ip, STR("::ffff:")))
+                ip = str_skip(ip, strlen("::ffff:"));
+        if (!sock_is_loopback(ip) || str_ends(peer, STR(":0"))) /* a trusted proxy has named it */
+                return NULL;
+        cluster_gateway_address(a->node->cluster, host);
+        const char *copy = str_arena(rq->arena, str_of(host)).p;
+        if (copy == NULL)
+                return err_static(ERR_NO_MEMORY);
+        rq->peer = copy;
+        return NULL;
+}
+
+struct err *api__gateway_admit(struct api *a, struct http_req *rq)
 {
         if (!a->is_gateway)
                 return NULL;
@@ -15,7 +34,7 @@ struct err *api__gateway_admit(struct api *a)
                 a->s3_require_user = true;
         if ((rules & GATEWAY_REFUSES_V2) && !a->s3_no_v2)
                 a->s3_no_v2 = true;
-        return NULL;
+        return name_by_host(a, rq);
 }
 
 static bool is_among(struct str word, const char *const *list)

@@ -6,8 +6,9 @@
 #include "api/request/request.h"
 
 /* At a gateway, it waits until the cluster metadata is current, so that the request is judged as any node would judge it.
+ * A client on loopback gets the address of the gateway's host.
  * It precedes the request's snapshot. Elsewhere it does nothing. UNAVAILABLE. */
-MUST_CHECK struct err *api__gateway_admit(struct api *a);
+MUST_CHECK struct err *api__gateway_admit(struct api *a, struct http_req *rq);
 /* Whether the request is one that this node, being a gateway, passes to a proxy. */
 bool api__gateway_passes(const struct api_req *r, struct str resource);
 /* FORBIDDEN if the request comes from a gateway, and administers the cluster. After its message has been read. */

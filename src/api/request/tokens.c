@@ -77,6 +77,7 @@ struct rules {
 struct tokens {
         struct last_use *uses;
         const char *file;     /* null: none */
+        _Atomic uint64_t fingerprints[2]; /* of the file's keys */
         char *secret;         /* null: that of the configuration */
         atomic_bool always;   /* the native port is beyond loopback: no configuration opens it */
         atomic_bool s3_always; /* the same for the S3 port */
@@ -154,6 +155,20 @@ static struct err *config_key(const struct tokens *t, const struct config *c, st
         return key.n > 0 ? signing_key_new(key, method, ret) : NULL;
 }
 
+static void note_fingerprints(struct tokens *t, const struct signing_key *key, const struct signing_key *former)
+{
+        if (t->file == NULL)
+                return;
+        t->fingerprints[1] = signing_key_fingerprint(former); /* first, so that a key which moves there is never missing */
+        t->fingerprints[0] = signing_key_fingerprint(key);
+}
+
+void api_token_fingerprints(const struct api *a, uint64_t ret[static 2])
+{
+        ret[0] = a->tokens->fingerprints[0];
+        ret[1] = a->tokens->fingerprints[1];
+}
+
 struct err *api__tokens_new(const char *file, struct str secret, struct tokens **ret)
 {
         struct tokens *t = calloc(1, sizeof(*t));
@@ -178,6 +193,7 @@ struct err *api__tokens_new(const char *file, struct str secret, struct tokens *
                 api__tokens_free(t);
                 return e;
         }
+        note_fingerprints(t, tried, former);
         *ret = t;
         return NULL;
 }
@@ -234,6 +250,7 @@ void api__tokens_follow(struct tokens *t, const struct config *c)
                 before = t->rules;
                 t->rules = r;
                 r->generation = atomic_fetch_add(&t->generation, 1) + 1;
+                note_fingerprints(t, r->key, r->former);
         }
         rules_unref(before);
 }

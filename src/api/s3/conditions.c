@@ -98,6 +98,8 @@ bool s3_condition_value(void *arg, enum s3_condition c, struct str tag, unsigned
         case S3_C_SOURCE_IP:
                 return one(i, s3_asker(q), ret);
         case S3_C_SECURE_TRANSPORT:
+                if (q->r->by_gateway && !q->passed_on)
+                        return one(i, api_condition_value(q->r, c), ret);
                 return one(i, q->r->rq->secure ? STR("true") : STR("false"), ret);
         case S3_C_PREFIX:
                 return one(i, a->absent.p != NULL ? a->absent : s3_param(q, S3_P_PREFIX), ret);

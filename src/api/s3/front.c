@@ -482,7 +482,7 @@ static struct s3_target_rules own_rules(const struct api *a)
 static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         const struct s3_target_rules rules = own_rules(ctx);
-        struct err *e = api__gateway_admit(ctx);
+        struct err *e = api__gateway_admit(ctx, rq);
         if (e != NULL)
                 s3_refuse_with(ctx, rq, rs, e);
         else

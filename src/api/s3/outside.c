@@ -8,7 +8,7 @@
 struct str s3_asker(const struct s3_req *q)
 {
         struct str told = q->passed_on ? http_req_header(q->r->rq, STR("Orlop-S3-From")) : STR_NONE;
-        return told.p != NULL ? told : api__bare_address(str_of(q->r->rq->peer));
+        return told.p != NULL ? told : api__asker_address(q->r);
 }
 
 struct str s3_bucket_url(const struct s3_req *q)

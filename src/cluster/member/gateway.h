@@ -38,6 +38,7 @@ struct gateway {
         int64_t failing_since_ns;  /* 0: the last poll has succeeded */
         bool refused;              /* waiting would not help */
         char failure[400];
+        char address[GATEWAY_ADDRESS_SIZE];
 
         /* These belong to the thread that is polling. */
         unsigned turn, failures;

@@ -233,16 +233,21 @@ static struct err *handle_join(struct rpc_req *rq)
 
 /* ---- polls ---- */
 
-static json_t *describe(struct many *m)
+static json_t *describe(struct many *m, const char *caller)
 {
         struct cluster *c = m->c;
+        struct gateway_keys keys;
+        m->gateway_terms.keys(m->gateway_terms.arg, &keys);
         mutex_lock(&c->pin);
         uint64_t generation = c->state.generation, index = c->current->index;
         mutex_unlock(&c->pin);
         json_t *j =
-                json_pack("{s:I, s:I, s:I, s:I, s:i}", "generation", (json_int_t)generation,
-                          "index", (json_int_t)index, "open", (json_int_t)cluster_open_epoch(c),
-                          "time", (json_int_t)cluster_time_ns(c), "rules", (int)m->gateway_rules);
+                json_pack("{s:I, s:I, s:I, s:I, s:i, s:s, s:I, s:I, s:I}", "generation",
+                          (json_int_t)generation, "index", (json_int_t)index, "open",
+                          (json_int_t)cluster_open_epoch(c), "time", (json_int_t)cluster_time_ns(c),
+                          "rules", (int)m->gateway_terms.rules, "caller", caller, "token_key",
+                          (json_int_t)keys.token[0], "old_token_key", (json_int_t)keys.token[1],
+                          "master_key", (json_int_t)keys.master[0]);
         cluster__date_tell(j);
         return j;
 }
@@ -257,7 +262,7 @@ static enum http_next poll_on_loop(struct rpc_req *rq, struct err **ret_err)
         if (*ret_err != NULL)
                 return HTTP_ANSWERED;
         atomic_store_explicit(seen, clock_mono_ns(), memory_order_relaxed);
-        *ret_err = rpc_reply_json(rq, describe(m));
+        *ret_err = rpc_reply_json(rq, describe(m, rq->http->peer));
         return HTTP_ANSWERED;
 }
 
@@ -284,10 +289,10 @@ static const struct rpc_route routes[] = {
         { .method = NULL },
 };
 
-struct err *cluster_gateway_routes(struct cluster *c, unsigned rules)
+struct err *cluster_gateway_routes(struct cluster *c, const struct gateway_terms *own)
 {
         struct many *m = c->many;
-        m->gateway_rules = rules;
+        m->gateway_terms = *own;
         rpc_server_set_guests(m->rpc, admit, m);
         return rpc_server_add(m->rpc, routes, m);
 }

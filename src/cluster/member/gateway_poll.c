@@ -122,8 +122,8 @@ static struct err *check_rules(struct gateway *g, unsigned told)
                         { GATEWAY_MASTER_KEYS, "--s3-seal-keys" },
                         { GATEWAY_AUDIT_REQUIRED, "--audit-required" },
                         { GATEWAY_CLIENT_CERTIFICATES, "--tls-client-auth required" } };
-        unsigned lacks =
-                (atomic_fetch_or(&g->rules, told) | told) & ~(g->opts.rules | ADOPTED_RULES);
+        unsigned lacks = (atomic_fetch_or(&g->rules, told) | told) &
+                         ~(g->opts.own.rules | ADOPTED_RULES | GATEWAY_AUDIT);
         for (size_t i = 0; i < ARRAY_LEN(options); i++)
                 if (lacks & options[i].rule)
                         return err_new(
@@ -138,6 +138,38 @@ static struct err *check_rules(struct gateway *g, unsigned told)
 static uint64_t number_of(const json_t *j, const char *key)
 {
         return (uint64_t)json_integer_value(json_object_get(j, key));
+}
+
+static bool has_key(const uint64_t *keys, size_t n, uint64_t key)
+{
+        for (size_t i = 0; i < n; i++)
+                if (key != 0 && keys[i] == key)
+                        return true;
+        return false;
+}
+
+/* A gateway that was forgotten in a change of keys would accept tokens that the nodes refuse, or fail to decrypt the
+ * secrets of access keys. Each step of such a change passes, in whichever order nodes and gateways take it. */
+static struct err *check_keys(struct gateway *g, const json_t *told)
+{
+        struct gateway_keys own;
+        uint64_t token = number_of(told, "token_key"), master = number_of(told, "master_key");
+        g->opts.own.keys(g->opts.own.arg, &own);
+        if (token != 0 && !has_key(own.token, ARRAY_LEN(own.token), token) &&
+            !has_key(own.token, ARRAY_LEN(own.token), number_of(told, "old_token_key")))
+                return err_new(ERR_FORBIDDEN, "the cluster's nodes have another --token-key: copy "
+                                              "their file to the gateway");
+        if (master != 0 && !has_key(own.master, ARRAY_LEN(own.master), master))
+                return err_new(ERR_FORBIDDEN,
+                               "--s3-seal-keys lacks the master key of the cluster's nodes: copy "
+                               "their file to the gateway, and reload or start it");
+        return NULL;
+}
+
+static void note_address(struct gateway *g, struct str address)
+{
+        LOCK_SCOPE(&g->lock);
+        str_copy(g->address, sizeof(g->address), address);
 }
 
 static struct err *poll_member(struct gateway *g, const struct rpc_peer *peer)
@@ -155,6 +187,8 @@ static struct err *poll_member(struct gateway *g, const struct rpc_peer *peer)
         cluster__date_hear(j, sent_ns);
         cluster__clock_follow(m, (int64_t)number_of(j, "time"));
         TRY(check_rules(g, (unsigned)number_of(j, "rules")));
+        TRY(check_keys(g, j));
+        note_address(g, json_str(json_object_get(j, "caller")));
         for (unsigned tries = 0; generation > g->generation || own_index(m->c) < index; tries++)
                 TRY(tries < 3 ? fetch(g, peer, generation)
                               : err_new(ERR_UNAVAILABLE, "the cluster metadata does not arrive"));
@@ -250,6 +284,13 @@ static struct err *await_index(struct many *m, uint64_t index, int64_t deadline)
 unsigned cluster_gateway_rules(struct cluster *c)
 {
         return atomic_load_explicit(&c->many->gateway->rules, memory_order_relaxed);
+}
+
+void cluster_gateway_address(struct cluster *c, char ret[static GATEWAY_ADDRESS_SIZE])
+{
+        struct gateway *g = c->many->gateway;
+        LOCK_SCOPE(&g->lock);
+        memcpy(ret, g->address, sizeof(g->address));
 }
 
 /* ---- the task ---- */

@@ -8,6 +8,7 @@
 #define ORLOP_CLUSTER_MEMBER_MEMBER_H
 
 #include "base/list.h"
+#include "cluster/gateway.h"
 #include "cluster/rules/batches.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
@@ -173,7 +174,7 @@ struct many {
         _Atomic uint64_t joins_refused;
 
         /* gateway_admit.c */
-        unsigned gateway_rules;
+        struct gateway_terms gateway_terms;
         _Atomic int64_t gateways_seen_ns[4096]; /* the last poll, by a hash of the gateway's ID */
 
         /* Both are null in a member. A gateway uses only the credentials, the clients, the clock and the task local_state. */

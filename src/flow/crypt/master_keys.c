@@ -1,6 +1,7 @@
 /* flow/crypt/master_keys.c: see master_keys.h. */
 #include "flow/crypt/master_keys.h"
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "os/file.h"
 #include "os/lane_lock.h"
@@ -9,13 +10,13 @@
 #include "s3/seal.h"
 
 #define FILE_MAX 65536
-#define MASTER_KEYS_MAX 16
 
 struct master_keys {
         const char *path;
         struct lane_lock lock; /* guards the rest */
         unsigned n;
         unsigned char key[MASTER_KEYS_MAX][S3_SEAL_KEY];
+        uint64_t fingerprint[MASTER_KEYS_MAX];
 };
 
 static struct err *read_keys(struct str text, struct master_keys *k)
@@ -36,6 +37,7 @@ static struct err *read_keys(struct str text, struct master_keys *k)
                         for (unsigned b = 0; b < 8; b++)
                                 k->key[k->n][8 * i + b] = (unsigned char)(v >> (56 - 8 * b));
                 }
+                k->fingerprint[k->n] = hash_fingerprint(k->key[k->n], S3_SEAL_KEY);
                 k->n++;
         }
         return k->n > 0 ? NULL : err_new(ERR_MALFORMED, "there is no key in it");
@@ -77,6 +79,7 @@ struct err *flow_master_keys_reload(struct master_keys *k)
         if (e == NULL) {
                 WRITE_SCOPE(&k->lock);
                 memcpy(k->key, fresh.key, sizeof(k->key));
+                memcpy(k->fingerprint, fresh.fingerprint, sizeof(k->fingerprint));
                 k->n = fresh.n;
         }
         explicit_bzero(fresh.key, sizeof(fresh.key));
@@ -132,6 +135,15 @@ struct err *flow_master_unwrap(struct master_keys *k, struct str wrapped, struct
         if (unwrap(k, MASTER_KEYS_MAX, wrapped, b))
                 return NULL;
         return err_new(ERR_CORRUPT, "no key of --s3-seal-keys opens it: this node lacks the master key that encrypted it");
+}
+
+void flow_master_fingerprints(struct master_keys *k, uint64_t ret[static MASTER_KEYS_MAX])
+{
+        memset(ret, 0, MASTER_KEYS_MAX * sizeof(*ret));
+        if (k == NULL)
+                return;
+        READ_SCOPE(&k->lock);
+        memcpy(ret, k->fingerprint, sizeof(k->fingerprint));
 }
 
 bool flow_master_is_current(struct master_keys *k, struct str wrapped)

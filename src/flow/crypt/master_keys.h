@@ -16,6 +16,8 @@ static inline void flow_secret_fini(struct buf *b)
 }
 #define AUTO_SECRET __attribute__((cleanup(flow_secret_fini)))
 
+#define MASTER_KEYS_MAX 16
+
 struct master_keys;
 /* Reads a file of mode 0600 with one key of 64 hex digits per line. The first key wraps, and all keys unwrap.
  * `path` is borrowed for the life of the keys. FORBIDDEN, MALFORMED, IO. */
@@ -33,6 +35,8 @@ static inline bool flow_master_keys_exist(const struct master_keys *k)
 MUST_CHECK struct err *flow_master_wrap(struct master_keys *k, struct str plain, struct buf *b);
 /* Appends the secret, which the caller wipes. CORRUPT: none of the keys wrapped it. */
 MUST_CHECK struct err *flow_master_unwrap(struct master_keys *k, struct str wrapped, struct buf *b);
+/* The hash_fingerprint() of each key, in their order, and then zeros. */
+void flow_master_fingerprints(struct master_keys *k, uint64_t ret[static MASTER_KEYS_MAX]);
 /* Whether the first key wrapped it. */
 bool flow_master_is_current(struct master_keys *k, struct str wrapped);
 
