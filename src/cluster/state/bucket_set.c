@@ -86,8 +86,9 @@ static struct err *put(struct bucket_set *s, const struct bucket *b, struct item
         TRY(tree_put(&s->sorted, &(struct tree_key){ 0, compare_name, &b->bck }, item, 0));
         TRY(tree_put(&s->by_name, &(struct tree_key){ name_hash(&b->bck), compare_name, &b->bck }, item, 0));
         TRY(tree_put(&s->by_id, &(struct tree_key){ b->bid, compare_name, &b->bck }, item, 0));
-        if (b->coding.id != 0 || bucket_awaits_conversion(b))
-                TRY(tree_put(&s->coded, &(struct tree_key){ b->coding.id != 0 ? b->coding.id : b->bid, compare_name, &b->bck }, item, 0));
+        uint64_t coding = b->coding.id;
+        if (coding != 0 || bucket_awaits_conversion(b))
+                TRY(tree_put(&s->coded, &(struct tree_key){ coding != 0 ? coding : b->bid, compare_name, &b->bck }, item, 0));
         size_t *count = b->props.redundancy > 1 ? &s->replicated : !bck_is_remote(&b->bck) ? &s->single_copy : NULL;
         if (count)
                 *count = item ? *count + 1 : *count - 1;

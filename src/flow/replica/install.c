@@ -69,10 +69,15 @@ static struct err *copy_bytes(const struct installing *in, struct http_reply *re
         return parcel_check_sum(row, sum);
 }
 
-/* A cache makes room by eviction. */
+/* Whether the data may take only the room for repairs. A cache makes room by eviction instead. */
+static bool needs_admission(const struct installing *in)
+{
+        return in->o->data.complete && !bck_is_remote(&in->bucket->bck);
+}
+
 static struct err *admit_repair(const struct installing *in, const struct parcel *row)
 {
-        if (!in->o->data.complete || bck_is_remote(&in->bucket->bck))
+        if (!needs_admission(in))
                 return NULL;
         return store_admit_move(in->node->store, &(struct obj_key){ row->bid, row->name }, row->meta.size);
 }
@@ -114,7 +119,7 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         struct err *e = flow__fetch_shared(in->node, &(struct shared_fetch){ row, at, there, in->epoch, in->replaces }, &put);
         if (e == NULL)
                 return store_put_stage(put, &row->meta, true, ret);
-        bool gets_room = in->replaces || !in->o->data.complete || bck_is_remote(&in->bucket->bck);
+        bool gets_room = in->replaces || !needs_admission(in);
         if (e->code != ERR_UNSUPPORTED && !(e->code == ERR_NO_SPACE && gets_room))
                 return e;
         err_free(e);
