@@ -3,6 +3,7 @@ options that its pod has, and values that can not work are refused. Needs helm o
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
 import re
@@ -14,7 +15,7 @@ from typing import Any
 import yaml
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lib.orlop import BINARY, ROOT, Node, free_port, until
+from lib.orlop import BINARY, ROOT, Node, free_port, make_cert, until
 
 CHART = ROOT / "dist/helm/orlop"
 EXAMPLES = sorted((ROOT / "dist/helm/examples").glob("*.yaml"))
@@ -26,6 +27,8 @@ REFUSED = {
     "scaleDown.waitSeconds=1": "waitSeconds", "runAsUser=0": "runAsUser", "env[0].name=ORLOP_LISTEN": "env", "zones={a,b,c/d}": "zones",
     "image.digest=latest": "digest", "existingSecret=": "existingSecret is required", "options.tls-cert=/a": "tls-cert",
     "masterKeys.secretName=a,options.s3_seal_keys=/a": "cannot be combined",
+    "gateway.enabled=true,gateway.cache.size=1Ti": "requires gateway.cache.hostPath", "gateway.cache.hostPath=nvme": "hostPath",
+    "gateway.enabled=true,gateway.cache.hostPath=/a,runAsUser=auto": "requires a number", "gateway.options.role=both": "role",
 }
 REFUSED_BY_HOOK = {
     "options.log_levl=debug": 'unknown option "log_levl"', "options.log_level=degub": "--log-level", "options.sandbox=false": "sandbox",
@@ -73,7 +76,7 @@ def check_whole(docs: list[dict[str, Any]], values: dict[str, Any]) -> None:
                 assert ("Secret", v["secret"]["secretName"]) in have
         mounted = {m["name"] for m in pod["containers"][0]["volumeMounts"]}
         assert mounted == claims | {v["name"] for v in pod["volumes"]}
-        for service in of_kind(docs, "Service"):
+        for service in (d for d in of_kind(docs, "Service") if d["metadata"]["name"] != "store-orlop-gateway"):
             assert service["spec"]["selector"].items() <= labels.items()
             ports = {p["name"] for p in pod["containers"][0]["ports"]}
             assert {p["targetPort"] for p in service["spec"]["ports"]} <= ports
@@ -92,13 +95,13 @@ def check_founders(sets: list[dict[str, Any]]) -> None:
     assert int(env[0]["ORLOP_EXPECT"]) == len(first) == min(3, sum(replicas.values()))
 
 
-def run_hook(docs: list[dict[str, Any]], secrets: tuple[str, ...] = ("secret",)) -> tuple[int, str]:
+def run_hook(docs: list[dict[str, Any]], secrets: tuple[str, ...] = ("secret",), job: str = "store-orlop-check") -> tuple[int, str]:
     """Runs the hook Job's command, with its volumes below a folder. Only the Secrets of these volumes exist."""
-    pod = of_kind(docs, "Job")[0]["spec"]["template"]
+    (pod,) = (d["spec"]["template"] for d in of_kind(docs, "Job") if d["metadata"]["name"].startswith(job))
     (container,) = pod["spec"]["containers"]
     with tempfile.TemporaryDirectory() as top:
         def moved(text: str) -> str:
-            return re.sub("/etc/orlop|/var/lib/orlop", top + r"\g<0>", text)
+            return re.sub("/etc/orlop|/var/lib/orlop|/var/cache/orlop", top + r"\g<0>", text)
         volumes = {v["name"]: v for v in pod["spec"]["volumes"]}
         for mount in container["volumeMounts"]:
             folder, volume = pathlib.Path(top + mount["mountPath"]), volumes[mount["name"]]
@@ -210,6 +213,80 @@ def check_extras() -> None:
     check_starts(docs)
 
 
+def check_gateways() -> None:
+    """Only their own objects select gateways, and they get the nodes' keys and the options that apply to them."""
+    assert "gateway" not in str([d for d in render(*MONITORING) if "dashboard" not in d["metadata"]["name"] and d["kind"] != "PrometheusRule"])
+    examples = [word for name in ("public", "gateways") for word in ("--values", CHART.parent / f"examples/{name}.yaml")]
+    values = ["--set", "masterKeys.secretName=master,config.redundancy.copies=1,options.s3-redirect=1Mi,options.weight=equal,options.memory=1Gi,options.s3-no-v2=true"]
+    docs = render(*examples, *values, *MONITORING, "--set", "gateway.enabled=true,gateway.options.log-format=text")
+    assert of_kind(docs, "StatefulSet") == of_kind(render(*examples, *values, "--set", "gateway.enabled=false"), "StatefulSet")
+    own = {d["kind"]: d for d in docs if d["metadata"]["name"] == "store-orlop-gateway"}
+    nodes = {d["kind"]: d for d in docs if d["metadata"]["name"] == "store-orlop"}
+    template = own["DaemonSet"]["spec"]["template"]
+
+    def selects(selector: dict[str, Any], target: dict[str, Any] = template) -> bool:
+        return bool(selector.get("matchLabels", selector).items() <= target["metadata"]["labels"].items())
+    for d in docs:
+        if selector := d.get("spec", {}).get("selector") or d.get("spec", {}).get("podSelector"):
+            assert selects(selector, own["Service"] if d["kind"] == "ServiceMonitor" else template) == (d in own.values()), d
+    assert own["Service"]["spec"]["internalTrafficPolicy"] == "Local"
+    (scrape,) = own["ServiceMonitor"]["spec"]["endpoints"]
+    assert (scrape["port"], scrape["scheme"], scrape["relabelings"][0]["replacement"]) == ("api", "https", "orlop-gateway")
+    assert re.fullmatch(scrape["metricRelabelings"][0]["regex"], "orlop_cluster_members"), "the dashboard finds nodes by this metric"
+    (cluster_port,) = (rule for rule in nodes["NetworkPolicy"]["spec"]["ingress"] if rule["ports"] == [{"port": "nodes"}])
+    assert any(selects(source["podSelector"]) for source in cluster_port["from"])
+    assert all(rule["from"] for rule in own["NetworkPolicy"]["spec"]["ingress"])
+    assert yaml.safe_load(own["ConfigMap"]["data"]["options.json"]) == {"log_format": "text", "s3_no_v2": True}
+    pod = template["spec"]
+    assert pod["nodeSelector"] == {"nvidia.com/gpu.present": "true"} and pod["tolerations"]
+    assert {m["name"] for m in pod["containers"][0]["volumeMounts"]} == {v["name"] for v in pod["volumes"]}
+    assert not any("nodeSelector" in job["spec"]["template"]["spec"] for job in of_kind(docs, "Job")), "the check would wait for a GPU host"
+    check_gateway_serves(docs)
+
+    for value, passes, text in (("options.s3_redirect=1Mi", True, "are valid"), ("gateway.options.weight=equal", False, "--weight")):
+        status, said = run_hook(render("--set", f"gateway.enabled=true,gateway.cache.hostPath=/a,{value}"), job="store-orlop-gateway-check")
+        assert (status == 0) == passes and text in said, said
+    refused = re.findall(r'"([\w-]+)"', (ROOT / "src/daemon/settings.c").read_text().split("for_nodes[] = {")[1].split("}")[0])
+    known = (CHART / "templates/gateways.yaml").read_text() + (CHART / "values.schema.json").read_text().replace("[_-]", "_")
+    assert refused and all(re.search(f'["|]{name.replace("-", "_")}["|]', known) for name in refused), "gateways would inherit an option that they refuse"
+
+
+def check_gateway_serves(docs: list[dict[str, Any]]) -> None:
+    """With the options of their pods, a gateway joins a node, and stores an encrypted object with the release's S3 key."""
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as running:
+        top, key, first = pathlib.Path(folder), 4 * "0123456789abcdef", free_port(6)
+        cert, cert_key = make_cert(top)
+        for name in ("join", "token-key", "keys"):
+            (top / name).write_text(key)
+            (top / name).chmod(0o600)
+        for kind, port in (("StatefulSet", first), ("DaemonSet", first + 3)):
+            (owner,) = of_kind(docs, kind)
+            (container,) = owner["spec"]["template"]["spec"]["containers"]
+            (files,) = (d["data"] for d in of_kind(docs, "ConfigMap") if d["metadata"]["name"] == owner["metadata"]["name"])
+            for name, text in files.items():
+                (top / name).write_text(text)
+            local = {"LISTEN": f"127.0.0.1:{port}", "S3_LISTEN": f"127.0.0.1:{port + 2}", "PUBLIC_URL": f"https://127.0.0.1:{port}", "EXPECT": "1",
+                     "TLS_CERT": cert, "TLS_KEY": cert_key, **dict.fromkeys(("CLUSTER_LISTEN", "CLUSTER_URL", "DISCOVER"), f"127.0.0.1:{first + 1}")}
+            env = {e["name"]: str(local.get(e["name"].removeprefix("ORLOP_")) or re.sub("^/etc/orlop/[^/]+", folder, e.get("value", key[:20])))
+                   for e in container["env"]}
+            daemon = running.enter_context(subprocess.Popen([BINARY, *(a.replace("/var", folder) for a in container["args"]), "--log-level=error"], env=env))
+            running.callback(daemon.terminate)
+            curl = ["curl", "--silent", "--fail", "--noproxy", "*", "--cacert", str(cert)]
+
+            def is_ready(daemon: subprocess.Popen[bytes] = daemon, url: str = f"https://127.0.0.1:{port}", curl: list[str] = curl) -> bool:
+                assert daemon.poll() is None, "it has exited"
+                return subprocess.run([*curl, f"{url}/v1/health?readiness=true"], capture_output=True).returncode == 0
+            until(f"the {kind}'s pod to be ready", is_ready)
+
+        def s3(port: int, path: str, *more: str) -> str:
+            signed = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", f"{key[:20]}:{key[:20]}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
+            return subprocess.check_output([*curl, *signed, *more, f"https://127.0.0.1:{port}/{path}"], text=True)
+        s3(first + 2, "data", "-X", "PUT")
+        s3(first + 5, "data/a", "-X", "PUT", "--data", "secret", "-H", "x-amz-server-side-encryption: AES256")
+        assert s3(first + 2, "data/a") == s3(first + 5, "data/a") == "secret"
+        assert subprocess.run([*curl, f"https://127.0.0.1:{first + 3}/v1/objects/data/a"]).returncode == 22, "served without credentials"
+
+
 def check_alerts() -> None:
     """A release's rules select only its own nodes, and Prometheus accepts them."""
     spec = of_kind(render(*MONITORING), "PrometheusRule")[0]["spec"]
@@ -233,6 +310,7 @@ def main() -> None:
         check_starts(docs)
     check_hook()
     check_extras()
+    check_gateways()
     check_alerts()
     check_etl()
     check_provision()

@@ -57,14 +57,39 @@ hostNetwork: false
 etl:
   pods: false
 
+# A gateway on each selected host, for the pods and mounts on that host (docs/deploy/gateways.md).
+# Root on these hosts can read the release's keys, and so read and change all data.
+gateway:
+  enabled: false
+  nodeSelector: {}              # such as nvidia.com/gpu.present: "true"
+  tolerations: []               # such as [{key: nvidia.com/gpu, operator: Exists}]
+  affinity: {}
+  cache:
+    hostPath: ""                # such as /mnt/nvme; the release gets a subdirectory, which uninstalling leaves. "": no cache on disk
+    size: ""                    # such as 2Ti; "": half of the free space
+  # Gateways have the nodes' `options`, except those that they refuse, and loops, memory, cache_size, log_dir and cloud_ca.
+  # These options take precedence, and "" removes one.
+  options: {}
+  # As the nodes' values of these names, which do not apply to gateways. Mount the files that options name here too.
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+  priorityClassName: ""
+  podAnnotations: {}
+  podLabels: {}
+  env: []
+  extraVolumes: []
+  sidecars: []
+  extraVolumeMounts: []
+
 # A Secret with the keys join, token-key, access-key and secret-key. "": one is created, and retained when the chart is uninstalled.
 # It is required with Argo CD and `helm template`.
 existingSecret: ""
 # A Secret whose key "keys" has the master keys for server-side encryption (docs/secure/encryption.md).
 masterKeys:
   secretName: ""
-tls:
-  secretName: ""                # of type kubernetes.io/tls, for the names *.RELEASE-nodes.NAMESPACE.svc and RELEASE.NAMESPACE.svc
+tls:                            # for example from cert-manager
+  secretName: ""                # of type kubernetes.io/tls, for the names *.RELEASE-nodes.NAMESPACE.svc and RELEASE.NAMESPACE.svc,
+                                # and with gateways RELEASE-gateway.NAMESPACE.svc
 
 service:
   type: ClusterIP
@@ -78,7 +103,7 @@ ingress:
   s3Host: ""                    # "": no ingress for S3
   apiHost: ""                   # "": none for the native API
   tlsSecretName: ""
-# Who may use S3 and the native API, as `from` of a NetworkPolicy; []: everybody. Only nodes can reach the cluster port.
+# Who may use S3 and the native API, as `from` of a NetworkPolicy; []: everybody. Only nodes and gateways can reach the cluster port.
 networkPolicy:
   enabled: true
   clients: []

@@ -1,13 +1,20 @@
-{{- /* A Job that runs `orlopd --check` in the nodes' container, before Helm or Argo CD changes anything.
+{{- /* A Job that runs `orlopd --check` in the nodes' container, and one for the gateways, before Helm or Argo CD changes anything.
        It must start although nothing else of this revision exists. So the options come from its own annotations, Secrets and
        ConfigMaps are optional, and all other volumes are empty directories. */}}
 {{- if ne (toString .Values.checkOptions) "false" }}
 {{- $zone := .Values.zones | default (list "") | first }}
-{{- $set := include "orlop.nodes" (dict "Values" .Values "Release" .Release "Chart" .Chart "zone" $zone) | fromYaml }}
+{{- $nodes := include "orlop.nodes" (dict "Values" .Values "Release" .Release "Chart" .Chart "zone" $zone) | fromYaml }}
+{{- $checks := list (dict "set" $nodes "files" (include "orlop.files" .) "name" "check") }}
+{{- if (.Values.gateway | default dict).enabled }}
+{{- $checks = append $checks (dict "set" (include "orlop.gateways" . | fromYaml) "files" (include "orlop.gateway.files" .) "name" "gateway-check") }}
+{{- end }}
+{{- range $check := $checks }}
+{{- with $ }}
+{{- $set := $check.set }}
 {{- $pod := $set.spec.template.spec }}
 {{- $node := first $pod.containers }}
 
-{{- $files := dict "options" (include "orlop.files" . | fromYaml) }}
+{{- $files := dict "options" (fromYaml $check.files) }}
 {{- if not .Values.existingSecret }}
 {{- $_ := set $files "secret" (dict "join" (repeat 32 "x") "token-key" (repeat 32 "x")) }}
 {{- end }}
@@ -44,19 +51,21 @@
 {{- $_ := set $container "resources" (fromYaml "{requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 500m, memory: 256Mi}}") }}
 {{- $_ := set $container "terminationMessagePolicy" "FallbackToLogsOnError" }}
 
-{{- $spec := pick $pod "securityContext" "imagePullSecrets" "priorityClassName" "tolerations" "nodeSelector" }}
-{{- $_ := set $spec "affinity" (pick ($pod.affinity | default dict) "nodeAffinity") }}
+{{- /* Both Jobs run where nodes do, because there may be no host for gateways at the moment. */}}
+{{- $spec := pick $nodes.spec.template.spec "securityContext" "imagePullSecrets" "priorityClassName" "tolerations" "nodeSelector" }}
+{{- $_ := set $spec "affinity" (pick ($nodes.spec.template.spec.affinity | default dict) "nodeAffinity") }}
 {{- $_ := unset ($spec.nodeSelector | default dict) "topology.kubernetes.io/zone" }}
 {{- $_ := set $spec "automountServiceAccountToken" false }}
 {{- $spec = merge $spec (dict "restartPolicy" "Never" "containers" (list $container) "volumes" $volumes) }}
 {{- /* The Services and the disruption budget must not select this pod, and a service mesh's sidecar would never exit. */}}
 {{- $labels := dict "app.kubernetes.io/name" "orlop-check" "app.kubernetes.io/instance" .Release.Name "sidecar.istio.io/inject" "false" }}
 {{- $template := dict "metadata" (dict "labels" (merge $labels (.Values.podLabels | default dict)) "annotations" $annotations) "spec" $spec }}
+---
 apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job cannot be changed, so `kubectl apply` requires a new name for new values.
-  name: {{ include "orlop.name" . }}-check-{{ toJson $template | sha256sum | trunc 8 }}
+  name: {{ include "orlop.name" . }}-{{ $check.name }}-{{ toJson $template | sha256sum | trunc 8 }}
   labels: {{- include "orlop.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
@@ -67,4 +76,6 @@ spec:
   activeDeadlineSeconds: 900
   ttlSecondsAfterFinished: 3600
   template: {{- toYaml $template | nindent 4 }}
+{{- end }}
+{{- end }}
 {{- end }}

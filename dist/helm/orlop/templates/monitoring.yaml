@@ -1,26 +1,37 @@
 {{- $name := include "orlop.name" . }}
 {{- $operator := .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
 {{- if and $operator .Values.monitoring.serviceMonitor }}
+{{- /* The rules select the job orlop. Gateways are another job, because their hosts may come and go. */}}
+{{- $jobs := list (dict "job" "orlop" "name" $name "helpers" "orlop" "port" "nodes-api") }}
+{{- if (.Values.gateway | default dict).enabled }}
+{{- $jobs = append $jobs (dict "job" "orlop-gateway" "name" (print $name "-gateway") "helpers" "orlop.gateway" "port" "api") }}
+{{- end }}
+{{- range $jobs }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ $name }}
-  labels: {{- merge (include "orlop.labels" . | fromYaml) .Values.monitoring.labels | toYaml | nindent 4 }}
+  name: {{ .name }}
+  labels: {{- merge (include (print .helpers ".labels") $ | fromYaml) $.Values.monitoring.labels | toYaml | nindent 4 }}
 spec:
   selector:
-    matchLabels: {{- include "orlop.selector" . | nindent 6 }}
+    matchLabels: {{- include (print .helpers ".selector") $ | nindent 6 }}
   endpoints:
-    - port: nodes-api
+    - port: {{ .port }}
       path: /metrics
-      scheme: {{ include "orlop.scheme" . }}
-      {{- if .Values.tls.secretName }}
+      scheme: {{ include "orlop.scheme" $ }}
+      {{- if $.Values.tls.secretName }}
       tlsConfig: {insecureSkipVerify: true}
       {{- end }}
-      {{- with .Values.monitoring.tokenSecret }}
+      {{- with $.Values.monitoring.tokenSecret }}
       authorization: {type: Bearer, credentials: {name: {{ . | quote }}, key: token}}
       {{- end }}
-      relabelings: [{targetLabel: job, replacement: orlop}] # as the rules have it
+      relabelings: [{targetLabel: job, replacement: {{ .job }}}]
+      {{- if eq .job "orlop-gateway" }}
+      # The dashboard would count whatever has these metrics as a node.
+      metricRelabelings: [{action: drop, sourceLabels: [__name__], regex: orlop_cluster_.*}]
+      {{- end }}
+{{- end }}
 {{- end }}
 {{- if and $operator .Values.monitoring.rules }}
 ---

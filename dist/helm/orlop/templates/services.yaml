@@ -65,6 +65,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "orlop.selector" . | nindent 14 }}
+        {{- if (.Values.gateway | default dict).enabled }}
+        - podSelector:
+            matchLabels: {{- include "orlop.gateway.selector" . | nindent 14 }}
+        {{- end }}
 {{- end }}
 {{- range $what, $port := dict "s3" "s3" "api" "api" }}
 {{- $host := index $.Values.ingress (printf "%sHost" $what) }}
