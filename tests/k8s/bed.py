@@ -103,6 +103,28 @@ def write_image(path: pathlib.Path, name: str, layer: bytes, config: dict[str, A
         add_file(tar, "manifest.json", json.dumps(manifest).encode())
 
 
+def extend_image(base: pathlib.Path, path: pathlib.Path, name: str, programs: Mapping[str, pathlib.Path]) -> None:
+    """The image `base` under another name, with one more layer."""
+    layer = io.BytesIO()
+    with tarfile.open(fileobj=layer, mode="w") as tar:
+        for where, program in programs.items():
+            add_file(tar, where, program.read_bytes(), 0o755)
+    with tarfile.open(base) as old, tarfile.open(path, "w") as new:
+        def content(member: str) -> bytes:
+            file = old.extractfile(member)
+            assert file, member
+            return file.read()
+        (manifest,) = json.loads(content("manifest.json"))
+        config = json.loads(content(manifest["Config"]))
+        config["rootfs"]["diff_ids"].append(f"sha256:{hashlib.sha256(layer.getvalue()).hexdigest()}")
+        config.pop("history", None)
+        layers = {f"{i}.tar": data for i, data in enumerate([*map(content, manifest["Layers"]), layer.getvalue()])}
+        for member, data in layers.items():
+            add_file(new, member, data)
+        add_file(new, "config.json", json.dumps(config).encode())
+        add_file(new, "manifest.json", json.dumps([{"Config": "config.json", "RepoTags": [name], "Layers": list(layers)}]).encode())
+
+
 class Bed:
     """folder: for all that it writes; programs: where kubelet, containerd and the others are."""
 
@@ -149,6 +171,9 @@ class Bed:
 
     def __enter__(self) -> Bed:
         (self.dir / "tmp").mkdir(parents=True, exist_ok=True)
+        # A CSI driver has its state in /run, and its mounts must propagate to the kubelet.
+        run("mount", "-t", "tmpfs", "none", "/run")
+        run("mount", "--make-rshared", "/")
         self.network()
         self.control_plane()
         self.node()
@@ -190,7 +215,7 @@ class Bed:
                    "--secure-port=443", f"--cert-dir={self.dir}/certs", "--service-cluster-ip-range=10.0.0.0/24",
                    "--endpoint-reconciler-type=none", "--authorization-mode=RBAC", f"--token-auth-file={self.dir}/tokens.csv",
                    "--service-account-issuer=https://kubernetes.default.svc", f"--service-account-key-file={key}",
-                   f"--service-account-signing-key-file={key}", "--kubelet-preferred-address-types=InternalIP")
+                   f"--service-account-signing-key-file={key}", "--kubelet-preferred-address-types=InternalIP", "--allow-privileged")
         until("the API server", lambda: self.kubectl("get", "--raw", "/readyz") == "ok", 180, despite=AssertionError)
         own = [f"--{x}kubeconfig={self.dir}/kubeconfig" for x in ("", "authentication-", "authorization-")]
         self.start("kube-controller-manager", *own, f"--service-account-private-key-file={key}", "--leader-elect=false",
@@ -206,7 +231,7 @@ class Bed:
         while not pause.wait(0.5):
             table: dict[str, list[str]] = {f"kubernetes.default.svc.{DOMAIN}": [NODE]}
             with contextlib.suppress(OSError, ValueError):
-                pods = self.get("/api/v1/pods")["items"]
+                pods = [p for p in self.get("/api/v1/pods")["items"] if p["status"]["phase"] not in ("Succeeded", "Failed")]
                 for s in self.get("/api/v1/services")["items"]:
                     spec, where = s["spec"], s["metadata"]["namespace"]
                     name = f"{s['metadata']['name']}.{where}.svc.{DOMAIN}"

@@ -1,0 +1,141 @@
+"""The Job of examples/training/on_kubernetes.yaml, with the CSI driver's chart and a gateway. The driver and the gateway are
+restarted under the Job, and then a pod is evicted. The pods get PyTorch from this machine, through a host path."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import sys
+import urllib.request
+from typing import Any
+
+from bed import Bed, extend_image, is_ready, run
+from lib.orlop import ROOT, until
+
+EXAMPLES = ROOT / "examples/training"
+TORCH = (ROOT / "build/conda-torch").resolve()
+GATEWAY = "http://store-orlop-gateway.default.svc:8080"
+STEPS_PER_EPOCH = 7  # 200 pictures, 16 for each of two ranks
+PATIENCE = 300
+
+
+def prepare() -> None:
+    """Builds the driver and the Python package. This requires the network, so it precedes the bed."""
+    if not shutil.which("go"):
+        sys.exit("k8s: the step train requires Go 1.24 or later: install it, or name the other steps")
+    run(ROOT / "csi/make")
+    python = run(ROOT / "python/tests/environment", cwd=ROOT).strip()
+    run(python, "-m", "pip", "install", "--no-build-isolation", "--no-deps", "--force-reinstall", ROOT, env={"CC": "cc", **os.environ})
+
+
+def pods(bed: Bed, namespace: str, selector: str) -> list[Any]:
+    return list(bed.get(f"/api/v1/namespaces/{namespace}/pods?labelSelector={selector}")["items"])
+
+
+def restart(bed: Bed, namespace: str, selector: str) -> None:
+    (old,) = pods(bed, namespace, selector)
+    bed.kubectl("delete", "pod", "-n", namespace, old["metadata"]["name"])
+    until(f"another pod with {selector}", lambda: any(map(is_ready, pods(bed, namespace, selector))), PATIENCE, 1)
+
+
+def install_driver(bed: Bed, image: pathlib.Path) -> None:
+    extended = bed.dir / "csi.tar"
+    extend_image(image, extended, "localhost/orlop-csi:latest", {"usr/bin/orlop-csi": ROOT / "build/csi/orlop-csi"})
+    bed.load(extended)
+    bed.run("helm", "upgrade", "--install", "orlop-csi", ROOT / "csi/chart", "--namespace=kube-system",
+            f"--set=endpoint={GATEWAY},kubeletDir={bed.dir}/kubelet,image.pullPolicy=Never")
+
+
+def fill_cluster(bed: Bed, node: str, token: str) -> None:
+    def orlop(*words: str, stdin: str | None = None) -> None:
+        bed.kubectl("exec", "-i", node, "--", "sh", "-c", f'ORLOP_TOKEN={token} exec orlop "$@"', "sh", *words, stdin=stdin or "")
+    run(TORCH / "bin/python", "-B", EXAMPLES / "pictures.py", env={"ORLOP_ENDPOINT": "http://store-orlop.default.svc:8080", "ORLOP_TOKEN": token,
+                                                                   "HOME": str(bed.dir)})
+    orlop("bucket", "create", "ais://runs")
+    orlop("issuer", "add", "prod", "https://kubernetes.default.svc", "--audience=orlop", "--client", "", "--keys-file=/dev/stdin",
+          stdin=bed.kubectl("get", "--raw", "/openid/v1/jwks"))
+    orlop("role", "add", "trainer", "--bucket=pictures=ro", "--bucket=runs=rw", "--group=prod:system:serviceaccount:ml:trainer")
+
+
+def start_job(bed: Bed) -> None:
+    bed.kubectl("create", "namespace", "ml")
+    bed.kubectl("create", "configmap", "train", "-n", "ml", "--from-literal=epochs=1000000",
+                *(f"--from-file={EXAMPLES}/{name}.py" for name in ("pictures", "on_kubernetes")))
+    listed = bed.kubectl("create", "--dry-run=client", "--output=jsonpath={@}{'\\n'}", "-f", EXAMPLES / "on_kubernetes.yaml")
+    *others, job = map(json.loads, listed.splitlines())
+    pod = job["spec"]["template"]["spec"]
+    (container,) = pod["containers"]
+    container |= {"image": "localhost/orlop:latest", "imagePullPolicy": "Never"}
+    container["env"] += [{"name": "PATH", "value": f"{TORCH}/bin:/usr/bin"}, {"name": "OMP_NUM_THREADS", "value": "1"}]
+    container["volumeMounts"].append({"name": "torch", "mountPath": str(TORCH), "readOnly": True})
+    pod["volumes"].append({"name": "torch", "hostPath": {"path": str(TORCH)}})
+    bed.apply(*others, job)
+
+
+def rank(bed: Bed, index: int, phase: str) -> str:
+    """Waits for the pod of this rank to be in this phase, and returns its name."""
+    def names() -> list[str]:
+        return [p["metadata"]["name"] for p in pods(bed, "ml", f"batch.kubernetes.io/job-completion-index={index}") if p["status"]["phase"] == phase]
+    until(f"rank {index} to be {phase}", names, PATIENCE, 1)
+    return names()[0]
+
+
+def saved_step(bed: Bed, pod: str) -> int:
+    return max(map(int, re.findall(r"saved step (\d+)", bed.kubectl("logs", "-n", "ml", pod))), default=0)
+
+
+def await_checkpoints(bed: Bed, pod: str, when: str) -> None:
+    """The second of two further checkpoints was begun after this call."""
+    before = saved_step(bed, pod)
+
+    def advanced() -> bool:
+        assert bed.get(f"/api/v1/namespaces/ml/pods/{pod}")["status"]["phase"] == "Running", f"{when}: {bed.kubectl('logs', '-n', 'ml', pod)[-3000:]}"
+        return saved_step(bed, pod) >= before + 20
+    until(f"checkpoints {when}", advanced, PATIENCE, 2)
+    print(f"k8s: train: checkpoints {when}", flush=True)
+
+
+def evict_and_resume(bed: Bed, first: str) -> None:
+    """The node takes no new pods until the Job has been given an end."""
+    victim = rank(bed, 1, "Running")
+    bed.kubectl("cordon", "bed")
+    eviction = json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": victim}})
+    assert bed.post(f"/api/v1/namespaces/ml/pods/{victim}/eviction", eviction) == 201
+    assert rank(bed, 0, "Failed") == first
+    step = saved_step(bed, first)
+    epochs = step // STEPS_PER_EPOCH + 3
+    bed.kubectl("patch", "configmap", "train", "-n", "ml", "--patch", json.dumps({"data": {"epochs": str(epochs)}}))
+    bed.kubectl("uncordon", "bed")
+    logs = [bed.kubectl("logs", "-n", "ml", rank(bed, index, "Succeeded")) for index in (0, 1)]
+    assert all(f"resumed at step {step}\n" in log for log in logs), (step, logs)
+    assert f"finished at step {epochs * STEPS_PER_EPOCH}\n" in logs[0] and "evaluated 200 files" in logs[0], (epochs, logs[0])
+    print(f"k8s: train: resumed at step {step}, and finished at step {epochs * STEPS_PER_EPOCH}", flush=True)
+
+
+def read(url: str, token: str) -> bytes:
+    with urllib.request.urlopen(urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"}), timeout=30) as response:
+        return bytes(response.read())
+
+
+def try_training(bed: Bed, image: pathlib.Path, node: str, token: str) -> None:
+    """The release `store` must have gateways with a cache."""
+    install_driver(bed, image)
+    fill_cluster(bed, node, token)
+    start_job(bed)
+    first = rank(bed, 0, "Running")
+    await_checkpoints(bed, first, "at the start")
+    restart(bed, "kube-system", "app.kubernetes.io/component=driver")
+    await_checkpoints(bed, first, "after the driver's restart")
+    restart(bed, "default", "app.kubernetes.io/name=orlop-gateway")
+    await_checkpoints(bed, first, "after the gateway's restart")
+    evict_and_resume(bed, first)
+
+    metrics = re.findall(r"^orlop_host_cache_read_bytes_total.*", read(f"{GATEWAY}/metrics", token).decode(), re.M)
+    assert any('"disk"' in line and float(line.split()[-1]) > 0 for line in metrics), f"the new gateway has not read the host's cache: {metrics}"
+    bed.kubectl("delete", "-f", EXAMPLES / "on_kubernetes.yaml", "--cascade=foreground")
+    assert read("http://store-orlop.default.svc:9000/runs/train/checkpoint.pt", token).startswith(b"PK"), "the checkpoint must outlive its claim"
+    assert "fuse.orlop" not in pathlib.Path("/proc/self/mounts").read_text()
+    bed.run("helm", "uninstall", "orlop-csi", "--namespace=kube-system", "--wait")
