@@ -33,7 +33,7 @@ var (
 
 	attributes = map[string]attribute{
 		"bucket":   {"", regexp.MustCompile(`^([a-z0-9]+://)?[\w@#][\w@#./-]*$`), "a name such as train or s3://train"},
-		"prefix":   {"--prefix", regexp.MustCompile(`^[^\x00]*$`), "a folder such as images/2026"},
+		"prefix":   {"--prefix", regexp.MustCompile(`^([^/\x00][^\x00]*)?$`), "a folder such as images/2026"},
 		"cache":    {"--cache", duration, "a duration such as 30s"},
 		"wait":     {"--wait", duration, "a duration such as 5m"},
 		"frozen":   {"--frozen", regexp.MustCompile(`^(true|false)$`), "true or false"},

@@ -17,12 +17,13 @@ image:
 
 # The kubelet's --root-dir.
 kubeletDir: /var/lib/kubelet
-# The volume for files that are being written; {} is an emptyDir. All mounts of a node share it.
-# Do not give an emptyDir a sizeLimit: the kubelet would evict the mounter, which ends all mounts.
+# The volume for files that are being written, which all mounts of a node share: emptyDir (the default), ephemeral, or
+# hostPath: {path: /mnt/nvme}. An emptyDir cannot have a sizeLimit, because evicting the mounter would end all mounts.
 scratch: {}
 # Each mount can take 256 MiB of memory for read-ahead.
 mounterResources: {}
 
+# If the endpoint is a gateway, use the gateways' nodeSelector.
 nodeSelector: {}
 tolerations:
   - operator: Exists

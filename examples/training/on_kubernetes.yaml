@@ -72,8 +72,10 @@ spec:
       containers:
         - name: train
           image: localhost/trainer # your image, with: pip install '.[torch]' pillow numpy
+          imagePullPolicy: IfNotPresent
           command: [torchrun, --nnodes=2, --node-rank=$(JOB_COMPLETION_INDEX), --master-addr=train-0.train, /code/on_kubernetes.py]
           env:
+            # With TLS, use https, and mount the CA certificate as the file that ORLOP_CA_FILE names.
             - {name: ORLOP_ENDPOINT, value: "http://store-orlop-gateway.default.svc:8080"}
             - {name: AIS_AUTHN_TOKEN_FILE, value: /var/run/orlop/token}
             - {name: EPOCHS, valueFrom: {configMapKeyRef: {name: train, key: epochs}}}

@@ -11,6 +11,12 @@ static bool writes(int flags)
         return (flags & O_ACCMODE) != O_RDONLY || flags & (O_CREAT | O_TRUNC);
 }
 
+/* O_CREAT alone does not change a file that exists. */
+static int check_rights(const struct claim *c, int flags)
+{
+        return writes(flags & ~O_CREAT) ? mount__check_writable(c) : 0;
+}
+
 static bool reads(int flags)
 {
         return (flags & O_ACCMODE) != O_WRONLY && !(flags & O_PATH);
@@ -162,6 +168,8 @@ static int open_claimed(const struct claim *c, struct mount_inode *inode, int fl
         struct mount *m = c->m;
         if (inode->kind == KIND_FOLDER)
                 return EISDIR;
+        if (check_rights(c, flags))
+                return EACCES;
         struct mount_handle *h = handle_new(m, inode, flags);
         if (!h)
                 return ENOMEM;
@@ -208,6 +216,8 @@ int mount__open_unchecked(struct mount *m, struct mount_inode *inode, int flags,
 {
         AUTO_CLAIM struct claim c;
         int error = mount__claim(m, inode, flags & O_TRUNC ? CLAIM_EXCLUSIVE : CLAIM_SHARED, &c);
+        if (!error)
+                error = check_rights(&c, flags);
         if (error)
                 return error;
         struct mount_handle *h = handle_new(m, inode, flags);
@@ -227,6 +237,8 @@ static int create(const struct claim *c, enum kind kind, int flags, struct mount
         struct mount *m = c->m;
         if (mount__check_new(c))
                 return EINVAL;
+        if (mount__check_writable(c))
+                return EACCES;
         mutex_lock(&m->lock);
         struct mount_inode *inode =
                 mount__enter(m, c->name, &(struct facts){ .mtime_ns = clock_wall_ns() });

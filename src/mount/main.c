@@ -156,6 +156,15 @@ static bool make_prefix(const char *in_uri, const char *more, char ret[static OR
         return n <= ORLOP_OBJECT_MAX;
 }
 
+/* No object's name has such a part. */
+static bool has_dots(const char *prefix)
+{
+        for (struct str rest = str_of(prefix); rest.n > 0;)
+                if (str_eq(str_cut(&rest, '/'), STR("..")))
+                        return true;
+        return false;
+}
+
 static void ready(void *arg)
 {
         const struct settings *s = arg;
@@ -207,6 +216,8 @@ static int run(const struct settings *s, struct fuse_args *args)
                 return fail(USAGE, s->source, "names no bucket");
         if (!make_prefix(object, s->prefix, prefix))
                 return fail(USAGE, "--prefix", "too long");
+        if (has_dots(prefix))
+                return fail(USAGE, prefix, "the folder to mount cannot contain \"..\"");
         if (!duration("--cache", s->cache, &cache) || !duration("--wait", s->wait, &wait) ||
             !duration("--timeout", s->timeout, &timeout) || !mode("--file-mode", s->file_mode, &o.file_mode) ||
             !mode("--dir-mode", s->dir_mode, &o.folder_mode))

@@ -59,6 +59,7 @@ struct name {
                 changed; /* ticks: the last news of this name; the last removal from this folder */
         unsigned users;  /* shared claims on this name, and all claims below it */
         bool exclusive;
+        bool writable; /* rights.c: the server has not refused a write in this folder */
         enum note {
                 NOTE_NONE,
                 NOTE_FAILED_SAVE,  /* it must not be renamed while the server has `noted` */
@@ -309,6 +310,13 @@ bool mount__is_covered(const struct name *name);
 int mount__resolve(const struct claim *c, struct mount_inode **ret);
 /* EINVAL: no object can have this name. */
 int mount__check_new(const struct claim *c);
+
+/* ---- rights.c ---- */
+
+/* EACCES: the server would refuse to store the claimed name. It never waits for an outage to end. */
+int mount__check_writable(const struct claim *c);
+/* Call after the server has refused to store a name. The caller holds the lock. */
+void mount__doubt_writable(const struct name *name);
 
 /* ---- change.c ---- */
 

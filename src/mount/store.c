@@ -276,6 +276,8 @@ int mount__store(struct file *f, const char *path)
         mount__save_failed(f, path, s.why.message[0] ? s.why.message : strerror(error));
         LOCK_SCOPE(&f->m->lock);
         mount__step_locked(f, EVENT_STORE_FAILED);
+        if (error == EACCES)
+                mount__doubt_writable(f->inode->name);
         if (error == ESTALE ||
             error == EEXIST) { /* the name has the other client's complete file */
                 mount__outdate(f->inode);

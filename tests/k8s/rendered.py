@@ -30,6 +30,11 @@ REFUSED = {
     "gateway.enabled=true,gateway.cache.size=1Ti": "requires gateway.cache.hostPath", "gateway.cache.hostPath=nvme": "hostPath",
     "gateway.enabled=true,gateway.cache.hostPath=/a,runAsUser=auto": "requires a number", "gateway.options.role=both": "role",
 }
+REFUSED_BY_DRIVER = {
+    "endpoint=": "endpoint is required", "endpoint=store:8080": "endpoint", "caSecret=ca": "requires an https://",
+    "scratch.hostPath=/a": "hostPath", "scratch.path=/a": "path", "scratch.emptyDir.sizeLimit=1Gi": "sizeLimit",
+    "mounterResources.memory=1Gi": "memory", "image.pullSecrets={a}": "pullSecrets", "nodeSelector.gpu=true": "nodeSelector",
+}
 REFUSED_BY_HOOK = {
     "options.log_levl=debug": 'unknown option "log_levl"', "options.log_level=degub": "--log-level", "options.sandbox=false": "sandbox",
     "options.memory=1GiBB": "--memory", "options.s3_domain={a,b}": "s3_domain", "options.trusted_proxies=10.0.0/8": "--trusted-proxies",
@@ -297,6 +302,19 @@ def check_alerts() -> None:
     subprocess.run([tools / "promtool", "check", "rules", "/dev/stdin"], input=yaml.safe_dump(spec), text=True, check=True, stdout=subprocess.DEVNULL)
 
 
+def check_driver() -> None:
+    def template(values: str) -> subprocess.CompletedProcess[str]:
+        return helm("template", "csi", ROOT / "csi/chart", "--set", "endpoint=http://store:8080", "--set", values)
+
+    done = template("endpoint=https://store:8080,caSecret=ca,scratch.hostPath.path=/a,mounterResources.requests.memory=1Gi")
+    assert done.returncode == 0, done.stderr
+    _, mounter = of_kind(list(yaml.safe_load_all(done.stdout)), "DaemonSet")
+    assert {"name": "scratch", "hostPath": {"path": "/a"}} in mounter["spec"]["template"]["spec"]["volumes"]
+    for value, reason in REFUSED_BY_DRIVER.items():
+        done = template(value)
+        assert done.returncode != 0 and reason in done.stderr, f"{value}: {done.stderr or 'taken'}"
+
+
 def main() -> None:
     version = re.search(r"^project\(orlop VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text(), re.M)
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
@@ -311,6 +329,7 @@ def main() -> None:
     check_hook()
     check_extras()
     check_gateways()
+    check_driver()
     check_alerts()
     check_etl()
     check_provision()

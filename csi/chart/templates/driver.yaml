@@ -1,3 +1,9 @@
+{{- if not .Values.endpoint }}
+{{- fail "endpoint is required: the URL of the Orlop cluster's native API, such as http://store-orlop.default.svc:8080" }}
+{{- end }}
+{{- if and .Values.caSecret (contains "http://" .Values.endpoint) }}
+{{- fail "caSecret requires an https:// endpoint: with http://, the pods' tokens would be sent unencrypted" }}
+{{- end }}
 apiVersion: storage.k8s.io/v1
 kind: CSIDriver
 metadata:
