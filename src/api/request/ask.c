@@ -38,7 +38,7 @@ bool api__goes_along(struct str name)
 {
         /* who asks is judged there again */
         static const char *const names[] = { "Accept", "Content-Type", "Range", "Authorization",
-                                             "X-Amz-Security-Token", "User-Agent", "Referer" };
+                                             "X-Amz-Security-Token", "User-Agent", "Referer", "Orlop-Edit" };
         for (size_t i = 0; i < ARRAY_LEN(names); i++)
                 if (str_eq_nocase(name, str_of(names[i])))
                         return true;

@@ -39,7 +39,7 @@ static bool is_read(const struct api_req *r)
 
 static bool goes_along(struct str name)
 {
-        static const char *const own[] = { "Orlop-Continues", "Orlop-Edit", "Orlop-Parallel" };
+        static const char *const own[] = { "Orlop-Continues", "Orlop-Parallel" };
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 if (str_eq_nocase(name, str_of(own[i])))
                         return true;
