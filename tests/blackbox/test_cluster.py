@@ -427,7 +427,7 @@ def test_new_buckets_take_the_clusters_defaults(wire, make_bucket, config_back):
 
 
 def test_defaults_that_too_few_targets_can_keep(wire, bck, new_name, cleanup, config_back):
-    """As at the reference, what is inherited is taken; what is asked for is measured. Nothing is stored with less redundancy than that."""
+    """As at the reference, what is inherited is taken; what is asked for is measured. Objects are stored on the targets that exist."""
     assert _set(wire, ec__enabled="true", ec__data_slices="20", ec__parity_slices="10").status_code == 200
     new = new_name()
     cleanup.append(new)
@@ -435,16 +435,14 @@ def test_defaults_that_too_few_targets_can_keep(wire, bck, new_name, cleanup, co
     check_error(wire.bucket("POST", new, "create-bck", {"versioning": {"enabled": False}}), 400, "ErrNotEnoughTargets")
     assert wire.bucket("POST", new, "create-bck").status_code == 200
     assert wire.bucket_props(new)["ec"]["enabled"] is True
-    check_error(wire.put(new, "o", b"x"), 503, text="not enough targets")
+    assert wire.bucket_props(new)["redundancy"] == "16+7"  # the limits of the format
+    assert wire.put(new, "o", b"x").status_code == 200
+    assert wire.get(new, "o").content == b"x"
     assert wire.bucket("PATCH", bck, "reset-bprops").status_code == 200
     assert wire.bucket_props(bck)["ec"]["enabled"] is True
     assert wire.get(bck, "old").content == b"x"
-    check_error(wire.put(bck, "old", b"y"), 503, text="not enough targets")
+    assert wire.put(bck, "old", b"y").status_code == 200
     assert wire.bucket("PATCH", bck, "set-bprops", {"ec": {"enabled": False}}).status_code == 200
-    until = time.monotonic() + 20
-    while wire.put(bck, "old", b"y").status_code != 200:
-        assert time.monotonic() < until
-        time.sleep(0.1)
     assert wire.get(bck, "old").content == b"y"
 
 

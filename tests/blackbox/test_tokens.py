@@ -139,7 +139,7 @@ def routes():
     text = "".join(f.read_text() for f in (ROOT / "src/api").rglob("*.c") if not f.name.endswith("_test.c"))
     rows = re.findall(r'\{ HTTP_(\w+), "(\w+)", (?:NULL|"([\w-]+)"),', text)
     assert len(rows) > 60
-    return sorted({r for r in rows if r[1] not in ("health", "metrics", "authn") and r[:2] != ("DELETE", "daemon")})  # the last is for other nodes; test_authn.py has "authn"
+    return sorted({r for r in rows if r[1] not in ("health", "metrics", "authn") and r[:2] != ("DELETE", "daemon") and r[2] != "find-bck"})  # the last two are for other nodes; test_authn.py has "authn"
 
 
 def test_no_route_lets_everybody_in(guarded):
@@ -161,6 +161,7 @@ def test_no_route_lets_everybody_in(guarded):
             r = nobody.request(method, where, params=params, json=body)
             judged_by_handler = (400, 403) if (method, resource) == ("GET", "buckets") else (403,)
             assert r.status_code in ((200,) if (method, resource) == ("POST", "tokens") else judged_by_handler), (method, where, action, r.status_code, r.text)
+    assert guarded.wire(guarded.admin).bucket("POST", "mine", "find-bck").status_code == 400
     assert without.request("GET", "/v1/health").status_code == 200
     assert without.request("GET", "/metrics").status_code == 200
     assert guarded.wire(guarded.admin).obj("GET", "mine", "o").content == b"content"

@@ -333,7 +333,7 @@ static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
         if ((bck_is_remote(&b->bck) && b->props.redundancy <= 1) || b->props.backend_bck.name[0] != '\0')
                 return json_string("cloud");
         if (b->props.ec.enabled && !bucket_awaits_conversion(b))
-                return json_sprintf("ec %lld+%u", (long long)b->props.ec.data_slices, b->props.redundancy - 1);
+                return json_sprintf("ec %u+%u", MIN((unsigned)b->props.ec.data_slices, BUCKET_DATA_SLICES_MAX), b->props.redundancy - 1);
         if (b->props.data_slices > 0)
                 return json_string(bucket_redundancy_text(&b->props, (char[24]){ 0 }));
         unsigned copies = flow_replicas_wanted(s, b);
