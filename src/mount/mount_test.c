@@ -123,8 +123,6 @@ static void answer_content(struct http_req *rq, struct http_resp *rs, const stru
 {
         struct str range = http_req_header(rq, STR("Range"));
         unsigned long from = 0, to = o->n - 1;
-        http_resp_headerf(rs, "Ais-Version", "%u", o->version);
-        http_resp_headerf(rs, "Orlop-Data-Id", "%u", o->id);
         if (rq->method == HTTP_HEAD) {
                 http_resp_head_length(rs, (int64_t)o->n);
                 return;
@@ -139,18 +137,90 @@ static void answer_content(struct http_req *rq, struct http_resp *rs, const stru
         http_resp_mem(rs, (struct str){ p, to - from + 1 }, NULL, NULL);
 }
 
-static void answer_object(struct http_req *rq, struct http_resp *rs, struct str name)
+static struct str parameter(const struct http_req *rq, const char *name)
+{
+        struct str query = rq->query, key, value;
+        while (http_query_next(&query, &key, &value))
+                if (str_eq(key, str_of(name)))
+                        return value;
+        return STR_NONE;
+}
+
+/* An object's ETag is its ID. */
+static bool holds(struct str condition, const struct object *o)
+{
+        uint64_t id;
+        if (condition.n == 0)
+                return true;
+        return o ? str_u64(condition, &id) && id == o->id : str_eq(condition, STR("absent"));
+}
+
+/* Replaces an edit's body with its result. Each change is an offset, a length and the bytes. */
+static bool apply_edit(struct http_req *rq, const struct object *o, struct str *body)
+{
+        uint64_t keep, size, frame[2];
+        assert_true(str_u64(parameter(rq, "edit-keep"), &keep) && str_u64(parameter(rq, "edit-size"), &size));
+        if (keep > size)
+                return false;
+        char *p = arena_alloc(rq->arena, size + 1);
+        memset(p, 0, size);
+        if (o)
+                memcpy(p, o->p, MIN(keep, o->n));
+        for (struct str rest = *body; rest.n > 0; rest = str_skip(rest, sizeof(frame) + frame[1])) {
+                memcpy(frame, rest.p, sizeof(frame));
+                memcpy(p + frame[0], rest.p + sizeof(frame), frame[1]);
+        }
+        *body = (struct str){ p, size };
+        return true;
+}
+
+static int answer_put(struct http_req *rq, struct str name)
+{
+        struct str body;
+        assert_ok(http_req_read_all(rq, 64 << 20, &body));
+        if (str_eq(parameter(rq, "append_type"), STR("edit")) && !apply_edit(rq, find(name), &body))
+                return 400;
+        if (!holds(parameter(rq, "edit-if"), find(name)))
+                return 412;
+        f.puts++;
+        if (f.refuses)
+                return 507;
+        put(arena_dup(rq->arena, name.p, name.n), body.p ? body.p : "", body.n);
+        return 200;
+}
+
+static void describe(struct http_resp *rs, const struct object *o)
+{
+        http_resp_headerf(rs, "Ais-Version", "%u", o->version);
+        http_resp_headerf(rs, "Orlop-Data-Id", "%u", o->id);
+        http_resp_headerf(rs, "ETag", "%u", o->id);
+}
+
+static void answer_rename(struct http_req *rq, struct http_resp *rs, struct str name)
 {
         AUTO_JSON json_t *doc = NULL;
+        struct str body;
+        assert_ok(http_req_read_all(rq, 1 << 20, &body));
+        assert_ok(json_parse(body, 1 << 20, &doc));
+        struct str to = json_str(json_object_get(doc, "name"));
+        if (!holds(parameter(rq, "from-if"), find(name)) || !holds(parameter(rq, "to-if"), find(to))) {
+                http_resp_status(rs, 412);
+                return;
+        }
+        put(to.p, find(name)->p, find(name)->n);
+        drop(find(name));
+        describe(rs, find(to));
+}
+
+static void answer_object(struct http_req *rq, struct http_resp *rs, struct str name)
+{
         struct object *o = find(name);
         struct str body;
         if (rq->method == HTTP_PUT) {
-                assert_ok(http_req_read_all(rq, 64 << 20, &body));
-                f.puts++;
-                if (!f.refuses)
-                        put(arena_dup(rq->arena, name.p, name.n), body.p ? body.p : "", body.n);
-                http_resp_status(rs, f.refuses ? 507 : 200);
-                http_resp_headerf(rs, "Ais-Version", "%u", f.refuses ? 0 : find(name)->version);
+                int status = answer_put(rq, name);
+                http_resp_status(rs, status);
+                if (status == 200)
+                        describe(rs, find(name));
         } else if (!o) {
                 http_resp_status(rs, 404);
         } else if (rq->method == HTTP_DELETE) {
@@ -158,34 +228,11 @@ static void answer_object(struct http_req *rq, struct http_resp *rs, struct str 
         } else if (rq->method == HTTP_PATCH) {
                 assert_ok(http_req_read_all(rq, 1 << 20, &body));
         } else if (rq->method == HTTP_POST) {
-                assert_ok(http_req_read_all(rq, 1 << 20, &body));
-                assert_ok(json_parse(body, 1 << 20, &doc));
-                put(json_string_value(json_object_get(doc, "name")), o->p, o->n);
-                drop(find(name));
+                answer_rename(rq, rs, name);
         } else {
+                describe(rs, o);
                 answer_content(rq, rs, o);
         }
-}
-
-/* The conditions of an earlier release. */
-static void answer_s3(struct http_req *rq, struct http_resp *rs, struct str name)
-{
-        struct str match = http_req_header(rq, STR("If-Match"));
-        struct str source = http_req_header(rq, STR("x-amz-rename-source"));
-        const struct object *o = find(name);
-        uint64_t id = 0;
-        bool holds = match.n > 0 ? o && str_u64(match, &id) && id == o->id : !o;
-        if (rq->method == HTTP_PUT && !holds) {
-                http_resp_status(rs, 412);
-        } else if (source.n > 0) {
-                source = str_skip(source, strlen("b/"));
-                put(arena_dup(rq->arena, name.p, name.n), find(source)->p, find(source)->n);
-                drop(find(source));
-        } else {
-                answer_object(rq, rs, name);
-        }
-        if (find(name))
-                http_resp_headerf(rs, "ETag", "%u", find(name)->id);
 }
 
 static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
@@ -198,12 +245,10 @@ static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
                 http_resp_header(rs, "Retry-After", STR("100")); /* so that the client itself does not wait */
         else if (str_starts(rq->path, STR("/v1/objects/b/")))
                 answer_object(rq, rs, object);
-        else if (str_starts(rq->path, STR("/s3/b/")))
-                answer_s3(rq, rs, str_skip(rq->path, strlen("/s3/b/")));
         else if (str_eq(rq->path, STR("/v1/daemon")))
                 http_resp_status(rs, 404); /* no cluster map */
         else if (rq->method == HTTP_HEAD)
-                http_resp_header(rs, "Ais-Bucket-Props", STR("{}"));
+                http_resp_head_raw(rs, STR("Ais-Bucket-Props: {}\r\nOrlop-Edit: 1\r\n"));
         else
                 answer_list(rq, rs);
 }
@@ -530,8 +575,8 @@ static void test_change(void **state)
         from = at("c");
         file = at("c/deep/x");
         assert_int_equal(mount_rename(f.m, from, "a", from, "b", true), EEXIST);
-        assert_int_equal(mount_rename(f.m, from, "a", from, "free", true), EINVAL); /* the double has no conditions */
-        assert_int_equal(mount_rename(f.m, from, "a", from, "b", false), 0);
+        assert_int_equal(mount_rename(f.m, from, "a", from, "free", true), 0);
+        assert_int_equal(mount_rename(f.m, from, "free", from, "b", false), 0);
         assert_stored("c/b", "1");
         assert_string_equal(names_in("c", text), "b deep/ ");
         assert_int_equal(mount_rmdir(f.m, top, "c"), ENOTEMPTY);
