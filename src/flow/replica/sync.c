@@ -369,6 +369,24 @@ struct err *flow__replica_sync_locked(struct node *n, const struct snapshot *s, 
         return sync_locked(&y, rq, true, ret);
 }
 
+struct err *flow__replica_fill_locked(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name)
+{
+        AUTO_SYNCING struct syncing y;
+        const struct cluster_member *holders[BUCKET_COPIES_MAX];
+        struct revision unused;
+        bool deferred = false;
+        syncing_init(&y, n, s, b, name);
+        TRY(flow__survey(n, s, b, &y.name, 1, NULL, false, &y.arena, &y.survey));
+        unsigned count = flow__other_holders(s, b, y.digest, holders);
+        for (unsigned i = 0; i < count; i++) {
+                const struct replica_report *r = flow__report_from(&y.survey, 0, holders[i]->target);
+                if (r == NULL)
+                        return flow__await_failover(err_new(ERR_UNAVAILABLE, "target %s", holders[i]->target));
+                deferred |= r->deferred;
+        }
+        return deferred ? flow__replica_sync_locked(n, s, b, name, &(struct sync_request){ .also = NULL }, &unused) : NULL;
+}
+
 struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const struct bucket *b,
                                struct str name, const char *also, struct revision *ret, bool *ret_copied)
 {

@@ -43,7 +43,10 @@ struct sync_request {
 MUST_CHECK struct err *flow__replica_sync_locked(struct node *n, const struct snapshot *s, const struct bucket *b,
                                                  struct str name, const struct sync_request *rq,
                                                  struct revision *ret);
-/* The same from any holder, without the lock: the owner is asked to do it if it is another target.
+/* Makes the current holders that have deferred the name's data read it. The caller holds the name's write lock. */
+MUST_CHECK struct err *flow__replica_fill_locked(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                                 struct str name);
+/* flow__replica_sync_locked() from any holder, without the lock: the owner is asked to do it if it is another target.
  * The holders read the data of a large name before the lock is taken. *ret_copied, which may be null,
  * says whether this call gave the name to a holder that lacked it. */
 MUST_CHECK struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const struct bucket *b,

@@ -77,6 +77,21 @@ static struct err *check_staged(const struct flow_txn *t, const struct bucket *b
         return err_new(ERR_CONFLICT, "the set of targets has changed");
 }
 
+/* The commit discards the old data here. If this node fails before a holder has the change, that holder
+ * takes the old revision over, so it must not have deferred the data. A full holder does not block a delete. */
+static struct err *protect_replaced(struct flow_txn *t, struct obj_meta *head, struct arena *a)
+{
+        const struct bucket *b = t->replicated;
+        if (!flow__row_has_data(head) || head->deferred || bck_is_remote(&b->bck) ||
+            snapshot_bucket_is_settled(t->own.snap, b->bid))
+                return NULL;
+        struct err *e = flow__replica_fill_locked(t->node, t->own.snap, b, t->change.key.name);
+        if (e != NULL && (t->adds_data || e->code != ERR_NO_SPACE))
+                return e;
+        err_free(e);
+        return flow__local_row(t->node, b->bid, t->change.key.name, a, head);
+}
+
 /* Under the write lock: confirms what is here. A change that keeps existing data also copies that data
  * to new holders now, so that a holder without space refuses the change instead of stalling it. If that
  * would take long, they get a placeholder. */
@@ -88,6 +103,8 @@ static struct err *prepare(struct flow_txn *t, bool keeps_data, struct obj_meta 
         struct revision unused;
         t->left_out = 0;
         AUTO_ERR struct err *unreadable = flow__local_row(t->node, b->bid, name, a, ret_head);
+        if (unreadable == NULL && !keeps_data)
+                TRY(protect_replaced(t, ret_head, a));
         if (unreadable == NULL && !ret_head->unconfirmed &&
             (!keeps_data || ret_head->stamp.hlc == 0 || snapshot_bucket_is_settled(s, b->bid)))
                 return NULL;

@@ -916,6 +916,7 @@ int main(void)
                 cmocka_unit_test(test_complete_holder_misses_the_survey),
                 cmocka_unit_test(test_all_targets_are_full),
                 cmocka_unit_test(test_unfinished_write_and_a_full_holder),
+                cmocka_unit_test(test_only_copy_of_data_is_replaced),
                 cmocka_unit_test(test_owner_has_a_damaged_file),
                 cmocka_unit_test(test_upload_outlives_its_owner),
                 cmocka_unit_test(test_object_changes_during_an_append),
