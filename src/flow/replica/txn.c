@@ -82,8 +82,7 @@ static struct err *check_staged(const struct flow_txn *t, const struct bucket *b
 static struct err *protect_replaced(struct flow_txn *t, struct obj_meta *head, struct arena *a)
 {
         const struct bucket *b = t->replicated;
-        if (!flow__row_has_data(head) || head->deferred || bck_is_remote(&b->bck) ||
-            snapshot_bucket_is_settled(t->own.snap, b->bid))
+        if (!flow__row_has_data(head) || head->deferred || snapshot_bucket_is_settled(t->own.snap, b->bid))
                 return NULL;
         struct err *e = flow__replica_fill_locked(t->node, t->own.snap, b, t->change.key.name);
         if (e != NULL && (t->adds_data || e->code != ERR_NO_SPACE))
