@@ -433,7 +433,6 @@ static struct err *write_name(struct node *n, const struct bucket *b, struct his
         return e;
 }
 
-/* Only slices may be unavailable. */
 static void check_bytes(const struct obj_meta *m, const char *data)
 {
         char sum[CKSUM_HEX_MAX];
@@ -441,12 +440,13 @@ static void check_bytes(const struct obj_meta *m, const char *data)
         require(str_eq(str_of(sum), m->cksum), "an object has wrong bytes");
 }
 
+/* Only slices and spread copies need other targets after they are opened. check_progress() requires them to be readable. */
 static struct err *check_data(const struct flow_object *o)
 {
         char data[OBJECT_MAX];
         require(o->meta.size <= sizeof(data), "an object has the wrong size");
         struct err *e = flow_object_read(o, 0, data, (size_t)o->meta.size);
-        require(e == NULL || (o->meta.layout != 0 && e->code == ERR_UNAVAILABLE), "an object cannot be read");
+        require(e == NULL || ((o->meta.layout != 0 || o->meta.chunks > 0) && e->code == ERR_UNAVAILABLE), "an object cannot be read");
         TRY(e);
         check_bytes(&o->meta, data);
         return NULL;

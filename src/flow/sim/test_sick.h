@@ -208,7 +208,8 @@ static void test_only_copy_of_data_is_replaced(void **state)
                 change_copies(2);
                 world_inform_all();
                 must_write(DROP_VERSION); /* without versions, it changes the metadata */
-                require(stored_state(B, histories).deferred, "a change of metadata has waited for the data");
+                require(stored_state(B, histories).deferred,
+                        "a change of metadata has waited for the data");
                 write_and_crash(kind);
                 (void)try_write(DROP_VERSION);
                 end();
