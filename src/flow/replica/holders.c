@@ -196,7 +196,7 @@ bool flow__needs_old_slices(const struct snapshot *s, const struct bucket *b)
                 for (unsigned k = 0; p != NULL && was_coded(p, b) && k < p->n; k++) {
                         bool counts = p->pending[k] || (snapshot_member(s, str_of(p->ids[k])) == NULL && !has_departed(p, k));
                         for (unsigned seen = 0; counts && seen < n; seen++)
-                                counts = strcmp(unfinished[seen], p->ids[k]) != 0;
+                                counts = !str_eq(str_of(unfinished[seen]), str_of(p->ids[k]));
                         if (counts && n == tolerated)
                                 return true;
                         if (counts)
@@ -222,9 +222,11 @@ static void judge_old_owner(const struct snapshot *s, const struct placement *p,
         enum standing standing = standing_of(s, p, i, report_of(reports, n, owner));
         if (standing == WITNESS || has_departed(p, i) || !flow__needs_old_slices(s, b))
                 return;
-        if (standing == ABSENT && !flow__old_slices_are_complete(s, b))
+        if (standing == ABSENT && !flow__old_slices_are_complete(s, b)) {
                 v->missing = owner;
-        else if (v->old_owner == NULL || !is_up_but_silent(s, v->old_owner, reports, n))
+                return;
+        }
+        if (v->old_owner == NULL || !is_up_but_silent(s, v->old_owner, reports, n))
                 v->old_owner = owner;
         else if (is_up_but_silent(s, owner, reports, n) && strcmp(owner, v->old_owner) != 0)
                 v->missing = owner;
