@@ -114,7 +114,7 @@ struct err *etl_describe(struct etls *all, struct str names, struct str args,
                 if (name.n == 0)
                         continue;
                 TRY(etl__transformer_get(all, name, pace, &t));
-                /* A command starts anew for each object. Other transformers have the files of their start. */
+                /* A command is started for each object. Other transformers read their files once. */
                 struct digest d =
                         t->spec.way == ETL_COMMAND ? etl__identity_of(&t->spec) : t->identity;
                 bool ignored = args.n > 0 && !takes_arguments(&t->spec);

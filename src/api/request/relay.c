@@ -59,7 +59,7 @@ static void write_head(const struct api_req *r, struct buf *b)
         buf_printf(b, "Orlop-Epoch: %llu\r\n", (unsigned long long)r->snap->placement.epoch);
 }
 
-/* The client's body on its way. */
+/* A request body that is being relayed. */
 struct passing {
         struct api_req *r;
         bool failed; /* at the client's end */

@@ -1,6 +1,6 @@
 /* flow/host/disk.c: see disk.h.
  *
- * Files are opened by their whole path, so the cache begins anew if its directory is deleted or its disk is replaced.
+ * Files are opened by their whole path, so the cache starts empty if its directory is deleted or its disk is replaced.
  * After a start, the files of earlier runs are added to the index in the background, and can be read meanwhile. */
 #define LOG_FOLDER "cache"
 #include "flow/host/disk.h"
