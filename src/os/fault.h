@@ -28,7 +28,7 @@ MUST_CHECK struct err *fault_set(struct str spec);
 bool fault_was(void);
 /* errno to fail with before a call of this class, 0 to go on; *n may be shortened. May not return. */
 int fault_before(const char *cls, bool mutating, size_t *n);
-/* After a mutating call succeeded. May not return. */
+/* After a call, also one that failed: tests take a process that survives as the end of its calls. May not return. */
 void fault_after(const char *cls);
 /* An error to return at this named point, or null. May not return. */
 struct err *fault_point(const char *name);

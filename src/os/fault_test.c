@@ -131,6 +131,8 @@ static void test_kill(void **state)
         assert_true(killed);
         assert_int_equal(written_under(path, "any:2:kill-after", &killed), 2);
         assert_true(killed);
+        assert_int_equal(written_under(path, "any:2:kill-after;any:2:EIO", &killed), 1);
+        assert_true(killed);
         assert_int_equal(written_under(path, "any:4:kill", &killed), 3);
         assert_false(killed);
         (void)close(fd);

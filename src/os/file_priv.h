@@ -17,9 +17,9 @@
                         errno = fault_;                                                                                \
                 } else {                                                                                               \
                         (ret) = (call);                                                                                \
-                        if (UNLIKELY(fault_on) && (ret) >= 0)                                                          \
-                                fault_after(cls);                                                                      \
                 }                                                                                                      \
+                if (UNLIKELY(fault_on))                                                                                \
+                        fault_after(cls);                                                                              \
         } while (0)
 
 /* As CALL_ONCE, again after EINTR. */
