@@ -49,11 +49,25 @@ static uint64_t next_id(struct cluster *c, struct state *s)
         return s->next_bid++;
 }
 
+static struct err *check_skip_md5(const struct state *s, const struct bucket *b, bool has_backend)
+{
+        if (has_backend)
+                return err_new(ERR_INVALID, "checksum.skip_md5 does not apply to cloud or remote buckets, or with backend_bck: their backend sets the ETags");
+        if (b->props.checksum.type == CKSUM_MD5)
+                return err_new(ERR_INVALID, "checksum.skip_md5 cannot be combined with checksum.type=md5");
+        if (s->feature_level < FEATURE_LEVEL_9) /* the previous release could not read the bucket, or its parts */
+                return err_new(ERR_NOT_IMPLEMENTED, "checksum.skip_md5 requires a finished upgrade: run `orlop cluster upgrade finish`");
+        return NULL;
+}
+
 static struct err *check_own_props(const struct state *s, const struct bucket *b)
 {
+        bool is_remote = bck_is_remote(&b->bck);
+        if (b->props.skip_md5)
+                TRY(check_skip_md5(s, b, is_remote || b->props.backend_bck.name[0]));
         if (b->props.chunks.single_disk && s->feature_level < FEATURE_LEVEL_9) /* the previous release could not read the bucket */
                 return err_new(ERR_NOT_IMPLEMENTED, "chunks.single_disk requires a finished upgrade: run `orlop cluster upgrade finish`");
-        if (b->props.extra.cold_range[0] && !bck_is_remote(&b->bck))
+        if (b->props.extra.cold_range[0] && !is_remote)
                 return err_new(ERR_INVALID, "extra.cold_range applies only to cloud buckets");
         if (b->props.extra.requester_pays && b->bck.provider != PROVIDER_AWS && b->bck.provider != PROVIDER_GCP)
                 return err_new(ERR_INVALID, "extra.requester_pays applies only to buckets in S3 and Google Cloud Storage");

@@ -90,6 +90,7 @@ struct bucket_props {
          * "GOVERNANCE 30d", "COMPLIANCE 1y". A reset keeps them. */
         char versions[12], object_lock[32];
         bool lifecycle; /* S3's: there are lifecycle rules */
+        bool skip_md5;  /* JSON key "checksum.skip_md5": no MD5 is computed for the ETags of new data */
         /* JSON key "redundancy": on how many targets each object is stored. 0: never set, which
          * means one copy, or the cluster's default when the bucket is created. */
         unsigned redundancy;

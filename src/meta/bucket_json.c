@@ -105,7 +105,7 @@ void bucket_brief_json(struct json_w *w, const char *key, const struct bucket *b
 
 struct json_bucket {
         struct bucket b;
-        uint64_t seen; /* bit per row */
+        bool seen[128]; /* by row */
 };
 
 static enum option_what json_find(void *arg, struct str path)
@@ -121,7 +121,7 @@ static struct err *json_set(void *arg, struct str path, const json_t *j)
         struct json_bucket *in = arg;
         int i = bucket__prop_find(path);
         ASSERT(i >= 0);
-        in->seen |= (uint64_t)1 << i;
+        in->seen[i] = true;
         const struct prop *p = bucket__prop((size_t)i);
         int64_t created;
         switch (p->kind) {
@@ -152,14 +152,14 @@ static struct err *json_read(const json_t *j, const struct bck *bck, bool brief,
         in.b.bck = in.b.origin = *bck;
         if (brief)
                 memcpy(&in.b.props, &common, sizeof(common));
-        ASSERT(bucket__prop_count() <= 64);
+        ASSERT(bucket__prop_count() <= ARRAY_LEN(in.seen));
         const struct option_patch walk = { json_find, json_set, &in };
         TRY(option__patch_walk(j, &walk));
         for (size_t i = 0; i < bucket__prop_count(); i++) {
                 const struct prop *p = bucket__prop(i);
                 const struct option *o = bucket__prop_option(p);
                 bool required = brief ? p->kind == PROP_BID || p->kind == PROP_CREATED : !(o->flags & F_OMIT) && p->kind != PROP_FAST;
-                if (required && !(in.seen >> i & 1))
+                if (required && !in.seen[i])
                         return err_new(ERR_MALFORMED, "bucket properties without %s", o->path);
         }
         in.b.coding = bucket_coding_of(&in.b.props, in.b.bid);

@@ -34,6 +34,7 @@ static const struct prop props[] = {
         INHERITED(PROP_BOOL, checksum.validate_warm_get, CHECKSUM_VALIDATE_WARM_GET),
         INHERITED(PROP_BOOL, checksum.validate_obj_move, CHECKSUM_VALIDATE_OBJ_MOVE),
         INHERITED(PROP_BOOL, checksum.enable_read_range, CHECKSUM_ENABLE_READ_RANGE),
+        OWN("checksum.skip_md5", BOOL, PROP_BOOL, skip_md5, 0, 0, F_OMIT),
         OWN("extra.aws.cloud_region", STR, PROP_TEXT, extra.aws_region, 0, 0, F_OMIT),
         OWN("extra.aws.endpoint", STR, PROP_TEXT, extra.aws_endpoint, 0, 0, F_OMIT),
         OWN("extra.aws.profile", STR, PROP_TEXT, extra.aws_profile, 0, 0, F_OMIT),

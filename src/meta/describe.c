@@ -39,6 +39,7 @@ static const struct row rows[] = {
         USED("backend_bck", "Cloud bucket that is served under this bucket's name, such as s3://NAME; none removes it."),
         USED("bid", "The bucket's unique ID."),
         USED("checksum.type", "Checksum that is stored with each object and returned to clients."),
+        USED("checksum.skip_md5", "Give S3 uploads without Content-MD5 a random ETag instead of computing their MD5."),
         USED("checksum.validate_cold_get", "Compare an object fetched from a cloud with the cloud's MD5."),
         USED("checksum.enable_read_range", "Return the checksum of the range instead of the object for a range read."),
         USED("checksum.validate_warm_get", "Verify object data on every read, also if it was verified within the last minute and is still in the page cache."),

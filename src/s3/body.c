@@ -26,7 +26,7 @@ void s3_body_init(struct s3_body *b, const struct s3_body_rules *rules, source_f
         b->arg = arg;
         b->state = rules->payload == S3_PAYLOAD_UNSIGNED || rules->payload == S3_PAYLOAD_SHA256 ? PLAIN : SIZE;
         s3_cksum_init(&b->cksum, rules->cksum);
-        s3_cksum_init(&b->md5, rules->has_md5 ? S3_CKSUM_MD5 : S3_CKSUM_NONE);
+        s3_cksum_init(&b->md5, rules->has_md5 && !rules->md5_checked ? S3_CKSUM_MD5 : S3_CKSUM_NONE);
         digest_init(&b->chunk, DIGEST_SHA256);
         digest_init(&b->trailer, DIGEST_SHA256);
 }
@@ -116,7 +116,7 @@ static struct err *check_all(struct s3_body *b)
                 if (!hash_equal_ct(v, b->rules.sha256, 32))
                         return refuse(b, S3_SHA256_MISMATCH, NULL);
         }
-        if (b->rules.has_md5) {
+        if (b->rules.has_md5 && !b->rules.md5_checked) {
                 s3_cksum_final(&b->md5, v);
                 if (memcmp(v, b->rules.md5, sizeof(b->rules.md5)) != 0)
                         return refuse(b, S3_BAD_DIGEST, "The Content-MD5 you specified did not match what we received");

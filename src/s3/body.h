@@ -25,6 +25,7 @@ struct s3_body_rules {
         int64_t length;            /* of the content, decoded; -1: not announced */
         bool has_md5;
         unsigned char md5[16]; /* Content-MD5 */
+        bool md5_checked;      /* by the node that passes the body on, before it sends the last byte */
         enum s3_cksum cksum;   /* to compute; NONE: none */
         bool unproven;         /* nobody is asked who he is: signatures of chunks are read, and not judged */
         bool cksum_known;      /* its value came in a header */

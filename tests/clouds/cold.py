@@ -182,7 +182,8 @@ def only_ranges(s: Place) -> None:
     s.bucket("only")
     data = s.bytes.of("o", 1, 4 * MIB)
     s.cloud.put("only", "o", Blob(data))
-    for wrong in ({"extra": {"cold_range": "some"}}, {"extra": {"cold_range": "none"}, "checksum": {"validate_cold_get": True}}):
+    for wrong in ({"checksum": {"skip_md5": True}}, {"extra": {"cold_range": "some"}},
+                  {"extra": {"cold_range": "none"}, "checksum": {"validate_cold_get": True}}):
         assert s.wire.action("PATCH", s.of("only"), "set-bprops", wrong)[0] == 400, wrong
     s.wire.expect(s.wire.action("PATCH", s.of("only"), "set-bprops", {"extra": {"cold_range": "none"}}))
     for path in (s.at("only", "o"), "/s3/only/o"):

@@ -41,6 +41,7 @@ static struct err *take_over(struct s3_req *q)
         uint64_t length;
         if (body.length < 0 && str_u64(http_req_header(rq, STR("Orlop-S3-Length")), &length))
                 body.length = (int64_t)length;
+        body.has_md5 = body.md5_checked = str_from_hex(http_req_header(rq, STR("Orlop-S3-Md5")), body.md5, sizeof(body.md5));
         rq->patient = true; /* the edge judges its client */
         str_copy(q->id, sizeof(q->id), http_req_header(rq, STR("Orlop-S3-Id")));
         q->user = http_req_header(rq, STR("Orlop-S3-User"));

@@ -47,15 +47,15 @@ static void size_header(struct s3_req *q)
 /* ---- the end ---- */
 
 /* The ETag is no MD5 of the data, which would tell something about it to a user who may only append. */
-static struct err *describe(struct appending *a, const char *body_md5, struct buf *pairs)
+static struct err *describe(struct appending *a, const char *body_etag, struct buf *pairs)
 {
         unsigned char sum[MAX(DIGEST_MAX, S3_CKSUM_MAX)];
         char text[256], hex[33], encoded[S3_CKSUM_TEXT_MAX];
         buf_adds(pairs, a->pairs);
-        snprintf(text, sizeof(text), "%s %s", a->old_etag, body_md5);
+        snprintf(text, sizeof(text), "%s %s", a->old_etag, body_etag);
         digest_of(DIGEST_MD5, text, strlen(text), sum);
         str_to_hex(sum, digest_size(DIGEST_MD5), hex);
-        snprintf(text, sizeof(text), "%s-0", hex);
+        snprintf(text, sizeof(text), "%s" S3_NO_MD5, hex);
         s3_pair_set(pairs, S3_PAIR_ETAG, str_of(text));
         if (a->cksum.kind != S3_CKSUM_NONE) {
                 s3_cksum_final(&a->cksum, sum);
@@ -85,11 +85,11 @@ static struct err *taken(struct s3_req *q, void *appending, struct err *e)
         struct appending *a = appending;
         enum s3_cksum kind = q->body.rules.cksum;
         struct obj_meta m;
-        char md5[33], etag[80], text[S3_CKSUM_TEXT_MAX];
+        char of_body[S3_INTAKE_ETAG_MAX], etag[80], text[S3_CKSUM_TEXT_MAX];
         AUTO_BUF struct buf pairs = BUF_INIT;
-        e = s3_intake_end(&a->in, e, md5);
+        e = s3_intake_end(&a->in, e, of_body);
         if (e == NULL)
-                e = describe(a, md5, &pairs);
+                e = describe(a, of_body, &pairs);
         if (e != NULL) {
                 flow_extension_abort(a->write);
                 return e;
@@ -201,6 +201,6 @@ struct err *s3__append_object(struct s3_req *q)
                 flow_key_wipe(&a->in.key);
                 return e;
         }
-        s3_intake_begin(&a->in, r->api, &q->body.rules, NULL, add, a);
+        s3_intake_begin(&a->in, r, &q->body.rules, NULL, add, a);
         return s3_take_body(q, s3_intake_write, taken, a);
 }

@@ -47,9 +47,12 @@ void s3_rewind_body(struct s3_req *q, const struct s3_body_rules *rules)
 /* The body has been decoded and verified. */
 static struct err *route_again(struct s3_req *q, s3_route_fn *route)
 {
-        const struct s3_body_rules plain = { .payload = S3_PAYLOAD_UNSIGNED,
-                                             .length = (int64_t)q->body.got,
-                                             .cksum = q->body.rules.cksum };
+        struct s3_body_rules plain = { .payload = S3_PAYLOAD_UNSIGNED,
+                                       .length = (int64_t)q->body.got,
+                                       .has_md5 = q->body.rules.has_md5,
+                                       .md5_checked = true,
+                                       .cksum = q->body.rules.cksum };
+        memcpy(plain.md5, q->body.rules.md5, sizeof(plain.md5));
         s3_rewind_body(q, &plain);
         TRY(api__refresh(q->r));
         return route(q);

@@ -6,6 +6,7 @@
 #include "api/state.h"
 #include "flow/object/writer.h"
 #include "os/clock.h"
+#include "os/random.h"
 #include "store/put_hold.h"
 #include "store/unstored.h"
 
@@ -24,15 +25,16 @@ static bool has_company(struct api *a)
         return now < atomic_load_explicit(&a->s3_company_ns, memory_order_relaxed);
 }
 
-void s3_intake_begin(struct s3_intake *in, struct api *a, const struct s3_body_rules *rules,
+void s3_intake_begin(struct s3_intake *in, const struct api_req *r, const struct s3_body_rules *rules,
                      struct put *put, sink_fn *sink, void *arg)
 {
         digest_init(&in->md5, DIGEST_MD5);
         in->promised = rules->has_md5 ? rules->md5 : NULL;
         in->put = put;
-        bool late = in->promised == NULL && put != NULL && rules->length >= LATE_LEAST &&
-                    rules->length <= LATE_MOST && has_company(a);
-        in->sums = late ? &a->s3_sums : NULL;
+        in->skips_md5 = in->promised == NULL && r->bucket->props.skip_md5;
+        bool late = in->promised == NULL && !in->skips_md5 && put != NULL && rules->length >= LATE_LEAST &&
+                    rules->length <= LATE_MOST && has_company(r->api);
+        in->sums = late ? &r->api->s3_sums : NULL;
         in->sink = sink;
         in->arg = arg;
 }
@@ -40,7 +42,7 @@ void s3_intake_begin(struct s3_intake *in, struct api *a, const struct s3_body_r
 struct err *s3_intake_write(void *intake, const void *p, size_t n)
 {
         struct s3_intake *in = intake;
-        if (in->promised == NULL && in->sums == NULL)
+        if (in->promised == NULL && !in->skips_md5 && in->sums == NULL)
                 digest_update(&in->md5, p, n);
         return in->sink(in->arg, p, n);
 }
@@ -80,7 +82,7 @@ static struct err *sum_elsewhere(struct s3_intake *in, struct err *e)
         return flow_stream_read_elsewhere(in->stream, e, add_to_md5, &in->md5);
 }
 
-struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[static 33])
+struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[static S3_INTAKE_ETAG_MAX])
 {
         unsigned char md5[DIGEST_MAX];
         if (e == NULL && in->sums != NULL) { /* without an error, the body has its declared length */
@@ -91,8 +93,14 @@ struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[sta
                         e = store_unstored(e);
         }
         size_t n = digest_final(&in->md5, md5);
-        str_to_hex(in->promised != NULL ? in->promised : md5, n, ret_etag);
-        s3_seal_etag(&in->key, ret_etag);
+        if (in->skips_md5) {
+                random_bytes(md5, n);
+                str_to_hex(md5, n, ret_etag);
+                memcpy(ret_etag + 2 * n, S3_NO_MD5, sizeof(S3_NO_MD5));
+        } else {
+                str_to_hex(in->promised != NULL ? in->promised : md5, n, ret_etag);
+                s3_seal_etag(&in->key, ret_etag);
+        }
         flow_key_wipe(&in->key);
         return e;
 }

@@ -2,7 +2,8 @@
  *
  * "/s3/bucket/key?query" on the cluster port is the operation as the client asked for it, in path
  * style, without what proved who it was; Orlop-S3-User says who that is, Orlop-S3-Cksum which
- * checksum of the body is wanted. The answer is 2xx for the transport; its own status is in
+ * checksum of the body is wanted, Orlop-S3-Md5 the Content-MD5 that the edge verifies.
+ * The answer is 2xx for the transport; its own status is in
  * Orlop-Status. NOT_OWNER, NOT_PRIMARY and STARTING are errors of the call itself: nothing was
  * done, and nothing of the body was taken. If the owner changes while the body arrives, the answer
  * has Orlop-Not-Owner, and the body is sent again (forward.c).
@@ -73,6 +74,11 @@ static void call_head(struct s3_req *q, struct buf *b)
                 buf_printf(b, "Orlop-S3-Bucket-Url: " STR_FMT "\r\n", STR_ARG(s3_bucket_url(q)));
         if (q->body.rules.cksum != S3_CKSUM_NONE)
                 buf_printf(b, "Orlop-S3-Cksum: %s\r\n", s3_cksum_name(q->body.rules.cksum));
+        if (q->body.rules.has_md5 && s3_is_upload(q)) {
+                char hex[2 * sizeof(q->body.rules.md5) + 1];
+                str_to_hex(q->body.rules.md5, sizeof(q->body.rules.md5), hex);
+                buf_printf(b, "Orlop-S3-Md5: %s\r\n", hex);
+        }
         if (q->body.rules.length >= 0)
                 buf_printf(b, "Orlop-S3-Length: %ld\r\n", (long)q->body.rules.length);
 }

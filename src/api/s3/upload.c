@@ -1,7 +1,7 @@
 /* api/s3/upload.c: multipart uploads, at the target that has the parts.
  *
- * A part's checksum, as the store keeps it, is its MD5; a checksum of S3's follows behind ' ' as
- * "NAME base64". So the object's entity tag and checksum come out of the parts' own, without
+ * A part's checksum, as the store keeps it, is its ETag (intake.h); a checksum of S3's follows behind
+ * ' ' as "NAME base64". So the object's entity tag and checksum come out of the parts' own, without
  * reading them again. */
 #include <stdio.h>
 
@@ -111,14 +111,14 @@ static struct err *about_upload(struct s3_req *q, struct str *ret_by)
 }
 
 /* Ends the part whatever the outcome. */
-static struct err *commit_part(struct flow_part *part, const char *md5, enum s3_cksum kind, const char *cksum)
+static struct err *commit_part(struct flow_part *part, const char *etag, enum s3_cksum kind, const char *cksum)
 {
         char kept[160];
         if (kind == S3_CKSUM_NONE)
-                snprintf(kept, sizeof(kept), "%s", md5);
+                snprintf(kept, sizeof(kept), "%s", etag);
         else
-                snprintf(kept, sizeof(kept), "%s %s %s", md5, s3_cksum_name(kind), cksum);
-        return flow_part_commit(part, CKSUM_MD5, str_of(kept));
+                snprintf(kept, sizeof(kept), "%s %s %s", etag, s3_cksum_name(kind), cksum);
+        return flow_part_commit(part, str_ends(str_of(etag), STR(S3_NO_MD5)) ? CKSUM_NONE : CKSUM_MD5, str_of(kept));
 }
 
 struct part_taking {
@@ -131,7 +131,7 @@ static struct err *begin_part(struct s3_req *q, const struct s3_body_rules *rule
 {
         TRY(flow_upload_part_begin_anywhere(q->r->node, q->r->bucket, q->r->object, upload_id(q), q->t.part_number, rules->length, &p->in.key, &p->part));
         p->in.stream = p->part.stream;
-        s3_intake_begin(&p->in, q->r->api, rules, p->part.sealer == NULL ? p->part.put : NULL, flow_part_write, &p->part);
+        s3_intake_begin(&p->in, q->r, rules, p->part.sealer == NULL ? p->part.put : NULL, flow_part_write, &p->part);
         return NULL;
 }
 
@@ -140,8 +140,8 @@ static struct err *part_taken(struct s3_req *q, void *arg, struct err *e)
 {
         struct part_taking *p = arg;
         const struct s3_body *body = &q->body;
-        char md5[33], text[S3_CKSUM_TEXT_MAX] = "";
-        e = s3_intake_end(&p->in, e, md5);
+        char etag[S3_INTAKE_ETAG_MAX], text[S3_CKSUM_TEXT_MAX] = "";
+        e = s3_intake_end(&p->in, e, etag);
         if (e != NULL) {
                 flow_part_abort(&p->part);
                 return e;
@@ -150,9 +150,9 @@ static struct err *part_taken(struct s3_req *q, void *arg, struct err *e)
                 s3_cksum_text(body->rules.cksum, body->cksum_value, text);
                 http_resp_header(q->r->rs, s3_cksum_header(body->rules.cksum), str_of(text));
         }
-        TRY(commit_part(&p->part, md5, body->rules.cksum, text));
+        TRY(commit_part(&p->part, etag, body->rules.cksum, text));
         api__count_part(q->r, body->got);
-        http_resp_headerf(q->r->rs, "ETag", "\"%s\"", md5);
+        http_resp_headerf(q->r->rs, "ETag", "\"%s\"", etag);
         s3_reply_empty(q, 200);
         return NULL;
 }
@@ -219,7 +219,7 @@ static struct err *choose_cksum(struct s3_req *q, struct s3_source *s)
         return NULL;
 }
 
-static struct err *part_from(struct s3_req *q, struct s3_source *s, char ret_md5[static 33], char ret_cksum[static S3_CKSUM_TEXT_MAX])
+static struct err *part_from(struct s3_req *q, struct s3_source *s, char ret_etag[static S3_INTAKE_ETAG_MAX], char ret_cksum[static S3_CKSUM_TEXT_MAX])
 {
         uint64_t offset, length;
         struct part_taking p;
@@ -228,12 +228,12 @@ static struct err *part_from(struct s3_req *q, struct s3_source *s, char ret_md5
         TRY(source_range(q, s->size, &offset, &length));
         struct s3_body_rules rules = { .length = (int64_t)length };
         TRY(begin_part(q, &rules, &p));
-        struct err *e = s3_intake_end(&p.in, copy_part(s, &p.in, offset, length), ret_md5);
+        struct err *e = s3_intake_end(&p.in, copy_part(s, &p.in, offset, length), ret_etag);
         if (e != NULL) {
                 flow_part_abort(&p.part);
                 return e;
         }
-        TRY(commit_part(&p.part, ret_md5, s->cksum.kind, s3__source_cksum(s, ret_cksum)));
+        TRY(commit_part(&p.part, ret_etag, s->cksum.kind, s3__source_cksum(s, ret_cksum)));
         api__count_part(q->r, length);
         return NULL;
 }
@@ -242,14 +242,14 @@ struct err *s3__upload_part_copy(struct s3_req *q)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct s3_source s;
-        char md5[33], cksum[S3_CKSUM_TEXT_MAX] = "";
+        char etag[S3_INTAKE_ETAG_MAX], cksum[S3_CKSUM_TEXT_MAX] = "";
         if (q->t.part_number == 0)
                 return s3_refuse(q, S3_INVALID_ARGUMENT, "Part number must be an integer between 1 and 10000, inclusive");
         TRY(s3__source_open(q, &s));
-        struct err *e = part_from(q, &s, md5, cksum);
+        struct err *e = part_from(q, &s, etag, cksum);
         s3__source_close(&s);
         TRY(e);
-        s3_write_copy(&b, true, str_of(md5), date_now_ns(), s.cksum.kind, str_of(cksum));
+        s3_write_copy(&b, true, str_of(etag), date_now_ns(), s.cksum.kind, str_of(cksum));
         return s3_reply_xml(q, &b);
 }
 
@@ -276,11 +276,11 @@ struct err *s3__list_parts(struct s3_req *q)
         h.url = str_eq(s3_param(q, S3_P_ENCODING_TYPE), STR("url"));
         s3_write_parts_begin(&b, &h);
         for (unsigned i = first; i < end; i++) {
-                struct str rest = parts[i].cksum, md5 = str_cut(&rest, ' '), name = str_cut(&rest, ' ');
+                struct str rest = parts[i].cksum, etag = str_cut(&rest, ' '), name = str_cut(&rest, ' ');
                 enum s3_cksum kind = S3_CKSUM_NONE;
                 if (!s3_cksum_from_name(name, &kind))
                         kind = S3_CKSUM_NONE;
-                s3_write_part(&b, parts[i].part, md5, parts[i].size, parts[i].mtime_ns, kind, rest);
+                s3_write_part(&b, parts[i].part, etag, parts[i].size, parts[i].mtime_ns, kind, rest);
         }
         s3_write_parts_end(&b);
         return s3_reply_xml(q, &b);
@@ -295,9 +295,16 @@ struct err *s3__abort_upload(struct s3_req *q)
 
 /* ---- complete ---- */
 
+/* The object's ETag: the MD5 of its parts' ETags, and their number. */
+struct etag_of_parts {
+        struct s3_cksum_parts sum;
+        bool lacks_md5; /* a part's ETag is random, so clients cannot compute the object's */
+};
+
 /* What comes out of the parts. */
 struct finished {
-        struct s3_cksum_parts etag, cksum;
+        struct etag_of_parts etag;
+        struct s3_cksum_parts cksum;
         struct buf sizes;  /* "N*size,…" */
         struct buf cksums; /* "base64,…" */
         uint64_t size; /* of all parts */
@@ -315,6 +322,33 @@ static bool md5_value(struct str hex, unsigned char ret[static S3_CKSUM_MAX])
         return true;
 }
 
+static void etag_init(struct etag_of_parts *t)
+{
+        s3_cksum_parts_init(&t->sum, S3_CKSUM_ETAG, S3_CKSUM_COMPOSITE);
+        t->lacks_md5 = false;
+}
+
+/* False if no part can have this ETag. */
+static bool etag_add(struct etag_of_parts *t, struct str of_part)
+{
+        unsigned char value[S3_CKSUM_MAX];
+        if (str_ends(of_part, STR(S3_NO_MD5))) {
+                of_part.n -= strlen(S3_NO_MD5);
+                t->lacks_md5 = true;
+        }
+        if (!md5_value(of_part, value))
+                return false;
+        s3_cksum_parts_add(&t->sum, value, 0);
+        return true;
+}
+
+static void etag_text(struct etag_of_parts *t, char ret[static S3_CKSUM_TEXT_MAX])
+{
+        s3_cksum_parts_text(&t->sum, ret);
+        if (t->lacks_md5)
+                memcpy(ret + 32, S3_NO_MD5, sizeof(S3_NO_MD5));
+}
+
 static void end_run(struct finished *f)
 {
         if (f->run == 0)
@@ -328,13 +362,12 @@ static struct err *add_part(struct s3_req *q, struct finished *f, const struct s
 {
         unsigned char value[S3_CKSUM_MAX];
         uint64_t size = have->size;
-        struct str rest = have->cksum, md5 = str_cut(&rest, ' '), kind_name = str_cut(&rest, ' ');
+        struct str rest = have->cksum, etag = str_cut(&rest, ' '), kind_name = str_cut(&rest, ' ');
         enum s3_cksum kind = S3_CKSUM_NONE;
-        if (!md5_value(md5, value) || (want->etag.n > 0 && !str_eq_nocase(want->etag, md5)))
+        if (!etag_add(&f->etag, etag) || (want->etag.n > 0 && !str_eq_nocase(want->etag, etag)))
                 return s3_refuse(q, S3_INVALID_PART, NULL);
         if (!last && size < PART_LEAST)
                 return s3_refuse(q, S3_ENTITY_TOO_SMALL, NULL);
-        s3_cksum_parts_add(&f->etag, value, size);
         bool known = s3_cksum_from_name(kind_name, &kind) && s3_cksum_parse(kind, rest, value);
         if (want->cksum != S3_CKSUM_NONE && (!known || kind != want->cksum || memcmp(value, want->value, s3_cksum_size(kind)) != 0))
                 return s3_refuse(q, S3_INVALID_PART, NULL);
@@ -399,7 +432,7 @@ static struct err *finish(struct s3_req *q, const struct s3_complete *c, struct 
         TRY(s3_write_condition(q, &o.cond));
         TRY(collect(q, c, f));
         TRY(judge_promises(q, f));
-        s3_cksum_parts_text(&f->etag, ret_etag);
+        etag_text(&f->etag, ret_etag);
         buf_add_lstr(&pairs, STR(S3_PAIR_ETAG));
         buf_add_lstr(&pairs, str_of(ret_etag));
         ret_cksum[0] = '\0';
@@ -439,16 +472,13 @@ static struct err *finish(struct s3_req *q, const struct s3_complete *c, struct 
 static bool was_completed(struct s3_req *q, const struct s3_complete *c, char ret_etag[static S3_CKSUM_TEXT_MAX], enum s3_cksum *ret_kind,
                           enum s3_cksum_type *ret_type, struct str *ret_cksum)
 {
-        struct s3_cksum_parts p;
-        unsigned char value[S3_CKSUM_MAX];
+        struct etag_of_parts etag;
         struct obj_meta m;
-        s3_cksum_parts_init(&p, S3_CKSUM_ETAG, S3_CKSUM_COMPOSITE);
-        for (unsigned i = 0; i < c->n; i++) {
-                if (!md5_value(c->parts[i].etag, value))
+        etag_init(&etag);
+        for (unsigned i = 0; i < c->n; i++)
+                if (!etag_add(&etag, c->parts[i].etag))
                         return false;
-                s3_cksum_parts_add(&p, value, 0);
-        }
-        s3_cksum_parts_text(&p, ret_etag);
+        etag_text(&etag, ret_etag);
         struct err *e = flow_head_anywhere(q->r->node, q->r->bucket, q->r->object, q->r->arena, &m);
         bool same = e == NULL && str_eq(store_custom_get(m.custom, STR(S3_PAIR_ETAG)), str_of(ret_etag));
         err_free(e);
@@ -489,7 +519,7 @@ struct err *s3__complete_upload(struct s3_req *q)
                 e = s3_seal_prove(q, custom, kind != S3_CKSUM_NONE);
         }
         if (e == NULL) {
-                s3_cksum_parts_init(&f.etag, S3_CKSUM_ETAG, S3_CKSUM_COMPOSITE);
+                etag_init(&f.etag);
                 if (kind != S3_CKSUM_NONE)
                         s3_cksum_parts_init(&f.cksum, kind, type);
                 e = finish(q, &c, &f, etag, cksum);

@@ -97,11 +97,11 @@ static struct err *put_taken(struct s3_req *q, void *arg, struct err *e)
 {
         struct putting *p = arg;
         struct obj_meta m;
-        char md5[33], etag[80];
+        char of_body[S3_INTAKE_ETAG_MAX], etag[80];
         bool noop;
-        e = s3_intake_end(&p->in, e, md5);
+        e = s3_intake_end(&p->in, e, of_body);
         if (e == NULL)
-                e = describe_put(q, p, md5);
+                e = describe_put(q, p, of_body);
         if (e != NULL) {
                 flow_put_abort(p->put);
                 return e;
@@ -135,7 +135,7 @@ struct err *s3_put_if(struct s3_req *q, const struct obj_cond *cond, s3_committe
         o.anywhere = o.streams && !q->t.appends;
         TRY(flow_put_begin(q->r->node, q->r->bucket, q->r->object, &o, &p->put));
         p->in.stream = flow_put_stream(p->put);
-        s3_intake_begin(&p->in, q->r->api, &q->body.rules, flow_put_content(p->put), s3_put_write, p->put);
+        s3_intake_begin(&p->in, q->r, &q->body.rules, flow_put_content(p->put), s3_put_write, p->put);
         return s3_take_body(q, s3_intake_write, put_taken, p);
 }
 
