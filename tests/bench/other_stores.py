@@ -1,4 +1,4 @@
-"""One node of AIStore or MinIO for benchmarks, from programs that the user provides."""
+"""AIStore and MinIO for benchmarks, as one node or as a cluster. The user provides AIStore's program."""
 
 from __future__ import annotations
 
@@ -7,10 +7,15 @@ import json
 import os
 import pathlib
 import subprocess
+import time
 import urllib.parse
 
+from lib.minio import isolate
 from lib.model_disk import Store
-from lib.orlop import Wire, free_port, until
+from lib.network import Network
+from lib.orlop import Cluster, Wire, free_port, until
+
+KEY = "bench", "benchmark"
 
 
 def start(stack: contextlib.ExitStack, home: pathlib.Path, *command: object, **env: str) -> int:
@@ -73,3 +78,53 @@ class MinIO(Store):
         env = {**os.environ, "MC_HOST_m": f"http://minioadmin:minioadmin@127.0.0.1:{self.port}"}
         until("MinIO", lambda: subprocess.run([*self.mc, "mb", "-p", "m/data"], env=env, capture_output=True, check=False).returncode == 0)
         subprocess.run([*self.mc, "anonymous", "set", "public", "m/data"], env=env, capture_output=True, check=True)
+
+
+def start_minio(c: Cluster, stack: contextlib.ExitStack) -> list[int]:
+    """Uses the hosts of a cluster that has not started. A third of each erasure set is parity."""
+    c.network = Network(c.base, c.net, c.mtu)
+    drives = [f"http://{m.host}:{m.port}{folder}" for m in c.members for folder in m.dirs]
+    set_size = max(n for n in range(2, 17) if len(drives) % n == 0)
+    env = {"PATH": os.environ["PATH"], "HOME": str(c.root), "MINIO_ROOT_USER": KEY[0], "MINIO_ROOT_PASSWORD": KEY[1],
+           "MINIO_BROWSER": "off", "MINIO_UPDATE": "off", "MINIO_CI_CD": "1",
+           "MINIO_STORAGE_CLASS_STANDARD": f"EC:{set_size // 3}",
+           "MC_HOST_m": f"http://{KEY[0]}:{KEY[1]}@{c.members[0].host}:{c.members[0].port}"}
+    pids = []
+    for m in c.members:
+        c.network.add(m)
+        server = subprocess.Popen(["ip", "netns", "exec", m.ns, isolate() / "minio", "server", "--address", f":{m.port}", *drives],
+                                  env=env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        stack.enter_context(server)
+        stack.callback(server.kill)
+        pids.append(server.pid)
+    publish = ["sh", "-c", '"$0" mb -p m/bench && "$0" anonymous set public m/bench', str(isolate() / "mc")]
+    until("MinIO's bucket", lambda: subprocess.run(publish, env=env, capture_output=True, check=True), 180, every=1)
+    time.sleep(5)  # its nodes write with fewer drives until all have connected
+    return pids
+
+
+def start_aistore(c: Cluster, programs: pathlib.Path, stack: contextlib.ExitStack) -> list[int]:
+    """Runs a proxy and a target on each host of a cluster that has not started. `programs` is as for AIStore."""
+    c.network = Network(c.base, c.net, c.mtu)
+    first = c.members[0]
+    config = json.loads((programs / "ais.json").read_text())
+    config["proxy"] = dict.fromkeys(("primary_url", "original_url", "discovery_url"), f"http://{first.host}:{first.port}")
+    pids = []
+    for m in c.members:
+        c.network.add(m)
+        for role, port in ("proxy", m.port), ("target", m.port + 1):
+            (folder := m.dir / role).mkdir(parents=True)
+            local = {"confdir": str(folder), "log_dir": str(folder / "log"), "fspaths": {},
+                     "test_fspaths": {"root": str(folder), "count": 1, "instance": m.number + 1},  # the targets share a disk
+                     "host_net": {"hostname": m.host, "port": str(port), "hostname_intra_control": m.host, "port_intra_control": str(port + 1000)}}
+            (folder / "ais.json").write_text(json.dumps(config))
+            (folder / "local.json").write_text(json.dumps(local))
+            pids.append(start(stack, folder, "ip", "netns", "exec", m.ns, programs / "aisnode", f"-config={folder}/ais.json",
+                              f"-local_config={folder}/local.json", f"-role={role}", f"-ntargets={len(c.members)}"))
+
+    def create_bucket() -> bool:
+        with first.wire() as w:
+            w.expect(w.request("GET", "/v1/health?prr=true"))
+            return bool(w.expect(w.create_bucket("bench")))
+    until("AIStore's bucket", create_bucket, 180, every=0.5, despite=AssertionError)
+    return pids
