@@ -168,14 +168,28 @@ static uint32_t clear_sum(struct tls_half *h, const char *p, size_t n)
         return htole32(hash_crc32c((uint32_t)h->seq++, p, n));
 }
 
-static void add_clear(struct tls_records *r, const char *p, size_t n)
+/* The content of full plain records, which is not copied into the send buffer unless the socket is full. */
+struct gaps {
+        unsigned n;
+        struct gap {
+                size_t at; /* in the send buffer; RECORD_MAX bytes follow */
+                const char *content;
+        } list[BULK_SIZE / RECORD_MAX];
+};
+
+static void add_clear(struct tls_records *r, const char *p, size_t n, struct gaps *gaps)
 {
         char *to = r->sealed + r->sealed_end;
         size_t body = n + 1 + TAG;
         memcpy(to, (const unsigned char[]){ TYPE_CLEAR, 3, 3, (unsigned char)(body >> 8), (unsigned char)body }, HEAD);
-        memcpy(to + HEAD, p, n);
+        if (n == RECORD_MAX) {
+                ASSERT(gaps->n < ARRAY_LEN(gaps->list));
+                gaps->list[gaps->n++] = (struct gap){ r->sealed_end + HEAD, p };
+        } else {
+                memcpy(to + HEAD, p, n);
+        }
         memset(to + HEAD + n, 0, 1 + TAG);
-        memcpy(to + HEAD + n, &(uint32_t){ clear_sum(&r->out, to + HEAD, n) }, 4);
+        memcpy(to + HEAD + n, &(uint32_t){ clear_sum(&r->out, p, n) }, 4);
         r->sealed_end += HEAD + body;
 }
 
@@ -196,7 +210,7 @@ static bool has_room(struct tls_records *r)
 }
 
 /* As much as fits. A record never goes on in the next piece: who reads piece by piece gets it decrypted where he wants it. */
-static bool seal_some(struct tls_records *r, const struct iovec *iov, unsigned n, bool clear)
+static bool seal_some(struct tls_records *r, const struct iovec *iov, unsigned n, bool clear, struct gaps *gaps)
 {
         if (!has_room(r))
                 return false;
@@ -210,7 +224,7 @@ static bool seal_some(struct tls_records *r, const struct iovec *iov, unsigned n
                         if (r->sealed_end + HEAD + k + 1 + TAG > BULK_SIZE)
                                 return true;
                         if (clear)
-                                add_clear(r, p, k);
+                                add_clear(r, p, k, gaps);
                         else if (!seal(r, TYPE_DATA, p, k))
                                 return false;
                 }
@@ -218,9 +232,33 @@ static bool seal_some(struct tls_records *r, const struct iovec *iov, unsigned n
 }
 
 /* `more`: the caller has further bytes, which can fill the last TCP segment. */
+static int send_flags(bool more)
+{
+        return MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0);
+}
+
+/* Sends what the socket takes, and fills the gaps of the rest. send_sealed() then reports any error. */
+static void send_with_gaps(struct tls_records *r, const struct gaps *gaps, bool more)
+{
+        struct iovec iov[2 * ARRAY_LEN(gaps->list) + 1];
+        struct msghdr m = { .msg_iov = iov };
+        const struct gap *end = gaps->list + gaps->n;
+        size_t at = r->sealed_at;
+        for (const struct gap *g = gaps->list; g < end; at = g->at + RECORD_MAX, g++) {
+                iov[m.msg_iovlen++] = (struct iovec){ r->sealed + at, g->at - at };
+                iov[m.msg_iovlen++] = (struct iovec){ (void *)(uintptr_t)g->content, RECORD_MAX };
+        }
+        iov[m.msg_iovlen++] = (struct iovec){ r->sealed + at, r->sealed_end - at };
+        ssize_t k = sendmsg(r->fd, &m, send_flags(more));
+        r->sealed_at += k > 0 ? (size_t)k : 0;
+        for (const struct gap *g = gaps->list; g < end; g++)
+                if (g->at + RECORD_MAX > r->sealed_at)
+                        memcpy(r->sealed + g->at, g->content, RECORD_MAX);
+}
+
 static enum tls_result send_sealed(struct tls_records *r, bool more)
 {
-        const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0);
+        const int flags = send_flags(more);
         while (r->sealed_at < r->sealed_end) {
                 ssize_t k = send(r->fd, r->sealed + r->sealed_at, r->sealed_end - r->sealed_at, flags);
                 if (k < 0 && errno == EAGAIN)
@@ -245,13 +283,16 @@ enum tls_result os__records_writev(struct tls_records *r, const struct iovec *io
 {
         if (r->failure)
                 return TLS_FAILED;
-        if (!r->sealed && !seal_some(r, iov, n, clear))
+        struct gaps gaps = { .n = 0 };
+        if (!r->sealed && !seal_some(r, iov, n, clear, &gaps))
                 return fail(r, "cannot encrypt");
         size_t all = 0;
         for (unsigned i = 0; i < n; i++)
                 all += iov[i].iov_len;
         if (all < r->taken)
                 return fail(r, "a write was not made again as it was");
+        if (gaps.n > 0)
+                send_with_gaps(r, &gaps, r->taken < all);
         enum tls_result result = send_sealed(r, r->taken < all);
         if (result == TLS_FAILED)
                 return fail(r, "connection lost");
