@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "archive/test_disk.h"
+#include "base/hash.h"
 
 enum { MEMBERS = 500 };
 
@@ -157,6 +158,10 @@ static void test_by_index(void **state)
                         assert_true(archive_index_find(ix, member_name(i, name), &at));
                         assert_int_equal(at, i);
                         archive_index_member(ix, at, &m);
+                        uint32_t crc;
+                        bool summed = archive_index_checksum(ix, at, &crc);
+                        assert_int_equal(summed, formats[f] == ARCHIVE_TAR && m.size > 0 && m.size <= 65536);
+                        assert_true(!summed || crc == hash_crc32c(0, d.b.p + m.offset, m.size));
                         d.reads = d.bytes = 0;
                         assert_ok(archive_index_open(ix, at, &src, &r));
                         check_bytes(r, i);

@@ -136,6 +136,14 @@ void archive_index_member(const struct archive_index *ix, uint32_t i, struct arc
         ret->plain = m[44] == HOW_PLAIN && (f == ARCHIVE_TAR || f == ARCHIVE_ZIP);
 }
 
+bool archive_index_checksum(const struct archive_index *ix, uint32_t i, uint32_t *ret)
+{
+        const unsigned char *m = member_at(ix, i);
+
+        *ret = (uint32_t)get(m + 36, 4);
+        return m[46] == 1;
+}
+
 uint32_t archive_index_sorted(const struct archive_index *ix, uint32_t i)
 {
         ASSERT(i < ix->members);

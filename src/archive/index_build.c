@@ -7,6 +7,7 @@ enum {
         WINDOWS_MAX = 8 << 20,
         NEAR = 128 * 1024,      /* least distance of places that need nothing from before, */
         FAR = 2 * 1024 * 1024,  /* and of those that need a window */
+        SUMMED_MAX = 64 * 1024, /* the store reads such a member anyway, with the headers around it */
 };
 
 struct builder {
@@ -69,7 +70,7 @@ static struct err *take_point(void *arg, const struct archive__point *p)
         return NULL;
 }
 
-static struct err *add_member(struct builder *b, const struct archive_member *m, const struct archive__place *p)
+static struct err *add_member(struct builder *b, const struct archive_member *m, const struct archive__place *p, bool has_crc32c)
 {
         struct buf *to = &b->members;
 
@@ -83,7 +84,8 @@ static struct err *add_member(struct builder *b, const struct archive_member *m,
         buf_add_u16(to, (uint16_t)m->mode);
         buf_addc(to, (char)p->how);
         buf_addc(to, p->has_crc);
-        buf_add_u16(to, 0);
+        buf_addc(to, has_crc32c);
+        buf_addc(to, 0);
         buf_adds(&b->names, m->name);
         TRY(buf_err(&b->names));
         return buf_err(to);
@@ -167,7 +169,20 @@ static struct err *put_together(struct builder *b, enum archive_format f, struct
         return archive_index_load(p, size, ret);
 }
 
-static struct err *gather(struct builder *b, struct archive_reader *r)
+static struct err *sum_member(struct archive_reader *r, uint32_t *ret)
+{
+        char piece[8192];
+        uint32_t crc = 0;
+
+        for (size_t n = 1; n > 0;) {
+                TRY(archive_reader_read(r, piece, sizeof(piece), &n));
+                crc = hash_crc32c(crc, piece, n);
+        }
+        *ret = crc;
+        return NULL;
+}
+
+static struct err *gather(struct builder *b, enum archive_format f, struct archive_reader *r)
 {
         for (;;) {
                 struct archive_member m;
@@ -177,7 +192,10 @@ static struct err *gather(struct builder *b, struct archive_reader *r)
                 TRY(archive__reader_next(r, &m, &place, &end));
                 if (end)
                         return NULL;
-                TRY(add_member(b, &m, &place));
+                bool summed = f == ARCHIVE_TAR && m.plain && m.size > 0 && m.size <= SUMMED_MAX;
+                if (summed)
+                        TRY(sum_member(r, &place.crc));
+                TRY(add_member(b, &m, &place, summed));
                 if (b->members.n + b->names.n > ARCHIVE_INDEX_MAX)
                         return err_new(ERR_TOO_LARGE, "archive has too many members for an index");
         }
@@ -190,6 +208,6 @@ struct err *archive_index_build(enum archive_format f, const struct archive_sour
 
         TRY(archive_reader_new(f, src, &r));
         archive__reader_tell_points(r, take_point, &b);
-        TRY(gather(&b, r));
+        TRY(gather(&b, f, r));
         return put_together(&b, f, ret);
 }

@@ -50,6 +50,7 @@ static const struct {
         { "EIO", EIO },       { "ENOSPC", ENOSPC }, { "EDQUOT", EDQUOT }, { "ENOMEM", ENOMEM }, { "EACCES", EACCES },
         { "EROFS", EROFS },   { "ENOENT", ENOENT }, { "EMFILE", EMFILE }, { "EEXIST", EEXIST }, { "EINTR", EINTR },
         { "EAGAIN", EAGAIN }, { "EPERM", EPERM },   { "EFBIG", EFBIG },   { "ENODEV", ENODEV }, { "EINVAL", EINVAL },
+        { "EOPNOTSUPP", EOPNOTSUPP },
 };
 
 static NORETURN void die(void)

@@ -16,6 +16,7 @@
 
 #include "os/cached.h"
 #include "os/file_priv.h"
+#include "os/large_io.h"
 #include "os/missing.h"
 
 #ifndef SYS_cachestat
@@ -126,14 +127,13 @@ struct err *file_pread_full(int fd, void *p, size_t n, int64_t offset)
         return NULL;
 }
 
-/* The file is opened again, because O_DIRECT would also apply to the descriptor's other users. */
 struct err *file_read_direct(int fd, void *p, size_t n, int64_t offset)
 {
-        char path[32];
         size_t got = 0;
+        bool is_direct = (fcntl(fd, F_GETFL) & O_DIRECT) != 0;
+        AUTO_FD int reopened = is_direct ? -1 : large_io_reopen(fd);
+        int direct = is_direct ? fd : reopened;
 
-        (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-        AUTO_FD int direct = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
         if (direct >= 0) /* A disk with larger blocks refuses. Other errors show again below. */
                 err_free(file_pread(direct, p, file_direct_room(n), offset, &got));
         return got >= n ? NULL : file_pread_full(fd, (char *)p + got, n - got, offset + (int64_t)got);

@@ -172,6 +172,12 @@ static bool has_room(const struct cache *c, const struct shard *sh, size_t bytes
         return sh->bytes + bytes <= room(c) && sh->files + files <= c->max_files;
 }
 
+/* The cache remembers what was verified, so a miss costs a large object far more than a small one. */
+static bool is_dearer_to_verify(const struct content *x, const struct content *other)
+{
+        return x->nslots > 0 && !x->may_pass && x->record.size / COUNT_MAX > MAX(other->record.size, (uint64_t)1 << 20);
+}
+
 /* Whether it may take the place of the one that is next to go. A difference of one says nothing: of a set that is read
  * again and again it only means which was read first this time. */
 static bool is_welcome_locked(const struct cache *c, struct shard *sh, const struct content *x)
@@ -184,7 +190,7 @@ static bool is_welcome_locked(const struct cache *c, struct shard *sh, const str
                 list_append(&sh->clock, &next->clock);
                 next = LIST_ENTRY(sh->clock.next, struct content, clock);
         }
-        if (asked(sh, x->digest) > MIN(asked(sh, next->digest), COUNT_MAX - 2) + 1)
+        if (asked(sh, x->digest) > MIN(asked(sh, next->digest), COUNT_MAX - 2) + 1 || is_dearer_to_verify(x, next))
                 return true;
         list_remove(&next->clock); /* the next comer is compared with another one */
         list_append(&sh->clock, &next->clock);

@@ -49,6 +49,9 @@ struct content {
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */
         _Atomic bool continued;  /* other nodes have sent some of its bytes, so its readers wait for no further repair */
         bool may_pass;           /* its bucket is larger than memory: see content_passing() */
+        bool watched_whole;      /* it counts in store.watched_bytes; under lock */
+        _Atomic uint64_t direct_bytes;   /* large_read.c: what readers have asked for, */
+        _Atomic int64_t direct_until_ns; /* and when that count begins again; monotonic */
         uint64_t nblocks;
         _Atomic uint64_t *verified;       /* a bit per block */
         _Atomic uint64_t verified_blocks; /* how many are set */
@@ -115,6 +118,12 @@ bool content__changed(struct content *c);
 bool content__ready(const struct content *c);
 /* content_verify of this very copy: no other one is asked. CORRUPT, IO. */
 MUST_CHECK struct err *content__verify(struct content *c, uint64_t offset, uint64_t length);
+/* The same for a range that is about to be sent: it is read ahead, and watched (os/guard.h). */
+MUST_CHECK struct err *content__verify_for_reader(struct content *c, uint64_t offset, uint64_t length);
+/* The slot that has this byte. */
+struct content_slot *content__slot_at(const struct content *c, uint64_t offset);
+/* The file of a slot, which stays open. Not for a content that content_is_streamed(). */
+MUST_CHECK struct err *content__slot_file(struct content_slot *s, struct content_file **ret);
 /* Writes the time of the last read to the record if it is much newer than what is stored. Never blocks. */
 void content__save_atime(struct content *c);
 

@@ -130,8 +130,9 @@ static void close_slot(struct content_slot *s)
         if (!f)
                 return;
         guard_detach(&s->guard);
+        unsigned descriptors = 1u + content_file_has_direct(f);
         content_file_close(f);
-        atomic_fetch_sub(&s->content->store->content_files, 1);
+        atomic_fetch_sub(&s->content->store->content_files, descriptors);
 }
 
 void content__free(struct content *c)
@@ -146,6 +147,8 @@ void content__free(struct content *c)
                 if (c->spares[i])
                         content_unref(c->spares[i]);
         free(c->spares);
+        if (c->watched_whole)
+                atomic_fetch_sub(&c->store->watched_bytes, c->record.size);
         mutex_fini(&c->lock);
         buf_fini(&c->rendered);
         free(c->slots);
@@ -321,6 +324,12 @@ static unsigned slot_at(const struct content *c, uint64_t offset)
         return lo;
 }
 
+struct content_slot *content__slot_at(const struct content *c, uint64_t offset)
+{
+        ASSERT(c->nslots > 0 && offset < c->record.size);
+        return &c->slots[slot_at(c, offset)];
+}
+
 bool content_range_ready(const struct content *c, uint64_t offset, uint64_t length)
 {
         if (c->mem)
@@ -389,8 +398,7 @@ static struct err *open_slot_locked(struct content *c, struct content_slot *s, s
         return NULL;
 }
 
-/* Not for a streamed content, whose files can be closed once the lock is released. */
-static struct err *open_slot(struct content_slot *s, struct content_file **ret)
+struct err *content__slot_file(struct content_slot *s, struct content_file **ret)
 {
         *ret = atomic_load(&s->file);
         if (*ret)
@@ -432,7 +440,7 @@ void content_will_need(struct content *c, uint64_t offset, uint64_t length)
                         will_need_unopened(s, from - s->offset, to - from);
                         continue;
                 }
-                AUTO_ERR struct err *e = open_slot(s, &f);
+                AUTO_ERR struct err *e = content__slot_file(s, &f);
                 if (e) /* the read reports it */
                         return;
                 forget_evicted(s, from - s->offset, to - from);
@@ -456,7 +464,7 @@ static struct err *read_slot(struct content *c, struct content_slot *s, uint64_t
         bool streamed = content_is_streamed(c);
         if (streamed)
                 mutex_lock(&c->lock);
-        struct err *e = streamed ? open_slot_locked(c, s, &f) : open_slot(s, &f);
+        struct err *e = streamed ? open_slot_locked(c, s, &f) : content__slot_file(s, &f);
         if (!e)
                 e = p ? content_file_read(f, offset, p, n) : content_file_verify(f, offset, n);
         if (streamed)
@@ -549,6 +557,11 @@ static struct err *verify(struct content *c, uint64_t offset, uint64_t length, b
 struct err *content__verify(struct content *c, uint64_t offset, uint64_t length)
 {
         return verify(c, offset, length, false);
+}
+
+struct err *content__verify_for_reader(struct content *c, uint64_t offset, uint64_t length)
+{
+        return verify(c, offset, length, true);
 }
 
 /* What a reader asks for, so that any copy of the content can give it. */
@@ -743,6 +756,11 @@ struct err *content_check_chunks(struct content *c)
  * hardly displaces anything. */
 #define KEEP_EACH 32u
 
+static bool is_kept(const struct content *c)
+{
+        return hash_mix(c->digest ^ (uint64_t)clock_mono_ns()) % KEEP_EACH == 0;
+}
+
 size_t content_passing(const struct content *c, uint64_t offset, uint64_t length)
 {
         if (!c->may_pass || length == 0 || length > READ_LARGE_MAX || offset >= c->record.size || content_is_streamed(c))
@@ -756,8 +774,7 @@ size_t content_passing(const struct content *c, uint64_t offset, uint64_t length
 char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to)
 {
         const struct content_slot *s = &c->slots[slot_at(c, offset)];
-        bool keep = hash_mix(c->digest ^ (uint64_t)clock_mono_ns()) % KEEP_EACH == 0;
-        AUTO_ERR struct err *e = content_file_pass(atomic_load(&s->file), offset - s->offset, length, keep, to);
+        AUTO_ERR struct err *e = content_file_pass(atomic_load(&s->file), offset - s->offset, length, is_kept(c), to);
         if (e)
                 return NULL;
         atomic_fetch_add(&c->store->stat_verify_bytes, length);
@@ -781,6 +798,44 @@ struct err *content_collect(struct content *c, uint64_t offset, uint64_t length,
                 TRY(content_verify(c, offset, length));
         *ret_data = data;
         return NULL;
+}
+
+bool content_bypasses_cache(const struct content *c)
+{
+        return c->may_pass && !content_is_streamed(c);
+}
+
+size_t content_request_summed(struct content *c, uint64_t offset, uint64_t length)
+{
+        if (!content_bypasses_cache(c) || length == 0)
+                return 0;
+        const struct content_slot *s = content__slot_at(c, offset);
+        const struct content_file *f = atomic_load(&s->file);
+        uint64_t inside = offset - s->offset;
+        if (!f || inside + length > s->size || is_kept(c) || file_is_cached(content_file_fd(f), (int64_t)inside, (int64_t)length))
+                return 0;
+        return file_direct_room((size_t)(inside % FILE_ALIGN + length));
+}
+
+char *content_collect_summed(struct content *c, uint64_t offset, uint64_t length, uint32_t crc32c, struct read_buffer buffer)
+{
+        if (!content_bypasses_cache(c)) /* it may be another copy by now */
+                return NULL;
+        const struct content_slot *s = content__slot_at(c, offset);
+        struct content_file *f = atomic_load(&s->file);
+        uint64_t inside = offset - s->offset;
+        size_t skip = (size_t)(inside % FILE_ALIGN), n = skip + (size_t)length;
+        if (!f || inside + length > s->size || file_direct_room(n) > buffer.size)
+                return NULL;
+        /* Opening the file again takes a fifth of such a read, so spare descriptors are used for it. */
+        if (!content_file_has_direct(f) && atomic_load(&c->store->content_files) < c->store->o.cache_files / 2 && content_file_open_direct(f))
+                atomic_fetch_add(&c->store->content_files, 1);
+        AUTO_ERR struct err *e = content_file_read_unchecked(f, inside - skip, buffer.p, n);
+        if (e || hash_crc32c(0, buffer.p + skip, (size_t)length) != crc32c)
+                return NULL;
+        atomic_fetch_add(&c->store->stat_verify_bytes, length);
+        atomic_fetch_add(&c->store->stat_passed, 1);
+        return buffer.p + skip;
 }
 
 /* ---- the time of the last read ---- */

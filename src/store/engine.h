@@ -34,6 +34,7 @@ struct content;
 struct committer;
 struct cache;
 struct background;
+struct buffers; /* content/buffers.h */
 struct pool;
 struct space;   /* disks/space.c: watermarks and samples */
 struct uploads; /* upload/upload.c, upload/append.c: what is open in memory */
@@ -146,6 +147,8 @@ struct store {
         uint64_t let_go; /* memory.c: of the cache's bytes, those that were given back */
         _Atomic size_t window_bytes; /* memory.c */
         char *_Atomic spare_windows[WINDOW_CLASSES][WINDOWS_SPARE]; /* memory.c */
+        struct buffers *buffers;
+        _Atomic uint64_t watched_bytes; /* of the contents with watched_whole; large_read.c */
         struct readers readers;
         _Atomic unsigned content_files; /* open in contents, cached or not */
         unsigned content_files_max;     /* beyond it reads are refused, so that the records never lack a descriptor */

@@ -7,6 +7,7 @@
 #include "os/bulk.h"
 #include "os/sysinfo.h"
 #include "store/cache.h"
+#include "store/content/buffers.h"
 #include "store/memory.h"
 #include "store/records/records.h"
 
@@ -56,6 +57,11 @@ void store__memory_tick(struct store *s)
                 return;
         s->let_go = let_go;
         (void)malloc_trim(0);
+}
+
+void store__buffers_trim(struct store *s)
+{
+        buffers_trim(s->buffers);
 }
 
 /* ---- windows ----

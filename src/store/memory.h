@@ -12,5 +12,7 @@ unsigned store__database_files(unsigned descriptors, unsigned disks);
 void store__memory_tick(struct store *s);
 /* Unmaps the spare windows. */
 void store__windows_release(struct store *s);
+/* Unmaps the buffers for direct I/O that were not needed lately. */
+void store__buffers_trim(struct store *s);
 
 #endif

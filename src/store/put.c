@@ -20,6 +20,7 @@
 #include "store/faults.h"
 #include "store/mirror/mirror.h"
 #include "store/put.h"
+#include "store/put_direct.h"
 #include "store/put_hold.h"
 
 #include "store/space.h"
@@ -127,6 +128,12 @@ void store_put_buffer(struct put *p, uint64_t limit)
                 p->small_max = MAX(p->small_max, (size_t)p->size_hint);
 }
 
+void store_put_set_direct(struct put *p, bool direct)
+{
+        ASSERT(!p->writer && !p->chunks);
+        p->direct = p->plan.direct = direct;
+}
+
 bool store_put_is_complete(const struct put *p)
 {
         return !p->lost;
@@ -199,6 +206,10 @@ static struct err *create_file(struct put *p, int64_t size_hint)
 
 static struct err *write_all(struct put *p, const void *data, size_t n)
 {
+        if (p->direct && p->writer && (p->size_hint >= 0 || p->size >= STORE_DIRECT_MIN)) {
+                disk_writer_go_direct(p->mp, p->writer, p->size_hint);
+                p->direct = false;
+        }
         TRY(put_copies_write(p->copies, data, n, p->under_lock));
         struct err *e = p->under_lock ? disk_writer_write(p->mp, &p->writer, (struct str){ data, n })
                                       : content_writer_write(p->writer, data, n);

@@ -25,6 +25,7 @@ struct put {
         struct chunk_writer *chunks; /* fills `joined`, once the data has reached plan.from */
         bool elsewhere;       /* it has a size, but no data */
         bool under_lock;      /* see store_put_under_lock() */
+        bool direct;          /* see store_put_set_direct(); false again once `writer` was told */
         bool lost;            /* its disk has failed, or the commit has taken its files */
         atomic_int holds;     /* see put_hold.h */
         void *ext;          /* of parts and appends */

@@ -47,4 +47,14 @@ struct read_buffer {
 MUST_CHECK struct err *content_collect(struct content *c, uint64_t offset, uint64_t length,
                                        struct read_buffer buffer, char **ret_data);
 
+/* Whether uncached ranges may be read into buffers at all. */
+bool content_bypasses_cache(const struct content *c);
+/* For a short range whose CRC32C the caller knows: only its own pages have to be read, instead of its
+ * blocks. Returns the size of the buffer for that. 0: use content_request(). */
+size_t content_request_summed(struct content *c, uint64_t offset, uint64_t length);
+/* Reads and checks such a range, and returns its first byte in the buffer. Null: read it like any
+ * other, which reports damage or finds another copy. */
+char *content_collect_summed(struct content *c, uint64_t offset, uint64_t length, uint32_t crc32c,
+                             struct read_buffer buffer);
+
 #endif

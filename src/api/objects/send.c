@@ -5,9 +5,9 @@
 #include "api/objects/objects.h"
 #include "api/request/loop.h"
 #include "api/request/request.h"
-#include "meta/hub.h"
 #include "os/bulk.h"
 #include "os/file.h"
+#include "store/large_read.h"
 #include "store/read_ahead.h"
 
 struct err *api__object_body(struct http_req *rq, struct http_resp *rs, struct content *c,
@@ -50,6 +50,7 @@ struct reading {
         struct flow_object object;
         uint64_t at, end;
         struct read_ahead ahead;
+        struct large_read *large; /* may be null */
         struct body_part part;
         struct buf piece;
 };
@@ -70,24 +71,15 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
         return NULL;
 }
 
-#define VERIFY_STEP ((uint64_t)4 << 20)
-
-/* Verifies the next bytes of a stored object, which its later readers then need not do. fd -1: they must be read. */
-static struct body_part verified_part(struct reading *v)
+/* The next bytes of a stored object. With neither a file nor memory, they must be read, as must all later ones. */
+static struct body_part stored_part(struct reading *v)
 {
-        AUTO_ARENA struct arena a;
-        struct content *c = v->object.content;
-        uint64_t n = MIN(VERIFY_STEP, v->end - v->at);
-        const struct content_part *parts = NULL;
-        unsigned count = 0;
-        arena_init(&a, 256, 0);
-        content_read_ahead(c, &v->ahead, v->at);
-        AUTO_ERR struct err *e = content_is_streamed(c) ? NULL : content_verify(c, v->at, n);
-        if (e == NULL && content_range_ready(c, v->at, n))
-                e = content_parts(c, v->at, n, &a, &parts, &count);
-        if (e != NULL || count == 0)
-                return (struct body_part){ .fd = -1 };
-        return (struct body_part){ parts[0].fd, parts[0].offset, parts[0].length, NULL };
+        struct large_piece x;
+        if (v->large != NULL && large_read_next(v->large, &x))
+                return (struct body_part){ x.file.fd, x.file.offset, x.file.length, x.mem };
+        large_read_free(v->large);
+        v->large = NULL;
+        return (struct body_part){ .fd = -1 };
 }
 
 /* The next bytes of one on its way here leave from the file into which they come, but for the last ones. */
@@ -102,8 +94,8 @@ static struct err *follow_next(void *arg, const struct body_part **ret, unsigned
 {
         struct reading *v = arg;
         bool end;
-        v->part = v->object.content != NULL ? verified_part(v) : arrived_part(v);
-        if (v->part.fd >= 0) {
+        v->part = v->object.content != NULL ? stored_part(v) : arrived_part(v);
+        if (v->part.fd >= 0 || v->part.mem != NULL) {
                 v->at += (uint64_t)v->part.length;
         } else {
                 buf_clear(&v->piece);
@@ -119,6 +111,7 @@ static void read_release(void *arg)
 {
         struct reading *v = arg;
         buf_fini(&v->piece);
+        large_read_free(v->large);
         flow_object_close(&v->object);
 }
 
@@ -130,8 +123,9 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
         *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT };
-        /* Many machines read the same large files of a hub, so verifying them once pays. */
-        if (flow_object_reader(o).ops->file != NULL || (o->content != NULL && r->bucket != NULL && bck_is_hub(&r->bucket->bck)))
+        if (o->content != NULL && length > OBJECT_VERIFY_AT_ONCE) /* TLS would copy from a descriptor a second time */
+                v->large = large_read_new(o->content, offset, v->end, !r->rq->secure && !r->internal);
+        if (v->large != NULL || flow_object_reader(o).ops->file != NULL)
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);
         else
                 http_resp_gen(r->rs, read_next, (int64_t)length, read_release, v);

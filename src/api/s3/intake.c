@@ -7,6 +7,7 @@
 #include "flow/object/writer.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "store/put_direct.h"
 #include "store/put_hold.h"
 #include "store/unstored.h"
 
@@ -35,6 +36,8 @@ void s3_intake_begin(struct s3_intake *in, const struct api_req *r, const struct
         bool late = in->promised == NULL && !in->skips_md5 && put != NULL && rules->length >= LATE_LEAST &&
                     rules->length <= LATE_MOST && has_company(r->api);
         in->sums = late ? &r->api->s3_sums : NULL;
+        if (late) /* the MD5 is computed from the page cache */
+                store_put_set_direct(put, false);
         in->sink = sink;
         in->arg = arg;
 }

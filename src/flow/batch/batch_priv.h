@@ -34,6 +34,8 @@ struct batch_entry {
         bool unpacked;               /* a member that does not lie in its shard as it is: read by `member` when it is due */
         uint32_t room;               /* the bytes that it needs in a window, until it was read; 0: none */
         bool gathered;               /* a window's helper reads it by a reader of its own, from slices or ciphertext */
+        bool summed;                 /* a member whose CRC32C is known: see content_request_summed() */
+        uint32_t crc32c;
         uint64_t member_at;          /* then: where it begins in its shard, if it is a member */
         char *mem;                   /* its place in the window; once read, its first byte */
         uint64_t offset, size;       /* the range that was asked for */

@@ -16,6 +16,7 @@
 #define HOLD_BYTES ((size_t)16 << 20)
 #define VERIFY_STEP ((uint64_t)4 << 20)
 #define REQUESTED_MAX ((uint64_t)32 << 20) /* read ahead for the items that are not due yet */
+#define NEIGHBOR_MAX ((uint64_t)64 * 1024)
 #define JOIN_MAX ((uint64_t)32 * 1024)
 
 /* The content that has the object's stored bytes, if it is on this node. */
@@ -29,6 +30,20 @@ static size_t bytes_held(const struct flow_object *o)
         return stored_content(o) ? content_mem(stored_content(o)).n : 0;
 }
 
+/* Members in the order of their shard share its blocks, which then take fewer reads. */
+static bool follows_closely(const struct flow_batch *b, const struct batch_entry *x)
+{
+        return x > b->entries && x[-1].content == x->content && x->offset - x[-1].offset <= NEIGHBOR_MAX;
+}
+
+/* The room that an item needs in a window. 0: the store has started to read it into the page cache. */
+static size_t request_stored(const struct flow_batch *b, struct batch_entry *x)
+{
+        size_t room = x->summed && !follows_closely(b, x) ? content_request_summed(x->content, x->offset, x->size) : 0;
+        x->summed = room > 0;
+        return x->summed ? room : content_request(x->content, &x->ahead, x->offset);
+}
+
 /* Starts the disk reads of an item. Ciphertext is at almost the same offsets as its plaintext. */
 static void request(struct flow_batch *b, struct batch_entry *x)
 {
@@ -37,7 +52,7 @@ static void request(struct flow_batch *b, struct batch_entry *x)
                 return;
         x->ahead.end = x->offset + x->size;
         if (x->content && !b->window.refused)
-                flow__batch_window_expect(b, x, content_request(c, &x->ahead, x->offset));
+                flow__batch_window_expect(b, x, request_stored(b, x));
         else
                 content_read_ahead(c, &x->ahead, x->offset);
         x->requested = x->room > 0 ? 0 : (uint32_t)MIN(x->size, READ_AHEAD_WINDOW);
@@ -97,6 +112,7 @@ static struct err *find(struct flow_batch *b, const struct flow_batch_item *it, 
         }
         x->unpacked = !ret->content && !ret->reader.ops;
         x->offset = at + offset;
+        x->summed = x->summed && size == all;
         return NULL;
 }
 

@@ -96,6 +96,10 @@ static struct err *gather_member(const struct flow_batch *b, unsigned i)
 static struct err *read_entry(struct flow_batch *b, unsigned i)
 {
         struct batch_entry *x = &b->entries[i];
+        if (x->content && x->summed) {
+                x->mem = content_collect_summed(x->content, x->offset, x->size, x->crc32c, (struct read_buffer){ x->mem, x->room });
+                return NULL;
+        }
         if (x->content)
                 return content_collect(x->content, x->offset, x->size, (struct read_buffer){ x->mem, x->room }, &x->mem);
         return x->unpacked ? gather_member(b, i) : gather(&(struct flow_object){ .reader = x->reader }, x->offset, x);

@@ -6,6 +6,7 @@
 #include "meta/name.h"
 #include "store/chunks.h"
 #include "store/headroom.h"
+#include "store/put_direct.h"
 
 void flow__layout_ref_encode(const struct layout_ref *ref, struct buf *b)
 {
@@ -44,7 +45,9 @@ struct err *flow__slice_begin(struct node *n, uint64_t bid, const struct layout_
         struct obj_key key = flow__slice_key(bid, ref, memory);
         if (moves)
                 TRY(store_admit_move(n->store, &key, size));
-        return store_put_begin(n->store, &key, (int64_t)size, ret);
+        TRY(store_put_begin(n->store, &key, (int64_t)size, ret));
+        store_put_set_direct(*ret, true);
+        return NULL;
 }
 
 struct err *flow__slice_commit(struct node *n, struct put *put, unsigned index, uint64_t epoch)

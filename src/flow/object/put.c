@@ -154,6 +154,7 @@ static struct err *begin_data(struct flow_put *p, bool streams)
         if (p->o.size > 0 && !p->o.moves) /* else a client sends much for nothing */
                 TRY(flow__room_check(p->node, b, key.name, (uint64_t)p->o.size));
         TRY(flow__object_err(flow__store_put_begin(p->node, &key, p->o.size, &p->put), b, key.name));
+        flow__choose_direct(p->node, b, p->put);
         if (may_stream(&p->o))
                 flow__keep_for_resend(p->node, b, p->put);
         return NULL;

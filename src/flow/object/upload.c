@@ -177,6 +177,7 @@ struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struc
                 TRY(flow__room_check(n, b, name, (uint64_t)size_hint));
         TRY(u.replicated ? flow__upload_part_new(&u.record, part, size_hint, &p)
                          : store_upload_part_begin(n->store, &u.key, u.id, part, size_hint, &p.put));
+        flow__choose_direct(n, b, p.put);
         if (u.replicated)
                 flow__keep_for_resend(n, b, p.put);
         p.counted.node = n;

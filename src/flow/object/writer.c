@@ -20,6 +20,7 @@
 #include "os/backoff.h"
 #include "os/clock.h"
 #include "s3/seal.h"
+#include "store/put_direct.h"
 #include "store/put_hold.h"
 #include "store/unstored.h"
 
@@ -57,6 +58,14 @@ static uint64_t small_max(const struct node *n)
 static uint64_t unstreamed_max(const struct node *n)
 {
         return 8 * small_max(n);
+}
+
+void flow__choose_direct(struct node *n, const struct bucket *b, struct put *put)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        bool stays_here =
+                flow__commits_in_place(b) && (b->props.redundancy < 2 || s->placement.n < 2);
+        store_put_set_direct(put, stays_here && !b->props.fast);
 }
 
 void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put)
@@ -155,6 +164,8 @@ static struct err *begin_copies(struct flow_stream *x, const struct bucket *into
                         buf_printf(&x->holders, "%s,", p->ids[h.at[i]]);
         }
         TRY(buf_err(&x->holders));
+        if (x->chain.put != NULL)
+                store_put_set_direct(x->chain.put, true);
         flow__chain_connect(&x->chain, &key, buf_str(&x->holders));
         return check_owner_has_copy(x);
 }

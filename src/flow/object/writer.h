@@ -36,6 +36,8 @@ MUST_CHECK struct err *flow__writer_resend(struct node *n, const struct write_pl
                                            struct arena *a);
 /* Frees it. Data that has reached its end stays until the owner releases it. Null is fine. */
 void flow__writer_free(struct flow_stream *x);
+/* Has a new put bypass the page cache, unless its bucket is `fast` or its commit sends the data elsewhere. */
+void flow__choose_direct(struct node *n, const struct bucket *b, struct put *put);
 /* Keeps a new put that is too short for a stream in memory, so that it can be resent if its disk fails. */
 void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put);
 /* Takes the result of the commit of `kept`, which may be null. NOT_OWNER: nothing was stored, and it can be resent. */

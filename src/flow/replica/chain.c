@@ -10,6 +10,7 @@
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/sysinfo.h"
+#include "store/put_direct.h"
 
 #define SLOTS_MAX UINT64_C(128) /* half of the workers for other nodes' calls */
 #define MEMORY_PER_SLOT (UINT64_C(32) << 20)
@@ -179,6 +180,7 @@ static struct err *do_stage(struct rpc_req *rq)
         };
         h->chain = (struct chain){ .node = n, .ticket = ticket, .size = size };
         TRY(store_put_begin(n->store, &key, (int64_t)size, &h->chain.put));
+        store_put_set_direct(h->chain.put, true);
         h->has_slot = next.n > 0 && flow__stream_slot_take(n);
         if (h->has_slot)
                 flow__chain_connect(&h->chain, &key, next);

@@ -10,6 +10,7 @@ struct chunk_plan {
         int64_t size;  /* of the data, or -1 */
         unsigned turn; /* see joined_choose() */
         bool spreads;
+        bool direct;    /* see store_put_set_direct() */
         bool overflows; /* the first chunk ends at `from`, because its disk is nearly full */
 };
 /* Asks the hook, if there is one. */

@@ -141,7 +141,10 @@ static struct err *begin_chunk(struct chunk_writer *w)
         w->disk = joined_choose(w->into, w->home,
                                 w->plan.size < 0 ? MIN(w->size, ROOM_UNKNOWN) : w->size,
                                 w->plan.turn);
-        return blame(w->disk, joined_create(w->home, w->disk, w->size, &w->file));
+        TRY(blame(w->disk, joined_create(w->home, w->disk, w->size, &w->file)));
+        if (w->plan.direct)
+                disk_writer_go_direct(w->disk, w->file, (int64_t)w->size);
+        return NULL;
 }
 
 static struct err *write_chunks(struct chunk_writer *w, struct str data, bool under_lock)

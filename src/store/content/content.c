@@ -4,7 +4,8 @@
  * checksums are computed; then the footer, the name, one fdatasync of the file and one fsync of the directory. The name
  * comes before the sync on purpose: the file system's commit of the file then covers the name too, and the second sync
  * finds nothing left to do. A power cut in between leaves a named file with anything in it, which no record mentions:
- * garbage. Files that outlive requests are suspended and resumed by resume.c.
+ * garbage. Files that outlive requests are suspended and resumed by resume.c. Large files can bypass the page cache
+ * (direct_writer.h).
  *
  * Failures: an error of write or sync breaks the writer for good (the kernel may have dropped the pages); the file is
  * then dropped, or, when it was kept before, left to be cut back by the next resume. */
@@ -16,6 +17,7 @@
 #include "os/random.h"
 #include "os/trace.h"
 #include "store/content/content_priv.h"
+#include "store/content/direct_writer.h"
 
 enum {
         PIECE = CONTENT_PIECE,
@@ -30,6 +32,7 @@ uint64_t content_writer_size(const struct content_writer *w)
 
 int content_writer_file(const struct content_writer *w, uint64_t *ret_size)
 {
+        ASSERT(!w->direct);
         *ret_size = w->written;
         return w->fd;
 }
@@ -41,6 +44,7 @@ struct content_id content_writer_id(const struct content_writer *w)
 
 void content__writer_free(struct content_writer *w)
 {
+        direct_writer_free(w->direct);
         cleanup_fd(&w->fd);
         buf_fini(&w->sums);
         free(w->piece);
@@ -129,6 +133,12 @@ struct err *content_writer_new_at(struct content_dir *d, struct content_id place
         return NULL;
 }
 
+void content_writer_go_direct(struct content_writer *w, struct buffers *buffers, struct pool *helpers, int64_t size_hint)
+{
+        if (!w->direct)
+                w->direct = direct_writer_new(w->fd, buffers, helpers, size_hint);
+}
+
 /* ---- writing ---- */
 
 /* Takes bytes into the checksums. They follow `written` and what of the buffer was summed before: `at` is their place
@@ -151,19 +161,29 @@ static void sum(struct content_writer *w, uint64_t at, const char *p, size_t n)
 
 void content_writer_write_back(struct content_writer *w)
 {
+        if (w->direct)
+                direct_writer_start(w->direct);
         if (w->written > w->hinted)
                 file_writeback_hint(w->fd, (int64_t)w->hinted, (int64_t)(w->written - w->hinted));
         w->hinted = MAX(w->hinted, w->written);
 }
 
+static struct err *break_on(struct content_writer *w, struct err *e)
+{
+        if (e)
+                w->broken = true;
+        return e;
+}
+
+static struct err *flush_direct(struct content_writer *w)
+{
+        return w->direct ? break_on(w, direct_writer_flush(w->direct)) : NULL;
+}
+
 static struct err *put_out(struct content_writer *w, const char *p, size_t n)
 {
-        struct err *e = file_pwrite_full(w->fd, p, n, (int64_t)w->written);
-
-        if (e) {
-                w->broken = true;
-                return e;
-        }
+        TRY(flush_direct(w));
+        TRY(break_on(w, file_pwrite_full(w->fd, p, n, (int64_t)w->written)));
         w->written += n;
         if (w->written >= w->hinted + WRITEBACK)
                 content_writer_write_back(w);
@@ -173,7 +193,7 @@ static struct err *put_out(struct content_writer *w, const char *p, size_t n)
 struct err *content__writer_flush(struct content_writer *w)
 {
         if (w->fill == 0)
-                return NULL;
+                return flush_direct(w);
         TRY(put_out(w, w->piece, w->fill));
         w->fill = 0;
         return NULL;
@@ -214,7 +234,12 @@ struct err *content_writer_write(struct content_writer *w, const void *p, size_t
         while (n > 0) {
                 size_t taken = 0;
 
-                if (w->fill == 0 && n >= PIECE && w->written % CONTENT_BLOCK == 0) {
+                if (w->direct && w->fill == 0)
+                        TRY(break_on(w, direct_writer_append(w->direct, w->written, at, n, &taken)));
+                if (taken > 0) {
+                        sum(w, w->written, at, taken);
+                        w->written += taken;
+                } else if (w->fill == 0 && n >= PIECE && w->written % CONTENT_BLOCK == 0) {
                         taken = PIECE;
                         sum(w, w->written, at, taken);
                         TRY(put_out(w, at, taken));
@@ -285,6 +310,8 @@ static struct err *finish(struct content_writer *w, struct str self, bool fast)
         if (w->broken)
                 return err_new(ERR_IO, "an earlier write to this data file failed");
         TRY(write_footer(w, self));
+        if (w->direct)
+                TRY(direct_writer_trim(w->direct, w->written));
         content__path(w->id, "", path);
         content__name(w->id, name);
         /* What was kept was acknowledged: it may lose its name in work/ only when it is whole. */

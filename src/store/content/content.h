@@ -109,6 +109,14 @@ MUST_CHECK struct err *content_file_verify(struct content_file *f, uint64_t offs
 MUST_CHECK struct err *content_file_read(struct content_file *f, uint64_t offset, void *p, size_t n);
 /* Opens a file of this size, reads as content_file_read(), and closes it. With p null, it only verifies. */
 MUST_CHECK struct err *content_read_once(struct content_dir *d, struct content_id id, uint64_t size, uint64_t offset, void *p, size_t n);
+/* Checks whole blocks that the caller has read from the descriptor. The file's last block may be short. */
+MUST_CHECK struct err *content_file_check(struct content_file *f, uint64_t offset, const char *p, size_t n);
+/* Reads exactly n bytes past the page cache, for a caller that has its own checksum. See file_read_direct(). */
+MUST_CHECK struct err *content_file_read_unchecked(struct content_file *f, uint64_t offset, char *to, size_t n);
+/* Gives those reads a second descriptor, until the file is closed. False: this call has not opened one. */
+bool content_file_open_direct(struct content_file *f);
+/* Whether the file has that descriptor. */
+bool content_file_has_direct(const struct content_file *f);
 /* Whether not even the footer has been read. */
 bool content_file_is_unread(const struct content_file *f);
 /* The memory that content_file_pass() takes for a range. 0: the page cache has the range. */

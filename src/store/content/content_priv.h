@@ -40,6 +40,7 @@ struct content_writer {
         bool broken;      /* a write failed */
         uint64_t written; /* bytes in the file; the buffer follows */
         uint64_t hinted;  /* write-back was asked for up to here */
+        struct direct_writer *direct; /* may be null; `written` includes what it has not written yet */
         char *piece;      /* made when first needed */
         size_t fill, cap;
         uint32_t crc;     /* of the last, partial block */

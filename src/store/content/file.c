@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "os/bulk.h"
 #include "os/cached.h"
+#include "os/large_io.h"
 #include "store/content/content_priv.h"
 
 enum {
@@ -23,6 +24,7 @@ struct content_file {
         struct content_io io; /* a copy, because the file can outlive its directory */
         struct content_id id;
         int fd;
+        _Atomic int direct_fd; /* -1, or the same file with O_DIRECT; set once */
         uint64_t size;
         struct timespec modified; /* when it was opened */
         size_t footer_n;
@@ -149,7 +151,7 @@ struct err *content_file_open_as(struct content_dir *d, struct content_id id, ui
 
         if (!f)
                 return err_static(ERR_NO_MEMORY);
-        *f = (struct content_file){ .dir = d, .io = d->io, .id = id, .fd = -1, .size = size };
+        *f = (struct content_file){ .dir = d, .io = d->io, .id = id, .fd = -1, .direct_fd = -1, .size = size };
         e = in_its_file(f, open_file(f, how));
         if (e)
                 content_file_close(f);
@@ -186,6 +188,7 @@ void content_file_close(struct content_file *f)
         if (!f)
                 return;
         cleanup_fd(&f->fd);
+        cleanup_fd(&(int){ atomic_load(&f->direct_fd) });
         free(atomic_load(&f->footer));
         free(f);
 }
@@ -334,6 +337,38 @@ struct err *content_read_once(struct content_dir *d, struct content_id id, uint6
         return e;
 }
 
+struct err *content_file_check(struct content_file *f, uint64_t offset, const char *p, size_t n)
+{
+        ASSERT(in_file(f, offset, n) && offset % CONTENT_BLOCK == 0);
+        TRY(need_footer(f));
+        return check_blocks(f, atomic_load(&f->footer), offset / CONTENT_BLOCK, p, n);
+}
+
+bool content_file_has_direct(const struct content_file *f)
+{
+        return atomic_load(&f->direct_fd) >= 0;
+}
+
+bool content_file_open_direct(struct content_file *f)
+{
+        int fd = large_io_reopen(f->fd), none = -1;
+        if (fd >= 0 && atomic_compare_exchange_strong(&f->direct_fd, &none, fd))
+                return true;
+        cleanup_fd(&fd);
+        return false;
+}
+
+static struct err *read_direct(const struct content_file *f, int fd, uint64_t offset, char *to, size_t n)
+{
+        return in_its_file(f, f->io.read_direct ? f->io.read_direct(f->io.arg, fd, to, n, (int64_t)offset)
+                                                : file_read_direct(fd, to, n, (int64_t)offset));
+}
+
+struct err *content_file_read_unchecked(struct content_file *f, uint64_t offset, char *to, size_t n)
+{
+        return read_direct(f, content_file_has_direct(f) ? atomic_load(&f->direct_fd) : f->fd, offset, to, n);
+}
+
 bool content_file_is_unread(const struct content_file *f)
 {
         return !atomic_load(&f->footer);
@@ -360,9 +395,7 @@ struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t 
         ASSERT(in_file(f, offset, length));
         if (keep)
                 start_reading(f, from, n);
-        TRY(in_its_file(f, keep                ? read_at(f, to, n, (int64_t)from)
-                           : f->io.read_direct ? f->io.read_direct(f->io.arg, f->fd, to, n, (int64_t)from)
-                                               : file_read_direct(f->fd, to, n, (int64_t)from)));
+        TRY(keep ? in_its_file(f, read_at(f, to, n, (int64_t)from)) : read_direct(f, f->fd, from, to, n));
         TRY(n > data ? in_its_file(f, check_footer(f, to + data)) : need_footer(f));
         return check_blocks(f, n > data ? to + data : atomic_load(&f->footer), from / CONTENT_BLOCK, to, data);
 }

@@ -1,7 +1,9 @@
 /* store/disks/calls.c: see calls.h. */
 #include "store/disks/calls.h"
 
+#include "store/content/direct_writer.h"
 #include "store/disks/handover.h"
+#include "store/put_direct.h"
 
 #define COPY_PIECE ((uint64_t)1 << 20)
 
@@ -111,6 +113,18 @@ struct err *disk_writer_new_at(struct mountpath *mp, struct content_id place, in
         TRY(run(&c));
         *ret = c.writer;
         return NULL;
+}
+
+/* What a direct writer allocates ahead of its data is taken from the disk's credit. */
+void disk_writer_go_direct(struct mountpath *mp, struct content_writer *w, int64_t size)
+{
+        uint64_t ahead =
+                size < 0 ? DIRECT_ALLOCATE_STEP : MIN((uint64_t)size, DIRECT_ALLOCATE_STEP);
+        if (ahead < STORE_DIRECT_MIN ||
+            atomic_load(&mp->credit) < 2 * (int64_t)DIRECT_ALLOCATE_STEP)
+                return;
+        atomic_fetch_sub(&mp->credit, (int64_t)ahead);
+        content_writer_go_direct(w, mp->store->buffers, mp->store->helpers, size);
 }
 
 struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w, struct str data)

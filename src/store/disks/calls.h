@@ -14,6 +14,8 @@ MUST_CHECK struct err *disk_writer_new(struct mountpath *mp, int64_t size_hint,
 /* See content_writer_new_at(). */
 MUST_CHECK struct err *disk_writer_new_at(struct mountpath *mp, struct content_id place,
                                           int64_t size_hint, struct content_writer **ret);
+/* Has a writer bypass the page cache, unless the file is small or the disk is nearly full. size: -1 if unknown. */
+void disk_writer_go_direct(struct mountpath *mp, struct content_writer *w, int64_t size);
 /* See content_writer_write(). Copies the data. *w becomes null if the helper keeps the writer. */
 MUST_CHECK struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w,
                                          struct str data);

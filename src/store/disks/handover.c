@@ -12,10 +12,11 @@
 struct handover {
         struct pool_task task;
         struct err *err;
-        struct mutex lock; /* guards done and abandoned */
+        struct mutex lock; /* guards done, abandoned and stuck */
         struct cond ended;
         bool done;
         bool abandoned;         /* the helper frees the handover */
+        bool stuck;             /* it counts in stuck_calls() */
         struct disk_call *call; /* stored behind this struct, and followed by its bytes */
 };
 
@@ -42,7 +43,6 @@ static _Atomic unsigned *stuck_calls(const struct disk_call *c)
 
 static void handover_free(struct handover *h)
 {
-        atomic_fetch_sub(&h->call->mp->users, 1);
         cond_fini(&h->ended);
         mutex_fini(&h->lock);
         free(h);
@@ -55,7 +55,9 @@ static void help(struct pool_task *task)
         is_helper = true;
         h->err = c->perform(c);
         mutex_lock(&h->lock);
-        bool abandoned = h->abandoned;
+        bool abandoned = h->abandoned, stuck = h->stuck;
+        if (!abandoned) /* a result that nobody collects yet must not keep the disk in service */
+                atomic_fetch_sub(&c->mp->users, 1);
         h->done = true;
         cond_signal(&h->ended);
         mutex_unlock(&h->lock);
@@ -63,12 +65,12 @@ static void help(struct pool_task *task)
                 return;
         c->discard(c, h->err == NULL);
         err_free(h->err);
-        atomic_fetch_sub(stuck_calls(c), 1);
+        atomic_fetch_sub(stuck_calls(c), stuck);
+        atomic_fetch_sub(&c->mp->users, 1);
         handover_free(h);
 }
 
-/* Null: the caller performs the call itself. */
-static struct handover *hand_over(const struct disk_call *c, size_t size)
+struct handover *disk_start(const struct disk_call *c, size_t size)
 {
         struct handover *h = malloc(sizeof(*h) + size + c->bytes.n);
         if (h == NULL)
@@ -82,6 +84,7 @@ static struct handover *hand_over(const struct disk_call *c, size_t size)
         atomic_fetch_add(&c->mp->users, 1); /* also if it is closing: the caller keeps it open */
         if (pool_submit(c->mp->store->helpers, POOL_UPLOAD, &h->task))
                 return h;
+        atomic_fetch_sub(&c->mp->users, 1);
         handover_free(h);
         return NULL;
 }
@@ -94,12 +97,13 @@ static bool is_hopeless(const struct disk_call *c, int64_t waited_ns)
 }
 
 /* False: the call was abandoned. Counts its waits, so that a pause of the process is no hang. */
-static bool await(struct handover *h, const struct disk_call *c)
+static bool await(struct handover *h, const struct disk_call *c, bool may_leave)
 {
         LOCK_SCOPE(&h->lock);
-        for (int64_t waited_ns = 0; !h->done && !is_hopeless(c, waited_ns); waited_ns += LOOK_NS)
+        for (int64_t waited_ns = 0; !h->done && !(may_leave && is_hopeless(c, waited_ns));
+             waited_ns += LOOK_NS)
                 (void)cond_wait_until(&h->ended, &h->lock, clock_mono_ns() + LOOK_NS);
-        h->abandoned = !h->done;
+        h->abandoned = h->stuck = !h->done;
         if (h->abandoned)
                 atomic_fetch_add(stuck_calls(c), 1);
         return h->done;
@@ -111,17 +115,10 @@ struct err *disk_hung(const struct mountpath *mp)
                        mp->store->target_id);
 }
 
-struct err *disk_run(struct disk_call *c, size_t size)
+static struct err *collect(struct handover *h, struct disk_call *c, size_t size, bool may_leave)
 {
-        if (!disk_hands_over(c->mp))
-                return c->perform(c);
-        if (!c->must_run && (atomic_load(stuck_calls(c)) > 0 || is_hopeless(c, 0)))
-                return disk_hung(c->mp);
-        struct handover *h = hand_over(c, size);
-        if (h == NULL)
-                return c->perform(c);
         struct trace_span span = trace_begin();
-        c->abandoned = !await(h, c);
+        c->abandoned = !await(h, c, may_leave);
         struct err *e = c->abandoned ? disk_hung(c->mp) : h->err;
         trace_end_step(&span, c->step, e);
         if (!c->abandoned) {
@@ -130,4 +127,33 @@ struct err *disk_run(struct disk_call *c, size_t size)
                 handover_free(h);
         }
         return e;
+}
+
+struct err *disk_run(struct disk_call *c, size_t size)
+{
+        if (!disk_hands_over(c->mp))
+                return c->perform(c);
+        if (!c->must_run && (atomic_load(stuck_calls(c)) > 0 || is_hopeless(c, 0)))
+                return disk_hung(c->mp);
+        struct handover *h = disk_start(c, size);
+        return h != NULL ? collect(h, c, size, true) : c->perform(c);
+}
+
+struct err *disk_finish(struct handover *h, struct disk_call *c, size_t size)
+{
+        *c = *h->call; /* the helper changes only what follows this struct */
+        return collect(h, c, size, disk_hands_over(c->mp));
+}
+
+void disk_forget(struct handover *h)
+{
+        mutex_lock(&h->lock);
+        bool done = h->done;
+        h->abandoned = true;
+        mutex_unlock(&h->lock);
+        if (!done)
+                return;
+        h->call->discard(h->call, h->err == NULL);
+        err_free(h->err);
+        handover_free(h);
 }

@@ -36,4 +36,13 @@ MUST_CHECK struct err *disk_hung(const struct mountpath *mp);
  * until all abandoned calls have ended. */
 MUST_CHECK struct err *disk_run(struct disk_call *c, size_t size);
 
+struct handover;
+/* Starts a call on a helper, on any node. Null: that is impossible, and the call keeps what it owns. */
+struct handover *disk_start(const struct disk_call *c, size_t size);
+/* Waits for a started call as disk_run() does, and copies its struct to c. Of an abandoned call, only
+ * c->abandoned is valid. */
+MUST_CHECK struct err *disk_finish(struct handover *h, struct disk_call *c, size_t size);
+/* Has a started call discarded when it ends. It does not count as hung. Loops may call it. */
+void disk_forget(struct handover *h);
+
 #endif

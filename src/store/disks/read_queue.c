@@ -63,6 +63,19 @@ struct read_slot *read_queue_take(struct read_queue *q, uint64_t bytes,
         return slot;
 }
 
+struct read_slot *read_queue_take_spare(struct read_queue *q)
+{
+        unsigned nfree = 0;
+        LOCK_SCOPE(&q->large.lock);
+        LIST_FOREACH (at, &q->large.free)
+                nfree++;
+        if (nfree <= READ_LARGE_DEPTH / 2)
+                return NULL;
+        struct read_slot *slot = LIST_ENTRY(q->large.free.next, struct read_slot, link);
+        list_remove(&slot->link);
+        return slot;
+}
+
 void read_queue_give(struct read_slot *slot)
 {
         struct read_class *c = slot->of;

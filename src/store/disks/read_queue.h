@@ -49,6 +49,9 @@ void read_queue_fini(struct read_queue *q);
  * wait while *stuck is not 0. The caller holds no other slot. */
 struct read_slot *read_queue_take(struct read_queue *q, uint64_t bytes,
                                   const _Atomic unsigned *stuck);
+/* A slot for a large read that nobody waits for yet, or null. It leaves half of the slots to readers
+ * that wait, because only those notice a disk that hangs. The caller may hold other slots. */
+struct read_slot *read_queue_take_spare(struct read_queue *q);
 /* Returns a slot, whose `last` the caller has set. */
 void read_queue_give(struct read_slot *slot);
 

@@ -2,11 +2,15 @@
 #include "store/disks/reads.h"
 
 #include "os/cached.h"
-#include "store/disks/handover.h"
+#include "os/pool.h"
+#include "store/content/buffers.h"
 
 #define BATCH_ROWS_MIN 16u
 #define BATCH_ROWS_MAX 1024u
 #define BATCH_BYTES ((size_t)128 * 1024)
+
+/* How a range gets into the page cache. */
+enum load { LOAD_PAGES, LOAD_HUGE, LOAD_HUGE_AHEAD };
 
 /* The arguments and results of a read. It owns fd, aligned, value, out and rows. */
 struct read {
@@ -14,6 +18,7 @@ struct read {
         int dirfd, fd;
         int64_t offset, length;
         char *aligned;
+        enum load load;
         struct started_read previous; /* of its slot in the read queue */
         struct content_id id;
         struct err *(*read_self)(struct content_file *f, struct buf *b);
@@ -119,6 +124,35 @@ static void await_previous(struct mountpath *mp, const struct started_read *prev
         mountpath_leave(mp);
 }
 
+struct huge_load {
+        struct pool_task task;
+        int fd;
+        int64_t offset;
+};
+
+static void run_huge_load(struct pool_task *task)
+{
+        struct huge_load *l = CONTAINER_OF(task, struct huge_load, task);
+        large_io_load(l->fd, l->offset);
+        cleanup_fd(&l->fd);
+        free(l);
+}
+
+static bool start_huge_load(struct store *s, int fd, int64_t offset)
+{
+        struct huge_load *l = malloc(sizeof(*l));
+        if (l == NULL)
+                return false;
+        *l = (struct huge_load){ .task.run = run_huge_load,
+                                 .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0),
+                                 .offset = offset };
+        if (l->fd >= 0 && pool_submit(s->helpers, POOL_UPLOAD, &l->task))
+                return true;
+        cleanup_fd(&l->fd);
+        free(l);
+        return false;
+}
+
 /* Reads into r->aligned, or without that buffer starts a read into the page cache. Starting can
  * wait too, for the file's extents. */
 static struct err *perform_queued(void *call)
@@ -127,7 +161,10 @@ static struct err *perform_queued(void *call)
         await_previous(r->base.mp, &r->previous);
         if (r->aligned != NULL)
                 return file_read_direct(r->fd, r->aligned, (size_t)r->length, r->offset);
-        file_will_need(r->fd, r->offset, r->length);
+        if (r->load == LOAD_HUGE)
+                large_io_load(r->fd, r->offset);
+        else if (r->load == LOAD_PAGES || !start_huge_load(r->base.mp->store, r->fd, r->offset))
+                file_will_need(r->fd, r->offset, r->length);
         return NULL;
 }
 
@@ -149,8 +186,9 @@ static struct err *perform_on_helper(const struct read *borrowed)
         return e;
 }
 
-/* Every requested range reaches the disk here. With p null, it goes into the page cache. */
-static struct err *submit(struct mountpath *mp, int fd, struct started_read range, void *p)
+/* With p null, the range goes into the page cache. */
+static struct err *submit(struct mountpath *mp, int fd, struct started_read range, void *p,
+                          enum load load)
 {
         struct read_slot *slot =
                 read_queue_take(&mp->read_queue, (uint64_t)range.length, &mp->stuck_reads);
@@ -161,6 +199,7 @@ static struct err *submit(struct mountpath *mp, int fd, struct started_read rang
                           .offset = range.offset,
                           .length = range.length,
                           .aligned = p,
+                          .load = load,
                           .previous = slot->last };
         struct err *e = disk_hands_over(mp) ? perform_on_helper(&r) : perform_queued(&r);
         if (e == NULL)
@@ -171,7 +210,8 @@ static struct err *submit(struct mountpath *mp, int fd, struct started_read rang
 
 static struct err *read_direct(void *mp, int fd, void *p, size_t n, int64_t offset)
 {
-        return submit(mp, fd, (struct started_read){ .offset = offset, .length = (int64_t)n }, p);
+        return submit(mp, fd, (struct started_read){ .offset = offset, .length = (int64_t)n }, p,
+                      LOAD_PAGES);
 }
 
 static void will_need(void *mp, struct content_id id, int fd, int64_t offset, int64_t n)
@@ -179,7 +219,8 @@ static void will_need(void *mp, struct content_id id, int fd, int64_t offset, in
         AUTO_ERR struct err *e = NULL; /* the read reports a hang */
         for (int64_t done = 0, step; e == NULL && done < n; done += step) {
                 step = MIN(n - done, (int64_t)READ_LARGE_MAX);
-                e = submit(mp, fd, (struct started_read){ id, offset + done, step }, NULL);
+                e = submit(mp, fd, (struct started_read){ id, offset + done, step }, NULL,
+                           LOAD_PAGES);
         }
 }
 
@@ -187,6 +228,80 @@ void disk_guard_files(struct mountpath *mp)
 {
         struct content_io io = { open_file, read_file, read_direct, will_need, mp };
         content_dir_read_by(mp->contents, io);
+}
+
+void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset, bool ahead)
+{
+        const struct started_read range = { id, (int64_t)offset, (int64_t)LARGE_IO_SIZE };
+        err_free(submit(mp, fd, range, NULL, ahead ? LOAD_HUGE_AHEAD : LOAD_HUGE));
+}
+
+/* It owns its slot and descriptor until it has run, and its buffer. */
+struct buffer_read {
+        struct disk_call base;
+        struct read_slot *slot;
+        int fd;
+        int64_t offset;
+        size_t n;
+        char *buffer;
+};
+
+static struct err *perform_buffer_read(void *call)
+{
+        struct buffer_read *r = call;
+        await_previous(r->base.mp, &r->slot->last);
+        struct err *e = file_read_direct(r->fd, r->buffer, r->n, r->offset);
+        r->slot->last.length = 0;
+        read_queue_give(r->slot);
+        cleanup_fd(&r->fd);
+        return e;
+}
+
+static void discard_buffer_read(void *call, bool succeeded)
+{
+        struct buffer_read *r = call;
+        (void)succeeded;
+        buffers_give(r->base.mp->store->buffers, r->buffer);
+}
+
+struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, size_t n,
+                                 bool ahead)
+{
+        ASSERT(n <= LARGE_IO_SIZE && offset % FILE_ALIGN == 0);
+        if (atomic_load(&mp->stuck_reads) > 0)
+                return NULL;
+        struct buffer_read r = { .base = { .mp = mp,
+                                           .perform = perform_buffer_read,
+                                           .discard = discard_buffer_read,
+                                           .step = "disk wait",
+                                           .reads = true },
+                                 .slot = ahead ? read_queue_take_spare(&mp->read_queue)
+                                               : read_queue_take(&mp->read_queue, n,
+                                                                 &mp->stuck_reads),
+                                 .offset = (int64_t)offset,
+                                 .n = n };
+        if (r.slot == NULL)
+                return NULL;
+        r.buffer = buffers_take(mp->store->buffers);
+        r.fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+        struct handover *h = r.buffer != NULL && r.fd >= 0 ? disk_start(&r.base, sizeof(r)) : NULL;
+        if (h == NULL) {
+                read_queue_give(r.slot);
+                cleanup_fd(&r.fd);
+                discard_buffer_read(&r, false);
+        }
+        return h;
+}
+
+struct err *disk_read_finish(struct handover *h, char **ret_buffer)
+{
+        struct buffer_read r = { .fd = -1 };
+        struct err *e = disk_finish(h, &r.base, sizeof(r));
+        if (e == NULL)
+                *ret_buffer = r.buffer;
+        else if (!r.base.abandoned)
+                discard_buffer_read(&r, false);
+        return e;
 }
 
 static struct err *perform_self(void *call)

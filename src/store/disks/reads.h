@@ -5,10 +5,20 @@
 #ifndef ORLOP_STORE_DISKS_READS_H
 #define ORLOP_STORE_DISKS_READS_H
 
-#include "store/engine.h"
+#include "store/disks/handover.h"
 
 /* Makes all opens and reads of the mountpath's finished data files behave in this way. */
 void disk_guard_files(struct mountpath *mp);
+/* Reads one huge page of a data file into the page cache (large_io_load()). With `ahead`, a helper
+ * waits for it. Errors show when the bytes are read. */
+void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset,
+                    bool ahead);
+/* Starts a direct read into one of the store's buffers. Null: that is impossible now. With `ahead`, it
+ * waits for no slot. End it with disk_read_finish() or disk_forget(), which need no mountpath. */
+struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, size_t n,
+                                 bool ahead);
+/* Waits for such a read. On success, the caller owns the buffer. */
+MUST_CHECK struct err *disk_read_finish(struct handover *h, char **ret_buffer);
 /* Appends the self-description of a data file to b. `read` is content_file_self() or
  * content_file_self_for_copy(). */
 MUST_CHECK struct err *disk_read_self(struct mountpath *mp, struct content_id id,

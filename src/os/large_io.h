@@ -1,0 +1,26 @@
+/* os/large_io.h: file calls that move megabytes with little work for each page.
+ * Each has a fallback for kernels and file systems that lack its feature. Threads: workers. */
+#ifndef ORLOP_OS_LARGE_IO_H
+#define ORLOP_OS_LARGE_IO_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+#define LARGE_IO_SIZE ((size_t)2 << 20) /* a huge page, if pages have 4 KiB */
+
+/* As file_pwrite_full(), but whole multiples of FILE_ALIGN bypass the page cache if the file system
+ * allows that. p and offset are aligned to FILE_ALIGN. No other thread may read or write fd meanwhile.
+ * The data is durable only after file_datasync(). */
+MUST_CHECK struct err *large_io_write(int fd, const void *p, size_t n, int64_t offset);
+/* Opens the file of fd once more, for direct reads. -1: that is impossible. file_read_direct() does this
+ * for each read, unless it is given such a descriptor; it then has no fallback. */
+int large_io_reopen(int fd);
+/* As file_allocate(), for a range. */
+MUST_CHECK struct err *large_io_allocate(int fd, int64_t offset, int64_t n);
+/* As file_will_need() for LARGE_IO_SIZE bytes at a multiple of that size, but it asks for one huge
+ * page, and waits for the disk. The kernel may later read ahead from there, up to the file's end. */
+void large_io_load(int fd, int64_t offset);
+
+#endif

@@ -1,0 +1,174 @@
+/* store/content/direct_writer.c: see direct_writer.h. */
+#include "store/content/direct_writer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "os/file.h"
+#include "os/thread.h"
+
+/* A whole chunk fits, so that one upload keeps several disks busy. */
+#define QUEUE_MAX 4u
+
+struct piece {
+        char *p;
+        uint64_t offset;
+        size_t n;
+};
+
+struct direct_writer {
+        struct pool_task task;
+        struct buffers *buffers;
+        struct pool *helpers;
+        int fd;
+        uint64_t size; /* announced, or UINT64_MAX */
+
+        uint64_t allocated; /* this and `filling` belong to the caller */
+        struct piece filling;
+
+        struct mutex lock; /* guards the rest */
+        struct cond progress;
+        struct piece queue[QUEUE_MAX]; /* a ring; it is empty unless a thread is in write_queue() */
+        unsigned first, queued;
+        bool drops;      /* queued pieces are not written */
+        struct err *err; /* of a write, until it is reported */
+};
+
+/* The writer may be freed as soon as the lock is released with an empty queue. */
+static void write_queue(struct pool_task *task)
+{
+        struct direct_writer *d = CONTAINER_OF(task, struct direct_writer, task);
+        mutex_lock(&d->lock);
+        while (d->queued > 0) {
+                struct piece x = d->queue[d->first];
+                bool drops = d->drops;
+                mutex_unlock(&d->lock);
+                struct err *e = drops ? NULL : large_io_write(d->fd, x.p, x.n, (int64_t)x.offset);
+                buffers_give(d->buffers, x.p);
+                mutex_lock(&d->lock);
+                if (e != NULL) {
+                        d->err = e;
+                        d->drops = true;
+                }
+                d->first = (d->first + 1) % QUEUE_MAX;
+                d->queued--;
+                cond_signal(&d->progress);
+        }
+        mutex_unlock(&d->lock);
+}
+
+struct direct_writer *direct_writer_new(int fd, struct buffers *buffers, struct pool *helpers,
+                                        int64_t size_hint)
+{
+        struct direct_writer *d = malloc(sizeof(*d));
+        if (d == NULL)
+                return NULL;
+        *d = (struct direct_writer){ .task.run = write_queue,
+                                     .buffers = buffers,
+                                     .helpers = helpers,
+                                     .fd = fd,
+                                     .size = size_hint < 0 ? UINT64_MAX : (uint64_t)size_hint };
+        mutex_init(&d->lock, "direct writer", RANK_LEAF);
+        cond_init(&d->progress);
+        return d;
+}
+
+/* Queues the buffer that was being filled. True: the caller must have write_queue() called. */
+static bool enqueue(struct direct_writer *d)
+{
+        if (d->filling.p == NULL)
+                return false;
+        LOCK_SCOPE(&d->lock);
+        ASSERT(d->queued < QUEUE_MAX);
+        d->queue[(d->first + d->queued) % QUEUE_MAX] = d->filling;
+        d->filling = (struct piece){ .p = NULL };
+        return d->queued++ == 0;
+}
+
+void direct_writer_start(struct direct_writer *d)
+{
+        if (enqueue(d) && !pool_submit(d->helpers, POOL_UPLOAD, &d->task))
+                write_queue(&d->task);
+}
+
+/* Waits until at most `most` pieces are queued. */
+static struct err *await_queue(struct direct_writer *d, unsigned most, unsigned *ret_queued)
+{
+        LOCK_SCOPE(&d->lock);
+        while (d->queued > most)
+                cond_wait(&d->progress, &d->lock);
+        *ret_queued = d->queued;
+        struct err *e = d->err;
+        d->err = NULL;
+        return e == NULL && d->drops ? err_new(ERR_IO, "an earlier write to this data file failed")
+                                     : e;
+}
+
+/* If the pool is exhausted, a writer waits only for its own buffers. */
+static struct err *take_buffer(struct direct_writer *d, uint64_t offset)
+{
+        for (unsigned queued = QUEUE_MAX; queued > 0 && d->filling.p == NULL;) {
+                TRY(await_queue(d, queued - 1, &queued));
+                d->filling = (struct piece){ .p = buffers_take(d->buffers), .offset = offset };
+        }
+        return NULL;
+}
+
+/* Allocating waits for a running write, so the next step is allocated before a full buffer is queued. */
+static struct err *allocate(struct direct_writer *d, uint64_t end)
+{
+        if (end < d->allocated || d->allocated >= d->size)
+                return NULL;
+        uint64_t to = MIN((end / DIRECT_ALLOCATE_STEP + 1) * DIRECT_ALLOCATE_STEP, d->size);
+        TRY(large_io_allocate(d->fd, (int64_t)d->allocated, (int64_t)(to - d->allocated)));
+        d->allocated = to;
+        return NULL;
+}
+
+struct err *direct_writer_append(struct direct_writer *d, uint64_t offset, const void *p, size_t n,
+                                 size_t *ret_n)
+{
+        *ret_n = 0;
+        if (d->filling.p == NULL && offset % FILE_ALIGN == 0)
+                TRY(take_buffer(d, offset));
+        if (d->filling.p == NULL)
+                return NULL;
+        ASSERT(d->filling.offset + d->filling.n == offset);
+        n = MIN(n, LARGE_IO_SIZE - d->filling.n);
+        TRY(allocate(d, offset + n));
+        memcpy(d->filling.p + d->filling.n, p, n);
+        d->filling.n += n;
+        if (d->filling.n == LARGE_IO_SIZE)
+                direct_writer_start(d);
+        *ret_n = n;
+        return NULL;
+}
+
+struct err *direct_writer_flush(struct direct_writer *d)
+{
+        unsigned queued;
+        if (enqueue(d))
+                write_queue(&d->task);
+        return await_queue(d, 0, &queued);
+}
+
+struct err *direct_writer_trim(struct direct_writer *d, uint64_t size)
+{
+        return d->allocated > size ? file_truncate(d->fd, (int64_t)size) : NULL;
+}
+
+void direct_writer_free(struct direct_writer *d)
+{
+        if (d == NULL)
+                return;
+        buffers_give(d->buffers, d->filling.p);
+        mutex_lock(&d->lock);
+        d->drops = true;
+        while (d->queued > 0)
+                cond_wait(&d->progress, &d->lock);
+        mutex_unlock(&d->lock);
+        err_free(d->err);
+        cond_fini(&d->progress);
+        mutex_fini(&d->lock);
+        free(d);
+}

@@ -1,0 +1,39 @@
+/* store/content/direct_writer.h (inside store): appends to a file past the page cache.
+ *
+ * The caller fills pooled buffers, and a helper thread writes them in order. The disk thus works
+ * while more data arrives, as it does with the page cache. A failed write is reported by a later call.
+ * Threads: a writer belongs to one worker at a time. */
+#ifndef ORLOP_STORE_CONTENT_DIRECT_WRITER_H
+#define ORLOP_STORE_CONTENT_DIRECT_WRITER_H
+
+#include "os/pool.h"
+#include "store/content/buffers.h"
+
+/* The file's space is allocated in steps of this size. Queued data then counts as used space, and
+ * files that are written at the same time get long extents. */
+#define DIRECT_ALLOCATE_STEP ((uint64_t)8 << 20)
+
+struct direct_writer;
+struct content_writer;
+
+/* Has a content writer use a direct writer from now on, if memory allows. Repeated calls do nothing. */
+void content_writer_go_direct(struct content_writer *w, struct buffers *buffers,
+                              struct pool *helpers, int64_t size_hint);
+
+/* All arguments must outlive it. size_hint: of the whole file, or -1. Null: out of memory. */
+struct direct_writer *direct_writer_new(int fd, struct buffers *buffers, struct pool *helpers,
+                                        int64_t size_hint);
+/* Takes up to n bytes for `offset`, which is the end of all data so far. With *ret_n 0, it has no
+ * buffer or the offset is not aligned: flush it, and write to the file yourself. */
+MUST_CHECK struct err *direct_writer_append(struct direct_writer *d, uint64_t offset, const void *p,
+                                            size_t n, size_t *ret_n);
+/* Starts to write a partly filled buffer too. */
+void direct_writer_start(struct direct_writer *d);
+/* Returns when the file has all data, and no helper uses the descriptor. */
+MUST_CHECK struct err *direct_writer_flush(struct direct_writer *d);
+/* Frees the space that was allocated beyond the final size of the file. */
+MUST_CHECK struct err *direct_writer_trim(struct direct_writer *d, uint64_t size);
+/* Drops what is queued, and waits for a running write. Null is fine. */
+void direct_writer_free(struct direct_writer *d);
+
+#endif
