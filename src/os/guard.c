@@ -121,6 +121,11 @@ bool guard_can_watch(struct file_guard *g)
         return !g->in_memory && pagemap >= 0 && mapping_of(g) != NULL;
 }
 
+bool guard_can_trust(struct file_guard *g)
+{
+        return g->in_memory || guard_can_watch(g);
+}
+
 /* A fault maps neighboring pages too, up to the end of their page table, which spans 512 MiB with pages of 64 KiB. It never
  * leaves its mapping, and other advice makes the range a mapping of its own. */
 void guard_watch(struct file_guard *g, uint64_t offset, uint64_t n)

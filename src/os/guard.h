@@ -41,6 +41,8 @@ struct file_guard *guard_of(int fd);
 bool guard_is_cached(struct file_guard *g, uint64_t offset, uint64_t n);
 /* Prepares guard_watch(). False: that is impossible or unnecessary. */
 bool guard_can_watch(struct file_guard *g);
+/* Whether guard_trusts() can ever be true for this file. */
+bool guard_can_trust(struct file_guard *g);
 /* Starts to watch a range that was just verified and begins at a page boundary. The owner must first revoke
  * the verification of evicted ranges within GUARD_REACH. */
 void guard_watch(struct file_guard *g, uint64_t offset, uint64_t n);

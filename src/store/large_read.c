@@ -6,7 +6,6 @@
 #include "store/content/buffers.h"
 #include "store/disks/reads.h"
 #include "store/upload/upload.h"
-#include "store/read_ahead.h"
 
 #define PIECES_MAX 128u     /* the widest content_window() */
 #define PIECES_TO_BEGIN 3u  /* with fewer buffers, the page cache reads further ahead */
@@ -78,14 +77,19 @@ static bool can_watch(struct content_slot *s)
                 if (!c->watched_whole)
                         atomic_fetch_sub(&store->watched_bytes, size);
         }
-        return c->watched_whole && guard_can_watch(&s->guard);
+        return c->watched_whole && guard_can_trust(&s->guard);
+}
+
+static bool has_open_files(const struct content *c)
+{
+        return c->nslots > 0 && !c->record.layout && !content_is_streamed(c);
 }
 
 struct large_read *large_read_new(struct content *c, uint64_t offset, uint64_t end,
                                   bool takes_files)
 {
         ASSERT(offset < end && end <= c->record.size);
-        if (c->nslots == 0 || c->record.layout || content_is_streamed(c))
+        if (!has_open_files(c))
                 return NULL;
         struct large_read r = { .c = c, .at = offset, .end = end, .requested = offset };
         struct span x = span_at(&r, offset);
@@ -167,7 +171,8 @@ static void load(struct large_read *r, struct span x, bool ahead)
                 disk_load_huge(disk, s->id, fd, x.from, ahead);
 }
 
-static bool next_cached(struct large_read *r, struct span x, struct large_piece *ret)
+/* x is the span that is due. */
+static void load_window(struct large_read *r, struct span x)
 {
         r->requested = MAX(r->requested, x.slot->offset + x.to);
         for (uint64_t end = window_end(r); r->requested < end;) {
@@ -176,6 +181,22 @@ static bool next_cached(struct large_read *r, struct span x, struct large_piece 
                 r->requested = later.slot->offset + later.to;
         }
         load(r, x, false);
+}
+
+void large_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
+{
+        if (!has_open_files(c)) {
+                content_read_ahead(c, a, offset);
+                return;
+        }
+        struct large_read r = { .c = c, .at = offset, .end = a->end, .requested = a->requested };
+        load_window(&r, span_at(&r, offset));
+        a->requested = r.requested;
+}
+
+static bool next_cached(struct large_read *r, struct span x, struct large_piece *ret)
+{
+        load_window(r, x);
         AUTO_ERR struct err *e =
                 content__verify_for_reader(r->c, r->at, (uint64_t)ret->file.length);
         ret->file.fd = e == NULL ? descriptor_of(x) : -1;

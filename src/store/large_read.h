@@ -6,7 +6,7 @@
 #ifndef ORLOP_STORE_LARGE_READ_H
 #define ORLOP_STORE_LARGE_READ_H
 
-#include "store/store.h"
+#include "store/read_ahead.h"
 
 struct large_read;
 
@@ -25,5 +25,8 @@ struct large_read *large_read_new(struct content *c, uint64_t offset, uint64_t e
 bool large_read_next(struct large_read *r, struct large_piece *ret);
 /* Does not wait for running reads. Null is fine. */
 void large_read_free(struct large_read *r);
+/* As content_read_ahead(), in huge pages, for a long range that is read by content_read(). It may wait
+ * for the bytes at `offset`. */
+void large_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset);
 
 #endif

@@ -50,6 +50,7 @@ struct reading {
         struct flow_object object;
         uint64_t at, end;
         struct read_ahead ahead;
+        bool is_long;
         struct large_read *large; /* may be null */
         struct body_part part;
         struct buf piece;
@@ -63,7 +64,7 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
         if (v->object.content != NULL)
-                content_read_ahead(v->object.content, &v->ahead, v->at);
+                (v->is_long ? large_read_ahead : content_read_ahead)(v->object.content, &v->ahead, v->at);
         TRY(flow_object_next(&v->object, v->at, p, n, &n));
         out->n += n;
         v->at += n;
@@ -123,7 +124,8 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
         *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT };
-        if (o->content != NULL && length > OBJECT_VERIFY_AT_ONCE) /* TLS would copy from a descriptor a second time */
+        v->is_long = length > OBJECT_VERIFY_AT_ONCE;
+        if (o->content != NULL && v->is_long) /* TLS would copy from a descriptor a second time */
                 v->large = large_read_new(o->content, offset, v->end, !r->rq->secure && !r->internal);
         if (v->large != NULL || flow_object_reader(o).ops->file != NULL)
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);
