@@ -16,7 +16,8 @@
 enum { ARCHIVE_INDEX_HEAD = 32 };
 
 struct archive_index;
-/* Reads the archive through (of a TAR the headers and small members, of a ZIP those and the directory, of a packed TAR all). TOO_LARGE: see above. One reference is the caller's. */
+/* Reads the archive through (of a TAR the headers and small members, of a ZIP the headers and the directory, of a packed TAR all).
+ * TOO_LARGE: see above. One reference is the caller's. */
 MUST_CHECK struct err *archive_index_build(enum archive_format f, const struct archive_source *src, struct archive_index **ret);
 /* Takes over bytes that archive_index_bytes() gave before, from malloc, also on error. CORRUPT: damaged, or of another version. */
 MUST_CHECK struct err *archive_index_load(char *p, size_t n, struct archive_index **ret);

@@ -127,6 +127,15 @@ struct err *file_pread_full(int fd, void *p, size_t n, int64_t offset)
         return NULL;
 }
 
+/* Setting O_DIRECT on fd would also apply to its other users. */
+int large_io_reopen(int fd)
+{
+        char path[32];
+
+        (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+        return open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+}
+
 struct err *file_read_direct(int fd, void *p, size_t n, int64_t offset)
 {
         size_t got = 0;

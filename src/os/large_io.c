@@ -1,7 +1,6 @@
 /* os/large_io.c: see large_io.h. */
 #include "os/large_io.h"
 
-#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -40,15 +39,6 @@ struct err *large_io_write(int fd, const void *p, size_t n, int64_t offset)
         if (n >= FILE_ALIGN)
                 TRY(write_direct(fd, p, n - n % FILE_ALIGN, offset, &done));
         return file_pwrite_full(fd, (const char *)p + done, n - done, offset + (int64_t)done);
-}
-
-/* Setting O_DIRECT on fd would also apply to its other users. */
-int large_io_reopen(int fd)
-{
-        char path[32];
-
-        (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-        return open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 }
 
 struct err *large_io_allocate(int fd, int64_t offset, int64_t n)
