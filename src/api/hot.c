@@ -7,7 +7,7 @@
  * metadata) goes to a worker and the full path of dispatch.c: the two must answer alike
  * (tests/blackbox/test_two_paths.py compares them).
  *
- * Both are answered here only where the key is this node's at once (flow_cached_now, flow_enter_now).
+ * Both are answered here only where the key is this node's at once (flow_cached_now, flow_cached_alone, flow_enter_now).
  * Where it is another's, the redirect is made here too: it is all that a proxy does for most
  * requests.
  *
@@ -37,6 +37,7 @@
 #include "flow/object/direct.h"
 #include "flow/own/limits.h"
 #include "flow/own/owner.h"
+#include "flow/replica/alone.h"
 #include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"
@@ -291,6 +292,9 @@ static enum http_next hot_get(struct api *a, struct http_req *rq, struct http_re
         if (!hot_route(a, rq, rs, b, object, ACCESS_GET, &next))
                 return next;
         struct content *c = flow_cached_now(a->node, hot_snapshot(rq), b, object, clock_mono_ns());
+        bool alone = c == NULL && query.etl.n == 0;
+        if (alone)
+                c = flow_cached_alone(a->node, hot_snapshot(rq), b, object);
         if (c == NULL)
                 return HTTP_WORKER;
         if (query.etl.n > 0 && content_rendered(c).n > 0) /* else it is encrypted */
@@ -304,6 +308,8 @@ static enum http_next hot_get(struct api *a, struct http_req *rq, struct http_re
         api__object_status(rs, range.p != NULL, offset, length, size);
         http_resp_head_raw(rs, content_rendered(c));
         content_touch(c);
+        if (alone && !snapshot_owns(hot_snapshot(rq), snapshot_digest(b, object)))
+                stat_add(&a->node->stats, STAT_READ_HOT, 1);
         api__count_hot_done(a, rq, b, API_OP_GET, length);
         api__count_heat(a, hot_snapshot(rq), rq, b, object, length, size);
         return HTTP_ANSWERED;

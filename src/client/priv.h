@@ -35,6 +35,7 @@ struct orlop {
         atomic_bool redirects; /* a body was redirected: ask before sending the next ones */
         _Atomic int64_t no_plans_until_ns; /* get.c: a target with a slice could not be reached */
         atomic_bool has_reached_others;  /* send.c: a request has reached another node than its endpoint */
+        _Atomic int64_t redirect_ns;     /* send.c: how long the last redirect took */
         _Atomic int64_t relay_until_ns;  /* until then the endpoint is asked to relay; INT64_MAX: ORLOP_RELAY */
         struct list link;      /* process.c */
         struct mutex lock;     /* the rest */
@@ -58,7 +59,8 @@ struct client_request {
         bool lost_target; /* the same: its target disconnected, or is dead */
         bool was_refused; /* the same: its target refused the connection, so it had no effect */
         bool was_unreached; /* the same: no connection to its target was made */
-        bool asks_relay;    /* set by send.c after that, for all further attempts */
+        bool was_silent;    /* the same: it is a read, and its target has stopped responding */
+        bool asks_relay;    /* set by send.c after either, for all further attempts */
         bool saw_unavailable; /* the same, of any attempt: status 503, after which a write may have taken effect */
         int64_t work_ns; /* how much longer than the timeout the server may be silent */
         /* Null, or where the answers to such requests come from, as "http://host:port": if it is known already, the

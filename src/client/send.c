@@ -8,7 +8,8 @@
  * which mean that it had no effect. It is sent once an endpoint has shown that it is up.
  *
  * A client behind a port-forward or an ingress reaches only its endpoint. So if it cannot connect to the target of a redirect, it asks
- * the endpoint to relay the request. That one redirects again if it cannot reach the target either. */
+ * the endpoint to relay the request. That one redirects again if it cannot reach the target either. A read takes the same
+ * way to another holder if its target has stopped responding. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -163,9 +164,19 @@ static struct err *send_once(struct orlop *h, struct client_request *rq, const s
                 out.body_length = rq->source->length;
                 out.expect_continue = rq->source->length != 0 && (!repeatable || atomic_load(&h->redirects));
         }
-        if (!is_elsewhere(hop))
-                return http_client_send(h->http, &out, ret);
+        if (!is_elsewhere(hop)) {
+                int64_t began = clock_mono_ns();
+                TRY(http_client_send(h->http, &out, ret));
+                if (is_read(rq) && http_is_redirect(http_reply_status(*ret)))
+                        h->redirect_ns = clock_mono_ns() - began;
+                return NULL;
+        }
+        struct hedge hedge;
         client__watch(h, watch_kind_of(rq), &out);
+        if (is_read(rq) && !rq->source && !rq->asks_relay && !always_relays(h))
+                client__hedge(&out, &hedge, &rq->was_silent);
+        if (rq->was_silent)
+                return err_new(ERR_TIMEOUT, STR_FMT ":%u does not respond", STR_ARG(hop->at.host), hop->at.port);
         out.ret_unsent = &rq->was_unreached;
         if (!h->has_reached_others && !rq->asks_relay)
                 out.connect_timeout_ns = MIN(h->timeout_ns, FIRST_CONNECT_NS);
@@ -283,7 +294,7 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
         bool relays = always_relays(h) || rq->asks_relay;
         const char *place = rq->place && !h->has_token && !relays ? atomic_load(rq->place) : NULL;
 
-        rq->was_unreached = false;
+        rq->was_unreached = rq->was_silent = false;
         if (place)
                 err_free(http_endpoint_parse(str_of(place), &at)); /* it has led there before */
         buf_adds(&target, at.base);
@@ -301,7 +312,7 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
         rq->was_spread = is_spread(&hop);
         rq->was_refused = *ret_elsewhere && is_refusal(e);
         rq->lost_target = *ret_elsewhere && (err_code(e) == ERR_IO || err_code(e) == ERR_CLOSED ||
-                                             (err_code(e) == ERR_TIMEOUT && client__is_dead(h, &hop.at)));
+                                             (err_code(e) == ERR_TIMEOUT && !rq->was_silent && client__is_dead(h, &hop.at)));
         if (rq->lost_target)
                 h->target_lost_ns = clock_mono_ns();
         free(hop.location);
@@ -347,7 +358,7 @@ static bool begins_relay(struct orlop *h, struct client_request *rq, bool was_se
                 return false;
         if (rq->asks_relay && was_served_by_endpoint && !h->has_reached_others)
                 h->relay_until_ns = clock_mono_ns() + RELAY_NS;
-        bool begins = rq->was_unreached && !rq->asks_relay;
+        bool begins = (rq->was_unreached || rq->was_silent) && !rq->asks_relay;
         rq->asks_relay = rq->asks_relay || begins;
         return begins;
 }

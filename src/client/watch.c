@@ -6,6 +6,9 @@
 
 #define CHECK_EVERY_NS (500 * NS_PER_MS)
 #define PROBE_NS (500 * NS_PER_MS)
+#define HEDGE_AFTER_NS (100 * NS_PER_MS)
+#define HEDGE_PROBE_NS (200 * NS_PER_MS)
+#define SILENT_NS (3 * NS_PER_SEC) /* longer than a failover */
 #define MAP_NS (2 * NS_PER_SEC)
 #define CHAIN_MAX 256u
 
@@ -14,7 +17,7 @@ struct watch {
         struct watch *next;
         struct orlop *h;
         struct http_endpoint at;
-        _Atomic int64_t check_ns, dead_until_ns;
+        _Atomic int64_t check_ns, dead_until_ns, probe_ns, silent_until_ns;
         char host[];
 };
 
@@ -59,13 +62,13 @@ static bool has_left_map(const struct watch *w)
 }
 
 /* The map also lacks the addresses that a reverse proxy puts into redirects. */
-static bool responds(const struct watch *w)
+static bool responds(const struct watch *w, int64_t within_ns)
 {
         AUTO_REPLY struct http_reply *r = NULL;
         const struct http_client_request rq = { .method = "GET",
                                                 .endpoint = w->at,
                                                 .target = STR("/v1/health"),
-                                                .total_timeout_ns = PROBE_NS };
+                                                .total_timeout_ns = within_ns };
         AUTO_ERR struct err *e = http_client_send(w->h->http, &rq, &r);
         return !e;
 }
@@ -73,7 +76,7 @@ static bool responds(const struct watch *w)
 static bool check(const struct watch *w)
 {
         client__nested = true;
-        bool dead = has_left_map(w) && !responds(w);
+        bool dead = has_left_map(w) && !responds(w, PROBE_NS);
         client__nested = false;
         return dead;
 }
@@ -114,6 +117,38 @@ void client__watch(struct orlop *h, enum watch_kind kind, struct http_client_req
                 rq->times_out = kind == WATCH_READ         ? read_times_out
                                 : kind == WATCH_REPEATABLE ? repeatable_times_out
                                                            : other_times_out;
+}
+
+/* One thread probes for all that wait. A slow network makes redirects slow too, and a probe may need a new connection. */
+static bool is_silent(struct watch *w)
+{
+        int64_t now = clock_mono_ns(), due = w->probe_ns;
+        int64_t patience = MAX(HEDGE_PROBE_NS, 8 * w->h->redirect_ns);
+        if (now >= w->silent_until_ns && now >= due &&
+            atomic_compare_exchange_strong(&w->probe_ns, &due, now + patience)) {
+                client__nested = true;
+                if (!responds(w, patience))
+                        w->silent_until_ns = clock_mono_ns() + SILENT_NS;
+                client__nested = false;
+        }
+        return now < w->silent_until_ns;
+}
+
+static bool hedge_gives_up(void *hedge, int64_t waited_ns)
+{
+        const struct hedge *x = hedge;
+        *x->ret_silent = waited_ns >= HEDGE_AFTER_NS && is_silent(x->watch);
+        return *x->ret_silent;
+}
+
+void client__hedge(struct http_client_request *rq, struct hedge *x, bool *ret_silent)
+{
+        *x = (struct hedge){ rq->times_out_arg, ret_silent };
+        if (!x->watch)
+                return;
+        *ret_silent = clock_mono_ns() < x->watch->silent_until_ns;
+        rq->gives_up = hedge_gives_up;
+        rq->gives_up_arg = x;
 }
 
 bool client__is_dead(struct orlop *h, const struct http_endpoint *target)

@@ -6,7 +6,7 @@ if(TARGET flow_sim_replica_test)
           flow__slice_remove flow__local_is_large flow__size_is_large
           flow__placeholder_check_list random_id store_open_object store_check store_put_begin store_doubt flow__mend_later
           flow__peer_write flow__sweep_parts_soon flow__local_rows flow__pin flow__pins_retain crew_run
-          http_client_end rpc_finish flow__layout_is_open task_start clock_mono_coarse_ns)
+          http_client_end rpc_finish flow__layout_is_open task_start clock_mono_coarse_ns flow__report_at)
     target_link_options(flow_sim_replica_test PRIVATE -Wl,--wrap=${f})
   endforeach()
 endif()

@@ -102,7 +102,7 @@ static struct err *do_head(struct rpc_req *rq)
         struct question q;
         TRY(read_about(rq, &q, &s, &b));
         struct parcel p = { .bid = q.bid, .name = q.name, .no_content = true };
-        TRY(flow_head(rq->ctx, b, q.name, rq->http->arena, &p.meta));
+        TRY(flow_head_at_holder(rq->ctx, b, q.name, rq->http->arena, &p.meta));
         return reply_parcel(rq, &p);
 }
 
@@ -116,7 +116,7 @@ static struct err *do_current(struct rpc_req *rq)
         TRY(read_about(rq, &q, &s, &b));
         if (bucket_validates_reads(&b->props))
                 TRY(flow_refresh(rq->ctx, b, q.name));
-        TRY(flow_open(rq->ctx, b, q.name, FLOW_OPEN(.stored = true, .cached = true, .unaliased = true), rq->http->arena, &o));
+        TRY(flow_open(rq->ctx, b, q.name, FLOW_OPEN(.stored = true, .cached = true, .unaliased = true, .holder = true), rq->http->arena, &o));
         if (o.content != NULL) {
                 content_touch(o.content);
                 flow__pins_retain(rq->ctx, o.content);

@@ -45,7 +45,9 @@ struct flow_open_options {
         bool stored;   /* the bytes as they are stored, also if they are encrypted (CUSTOM_SEALED) */
         bool anywhere; /* also at a node that is not the owner */
         bool download; /* for a client: slices that are read often go through the memory cache */
-        /* These two are for a node that is not the owner. NOT_OWNER: send the request to the owner instead. */
+        bool holder;   /* also at another holder, if that can answer alone (replica/alone.h) */
+        bool alone;    /* only in that way, also at the owner; NOT_OWNER otherwise */
+        /* These two are for a node that is not the owner, and include `holder`. NOT_OWNER: send the request to the owner. */
         bool nearby; /* if that saves a transfer: it has a copy of a large object, can read its slices, or caches it */
         bool hot;    /* in any case, and it caches what it does not store */
         const struct obj_meta *current; /* with either: the version that the owner has just named; no arena is needed then */
@@ -77,6 +79,8 @@ static inline bool flow_object_decrypts(const struct flow_object *o)
 MUST_CHECK struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
 /* The same, or what the cloud says; then `copies` is 0. */
 MUST_CHECK struct err *flow_head(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
+/* The same, also at another holder if that can answer alone (replica/alone.h). */
+MUST_CHECK struct err *flow_head_at_holder(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
 
 struct flow_put_options {
         int64_t size;                 /* announced bytes, or -1 */

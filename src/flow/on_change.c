@@ -25,6 +25,8 @@
 #include "flow/own/tombstones.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
+#include "flow/replica/choice.h"
+#include "flow/replica/confirmed.h"
 #include "flow/replica/lost_chunks.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/purge_schedule.h"
@@ -252,10 +254,10 @@ static void stripe_init(struct flow_stripe *s)
         list_init(&s->changes);
 }
 
-static size_t cursor_bytes(void)
+static size_t share_of_memory(unsigned one_in, uint64_t most)
 {
-        uint64_t memory = sysinfo_memory_limit(), most = UINT64_C(256) << 20;
-        return (size_t)(memory != 0 ? MIN(memory / 32, most) : most);
+        uint64_t memory = sysinfo_memory_limit();
+        return (size_t)(memory != 0 ? MIN(memory / one_in, most) : most);
 }
 
 struct err *flow_start(struct node *n)
@@ -275,11 +277,13 @@ struct err *flow_start(struct node *n)
         w->write_ids = &flow__write_id_ops;
         n->work = w;
         w->heat = flow__heat_new();
-        struct err *e = w->heat != NULL ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
+        w->peers = flow__peers_new();
+        w->confirmed = flow__confirmed_new(share_of_memory(1024, UINT64_C(256) << 20));
+        struct err *e = w->heat != NULL && w->peers != NULL && w->confirmed != NULL ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
         if (e == NULL)
                 e = flow__hub_new(&w->hub);
         if (e == NULL)
-                e = flow__list_cursors_new(cursor_bytes(), &w->cursors);
+                e = flow__list_cursors_new(share_of_memory(32, UINT64_C(256) << 20), &w->cursors);
         if (e == NULL)
                 e = start_tasks(n);
         if (e != NULL)
@@ -325,6 +329,8 @@ static void end_work(struct node *n, struct flow_work *w)
         flow__limits_free(w->limits);
         flow__hub_free(w->hub);
         flow__heat_free(w->heat);
+        free(w->peers);
+        free(w->confirmed);
         flow__list_cursors_free(w->cursors);
         free(w->upkeep);
         mutex_fini(&w->lock);
@@ -439,7 +445,7 @@ static void follow_verification(struct node *n, const struct snapshot *after, co
 
 static bool evicts(const struct bucket *b)
 {
-        return b != NULL && (b->props.lru.enabled || bucket_is_cache(b));
+        return b != NULL && bucket_tracks_reads(b);
 }
 
 static void follow_eviction(struct node *n, const struct snapshot *after, const struct bucket *changed)

@@ -17,9 +17,11 @@ struct flow_pace {
         _Atomic int64_t looked_ns, requests, active_until_ns;
 };
 struct bucket;
+struct confirmed;
 struct flow_aliases;
 struct flow_heat;
 struct flow_hub;
+struct flow_peers;
 struct flow_pins;
 struct flow_predecessor;
 struct flow_protocol;
@@ -57,7 +59,8 @@ struct flow_work {
         } caches[256]; /* by bucket ID; buckets may share an entry */
         struct shard_cache shards;
         struct flow_heat *heat;             /* object/heat.h */
-        atomic_uint fetches[256];           /* of object/block_reader.c, by the holder's index in the placement */
+        struct flow_peers *peers;           /* replica/choice.h */
+        struct confirmed *confirmed;        /* replica/confirmed.h */
         struct flow_hub *hub;               /* hub/hub.h */
         const struct flow_aliases *aliases; /* own/alias.h */
         const struct flow_protocol *(*protocol_of)(const struct snapshot *s, const struct bucket *b); /* protocol/table.h */

@@ -12,6 +12,12 @@ static inline bool bucket_is_cache(const struct bucket *b)
         return bck_is_remote(&b->bck) && !bck_is_hub(&b->bck);
 }
 
+/* Whether eviction may go by the reads of its objects, which their owners must therefore see. */
+static inline bool bucket_tracks_reads(const struct bucket *b)
+{
+        return b->props.lru.enabled || bucket_is_cache(b);
+}
+
 /* Whether an object that is not cached is read from the cloud. */
 static inline bool bucket_refetches(const struct bucket *b)
 {

@@ -35,7 +35,7 @@ static int64_t next_deadline(const struct client_patience *w)
 /* Waits with patience; between two pieces of waiting the client's owner may end the request. */
 static struct err *wait_for(int fd, short events, const struct client_patience *w, short *ret_events)
 {
-        int64_t deadline = next_deadline(w), usual = w->interrupted ? ASK_EACH_NS : CONGESTION_CHECK_NS;
+        int64_t deadline = next_deadline(w), usual = w->interrupted || w->times_out ? ASK_EACH_NS : CONGESTION_CHECK_NS;
         int64_t began = w->times_out ? clock_mono_ns() : 0;
 
         for (int64_t pause = CONGESTION_URGENT_NS;; pause = congestion_retry(fd)) {

@@ -23,6 +23,7 @@
 #include "os/tls.h"
 
 #define CONTINUE_WAIT_NS (1 * NS_PER_SEC)
+#define FIRST_ATTEMPT_NS (200 * NS_PER_MS) /* to connect, with gives_up */
 #define IDLE_MAX_NS (60 * NS_PER_SEC)
 
 struct err *http_client_new(const struct http_client_options *o, struct http_client **ret)
@@ -149,6 +150,23 @@ static struct err *tls_of(struct http_client *c, struct tls_ctx **ret)
         return NULL;
 }
 
+/* Nobody is asked while a connection is made, so a request with gives_up makes several attempts, each twice as long. */
+static struct err *open_conn(struct http_client *c, const struct http_client_request *rq, struct tls_ctx *tls,
+                             int64_t deadline_ns, int64_t tls_deadline_ns, struct client_conn **ret)
+{
+        int64_t began = clock_mono_ns();
+
+        for (int64_t step = FIRST_ATTEMPT_NS; rq->gives_up && clock_mono_ns() + 2 * step < deadline_ns; step *= 2) {
+                int64_t until = clock_mono_ns() + step;
+                struct err *e = client__conn_open(&c->o, &rq->endpoint, tls, until, until, ret);
+
+                if (err_code(e) != ERR_TIMEOUT || rq->gives_up(rq->gives_up_arg, clock_mono_ns() - began))
+                        return e;
+                err_free(e);
+        }
+        return client__conn_open(&c->o, &rq->endpoint, tls, deadline_ns, tls_deadline_ns, ret);
+}
+
 static struct err *connect_fresh(struct http_client *c, const struct http_client_request *rq, int64_t total_deadline_ns,
                                  struct client_conn **ret)
 {
@@ -161,7 +179,7 @@ static struct err *connect_fresh(struct http_client *c, const struct http_client
         if (at->tls)
                 TRY(tls_of(c, &tls));
         struct trace_span span = trace_begin();
-        struct err *failed = client__conn_open(&c->o, at, tls, MIN(deadline, total_deadline_ns), MIN(tls_deadline, total_deadline_ns), &conn);
+        struct err *failed = open_conn(c, rq, tls, MIN(deadline, total_deadline_ns), MIN(tls_deadline, total_deadline_ns), &conn);
 
         client__span_connected(&span, rq, failed);
         TRY(failed);
@@ -432,8 +450,8 @@ static struct err *reply_new(struct http_client *c, const struct http_client_req
         r->patience.total_deadline_ns = total_deadline_ns;
         r->patience.interrupted = c->o.interrupted;
         r->patience.interrupted_arg = c->o.interrupted_arg;
-        r->patience.times_out = rq->times_out;
-        r->patience.times_out_arg = rq->times_out_arg;
+        r->patience.times_out = rq->gives_up ? rq->gives_up : rq->times_out;
+        r->patience.times_out_arg = rq->gives_up ? rq->gives_up_arg : rq->times_out_arg;
         r->is_head = !strcmp(rq->method, "HEAD");
         r->span = client__span_begin(rq);
         *ret = r;
@@ -467,6 +485,8 @@ static struct err *attempt(struct http_client *c, const struct http_client_reque
                 if (!later) {
                         err_free(e);
                         set_fence(r, NULL);
+                        r->patience.times_out = rq->times_out;
+                        r->patience.times_out_arg = rq->times_out_arg;
                         if (conn->tls && rq->clear)
                                 tls_take_clear(conn->tls, true);
                         *ret = r;

@@ -105,6 +105,9 @@ struct http_client_request {
         /* Null, or asked now and then while the peer is silent, until the reply is closed: true ends the wait with TIMEOUT. */
         bool (*times_out)(void *arg, int64_t waited_ns);
         void *times_out_arg;
+        /* Null, or takes its place until the response begins, also while connecting. For a request that can go elsewhere. */
+        bool (*gives_up)(void *arg, int64_t waited_ns);
+        void *gives_up_arg;
         const char *peer_id;            /* who must be there: CN of its verified certificate (os/tls.h), else FOREIGN;
                                            null: anybody */
 };

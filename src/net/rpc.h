@@ -147,6 +147,8 @@ struct rpc_request {
         bool at_most_once;              /* never sent twice, because the peer could make the change twice */
         int64_t deadline_ns;            /* clock_mono, until the reply is read; 0: none, only silence ends it */
         int64_t idle_timeout_ns;        /* 0: the client's */
+        bool (*gives_up)(void *arg, int64_t waited_ns); /* see http_client.h; not for rpc_begin() */
+        void *gives_up_arg;
         size_t max;                     /* of the answer's body, for rpc_call_*; 0: RPC_JSON_MAX */
         json_t **ret_extra;             /* may be null; set (else left alone) when the peer failed: the whole error
                                            object; caller json_decref()s */

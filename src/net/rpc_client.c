@@ -133,6 +133,8 @@ static struct err *http_request(const struct rpc_client *c, const struct rpc_pee
                 .clear = rq->contents && tls_network_trusted(),
                 .total_timeout_ns = left,
                 .idle_timeout_ns = rq->idle_timeout_ns,
+                .gives_up = rq->gives_up,
+                .gives_up_arg = rq->gives_up_arg,
                 .peer_id = c->tls && at->id[0] ? at->id : NULL,
         };
         return NULL;

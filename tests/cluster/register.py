@@ -4,12 +4,15 @@
 from __future__ import annotations
 
 import collections
+import io
 import json
 import random
+import tarfile
 import threading
 import time
 from collections.abc import Mapping
 
+from lib.cluster import Member
 from lib.orlop import Cluster, Wire, until
 from lib.values import Bytes, hash_of
 from linear import Op, check
@@ -37,6 +40,7 @@ class Recorder:
         self.wrong: list[str] = []
         self.renamed: list[str] = []  # names that are gone
         self.hot = False  # whether GETs go to any target, as those of hot objects do
+        self.everywhere = False  # whether some reads go to any member, through S3 or in a batch
         self.uploads = False  # whether some writes are multipart uploads
         self.versions: list[tuple[str, str, int]] = []  # key, version ID, generation
         self.outcomes: collections.Counter[str] = collections.Counter()
@@ -164,11 +168,12 @@ class Client(threading.Thread):
         path: str,
         body: bytes | None = None,
         headers: Mapping[str, str] | None = None,
+        at: Member | None = None,
     ) -> tuple[int, Mapping[str, str], bytes]:
-        """Status (0: no answer), headers, body."""
+        """Status (0: no answer), headers, body. `at` is the member for a new connection."""
         try:
             self.wire = self.wire or self.cluster.wire(
-                self.rng.choice([*self.cluster.proxies, *self.cluster.gateways * 3]), timeout=12
+                at or self.rng.choice([*self.cluster.proxies, *self.cluster.gateways * 3]), timeout=12
             )
             status, head, self.body = self.wire.request(method, path, body, headers)
             return status, head, self.body
@@ -202,6 +207,8 @@ class Client(threading.Thread):
                 self.note(key, t0, "get", None, status)
             else:
                 self.failed(status)
+        elif 0.70 <= dice < 0.85 and self.r.everywhere:
+            self.read_at(self.rng.choice(self.cluster.members), key)
         elif dice < 0.85:
             if self.cluster.gateways and dice < 0.65:
                 path = f"/s3/{self.r.bucket}/{key}"
@@ -221,6 +228,29 @@ class Client(threading.Thread):
                 "delete" if status in (200, 204) else "delete-none" if status == 404 else "delete?"
             )
             self.note(key, t0, kind, None, status)
+
+    def read_at(self, member: Member, key: str) -> None:
+        """Reads twice, because a holder answers the second read from its cache."""
+        batch = json.dumps({"in": [{"objname": key}], "strm": True}).encode()
+        usual, self.wire = self.wire, None
+        for _ in range(2):
+            in_batch = member.role != "target" and self.rng.random() < 0.3
+            t0 = time.monotonic()
+            if in_batch:
+                status, _, data = self.request("GET", f"/v1/ml/moss/{self.r.bucket}", batch, at=member)
+            else:
+                status, _, data = self.request("GET", f"/s3/{self.r.bucket}/{key}", at=member)
+            if status == 200 and in_batch:
+                with tarfile.open(fileobj=io.BytesIO(data)) as tar:
+                    data = tar.extractfile(tar.next()).read()
+            if status not in (200, 404):
+                self.failed(status)
+                break
+            found = self.r.gen_of(key, data) if status == 200 else None
+            if found is not None or status == 404:
+                self.note(key, t0, "get", found, status)
+        self.disconnect()
+        self.wire = usual
 
     def from_elsewhere(self, key: str, rename: bool) -> None:
         """Writes a new value under a name that is this client's alone, and copies or renames it to

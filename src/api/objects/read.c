@@ -172,14 +172,15 @@ struct err *api__object_get(struct api_req *r)
         TRY(api__archive_query(r, &query, &from_archive));
         if (from_archive)
                 return api__archive_send(r, &query);
-        struct flow_open_options options = { .download = true, .arriving = &how };
+        struct flow_open_options options = { .holder = true, .download = true, .arriving = &how };
         struct flow_object o;
         TRY(api_param_bool(r, "range-only", &options.range_only));
         /* Only the owner computes the checksums of ranges. */
         options.hot = flow_can_spread(r->snap) && !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object));
         if (options.hot && how.partial && r->bucket->props.checksum.enable_read_range)
                 return err_static(ERR_NOT_OWNER);
-        struct err *e = flow_open(r->node, r->bucket, r->object, &options, r->arena, &o);
+        /* The node that has relayed the request can ask the owner itself. */
+        struct err *e = flow_open(r->node, r->bucket, r->object, options.hot && r->relayed ? FLOW_OPEN(.alone = true, .download = true) : &options, r->arena, &o);
         if (e == NULL) {
                 if (how.above > 0 && !options.hot)
                         log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
@@ -235,8 +236,11 @@ static const char *mirror_paths(struct api_req *r, const struct obj_meta *m, con
                 if (places >> i & 1)
                         text = str_printf(r->arena, "%s%s%s", text, text[0] ? separator : "", store_mountpath_path(r->node->store, i)).p;
         struct flow_protection p = flow_protection(r->snap, r->bucket, r->object, m);
-        for (unsigned i = 0; i < p.nothers && text != NULL; i++)
-                text = str_printf(r->arena, "%s%st[%s]", text, separator, p.others[i]).p;
+        const struct cluster_node *owner = snapshot_owner_of(r->snap, snapshot_digest(r->bucket, r->object));
+        for (unsigned i = 0; i < p.nothers && text != NULL; i++) {
+                bool is_self = strcmp(p.others[i], r->snap->target->id) == 0; /* another holder answers for the owner */
+                text = str_printf(r->arena, "%s%st[%s]", text, separator, is_self ? owner->id : p.others[i]).p;
+        }
         return text;
 }
 
@@ -397,7 +401,7 @@ struct err *api__object_head(struct api_req *r)
         if (outdated)
                 return NULL;
         struct obj_meta m;
-        TRY((api__asks_presence(r) ? flow_head_present : flow_head)(r->node, r->bucket, r->object, r->arena, &m));
+        TRY((api__asks_presence(r) ? flow_head_present : flow_head_at_holder)(r->node, r->bucket, r->object, r->arena, &m));
         m = flow_plain_meta(&m);
         if (presence == 5 && m.copies > 0)
                 return err_new(ERR_INVALID, "%s/" STR_FMT " is in the cluster", bck_text(&r->bck, text), STR_ARG(r->object));

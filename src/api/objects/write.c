@@ -8,6 +8,7 @@
 #include "api/request/body.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/state.h"
@@ -173,6 +174,8 @@ struct err *api__object_nearby(struct api_req *r)
                 return err_static(ERR_NOT_OWNER);
         if (r->rq->method == HTTP_GET)
                 return api__object_get_nearby(r);
+        if (r->rq->method == HTTP_HEAD && r->relay == RELAY_IF_REACHED && api__any_holder_answers(r))
+                return api__object_head(r); /* the client has not reached the owner */
         enum put_kind kind = kind_of(r);
         if (r->rq->method != HTTP_PUT || (kind != PUT_CONTENT && kind != PUT_PART) || !flow_can_stream(r->node, r->bucket, r->rq->body_length))
                 return err_static(ERR_NOT_OWNER);

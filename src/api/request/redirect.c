@@ -15,6 +15,7 @@
 #include "api/state.h"
 #include "flow/flow.h"
 #include "flow/object/heat.h"
+#include "flow/replica/alone.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -371,10 +372,23 @@ struct err *api__target_of(struct api_req *r, const struct cluster_node **ret)
         return NULL;
 }
 
+bool api__any_holder_answers(const struct api_req *r)
+{
+        for (unsigned i = 0; i < r->nparams; i++) {
+                struct str key = r->params[i].key;
+                if (!is_mark(key) && !str_eq(key, STR("provider")) && !str_eq(key, STR("namespace")) && !str_eq(key, STR("props")) &&
+                    !str_eq(key, STR(ROUTE_HOT_KEY)))
+                        return false;
+        }
+        return is_read(r->rq) && r->rq->body_length == 0 && str_eq(r->items[0], STR("objects")) && flow_holders_answer(r->snap, r->bucket);
+}
+
 /* The node that has relayed the request finds the right target itself. */
 static struct err *check_relayed(struct api_req *r)
 {
         const struct cluster_node *target;
+        if (r->snap->target != NULL && api__any_holder_answers(r))
+                return NULL;
         TRY(api__target_of(r, &target));
         return target != NULL && is_this(r->snap, target) ? NULL : err_static(ERR_NOT_OWNER);
 }

@@ -74,6 +74,8 @@ void api__route_sender(struct api_req *r);
 MUST_CHECK struct err *api__route_object(struct api_req *r, bool *ret_done);
 /* The target that the request names, else its object's owner; null: there is none. UNAVAILABLE, NOT_FOUND. */
 MUST_CHECK struct err *api__target_of(struct api_req *r, const struct cluster_node **ret);
+/* Whether the request is a read that any holder of its object may answer (flow/replica/alone.h). */
+bool api__any_holder_answers(const struct api_req *r);
 /* A GET with this parameter reads a slice. It is never redirected, so only api__signed_url() signs it. */
 #define ROUTE_SLICE_KEY "orlop-slice"
 /* Appends the URL to which r would be redirected at this target, with one more "key=value". Worker. */

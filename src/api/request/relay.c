@@ -10,6 +10,7 @@
 #include "api/request/redirect_sign.h"
 #include "cluster/gateway.h"
 #include "flow/own/gate.h"
+#include "flow/replica/choice.h"
 #include "net/http_client.h"
 #include "net/rpc.h"
 #include "os/clock.h"
@@ -83,9 +84,9 @@ static struct err *receive_short_body(struct api_req *r)
         return http_req_read_all(r->rq, (size_t)length, &r->body);
 }
 
-/* *ret_again: nothing was done, and the request can be sent elsewhere. */
+/* `choice` is null, or has chosen m. *ret_again: nothing was done, and the request can be sent elsewhere. */
 static struct err *call(struct api_req *r, const struct cluster_member *m, struct str path,
-                        bool *ret_again)
+                        struct flow_choice *choice, bool *ret_again)
 {
         AUTO_BUF struct buf head = BUF_INIT, target = BUF_INIT;
         struct rpc_peer peer = cluster_peer_of(m);
@@ -112,6 +113,8 @@ static struct err *call(struct api_req *r, const struct cluster_member *m, struc
                 rq.body_length = r->rq->body_length;
                 rq.expect_continue = rq.needs_continue = true;
         }
+        if (choice != NULL)
+                flow_choice_watch(choice, &rq);
         struct err *e = rpc_send(cluster_rpc(r->node->cluster), &peer, &rq, &reply);
         if (e == NULL && http_reply_header(reply, STR("Orlop-Not-Owner")).p == NULL)
                 return api__take_answer(r, reply, &index);
@@ -140,7 +143,7 @@ struct err *api__relay_to(struct api_req *r, const struct cluster_node *target, 
         bool again = false;
         if (m == NULL || path.p == NULL)
                 return err_new(ERR_UNAVAILABLE, "the cluster's targets are changing");
-        struct err *e = call(r, m, path, &again);
+        struct err *e = call(r, m, path, NULL, &again);
         return again ? err_recode(e, ERR_UNAVAILABLE, "target %s is not available", target->id) : e;
 }
 
@@ -159,6 +162,31 @@ static struct err *serve_here(struct api_req *r, api_handler_fn *fn)
         return e;
 }
 
+/* A HEAD describes the owner's copy, so it goes to another holder only if the owner fails. */
+static struct err *call_holders(struct api_req *r, const struct cluster_member *owner,
+                                struct str path, bool *ret_again)
+{
+        struct flow_choice c;
+        enum flow_preference preference = r->relay == RELAY_IF_REACHED ? PREFER_OTHERS
+                                          : r->rq->method == HTTP_GET  ? PREFER_NEAR
+                                                                       : PREFER_OWNER;
+        flow_choice_begin(r->node, r->snap, r->bucket, snapshot_digest(r->bucket, r->object),
+                          preference, &c);
+        for (const struct cluster_member *m; (m = flow_choice_next(&c)) != NULL;) {
+                bool again = false;
+                struct err *e = call(r, m, path, &c, &again);
+                bool responded = !again || e->code == ERR_NOT_OWNER;
+                flow_choice_done(&c, responded);
+                if (e == NULL || (m == owner && responded)) {
+                        *ret_again = again;
+                        return e;
+                }
+                err_free(e);
+                http_resp_reset(r->rs);
+        }
+        return call(r, owner, path, NULL, ret_again);
+}
+
 static struct err *call_target(struct api_req *r, const struct cluster_node *target,
                                bool *ret_again)
 {
@@ -167,7 +195,8 @@ static struct err *call_target(struct api_req *r, const struct cluster_node *tar
                                      STR_ARG(r->rq->query));
         if (m == NULL || path.p == NULL)
                 return err_static(m == NULL ? ERR_UNAVAILABLE : ERR_NO_MEMORY);
-        TRY(call(r, m, path, ret_again));
+        TRY(api__any_holder_answers(r) ? call_holders(r, m, path, ret_again)
+                                       : call(r, m, path, NULL, ret_again));
         if (r->op == API_OP_GET && r->rs->status < 300 && r->rs->length > 0) {
                 stat_add(&r->node->stats, STAT_READ_RELAYED, 1);
                 api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object,

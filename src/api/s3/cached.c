@@ -4,6 +4,7 @@
 #include "auth/grant.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/own/owner.h"
+#include "flow/replica/alone.h"
 #include "os/clock.h"
 
 bool s3_cached_wants(const struct http_req *rq)
@@ -28,6 +29,8 @@ bool s3_cached_open(struct s3_req *q)
         const struct bucket *b = snapshot_bucket_ais(r->snap, q->t.bucket);
         struct flow_object *o = is_plain(b) ? arena_new(r->arena, struct flow_object) : NULL;
         struct content *c = o != NULL ? flow_cached_now(r->node, r->snap, b, q->t.key, clock_mono_ns()) : NULL;
+        if (o != NULL && c == NULL)
+                c = flow_cached_alone(r->node, r->snap, b, q->t.key);
         if (c == NULL)
                 return false;
         *o = (struct flow_object){ .content = c, .meta = *content_meta(c) };

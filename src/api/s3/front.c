@@ -262,6 +262,9 @@ static struct err *run_cached(struct s3_req *q)
         TRY(s3_handle(q));
         s3_withhold_headers(q);
         api__count_asked(q->r);
+        if (q->t.op == S3_OP_GET_OBJECT && q->r->bucket->props.redundancy > 1 && q->r->snap->placement.n > 1 &&
+            !snapshot_owns(q->r->snap, snapshot_digest(q->r->bucket, q->r->object)))
+                stat_add(&q->r->node->stats, STAT_READ_DIRECT, 1);
         return NULL;
 }
 

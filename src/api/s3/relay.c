@@ -9,12 +9,14 @@
 #include "flow/object/decrypt.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/parcel.h"
+#include "flow/replica/choice.h"
 
 #define RECORD_MAX ((size_t)16 << 10) /* all headers together may have 64 KiB */
 
 struct relay {
         struct node *node;
         struct http_reply *reply; /* null: it broke, and `rest` is read */
+        struct flow_peer *busy;   /* while the reply is open */
         struct flow_object rest;
         struct parcel version;
         struct data_key key;
@@ -45,10 +47,17 @@ void s3_relay_describe(struct s3_req *q, const struct obj_meta *stored, uint64_t
                            (unsigned long long)offset, STR_ARG(text));
 }
 
-static struct err *open_rest(struct relay *x)
+static void close_reply(struct relay *x)
 {
         http_reply_close(x->reply);
+        flow_transfer_end(x->busy);
         x->reply = NULL;
+        x->busy = NULL;
+}
+
+static struct err *open_rest(struct relay *x)
+{
+        close_reply(x);
         x->rest.meta = x->version.meta;
         TRY(flow_reopen(x->node, x->version.bid, x->version.name, &x->rest));
         TRY(flow_object_decrypt_with(&x->rest, &x->key));
@@ -80,7 +89,7 @@ static struct err *relay_next(void *relay, struct buf *out, bool *ret_end)
 static void relay_end(void *relay)
 {
         struct relay *x = relay;
-        http_reply_close(x->reply);
+        close_reply(x);
         flow_object_close(&x->rest);
         explicit_bzero(&x->key, sizeof(x->key));
 }
@@ -113,7 +122,7 @@ static struct relay *relay_new(struct s3_req *q, struct http_reply *reply)
         return e == NULL && open_key(q, x) ? x : NULL;
 }
 
-struct err *s3_relay(struct s3_req *q, struct http_reply *reply)
+struct err *s3_relay(struct s3_req *q, const struct cluster_member *from, struct http_reply *reply)
 {
         uint64_t status, index;
         bool has_data = str_u64(http_reply_header(reply, STR("Orlop-Status")), &status) &&
@@ -122,6 +131,7 @@ struct err *s3_relay(struct s3_req *q, struct http_reply *reply)
         stat_add(&q->r->node->stats, STAT_READ_RELAYED, has_data);
         if (x == NULL)
                 return api__take_answer(q->r, reply, &index);
+        x->busy = flow_transfer_begin(q->r->node, from);
         http_resp_gen(q->r->rs, relay_next, http_reply_length(reply), relay_end, x);
         TRY(api__reserve_held(q->r, API_RELAY_HELD));
         return api__take_head(q->r, (int)status, reply);

@@ -12,6 +12,7 @@
 void s3_relay_describe(struct s3_req *q, const struct obj_meta *stored, uint64_t offset,
                        uint64_t length);
 /* Passes on the owner's response to a GET, which it takes. UNAVAILABLE: it was cut off before the client got anything. */
-MUST_CHECK struct err *s3_relay(struct s3_req *q, struct http_reply *reply);
+MUST_CHECK struct err *s3_relay(struct s3_req *q, const struct cluster_member *from,
+                                struct http_reply *reply);
 
 #endif

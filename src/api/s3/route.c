@@ -30,6 +30,8 @@
 #include "cluster/gateway.h"
 #include "flow/object/writer.h"
 #include "flow/own/gate.h"
+#include "flow/replica/alone.h"
+#include "flow/replica/choice.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 #include "s3/read.h"
@@ -183,12 +185,25 @@ static bool takes_long(const struct s3_req *q)
 }
 
 /* Older versions, archive members and transformations are the owner's work. */
-static bool is_plain_get(struct s3_req *q)
+static bool is_plain_read(struct s3_req *q)
 {
-        return q->t.op == S3_OP_GET_OBJECT && s3_param(q, S3_P_VERSION_ID).p == NULL && str_find_str(q->r->rq->query, STR("x-orlop-")) < 0;
+        return (q->t.op == S3_OP_GET_OBJECT || q->t.op == S3_OP_HEAD_OBJECT) && s3_param(q, S3_P_VERSION_ID).p == NULL &&
+               str_find_str(q->r->rq->query, STR("x-orlop-")) < 0;
 }
 
-static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *ret_answered, uint64_t *ret_index)
+static bool is_plain_get(struct s3_req *q)
+{
+        return q->t.op == S3_OP_GET_OBJECT && is_plain_read(q);
+}
+
+static bool any_holder_answers(struct s3_req *q)
+{
+        return is_plain_read(q) && flow_holders_answer(q->r->snap, q->r->bucket);
+}
+
+/* `choice` is null, or has chosen m. */
+static struct err *call(struct s3_req *q, const struct cluster_member *m, struct flow_choice *choice, bool *ret_answered,
+                        uint64_t *ret_index)
 {
         AUTO_BUF struct buf head = BUF_INIT, target = BUF_INIT;
         struct rpc_client *c;
@@ -209,6 +224,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         struct rpc_request rq = { .method = q->form != NULL ? "PUT" : http_method_name(q->r->rq->method), .target = buf_str(&target), .head = buf_str(&head),
                                   .contents = q->r->rq->method == HTTP_GET && q->t.key.n > 0, .ret_answered = ret_answered,
                                   .needs_continue = true, .at_most_once = !is_read(q) };
+        if (choice != NULL)
+                flow_choice_watch(choice, &rq);
         if (takes_long(q))
                 rq.idle_timeout_ns = LONG_CALL_NS;
         if (is_to_come(q) && may_hold_connection(q->r->api))
@@ -239,9 +256,26 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, (uint64_t)http_reply_length(reply), 0);
         if (q->t.op != S3_OP_GET_OBJECT)
                 return api__take_answer(q->r, reply, ret_index);
-        e = s3_relay(q, reply);
+        e = s3_relay(q, m, reply);
         *ret_answered = err_code(e) != ERR_UNAVAILABLE;
         return *ret_answered ? e : err_recode(e, ERR_IO, "%s has disconnected", peer.id);
+}
+
+/* What the owner responds is final. Any other holder only serves an object that it has, or declines. */
+static struct err *call_holders(struct s3_req *q, const struct cluster_member *owner, bool *ret_answered, uint64_t *ret_index)
+{
+        struct api_req *r = q->r;
+        struct flow_choice c;
+        flow_choice_begin(r->node, r->snap, r->bucket, snapshot_digest(r->bucket, r->object), PREFER_NEAR, &c);
+        for (const struct cluster_member *m; (m = flow_choice_next(&c)) != NULL;) {
+                struct err *e = call(q, m, &c, ret_answered, ret_index);
+                flow_choice_done(&c, e == NULL || *ret_answered);
+                if (e == NULL || q->fault.code != S3_OK || (m == owner && *ret_answered))
+                        return e;
+                err_free(e);
+                http_resp_reset(r->rs);
+        }
+        return call(q, owner, NULL, ret_answered, ret_index);
 }
 
 /* Finds the node that serves the request: the primary, an upload's target, or the owner of the key. For a
@@ -267,14 +301,15 @@ static struct err *place(struct s3_req *q, const struct cluster_member **ret)
         return NULL;
 }
 
-/* Serves a GET from this node's copy, its cache or the slices, so that the data does not pass through the owner.
+/* Serves a read from this node's copy, its cache or the slices, so that the data does not pass through the owner.
  * NOT_OWNER: nothing was done. */
 static struct err *get_nearby(struct s3_req *q)
 {
         struct flow_object o;
-        if (!is_plain_get(q))
+        bool gets = is_plain_get(q);
+        if (!gets && !any_holder_answers(q))
                 return err_static(ERR_NOT_OWNER);
-        TRY(flow_open(q->r->node, q->r->bucket, q->r->object, FLOW_OPEN(.stored = true, .nearby = true), q->r->arena, &o));
+        TRY(flow_open(q->r->node, q->r->bucket, q->r->object, FLOW_OPEN(.stored = true, .nearby = gets, .alone = !gets), q->r->arena, &o));
         size_t head = q->r->rs->head.n;
         q->opened = &o;
         struct err *e = s3_handle(q);
@@ -322,7 +357,7 @@ static struct err *attempt(void *arg, bool *ret_again)
                 e = is_to_come(q) ? write_from_here(q) : get_nearby(q);
                 if (err_code(e) == ERR_NOT_OWNER) {
                         err_free(e);
-                        e = call(q, m, &answered, &index);
+                        e = any_holder_answers(q) ? call_holders(q, m, &answered, &index) : call(q, m, NULL, &answered, &index);
                 }
         }
         if (e == NULL && at_leader)
@@ -365,7 +400,7 @@ static struct err *attempt_at_proxy(void *passing_on, bool *ret_again)
         const struct cluster_member *m = cluster_gateway_proxy(x->q->r->snap, x->failures++);
         bool answered = true;
         uint64_t index;
-        struct err *e = m != NULL ? call(x->q, m, &answered, &index) : err_static(ERR_NOT_PRIMARY);
+        struct err *e = m != NULL ? call(x->q, m, NULL, &answered, &index) : err_static(ERR_NOT_PRIMARY);
         *ret_again = api__did_nothing(err_code(e), answered);
         return e;
 }

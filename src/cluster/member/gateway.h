@@ -43,6 +43,7 @@ struct gateway {
         /* These belong to the thread that is polling. */
         unsigned turn, failures;
         int64_t turned_ns;
+        int64_t round_trip_ns; /* of the last poll that has succeeded */
         uint64_t generation, authority;
 };
 

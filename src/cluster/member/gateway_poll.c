@@ -16,6 +16,8 @@
 #define IDLE_POLL_NS (NS_PER_SEC / 2)
 #define READY_NS (3 * NS_PER_SEC)    /* after a poll; only health reports use it */
 #define PATIENCE_NS (8 * NS_PER_SEC) /* covers an election */
+#define FIRST_CALL_NS                                                                              \
+        (150 * NS_PER_MS) /* all reads wait for the poll, and any other member can answer it */
 #define CALL_NS NS_PER_SEC
 #define SLOW_CALL_NS (4 * NS_PER_SEC) /* after QUICK_FAILURES, since all members may be busy */
 #define QUICK_FAILURES 2u
@@ -63,6 +65,8 @@ static struct rpc_peer next_peer(struct gateway *g)
         AUTO_SNAPSHOT const struct snapshot *s = atomic_load(&c->seq) != 0 ? cluster_pin(c) : NULL;
         if (g->failures == 0 && clock_mono_ns() > g->turned_ns + RETURN_NS)
                 g->turn = 0;
+        if (s != NULL && g->failures == 1 && choose(s, false, g->turn) == cluster_leader(s))
+                g->turn++; /* one slow response does not bring the load to the primary */
         const struct cluster_member *m =
                 s != NULL && g->failures % 3 != 2 ? choose(s, false, g->turn) : NULL;
         LOCK_SCOPE(&g->credentials);
@@ -172,14 +176,21 @@ static void note_address(struct gateway *g, struct str address)
         str_copy(g->address, sizeof(g->address), address);
 }
 
+static int64_t patience_of(const struct gateway *g)
+{
+        if (g->failures == 0 && g->round_trip_ns > 0)
+                return MIN(MAX(FIRST_CALL_NS, 4 * g->round_trip_ns), CALL_NS);
+        return g->failures < QUICK_FAILURES ? CALL_NS : SLOW_CALL_NS;
+}
+
 static struct err *poll_member(struct gateway *g, const struct rpc_peer *peer)
 {
         AUTO_JSON json_t *j = NULL;
         struct many *m = g->many;
-        int64_t sent_ns = clock_mono_ns(),
-                deadline = sent_ns + (g->failures < QUICK_FAILURES ? CALL_NS : SLOW_CALL_NS);
-        TRY(rpc_call_json(m->beat_client, peer, "GET", "/cluster/gateway/poll", NULL, deadline,
-                          &j));
+        int64_t sent_ns = clock_mono_ns();
+        TRY(rpc_call_json(m->beat_client, peer, "GET", "/cluster/gateway/poll", NULL,
+                          sent_ns + patience_of(g), &j));
+        g->round_trip_ns = clock_mono_ns() - sent_ns;
         uint64_t generation = number_of(j, "generation"), index = number_of(j, "index");
         if (index == 0 || generation < g->generation)
                 return err_new(ERR_UNAVAILABLE, "%s:%u has outdated cluster metadata", peer->host,

@@ -38,6 +38,7 @@ static struct err *find(struct flow_batch *b, unsigned from, bool opening)
         for (unsigned corruptions = 0;;) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(b->node->cluster);
                 AUTO_ERR struct err *failed = NULL;
+                b->has_other_source = false;
                 if (!b->o.here && !owns_all(s)) {
                         TRY(flow__batch_ask_owners(b, s, from, &failed));
                         b->work.waited_ns += clock_mono_ns() - begun;
@@ -60,8 +61,8 @@ static struct err *find(struct flow_batch *b, unsigned from, bool opening)
                         return e ? err_recode(e, ERR_UNAVAILABLE, "some objects of the batch are unavailable at the moment") :
                                    err_new(ERR_UNAVAILABLE, "the cluster's targets are changing");
                 }
-                if (!unknown)
-                        continue; /* their owners have been found already */
+                if (!unknown || b->has_other_source)
+                        continue; /* it is known whom to ask */
                 clock_sleep_ns(MIN(ROUND_NS, deadline - begun));
                 err_free(cluster_sync(b->node->cluster, MIN(deadline, begun + NS_PER_SEC)));
         }
@@ -191,6 +192,15 @@ struct err *flow__batch_note(struct batch_entry *x, uint64_t size, struct stamp 
         x->size = size;
         x->stamp = stamp;
         return NULL;
+}
+
+const struct flow_open_options *flow__batch_how(const struct batch_entry *x)
+{
+        static const struct flow_open_options owned = { .holder = true }, alone = { .alone = true },
+                                              again = { .holder = true, .anywhere = true };
+        if (!x->alone)
+                return &owned;
+        return x->state == BATCH_FOUND ? &again : &alone; /* a promised item is read also if this node cannot answer any more */
 }
 
 void flow__batch_fail(struct batch_entry *x, struct err *e)

@@ -45,6 +45,8 @@ struct batch_entry {
         uint64_t digest;             /* of the object, once its owner was asked */
         enum batch_offer offer;      /* made to the owner */
         bool offer_failed;           /* none is made again */
+        bool alone;                  /* this node reads it as a holder that answers alone (replica/alone.h) */
+        bool needs_owner;            /* a holder could not do that */
         struct content *failed_copy; /* stays open until the batch ends */
         struct batch_place place;    /* set at both targets if the owner accepted it */
 };
@@ -61,6 +63,7 @@ struct flow_batch {
         unsigned held;                 /* contents that are open, and the memory of those that have it */
         size_t held_bytes;
         unsigned offers;               /* made so far */
+        bool has_other_source;         /* for an item that this round has not found, so the next one need not wait */
         uint64_t requested;            /* the sum of the entries' `requested` */
         unsigned unrequested;          /* no earlier entry waits for its read-ahead */
         struct arena scratch;          /* until what was taken has left */
@@ -89,6 +92,8 @@ struct flow_batch {
 
 /* Notes what an item turned out to be. CONFLICT: another version than was promised. */
 MUST_CHECK struct err *flow__batch_note(struct batch_entry *x, uint64_t size, struct stamp stamp);
+/* How an item is opened on this node. */
+const struct flow_open_options *flow__batch_how(const struct batch_entry *x);
 /* Notes why there is none; takes e. */
 void flow__batch_fail(struct batch_entry *x, struct err *e);
 
@@ -110,6 +115,14 @@ void flow__batch_release(struct flow_batch *b, struct batch_entry *e);
 
 /* Keeps an opened item until it is due, whatever the batch holds already. */
 void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_object *o);
+
+/* ---- source.c ---- */
+
+/* Chooses the target that is asked for an item, as an index into the placement. It may be this node. *ret_has_others:
+ * another holder can be asked if that one fails. */
+unsigned flow__batch_source(struct flow_batch *b, const struct snapshot *s, unsigned i, unsigned owner, bool *ret_has_others);
+/* Another target has found the item, so its version is confirmed. */
+void flow__batch_learn(struct flow_batch *b, const struct snapshot *s, unsigned i, struct stamp stamp);
 
 /* ---- offer.c ---- */
 

@@ -1,13 +1,14 @@
 /* flow/batch/cli.c: items of a batch that other targets have; srv.c is the other end, docs/format/batch.md what
  * they say.
  *
- * Each target is asked once for all that it owns. It answers when it has found them, first with what became of each,
+ * Each target is asked once for all of its items (source.c). It answers when it has found them, first with what became of each,
  * then with their contents in one go. So all targets find, read and send at the same time, and what the reader is not
  * ready for waits in sockets. */
 #include "flow/batch/batch_priv.h"
 #include "flow/host/cache.h"
 #include "flow/own/held.h"
 #include "flow/object/heat.h"
+#include "flow/replica/choice.h"
 #include "os/clock.h"
 
 #include <stdio.h>
@@ -17,12 +18,17 @@
 /* One question, and its answer. */
 struct asking {
         struct batch_stream *stream;
+        struct node *node;
+        const struct cluster_member *member;
+        bool has_others; /* some of its items can be read elsewhere */
+        bool answered;
         struct buf items, table;
         struct buf_reader told;
         struct err *err;
 };
 /* All of a round: two for each target of the placement, the second for what it must settle first. */
 struct round {
+        const struct snapshot *snap;
         struct asking *slots;
         unsigned n;
         bool offers; /* the first questions have them */
@@ -41,19 +47,21 @@ static struct err *read_full(struct http_reply *r, char *p, size_t n)
 
 /* ---- asking ---- */
 
-static struct err *add_item(struct flow_batch *b, const struct snapshot *s, struct round *r, unsigned owner, unsigned i)
+static struct err *add_item(struct flow_batch *b, const struct snapshot *s, struct round *r, unsigned target, unsigned i)
 {
         const struct flow_batch_item *it = &b->items[i];
         struct batch_entry *x = &b->entries[i];
         bool unsettled = x->state == BATCH_UNSETTLED;
-        struct asking *a = &r->slots[2 * owner + unsettled];
-        const struct cluster_member *m = snapshot_member(s, str_of(s->placement.ids[owner]));
+        struct asking *a = &r->slots[2 * target + unsettled];
+        const struct cluster_member *m = snapshot_member(s, str_of(s->placement.ids[target]));
         if (!m)
-                return err_new(ERR_UNAVAILABLE, "target %s is not known", s->placement.ids[owner]);
+                return err_new(ERR_UNAVAILABLE, "target %s is not known", s->placement.ids[target]);
         if (!a->stream) {
                 a->stream = calloc(1, sizeof(*a->stream));
                 if (!a->stream)
                         return err_static(ERR_NO_MEMORY);
+                a->node = b->node;
+                a->member = m;
                 a->stream->peer = cluster_peer_of(m);
                 a->stream->unsettled = unsettled;
                 a->stream->next = b->streams;
@@ -81,10 +89,15 @@ static struct err *gather(struct flow_batch *b, const struct snapshot *s, unsign
                 int owner = placement_owner(&s->placement, b->entries[i].digest);
                 if (owner < 0)
                         return err_new(ERR_UNAVAILABLE, "no target is active");
-                if (s->target && strcmp(s->placement.ids[owner], s->target->id) == 0)
+                bool has_others;
+                unsigned target = flow__batch_source(b, s, i, (unsigned)owner, &has_others);
+                bool here = s->target && strcmp(s->placement.ids[target], s->target->id) == 0;
+                b->entries[i].alone = here && target != (unsigned)owner;
+                r->slots[2 * (size_t)target].has_others |= has_others;
+                if (here)
                         b->entries[i].state = BATCH_UNKNOWN;
                 else
-                        TRY(add_item(b, s, r, (unsigned)owner, i));
+                        TRY(add_item(b, s, r, target, i));
         }
         return NULL;
 }
@@ -121,6 +134,13 @@ static void find_here(void *arg)
         flow__batch_find_here(x->b, x->snap, x->from);
 }
 
+/* A target may rightly take seconds to find its items. */
+static bool has_gone_silent(void *asking, int64_t waited_ns)
+{
+        const struct asking *a = asking;
+        return flow__has_gone_silent(a->node, a->member, waited_ns);
+}
+
 static void call_all(struct beside *x, struct rpc_client *c, struct round *r, struct rpc_fan *calls)
 {
         AUTO_BUF struct buf quick = BUF_INIT, unsettled = BUF_INIT;
@@ -141,7 +161,10 @@ static void call_all(struct beside *x, struct rpc_client *c, struct round *r, st
                                 .body = buf_str(&a->items),
                                 .replay_any = true,
                                 .contents = true,
-                                .idle_timeout_ns = x->b->o.wait_ns },
+                                .idle_timeout_ns = x->b->o.wait_ns,
+                                .gives_up = a->has_others ? has_gone_silent : NULL,
+                                .gives_up_arg = a,
+                                .ret_answered = &a->answered },
                         .stream = true,
                 };
         }
@@ -151,6 +174,10 @@ static void call_all(struct beside *x, struct rpc_client *c, struct round *r, st
                 if (!a->stream)
                         continue;
                 a->stream->reply = calls[k].reply;
+                if (calls[k].err && !a->answered && a->has_others) {
+                        flow__avoid(a->node, a->member);
+                        x->b->has_other_source = true;
+                }
                 a->err = err_first(a->err, calls[k].err);
                 if (!a->err)
                         a->err = read_table(a, a->stream->reply);
@@ -183,6 +210,11 @@ static struct err *take_place(struct flow_batch *b, unsigned i, const struct bat
         return flow__batch_note(x, t->size, t->stamp);
 }
 
+static bool is_owner(const struct snapshot *s, const struct cluster_member *m, uint64_t digest)
+{
+        return strcmp(s->placement.ids[placement_owner(&s->placement, digest)], m->target) == 0;
+}
+
 /* What a target said of one item. */
 static struct err *take_answer(struct flow_batch *b, unsigned i, const struct round *r, struct asking *a)
 {
@@ -193,8 +225,11 @@ static struct err *take_answer(struct flow_batch *b, unsigned i, const struct ro
         case ERR_NONE:
                 if (r->offers)
                         count_heat(b, i, t.size, r->now_ns);
+                flow__batch_learn(b, r->snap, i, t.stamp);
                 return t.place.object_size > 0 ? take_place(b, i, &t) : flow__batch_note(x, t.size, t.stamp);
         case ERR_NOT_OWNER:
+                b->has_other_source |= !x->needs_owner && !is_owner(r->snap, a->member, x->digest);
+                x->needs_owner = true;
                 x->state = BATCH_UNKNOWN;
                 return NULL;
         case ERR_BUSY:
@@ -231,6 +266,8 @@ static struct err *take_answers(struct flow_batch *b, unsigned from, struct roun
                         e = NULL;
                 }
                 TRY(e);
+                if (a->err && a->answered && !is_owner(r->snap, a->member, x->digest))
+                        x->needs_owner = true;
                 if (x->state == BATCH_FOUND && x->place.object_size == 0)
                         continue;
                 flow__batch_stream_done(b, x->stream);
@@ -257,7 +294,7 @@ struct err *flow__batch_ask_owners(struct flow_batch *b, const struct snapshot *
         struct rpc_client *c = cluster_rpc(b->node->cluster);
         if (!c)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
-        struct round r = { calloc(2 * (size_t)s->placement.n, sizeof(*r.slots)), 2 * s->placement.n,
+        struct round r = { s, calloc(2 * (size_t)s->placement.n, sizeof(*r.slots)), 2 * s->placement.n,
                            flow_can_spread(s) || flow_host_has_disk(b->node), clock_mono_ns() };
         AUTO_FREE struct rpc_fan *calls = calloc(r.n, sizeof(*calls));
         if (!r.slots || !calls) {

@@ -16,7 +16,7 @@ struct ahead {
 static bool is_here(const struct flow_batch *b, const struct snapshot *s, unsigned i)
 {
         const struct flow_batch_item *it = &b->items[i];
-        return b->o.here || snapshot_owns(s, snapshot_digest(it->bucket, it->name));
+        return b->o.here || b->entries[i].alone || snapshot_owns(s, snapshot_digest(it->bucket, it->name));
 }
 
 static void go_ahead(void *arg)

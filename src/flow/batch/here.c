@@ -99,7 +99,7 @@ static struct err *find(struct flow_batch *b, const struct flow_batch_item *it, 
         if (it->member.n > 0) {
                 TRY(flow__batch_member(b, it, x, ret, &at, &all));
         } else {
-                TRY(flow_open(b->node, it->bucket, it->name, NULL, &b->scratch, ret));
+                TRY(flow_open(b->node, it->bucket, it->name, flow__batch_how(x), &b->scratch, ret));
                 all = ret->meta.size;
                 x->gathered = !ret->content && ret->meta.layout != 0;
         }
@@ -121,16 +121,17 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
         const struct flow_batch_item *it = &b->items[i];
         struct batch_entry *x = &b->entries[i];
         struct flow_object o;
-        if (b->o.quick && !flow_owns_now(b->node, s, it->bucket, it->name, clock_mono_ns())) {
-                bool owned = b->node->store && snapshot_owns(s, snapshot_digest(it->bucket, it->name));
-                flow__batch_fail(x, err_static(owned ? ERR_BUSY : ERR_NOT_OWNER));
-                return;
-        }
+        if (b->o.quick)
+                x->alone = !flow_owns_now(b->node, s, it->bucket, it->name, clock_mono_ns());
         struct err *e = find(b, it, x, &o);
-        if (err_code(e) == ERR_NOT_OWNER && !b->o.here) { /* the map has changed: it is asked for elsewhere */
+        if (err_code(e) == ERR_NOT_OWNER && !b->o.here) { /* it is asked for elsewhere */
+                b->has_other_source |= x->alone;
+                x->needs_owner = x->alone;
                 err_free(e);
                 return;
         }
+        if (err_code(e) == ERR_NOT_OWNER && x->alone && b->node->store && snapshot_owns(s, snapshot_digest(it->bucket, it->name)))
+                e = err_first(err_static(ERR_BUSY), e);
         if (e) {
                 flow__batch_fail(x, e);
                 return;
@@ -154,7 +155,7 @@ struct err *flow__batch_reopen(struct flow_batch *b, unsigned i)
         const struct flow_batch_item *it = &b->items[i];
         struct batch_entry *x = &b->entries[i];
         struct flow_object o;
-        TRY(flow_open(b->node, it->bucket, it->name, NULL, &b->scratch, &o));
+        TRY(flow_open(b->node, it->bucket, it->name, flow__batch_how(x), &b->scratch, &o));
         if (stamp_cmp(o.meta.stamp, x->stamp) != 0) {
                 flow_object_close(&o);
                 return err_new(ERR_CONFLICT, STR_FMT " was replaced while the batch was read", STR_ARG(it->name));

@@ -25,7 +25,7 @@ static bool same_shard(const struct flow_batch_item *a, const struct flow_batch_
         return a->bucket == b->bucket && str_eq(a->name, b->name);
 }
 
-static struct err *open_shard(struct flow_batch *b, const struct flow_batch_item *it)
+static struct err *open_shard(struct flow_batch *b, const struct flow_batch_item *it, const struct batch_entry *x)
 {
         if (b->shard.open && same_shard(b->shard.item, it))
                 return NULL;
@@ -35,7 +35,7 @@ static struct err *open_shard(struct flow_batch *b, const struct flow_batch_item
                 if (same_shard(b->kept[i].item, it))
                         b->shard.open = b->kept[i].open;
         b->shard.kept = b->shard.open != NULL;
-        return b->shard.kept ? NULL : flow_shard_open(b->node, it->bucket, it->name, STR_NONE, &b->scratch, &b->shard.open);
+        return b->shard.kept ? NULL : flow_shard_open_as(b->node, it->bucket, it->name, STR_NONE, flow__batch_how(x), &b->scratch, &b->shard.open);
 }
 
 static struct err *explain(const struct flow_batch_item *it, struct err *e)
@@ -57,7 +57,7 @@ static bool find_checksum(const struct flow_shard *s, const struct flow_batch_it
 struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_item *it, struct batch_entry *x, struct flow_object *ret, uint64_t *ret_at, uint64_t *ret_size)
 {
         struct archive_member m;
-        TRY(open_shard(b, it));
+        TRY(open_shard(b, it, x));
         TRY(explain(it, flow_shard_find(b->shard.open, it->member, &m)));
         const struct flow_object *o = &b->shard.open->object;
         if (m.plain && (m.offset > o->meta.size || m.size > o->meta.size - m.offset))
@@ -95,7 +95,7 @@ static struct err *begin(struct flow_batch *b)
         const struct batch_entry *x = &b->entries[b->cur];
         const struct flow_batch_item *it = &b->items[b->cur];
         struct archive_member m;
-        TRY(open_shard(b, it));
+        TRY(open_shard(b, it, x));
         if (stamp_cmp(b->shard.open->object.meta.stamp, x->stamp) != 0)
                 return err_new(ERR_CONFLICT, STR_FMT " was replaced while the batch was read", STR_ARG(it->name));
         TRY(explain(it, flow_shard_member(b->shard.open, it->member, &m, &b->shard.reader)));

@@ -1,7 +1,7 @@
-/* flow/batch/srv.c: the items of a batch that this target owns, for the target that puts the batch together; cli.c
+/* flow/batch/srv.c: the items of a batch that this target holds, for the target that puts the batch together; cli.c
  * is the other end.
  *
- * POST /data/batch              what needs no other target; the rest is BUSY
+ * POST /data/batch              what needs no takeover, also as another holder; the rest is BUSY or NOT_OWNER
  * POST /data/batch-unsettled    what is BUSY there: may have to wait for earlier owners
  *
  * The answer's length is known before its first byte, and contents leave by reference. */

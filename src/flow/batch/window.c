@@ -87,7 +87,7 @@ static struct err *gather_member(const struct flow_batch *b, unsigned i)
         AUTO_ARENA struct arena a;
         struct flow_object o;
         arena_init(&a, 1024, 0);
-        TRY(flow_open(b->node, b->items[i].bucket, b->items[i].name, NULL, &a, &o));
+        TRY(flow_open(b->node, b->items[i].bucket, b->items[i].name, flow__batch_how(&b->entries[i]), &a, &o));
         struct err *e = stamp_cmp(o.meta.stamp, x->stamp) == 0 ? gather(&o, x->member_at + x->offset, x) : err_static(ERR_CONFLICT);
         flow_object_close(&o);
         return e;

@@ -14,8 +14,9 @@
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
 #include "flow/own/pins.h"
-#include "flow/replica/holders.h"
-#include "flow/work.h"
+#include "flow/replica/alone.h"
+#include "flow/replica/calls.h"
+#include "flow/replica/choice.h"
 #include "os/clock.h"
 #include "store/blocks.h"
 
@@ -94,42 +95,45 @@ static struct err *receive(void *reply, uint64_t offset, void *p, size_t n, size
         return *ret_n > 0 ? NULL : err_new(ERR_CLOSED, "the object data is cut off");
 }
 
-static bool fetch_at(const struct block_reader *r, const struct fetch *f,
-                     const struct rpc_peer *peer)
+static bool fill_from(const struct block_reader *r, const struct fetch *f, struct http_reply *reply)
 {
         static const struct flow_reader_ops ops = { .next = receive };
-        AUTO_REPLY struct http_reply *reply = NULL;
-        AUTO_ERR struct err *e = flow__peer_open_range(r->node, peer, &r->key, r->source.meta.stamp,
-                                                       f->from, f->to - f->from, &reply);
-        if (e == NULL)
-                e = fill(r, f, (struct flow_reader){ &ops, reply });
+        AUTO_ERR struct err *e = fill(r, f, (struct flow_reader){ &ops, reply });
         return e == NULL;
 }
 
-/* Uses the holder at which this node has the fewest fetches in progress. Among equals the unit decides, so that
- * one holder reads it from its disk for all nodes. */
-static bool fetch_at_least_busy(const struct block_reader *r, const struct fetch *f,
-                                const struct snapshot *s, const struct bucket *b)
+static bool fetch_at_owner(const struct block_reader *r, const struct fetch *f)
 {
-        struct flow_work *w = r->node->work;
-        struct holders h = flow__holders(&s->placement, b, snapshot_digest(b, r->key.name));
-        struct rpc_peer peer = r->owner;
-        atomic_uint *least = NULL;
-        for (unsigned i = 0; i < h.n; i++) {
-                unsigned at = h.at[(f->from / UNIT + i) % h.n];
-                const struct cluster_member *m = snapshot_member(s, str_of(s->placement.ids[at]));
-                atomic_uint *fetches = &w->fetches[at % ARRAY_LEN(w->fetches)];
-                if (m != NULL && m->up && !flow__is_self(s, m->target) &&
-                    (least == NULL || *fetches < *least)) {
-                        peer = cluster_peer_of(m);
-                        least = fetches;
-                }
-        }
-        if (least == NULL)
+        AUTO_REPLY struct http_reply *reply = NULL;
+        if (flow__peer_is_down(r->node, &r->owner))
                 return false;
-        ++*least;
-        bool done = fetch_at(r, f, &peer);
-        --*least;
+        AUTO_ERR struct err *e =
+                flow__peer_open_range(r->node, &r->owner, &r->key, r->source.meta.stamp, f->from,
+                                      f->to - f->from, NULL, &reply);
+        return e == NULL && fill_from(r, f, reply);
+}
+
+/* Among equally busy holders the unit decides, so that one holder reads it from its disk for all nodes. */
+static bool fetch_at_holders(const struct block_reader *r, const struct fetch *f,
+                             const struct snapshot *s, const struct bucket *b)
+{
+        struct flow_choice c;
+        bool done = false;
+        flow__choice_of_block(r->node, s, b, snapshot_digest(b, r->key.name), f->from / UNIT, &c);
+        for (const struct cluster_member *m; !done && (m = flow_choice_next(&c)) != NULL;) {
+                AUTO_REPLY struct http_reply *reply = NULL;
+                struct rpc_peer peer = cluster_peer_of(m);
+                bool answered = false;
+                struct rpc_request watch = { .ret_answered = &answered };
+                flow_choice_watch(&c, &watch);
+                AUTO_ERR struct err *e =
+                        flow__peer_open_range(r->node, &peer, &r->key, r->source.meta.stamp,
+                                              f->from, f->to - f->from, &watch, &reply);
+                flow_choice_done(&c, e == NULL || answered);
+                struct flow_peer *busy = flow_transfer_begin(r->node, m);
+                done = e == NULL && fill_from(r, f, reply);
+                flow_transfer_end(busy);
+        }
         return done;
 }
 
@@ -140,8 +144,7 @@ static struct err *fetch(struct block_reader *r, struct fetch f)
         if (r->source.reader.ops == NULL) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
                 const struct bucket *b = snapshot_bucket_by_id(s, r->key.bid);
-                if ((b != NULL && flow__is_replicated(s, b) && fetch_at_least_busy(r, &f, s, b)) ||
-                    (!flow__peer_is_down(r->node, &r->owner) && fetch_at(r, &f, &r->owner)))
+                if ((b != NULL && fetch_at_holders(r, &f, s, b)) || fetch_at_owner(r, &f))
                         return NULL;
                 if (b == NULL)
                         return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
@@ -220,6 +223,19 @@ static void close_blocks(void *reader)
         free(r);
 }
 
+/* Whichever holder has named the version retains it. */
+static void pin_copy(struct block_reader *r, const struct snapshot *s, const struct bucket *b,
+                     const struct cluster_member *owner)
+{
+        const struct cluster_member *holders[BUCKET_COPIES_MAX] = { owner };
+        unsigned count =
+                flow_holders_answer(s, b)
+                        ? flow__other_holders(s, b, snapshot_digest(b, r->key.name), holders)
+                        : 1;
+        for (unsigned i = 0; i < count; i++)
+                flow__pin(r->node, &r->pin, flow__pin_id(r->source.meta.stamp), holders[i]);
+}
+
 struct err *flow__read_cached(struct node *n, const struct bucket *b, struct str name,
                               struct flow_object *o)
 {
@@ -249,7 +265,7 @@ struct err *flow__read_cached(struct node *n, const struct bucket *b, struct str
                                                 .fetch = fetch_for_host,
                                                 .arg = r };
         if (o->meta.layout == 0)
-                flow__pin(n, &r->pin, flow__pin_id(o->meta.stamp), owner);
+                pin_copy(r, s, b, owner);
         o->reader = (struct flow_reader){ &ops, r };
         return NULL;
 }

@@ -6,12 +6,60 @@
 
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
+#include "flow/replica/alone.h"
+#include "flow/replica/choice.h"
 #include "flow/work.h"
 #include "os/clock.h"
 
 #define GATHER_NS                                                                                  \
         (2 *                                                                                       \
          NS_PER_MS) /* the longest wait for the previous question, while readers join the next */
+
+static struct err *ask_holder(struct flow_choice *c, const struct cluster_member *m,
+                              struct str target, struct arena *a, struct obj_meta *ret)
+{
+        AUTO_BUF struct buf body = BUF_INIT;
+        struct rpc_peer peer = cluster_peer_of(m);
+        struct parcel p;
+        bool answered = false;
+        struct rpc_request rq = { .method = "GET",
+                                  .target = target,
+                                  .max = PARCEL_RECORD_MAX + 4,
+                                  .ret_answered = &answered };
+        flow_choice_watch(c, &rq);
+        struct err *e = rpc_call_with(cluster_rpc(c->node->cluster), &peer, &rq, &body);
+        flow_choice_done(c, e == NULL || answered);
+        TRY(e);
+        TRY(flow__peer_decode(buf_str(&body), a, &p));
+        *ret = p.meta;
+        ret->copies = 1;
+        return NULL;
+}
+
+struct err *flow__ask_current(struct node *n, const struct snapshot *s, const struct bucket *b,
+                              struct str name, enum current_use use, struct arena *a,
+                              struct obj_meta *ret)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
+        struct flow_choice c = { .n = 0 };
+        const struct cluster_member *m;
+        if (flow_holders_answer(s, b)) {
+                flow__peer_target(&target, use == CURRENT_DATA ? "/data/current" : "/data/head",
+                                  b->bid, name, a);
+                TRY(buf_err(&target));
+                flow_choice_begin(n, s, b, snapshot_digest(b, name), PREFER_OWNER, &c);
+        }
+        while ((m = flow_choice_next(&c)) != NULL) {
+                struct err *e = ask_holder(&c, m, buf_str(&target), a, ret);
+                if (e == NULL || e->code == ERR_NOT_FOUND) /* only an owner says that */
+                        return e;
+                err_free(e);
+        }
+        TRY(flow__owner_of(s, b, name, &m));
+        return (use == CURRENT_DATA ? flow__peer_current : flow__peer_stat)(n, m, b, name, a, ret);
+}
+
+/* ---- shared questions ---- */
 
 /* Guarded by the stripe's lock. The sender fills in the answer before it sets ANSWERED. */
 struct flow_question {
@@ -78,10 +126,8 @@ static bool await_turn(struct flow_question *q)
 static void ask(struct node *n, const struct bucket *b, struct flow_question *q)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct cluster_member *owner;
-        AUTO_ERR struct err *e = flow__owner_of(s, b, q->key.name, &owner);
-        if (e == NULL)
-                e = flow__peer_current(n, owner, b, q->key.name, &q->arena, &q->answer);
+        AUTO_ERR struct err *e =
+                flow__ask_current(n, s, b, q->key.name, CURRENT_DATA, &q->arena, &q->answer);
         LOCK_SCOPE(&q->stripe->lock);
         q->found = e == NULL;
         q->state = ANSWERED;

@@ -1,11 +1,21 @@
-/* flow/object/current.h (inside flow): asks an object's owner which version is current, for a read that
- * another node serves. Concurrent readers share a question. Threads: workers.
+/* flow/object/current.h (inside flow): asks an object's owner or another holder which version is current, for a read
+ * that this node serves. Concurrent readers share a question. Threads: workers.
  *
  *   GET /data/current?bid&name → one parcel record */
 #ifndef ORLOP_FLOW_OBJECT_CURRENT_H
 #define ORLOP_FLOW_OBJECT_CURRENT_H
 
 #include "flow/flow.h"
+
+enum current_use {
+        CURRENT_RECORD, /* this node has the data, or reads it from slices */
+        CURRENT_DATA,   /* the target that responds counts a read, and retains its copy */
+};
+/* Asks about a stored name. Errors as flow__peer_stat(). */
+MUST_CHECK struct err *flow__ask_current(struct node *n, const struct snapshot *s,
+                                         const struct bucket *b, struct str name,
+                                         enum current_use use, struct arena *a,
+                                         struct obj_meta *ret);
 
 struct flow_question;
 /* Joins the next question about a stored name, without waiting. Null: out of memory. */

@@ -14,8 +14,10 @@
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
 #include "flow/own/damage.h"
+#include "flow/replica/alone.h"
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
+#include "meta/evictable.h"
 #include "meta/validation.h"
 #include "os/clock.h"
 #include "store/slices.h"
@@ -156,7 +158,33 @@ static struct err *open_owned(struct node *n, const struct bucket *b, struct str
         }
 }
 
-/* ---- at other nodes: a copy here is used only if it has the stamp that the owner has just reported ---- */
+/* ---- at a holder that answers alone ---- */
+
+static bool open_alone(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+{
+        struct flow_object o = { .content = flow__open_alone(n, b, name) };
+        if (o.content == NULL)
+                return false;
+        o.meta = *content_meta(o.content);
+        AUTO_ERR struct err *e = o.meta.layout != 0 ? open_slices(n, b, name, a, &o) : verify_if_full(n, o.content);
+        if (e == NULL)
+                *ret = o;
+        else
+                flow_object_close(&o);
+        return e == NULL;
+}
+
+/* An owner that need not wait for anything asks no other holder. */
+static bool is_better_alone(struct node *n, const struct bucket *b, struct str name)
+{
+        if (b->props.redundancy <= 1)
+                return false;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        b = flow__bucket_now(s, b);
+        return flow_holders_answer(s, b) && !flow_owns_now(n, s, b, name, clock_mono_ns());
+}
+
+/* ---- at other nodes: a copy here is used only if it has the stamp that the owner or a holder has just reported ---- */
 
 static bool open_described(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
                           struct flow_object *ret)
@@ -189,6 +217,12 @@ static bool open_described_hot(struct node *n, const struct bucket *b, struct st
 
 static bool open_hot(struct node *n, const struct bucket *b, struct str name, bool unaliased, struct arena *a, struct flow_object *ret)
 {
+        if (open_alone(n, b, name, a, ret)) {
+                if (ret->content == NULL)
+                        err_free(flow__read_cached(n, b, name, ret)); /* it remains readable without the cache */
+                stat_add(&n->stats, STAT_READ_HOT, 1);
+                return true;
+        }
         if (unaliased || !bck_is_hub(&b->bck)) {
                 struct flow_question *q = flow__question_join(n, b, name);
                 struct obj_meta current;
@@ -240,18 +274,16 @@ static bool is_worth_asking(struct node *n, const struct bucket *b, struct str n
 static bool open_nearby(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct cluster_member *owner;
         struct obj_meta current;
         if (is_warm(n, s, b, name))
                 return open_hot(n, b, name, false, a, ret);
-        if (b->props.lru.enabled || flow_is_cache(b)) /* eviction goes by the reads that the owner sees */
+        if (bucket_tracks_reads(b))
                 return false;
-        if (!flow__is_replicated(s, b) || !is_worth_asking(n, b, name, a))
-                return false;
-        AUTO_ERR struct err *e = flow__owner_of(s, b, name, &owner);
-        if (e == NULL)
-                e = flow__peer_stat(n, owner, b, name, a, &current);
-        bool opened = e == NULL && open_described(n, b, name, &current, ret);
+        bool opened = open_alone(n, b, name, a, ret);
+        if (!opened && flow__is_replicated(s, b) && is_worth_asking(n, b, name, a)) {
+                AUTO_ERR struct err *e = flow__ask_current(n, s, b, name, CURRENT_RECORD, a, &current);
+                opened = e == NULL && open_described(n, b, name, &current, ret);
+        }
         stat_add(&n->stats, STAT_READ_DIRECT, opened);
         return opened;
 }
@@ -332,6 +364,10 @@ struct err *flow_open(struct node *n, const struct bucket *b, struct str name, c
                 opened = (o->hot ? open_described_hot : open_described)(n, b, name, o->current, ret);
         else if (!o->unaliased && (o->hot || o->nearby))
                 opened = o->hot ? open_hot(n, b, name, false, a, ret) : open_nearby(n, b, name, a, ret);
+        else if (o->alone)
+                opened = open_alone(n, b, name, a, ret);
+        else if (o->holder && is_better_alone(n, b, name) && open_alone(n, b, name, a, ret))
+                opened = true;
         else if (!o->unaliased || o->cached || !open_hub_file(n, b, name, o->hot, a, ret))
                 TRY((o->anywhere ? open_anywhere : open_owned)(n, b, name, o, a, ret));
         if (!opened)
@@ -355,6 +391,11 @@ struct err *flow_head(struct node *n, const struct bucket *b, struct str name, s
                 return e;
         err_free(e);
         return flow_cloud_head(n, b, name, a, ret);
+}
+
+struct err *flow_head_at_holder(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
+{
+        return is_better_alone(n, b, name) && flow_head_alone(n, b, name, a, ret) ? NULL : flow_head(n, b, name, a, ret);
 }
 
 struct err *flow_head_anywhere(struct node *n, const struct bucket *b, struct str name,

@@ -201,7 +201,8 @@ struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, con
 }
 
 static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
-                             struct stamp stamp, uint64_t offset, const char *parameters, struct http_reply **ret)
+                             struct stamp stamp, uint64_t offset, const char *parameters, const struct rpc_request *watch,
+                             struct http_reply **ret)
 {
         AUTO_BUF struct buf target = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -213,7 +214,11 @@ static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64
         buf_adds(&target, str_of(parameters));
         flow__name_client(&target);
         TRY(buf_err(&target));
-        struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
+        struct rpc_request rq = watch != NULL ? *watch : (struct rpc_request){ .method = NULL };
+        rq.method = "GET";
+        rq.target = buf_str(&target);
+        rq.contents = true;
+        rq.idle_timeout_ns = SILENCE_NS;
         TRY(flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id));
         stat_came(&n->stats, (uint64_t)MAX(http_reply_length(*ret), (int64_t)0));
         return NULL;
@@ -222,15 +227,16 @@ static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64
 struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
                             struct stamp stamp, uint64_t offset, bool retain, struct http_reply **ret)
 {
-        return open_data(n, peer, bid, name, stamp, offset, retain ? "&retain=1" : "", ret);
+        return open_data(n, peer, bid, name, stamp, offset, retain ? "&retain=1" : "", NULL, ret);
 }
 
 struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
-                                  struct stamp stamp, uint64_t offset, uint64_t length, struct http_reply **ret)
+                                  struct stamp stamp, uint64_t offset, uint64_t length, const struct rpc_request *watch,
+                                  struct http_reply **ret)
 {
         char parameter[32];
         snprintf(parameter, sizeof(parameter), "&length=%lu", (unsigned long)length);
-        return open_data(n, peer, key->bid, key->name, stamp, offset, parameter, ret);
+        return open_data(n, peer, key->bid, key->name, stamp, offset, parameter, watch, ret);
 }
 
 struct err *flow__peer_bucket(struct node *n, uint64_t bid, const struct snapshot **ret_snapshot,

@@ -74,9 +74,10 @@ MUST_CHECK struct err *flow__peer_current(struct node *n, const struct cluster_m
                                           struct str name, struct arena *a, struct obj_meta *ret);
 /* Whether the peer has been declared down, so that a call would probably wait for its timeout. */
 bool flow__peer_is_down(struct node *n, const struct rpc_peer *peer);
-/* As flow__peer_open() for `length` bytes. Feature level 7. */
+/* As flow__peer_open() for `length` bytes. `watch` has the call's gives_up, or is null. Feature level 7. */
 MUST_CHECK struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
-                                             struct stamp stamp, uint64_t offset, uint64_t length, struct http_reply **ret);
+                                             struct stamp stamp, uint64_t offset, uint64_t length,
+                                             const struct rpc_request *watch, struct http_reply **ret);
 /* Has the owner do flow_fetch(). */
 MUST_CHECK struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m,
                                         const struct bucket *b, struct str name);

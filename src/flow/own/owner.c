@@ -7,6 +7,7 @@
 #include "flow/own/protocol.h"
 #include "flow/replica/holders.h"
 #include "meta/hub.h"
+#include "meta/placement.h"
 #include "os/clock.h"
 
 /* A cluster whose only target is this one, with nothing left elsewhere: every key is its own. */
@@ -22,14 +23,42 @@ static bool owned_in(const struct placement *p, const struct snapshot *s, uint64
         return i >= 0 && strcmp(p->ids[i], s->target->id) == 0;
 }
 
-/* Rule 1: until the newest epoch is open, only keys that this node owned all the way since the one that is. */
-static bool is_open(struct node *n, const struct snapshot *s, uint64_t digest)
+static struct holders holders_in(const struct placement *p, const struct bucket *b, uint64_t digest)
+{
+        struct holders h;
+        h.n = placement_spread(p->digests, p->weights, p->domains, p->n, digest, bucket_copies_at(b, p->epoch), h.at);
+        return h;
+}
+
+/* Whether a holder in an earlier placement is none any more, and may still have a lease. */
+static bool loses_holder(const struct placement *p, const struct snapshot *s, const struct bucket *b, uint64_t digest)
+{
+        struct holders before = holders_in(p, b, digest), now = holders_in(&s->placement, b, digest);
+        for (unsigned i = 0; i < before.n; i++) {
+                const char *id = p->ids[before.at[i]];
+                const struct cluster_member *m = snapshot_member(s, str_of(id));
+                bool stays = false;
+                for (unsigned k = 0; k < now.n; k++)
+                        stays |= strcmp(s->placement.ids[now.at[k]], id) == 0;
+                if (!stays && (m == NULL || m->up))
+                        return true;
+        }
+        return false;
+}
+
+/* Rule 1: until the newest epoch is open, only keys that this node owned all the way since the one that is.
+ *
+ * A former holder answers reads until it has heard of the epoch (replica/alone.h), so no new state may become visible
+ * without it before that. A read of a replicated bucket shows only what is confirmed already. */
+static bool is_open(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t digest, bool changes)
 {
         uint64_t open = cluster_open_epoch(n->cluster);
         if (LIKELY(open >= s->placement.epoch))
                 return true;
         for (unsigned i = 0; i < s->earlier_count; i++) {
                 if (!owned_in(&s->earlier[i], s, digest))
+                        return false;
+                if ((changes || !flow__is_replicated(s, b)) && loses_holder(&s->earlier[i], s, b, digest))
                         return false;
                 if (s->earlier[i].epoch <= open)
                         return true;
@@ -77,7 +106,7 @@ static struct err *own_under(struct node *n, struct flow_ownership *o, const str
         TRY(flow__check_usable(b));
         if (all)
                 return NULL;
-        if (!is_open(n, s, o->digest)) {
+        if (!is_open(n, s, b, o->digest, t->use != FLOW_READS)) {
                 TRY(cluster_wait_open(n->cluster, s->placement.epoch, t->deadline));
                 return err_static(ERR_CONFLICT);
         }
@@ -130,7 +159,7 @@ bool flow_owns_now(struct node *n, const struct snapshot *s, const struct bucket
         if (LIKELY(alone(s)))
                 return true;
         uint64_t digest = snapshot_digest(b, name);
-        return snapshot_owns(s, digest) && is_open(n, s, digest) && n->work->protocol_of(s, b)->is_current(n, s, b, digest, NULL);
+        return snapshot_owns(s, digest) && is_open(n, s, b, digest, false) && n->work->protocol_of(s, b)->is_current(n, s, b, digest, NULL);
 }
 
 struct content *flow_cached_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
@@ -143,7 +172,7 @@ struct content *flow_cached_now(struct node *n, const struct snapshot *s, const 
                 return flow_owns_now(n, s, b, name, now_mono_ns) ? store_cached(n->store, &key) : NULL;
         uint64_t digest = snapshot_digest(b, name);
         if (n->store == NULL || !cluster_has_lease(n->cluster, now_mono_ns) || !snapshot_owns(s, digest) ||
-            !is_open(n, s, digest))
+            !is_open(n, s, b, digest, false))
                 return NULL;
         struct content *c = store_cached(n->store, &key);
         if (c == NULL || (!content_meta(c)->unconfirmed && n->work->protocol_of(s, b)->is_current(n, s, b, digest, content_meta(c))))

@@ -158,6 +158,26 @@ struct err *flow__survey(struct node *n, const struct snapshot *s, const struct 
         return NULL;
 }
 
+struct err *flow__report_at(struct node *n, const struct snapshot *s, const struct cluster_member *at,
+                            const struct obj_key *key, struct rpc_request rq, struct replica_report *ret)
+{
+        AUTO_BUF struct buf name = BUF_INIT, response = BUF_INIT;
+        struct rpc_peer peer = cluster_peer_of(at);
+        char target[128];
+        buf_add_lstr(&name, key->name);
+        TRY(buf_err(&name));
+        snprintf(target, sizeof(target), "/data/replica/survey?bid=%lu&epoch=%lu", (unsigned long)key->bid,
+                 (unsigned long)s->placement.epoch);
+        rq.method = "PUT";
+        rq.target = str_of(target);
+        rq.body = buf_str(&name);
+        TRY(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &response));
+        struct buf_reader in = buf_reader_of(buf_str(&response));
+        TRY(flow__report_decode(&in, ret));
+        ret->target = at->target;
+        return NULL;
+}
+
 /* ---- states ---- */
 
 struct err *flow__fetch_state(struct node *n, const struct cluster_member *from, uint64_t bid,

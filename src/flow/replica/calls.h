@@ -4,6 +4,7 @@
 #define ORLOP_FLOW_REPLICA_CALLS_H
 
 #include "flow/replica/local.h"
+#include "net/rpc.h"
 #include "os/clock.h"
 
 #define SURVEY_NAMES_MAX 256u
@@ -38,6 +39,9 @@ static inline struct replica_report *flow__reports(const struct survey *survey, 
 }
 /* The report of one target about the i-th name, or null. */
 const struct replica_report *flow__report_from(const struct survey *survey, unsigned i, const char *target);
+/* Asks one target about one name. `rq` has the call's time limits. */
+MUST_CHECK struct err *flow__report_at(struct node *n, const struct snapshot *s, const struct cluster_member *at,
+                                       const struct obj_key *key, struct rpc_request rq, struct replica_report *ret);
 
 /* Reads all rows of a name from a target. CONFLICT: it has none. */
 MUST_CHECK struct err *flow__fetch_state(struct node *n, const struct cluster_member *from, uint64_t bid,

@@ -39,6 +39,33 @@ static bool has_crashed(const struct placement *p, unsigned i)
         return p->crashed != NULL && p->crashed[i];
 }
 
+static bool holds_intact(const struct placement *p, const struct bucket *b, uint64_t digest, const char *target)
+{
+        struct holders h = flow__holders(p, b, digest);
+        for (unsigned i = 0; i < h.n; i++)
+                if (strcmp(p->ids[h.at[i]], target) == 0)
+                        return !has_crashed(p, h.at[i]);
+        return false;
+}
+
+bool flow__held_throughout(const struct snapshot *s, const struct bucket *b, uint64_t digest)
+{
+        for (unsigned i = 0; i <= s->earlier_count; i++) {
+                const struct placement *p = placement_at(s, b, i);
+                if (p != NULL && !holds_intact(p, b, digest, s->target->id))
+                        return false;
+        }
+        return true;
+}
+
+bool flow__held_intact_in(const struct snapshot *s, const struct bucket *b, uint64_t digest, uint64_t epoch, const char *target)
+{
+        for (unsigned i = 0; i < s->earlier_count; i++)
+                if (s->earlier[i].epoch == epoch)
+                        return holds_intact(&s->earlier[i], b, digest, target);
+        return false;
+}
+
 bool flow__crashed_since(const struct snapshot *s, uint64_t epoch)
 {
         for (unsigned i = 0; i < s->earlier_count && s->earlier[i].epoch >= epoch; i++)
@@ -273,6 +300,17 @@ static bool is_confirmed_in(const struct placement *p, struct holders h, const s
         return true;
 }
 
+bool flow__is_confirmed(const struct snapshot *s, const struct bucket *b, uint64_t digest, struct revision revision,
+                        const struct replica_report *reports, unsigned n)
+{
+        for (unsigned i = 0; i <= s->earlier_count; i++) {
+                const struct placement *p = placement_at(s, b, i);
+                if (p != NULL && p->epoch == revision.epoch && p->n > 0)
+                        return is_confirmed_in(p, flow__holders(p, b, digest), reports, n, revision);
+        }
+        return true; /* its placement is settled, and that rebalance has confirmed it */
+}
+
 static const struct replica_report *highest(const struct replica_report *reports, unsigned n, bool with_doubtful)
 {
         const struct replica_report *best = NULL;
@@ -291,17 +329,14 @@ static struct replica_verdict verdict_for(const struct snapshot *s, const struct
                                           const struct replica_report *reports, unsigned n, uint64_t checked,
                                           const struct replica_report *best, bool *ret_intact)
 {
-        /* A revision whose placement is settled was confirmed by that rebalance. */
-        struct replica_verdict v = { .best = best, .confirmed = true };
-        struct revision revision = v.best != NULL ? v.best->revision : REVISION_NONE;
+        struct revision revision = best != NULL ? best->revision : REVISION_NONE;
+        struct replica_verdict v = { .best = best, .confirmed = flow__is_confirmed(s, b, digest, revision, reports, n) };
         bool intact = true;
         for (unsigned i = 0; i <= s->earlier_count; i++) {
                 const struct placement *p = placement_at(s, b, i);
                 if (p == NULL || p->epoch < revision.epoch || p->n == 0)
                         continue;
                 struct holders h = flow__holders(p, b, digest);
-                if (p->epoch == revision.epoch)
-                        v.confirmed = is_confirmed_in(p, h, reports, n, revision);
                 if (p->epoch >= checked && was_coded(p, b))
                         judge_old_owner(s, p, b, h.at[0], reports, n, &v);
                 else if (p->epoch >= checked && v.missing == NULL)

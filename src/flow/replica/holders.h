@@ -25,6 +25,10 @@ struct holders {
 struct holders flow__holders(const struct placement *p, const struct bucket *b, uint64_t digest);
 /* Whether `target` is a holder in this placement. */
 bool flow__holds(const struct placement *p, const struct bucket *b, uint64_t digest, const char *target);
+/* Whether this node is a holder in the current placement and in all unsettled ones, and has crashed in none. */
+bool flow__held_throughout(const struct snapshot *s, const struct bucket *b, uint64_t digest);
+/* Whether the placement of this epoch is unsettled, and `target` was a holder in it and has not crashed since. */
+bool flow__held_intact_in(const struct snapshot *s, const struct bucket *b, uint64_t digest, uint64_t epoch, const char *target);
 /* The newest unsettled epoch in which another target owned the name or this one has crashed, or 0. */
 uint64_t flow__last_foreign_epoch(const struct snapshot *s, const struct bucket *b, uint64_t digest);
 /* Whether this node may have lost writes of this epoch or a later one in a crash. */
@@ -63,6 +67,9 @@ struct replica_verdict {
         const char *missing;               /* a target that may have a higher one, or null */
         const char *old_owner;             /* the old slices must stand in for it (predecessor.h), or null */
 };
+/* Whether the reports, or a completed rebalance, show that a revision is confirmed. */
+bool flow__is_confirmed(const struct snapshot *s, const struct bucket *b, uint64_t digest, struct revision revision,
+                        const struct replica_report *reports, unsigned n);
 /* Decides a takeover from the reports of the targets that responded. Of equal copies it prefers one
  * that is not doubtful, then the first. Placements before the epoch `checked` need no witness. */
 struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket *b, uint64_t digest,

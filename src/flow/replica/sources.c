@@ -2,6 +2,7 @@
 #include "flow/replica/sources.h"
 
 #include "flow/own/ask.h"
+#include "flow/replica/choice.h"
 #include "store/chunks.h"
 
 #define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
@@ -60,6 +61,8 @@ struct err *flow__try_sources(struct node *n, const struct parcel *row, use_sour
                 return err_static(ERR_NO_MEMORY);
         if (b != NULL)
                 flow__mark_holders(s, b, snapshot_digest(b, row->name), holds);
+        for (unsigned i = 0; i < s->member_count; i++) /* it comes after the other holders */
+                holds[i] = holds[i] && !flow__is_avoided(n, &s->members[i]);
         for (unsigned round = 0; round < 2; round++) {
                 for (unsigned i = 0; i < s->member_count; i++) {
                         const struct cluster_member *m = &s->members[i];

@@ -169,11 +169,20 @@ static struct err *adopt(struct syncing *y, const struct sync_request *rq, struc
         return revision_cmp(ret->revision, revision) == 0 ? NULL : err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
 }
 
+/* Such a holder may answer reads as soon as it has any record (alone.h), and a late message can replace a placeholder.
+ * It lacks at most the name's first write, so its copy does not take long. */
+static bool must_get_writes(const struct syncing *y, const struct replica_report *r)
+{
+        return y->snap->feature_level >= FEATURE_LEVEL_9 && !r->doubtful && !r->placeholder &&
+               flow__held_intact_in(y->snap, y->bucket, y->digest, y->verdict.best->revision.epoch, r->target);
+}
+
 /* A placeholder is given only for a revision of an earlier epoch in an unsettled bucket, because only
  * then is a rebalance sure to come across the name. */
 static bool may_wait_for_repair(const struct syncing *y, const struct replica_report *r)
 {
-        if (r == NULL || r->revision.stamp.hlc != 0 || snapshot_bucket_is_settled(y->snap, y->bucket->bid))
+        if (r == NULL || r->revision.stamp.hlc != 0 || snapshot_bucket_is_settled(y->snap, y->bucket->bid) ||
+            must_get_writes(y, r))
                 return false;
         return r->placeholder || (y->verdict.best->revision.epoch < y->snap->placement.epoch &&
                                   flow__local_is_large(y->node, y->bucket->bid, y->name));
@@ -313,6 +322,7 @@ static struct err *lock_and_take_over(struct syncing *y, int64_t deadline)
 {
         struct revision unused;
         unsigned left_out;
+        TRY(cluster_wait_open(y->node->cluster, y->snap->placement.epoch, deadline)); /* a write-back is a change (alone.h) */
         return lock_and_sync(y, &(struct sync_request){ .ret_left_out = &left_out }, deadline, &unused);
 }
 

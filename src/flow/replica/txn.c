@@ -235,7 +235,7 @@ static struct err *resend(struct flow_txn *t, struct revision made, bool *locked
         bool owner = snapshot_owns(s, snapshot_digest(b, name));
         if (!flow__is_replicated(s, b)) {
                 *ret = owner ? made : REVISION_NONE;
-                return NULL;
+                return cluster_wait_open(t->node->cluster, s->placement.epoch, clock_mono_ns() + FLOW_WAIT_NS); /* alone.h */
         }
         TRY(check_minimum(s));
         if (owner && *locked) {

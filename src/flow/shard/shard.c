@@ -86,12 +86,13 @@ static struct err *find_format(struct flow_shard *s, struct str name, struct str
         return s->format != ARCHIVE_NONE ? NULL : err_new(ERR_INVALID, "\"" STR_FMT "\" is not an archive, judging by its name and its first bytes", STR_ARG(name));
 }
 
-struct err *flow_shard_open_plain(struct node *n, const struct bucket *b, struct str name, struct str mime, struct arena *a, struct flow_shard **ret)
+static struct err *open_plain(struct node *n, const struct bucket *b, struct str name, struct str mime, const struct flow_open_options *o,
+                              struct arena *a, struct flow_shard **ret)
 {
         struct flow_shard *s = calloc(1, sizeof(*s));
         if (s == NULL)
                 return err_static(ERR_NO_MEMORY);
-        struct err *e = flow_open(n, b, name, NULL, a, &s->object);
+        struct err *e = flow_open(n, b, name, o, a, &s->object);
         if (e == NULL) {
                 s->source = (struct archive_source){ source_read, s, s->object.meta.size };
                 e = find_format(s, name, mime);
@@ -102,6 +103,11 @@ struct err *flow_shard_open_plain(struct node *n, const struct bucket *b, struct
         }
         *ret = s;
         return NULL;
+}
+
+struct err *flow_shard_open_plain(struct node *n, const struct bucket *b, struct str name, struct str mime, struct arena *a, struct flow_shard **ret)
+{
+        return open_plain(n, b, name, mime, NULL, a, ret);
 }
 
 struct err *flow__archive_err(struct err *e, const struct flow_shard *s)
@@ -132,8 +138,14 @@ static struct err *try_true_format(struct node *n, const struct bucket *b, struc
 
 struct err *flow_shard_open(struct node *n, const struct bucket *b, struct str name, struct str mime, struct arena *a, struct flow_shard **ret)
 {
+        return flow_shard_open_as(n, b, name, mime, NULL, a, ret);
+}
+
+struct err *flow_shard_open_as(struct node *n, const struct bucket *b, struct str name, struct str mime, const struct flow_open_options *o,
+                               struct arena *a, struct flow_shard **ret)
+{
         struct flow_shard *s;
-        TRY(flow_shard_open_plain(n, b, name, mime, a, &s));
+        TRY(open_plain(n, b, name, mime, o, a, &s));
         struct err *e = flow__shard_index(n, b, name, s, &s->index);
         if (err_code(e) == ERR_CORRUPT && !s->unreadable && mime.n == 0)
                 e = try_true_format(n, b, name, s, e);

@@ -23,6 +23,9 @@ struct flow_shard {
 /* Opens an object that this node owns as an archive. mime: what the client says it is, or empty: then its name tells, or its first bytes. INVALID: no archive. Errors of
  * flow_open, and CORRUPT, TOO_LARGE, UNSUPPORTED of the archive. The strings of object.meta as there. */
 MUST_CHECK struct err *flow_shard_open(struct node *n, const struct bucket *b, struct str name, struct str mime, struct arena *a, struct flow_shard **ret);
+/* The same with the options of flow_open(). */
+MUST_CHECK struct err *flow_shard_open_as(struct node *n, const struct bucket *b, struct str name, struct str mime, const struct flow_open_options *o,
+                                          struct arena *a, struct flow_shard **ret);
 /* As flow_shard_open, without an index: to read all of it in order. */
 MUST_CHECK struct err *flow_shard_open_plain(struct node *n, const struct bucket *b, struct str name, struct str mime, struct arena *a, struct flow_shard **ret);
 /* Ends it. Null is fine. */

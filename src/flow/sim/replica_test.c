@@ -7,6 +7,8 @@
  * told before it began. At the end every holder has exactly the last state, and no other target has any.
  * Every version can then be read, has the bucket's shape, and has its slices on the right targets and no others.
  *
+ * Before each step and each call, every target that would answer a read alone counts as having done so.
+ *
  * Losing slices takes a rare schedule, so each release and removal is also checked when it happens.
  * Other rare schedules are written out in test_schedules.h.
  *
@@ -29,6 +31,8 @@
 #include "flow/object/peer_reader.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
+#include "flow/replica/alone.h"
+#include "flow/replica/calls.h"
 #include "flow/replica/health.h"
 #include "flow/replica/local.h"
 #include "flow/replica/mend.h"
@@ -67,6 +71,8 @@ static struct {
         uint64_t seed;
         bool verbose, weights, may_lose, loss_pending;
         bool relays;       /* a new owner reads files from their holders, and does not copy them first */
+        bool watches_holders, watching; /* see watch_holders() */
+        unsigned alone;    /* reads that a holder has answered alone */
         bool stalled;      /* a request is held up while many steps pass */
         unsigned stalls;   /* how many more requests may be */
         unsigned rebalances; /* in progress */
@@ -346,6 +352,18 @@ WRAPPED(void, flow__mend_later, (struct node *n, uint64_t bid, const struct layo
         (void)n, (void)bid, (void)ref;
 }
 
+WRAPPED(struct err *, flow__report_at, (struct node *n, const struct snapshot *s, const struct cluster_member *at, const struct obj_key *key,
+                                        struct rpc_request rq, struct replica_report *ret))
+{
+        if (!sim.watching)
+                return __real_flow__report_at(n, s, at, key, rq, ret);
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 512, 0);
+        TRY(flow__local_report(&w.t[at->id[1] - '0'].node, key->bid, key->name, false, &a, ret, NULL));
+        ret->target = at->target;
+        return NULL;
+}
+
 /* No name is large here, so the schedule decides. */
 WRAPPED(bool, flow__local_is_large, (struct node *n, uint64_t bid, struct str name))
 {
@@ -502,6 +520,47 @@ static struct err *read_nearby(struct cluster *c, const struct bucket *b, struct
         return e;
 }
 
+/* A holder reads as the event loop does, and then as a worker. */
+static struct err *read_alone(struct cluster *c, const struct snapshot *s, struct history *h)
+{
+        AUTO_ARENA struct arena a;
+        const struct bucket *b = snapshot_bucket_at(s, 0);
+        struct flow_object o = { .content = flow_cached_alone(&c->node, s, b, h->name) };
+        int told_before = h->told;
+        arena_init(&a, 4096, 0);
+        if (o.content != NULL && content_meta(o.content)->layout != 0)
+                flow_object_close(&o);
+        if (o.content != NULL)
+                o.meta = *content_meta(o.content);
+        else
+                TRY(flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .alone = true), &a, &o));
+        tell(h, state_with(h, o.meta.stamp), told_before);
+        struct err *e = check_data(&o);
+        flow_object_close(&o);
+        sim.alone += e == NULL;
+        return e;
+}
+
+/* Each target reads the first name. Its questions take no time and are never lost, so they do not disturb the schedule. */
+static void watch_holders(void)
+{
+        for (struct cluster *c = w.t; sim.watches_holders && c < w.t + TARGETS; c++) {
+                AUTO_ARENA struct arena a;
+                struct obj_meta head;
+                arena_init(&a, 512, 0);
+                sim.watching = true;
+                bool answers = c->running && flow_head_alone(&c->node, &w.bucket, histories->name, &a, &head);
+                sim.watching = false;
+                if (!answers)
+                        continue;
+                int state = state_with(histories, head.stamp);
+                if (state != histories->told)
+                        SAY("%s answers alone with state %d", c->id, state);
+                tell(histories, state, histories->told);
+                sim.alone++;
+        }
+}
+
 /* Any target reads through its cache. Such reads do not nest, because a question waits for the previous one in real time. */
 static struct err *read_hot(struct cluster *c, const struct bucket *b, struct history *h)
 {
@@ -591,12 +650,13 @@ static void send_releases(struct cluster *c, const struct snapshot *s)
 
 #include "flow/sim/test_faults.h"
 
-enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB, STREAM };
+enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB, STREAM, ALONE };
 
 /* Returns whether it had a definite result. */
 static bool request(enum request kind, struct cluster *c, struct history *h)
 {
-        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere", "scrub", "streamed write" };
+        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere",
+                                             "scrub", "streamed write", "read alone" };
         if (c == NULL || !c->running)
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
@@ -624,6 +684,8 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
                 e = list_bucket(c, snapshot_bucket_at(s, 0));
         else if (kind == NEARBY)
                 e = (sim.seed % 2 == 1 ? read_hot : read_nearby)(c, snapshot_bucket_at(s, 0), h);
+        else if (kind == ALONE)
+                e = read_alone(c, s, h);
         else if (kind == STREAM)
                 e = stream_name(&c->node, snapshot_bucket_at(s, 0), h);
         else if (kind == WRITE)
@@ -665,6 +727,7 @@ static void begin(void)
 {
         unsigned copies = rnd(5) < 2 ? 1 : 2 + rnd(2), members = 3 + rnd(3);
         bool coded = copies == 1 && rnd(3) > 0, versions = rnd(3) > 0;
+        sim.watches_holders = false;
         world_reset(sim.seed, members, copies, versions && !coded);
         sim.interleave_pct = 0;
         sim.loss_pending = false;
@@ -703,6 +766,7 @@ static void begin(void)
         sim.calm_pct = rnd(4) * 30;
         sim.stalls = sim.interleave_pct <= 8 ? 6 : 0;
         sim.relays = rnd(2);
+        sim.watches_holders = sim.seed % 4 != 0; /* what holders have told hides what an owner might tell */
         if (coded && rnd(2)) { /* the conversion is soon over */
                 lose(an_owner(histories));
                 declare_down(&w.t[rnd(members)]);
@@ -840,7 +904,7 @@ static void test_schedules(void **state)
         (void)state;
         sim.acknowledged = sim.refused = sim.reads = sim.lists = sim.losses = sim.purges = 0;
         sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = sim.returns = 0;
-        sim.uploads = sim.appends = sim.outdated = sim.renames = sim.streams = 0;
+        sim.uploads = sim.appends = sim.outdated = sim.renames = sim.streams = sim.alone = 0;
         sim.weights = env_or("ORLOP_TEST_WEIGHTS", 0) != 0;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed);
@@ -850,17 +914,18 @@ static void test_schedules(void **state)
                 finish();
         }
         printf("%llu seeds: %u writes, %u streamed, %u uploads, %u appends, %u outdated appends, %u renames, "
-               "%u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
+               "%u reads, %u by holders alone, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
                "%u drains, %u rebuilt from old slices, %u large names, %u disks returned, %u storage faults, %u checks of progress\n",
                (unsigned long long)seeds, sim.acknowledged, sim.streams, sim.uploads, sim.appends, sim.outdated, sim.renames,
-               sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
+               sim.reads, sim.alone, sim.lists, sim.refused, sim.losses, sim.purges,
                sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns, sim.storage_faults, sim.progress);
-        assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
+        assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.alone > seeds && sim.losses > 0 && sim.conversions > 0));
 }
 
 #include "flow/sim/test_schedules.h"
 #include "flow/sim/test_reads.h"
 #include "flow/sim/test_sick.h"
+#include "flow/sim/test_alone.h"
 #include "flow/sim/test_streams.h"
 #include "flow/sim/test_writes.h"
 
@@ -932,6 +997,15 @@ int main(void)
                 cmocka_unit_test(test_stream_loses_a_slice),
                 cmocka_unit_test(test_response_to_a_commit_is_lost),
                 cmocka_unit_test(test_commit_during_a_sweep),
+                cmocka_unit_test(test_holder_has_an_unconfirmed_write),
+                cmocka_unit_test(test_holders_answer_through_a_failover),
+                cmocka_unit_test(test_holder_is_cut_off),
+                cmocka_unit_test(test_holder_is_drained),
+                cmocka_unit_test(test_write_back_beside_a_drained_holder),
+                cmocka_unit_test(test_bucket_is_reduced_to_one_copy),
+                cmocka_unit_test(test_holder_loses_a_write),
+                cmocka_unit_test(test_late_copy_at_a_holder),
+                cmocka_unit_test(test_holders_wait_for_the_upgrade),
                 cmocka_unit_test(test_schedules),
         };
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;

@@ -16,7 +16,7 @@ static void start(unsigned members, unsigned copies, unsigned data_slices, bool 
         unsigned at[TARGETS];
         sim.seed = w.random = 0;
         sim.interleave_pct = sim.widest = 0;
-        sim.may_lose = sim.loss_pending = sim.relays = false;
+        sim.may_lose = sim.loss_pending = sim.relays = sim.watches_holders = false;
         memset(sim.releases, 0, sizeof(sim.releases));
         world_reset(seed--, members, copies, versions);
         memset(w.skew, 0, sizeof(w.skew));
@@ -561,6 +561,8 @@ static void test_list_at_the_last_target(void **state)
 {
         (void)state;
         start(3, 3, 0, false);
+        w.is_upgrading = true; /* afterwards, C would get a copy instead of a placeholder */
+        world_inform_all();
         sim.all_large = true;
         write_without(C, PUT_SMALL);
         down(B);

@@ -321,6 +321,7 @@ static void deliver_any(void)
 
 static void step(void)
 {
+        watch_holders();
         if (sim.weights && rnd(16) == 0)
                 change_weights();
         if (sim.faults && rnd(5) == 0)
@@ -343,7 +344,7 @@ static void step(void)
         else if (what < 31)
                 (void)request(what < 20 ? WRITE : READ, an_owner(h), h);
         else if (what < 38 && c->member)
-                (void)request(what < 35 ? ANYWHERE : NEARBY, c, h);
+                (void)request(what < 34 ? ANYWHERE : what < 36 ? NEARBY : ALONE, c, h);
         else if (what < 45 && c->member)
                 (void)request(what < 41 ? LIST : REBALANCE, c, h);
         else if (what < 49 && sim.depth == 0)
@@ -399,6 +400,7 @@ static void world_stall(void)
 
 static void world_interleave(void)
 {
+        watch_holders();
         /* Each version adds calls, during which more versions are written. That must end. */
         for (const struct history *h = histories; h < histories + NAMES; h++)
                 if (h->n > STATES_MAX / 4)

@@ -91,9 +91,11 @@ static struct {
         struct bucket bucket;
         struct bucket uploads; /* the system bucket for its uploads; bid 0: there is none */
         struct config *config;
+        bool is_upgrading;
         _Atomic int64_t elapsed; /* virtual */
         struct cluster *caller;
         struct cluster *sick; /* null: none */
+        struct cluster *behind; /* it keeps its lease and hears of no new epoch; null: none */
         enum { READS_FAIL, WRITES_FAIL, SLOW, HUNG, SICKNESSES } sickness;
         unsigned loss_pct;                          /* of calls */
         bool (*intercept)(const struct transit *t); /* if set, says which further calls are lost */
@@ -160,7 +162,7 @@ static struct view *view_of(const struct cluster *self)
         *s = (struct snapshot){ .config = w.config,
                                 .nodes = v->nodes,
                                 .members = v->members,
-                                .feature_level = FEATURE_LEVEL_9,
+                                .feature_level = w.is_upgrading ? FEATURE_LEVEL_8 : FEATURE_LEVEL_9,
                                 .bucket_count = w.uploads.bid != 0 ? 2 : 1,
                                 .member_id = self->id,
                                 .earlier = v->earlier,
@@ -246,7 +248,7 @@ static void world_place(void)
 static void world_inform_all(void)
 {
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
-                if (c->member && c->up && c->running)
+                if (c->member && c->up && c->running && c != w.behind)
                         world_inform(c);
 }
 
@@ -533,6 +535,7 @@ static bool transit_begin(struct transit *t, struct cluster *from, const struct 
         while (t->to->port != peer->port)
                 t->to++;
         t->rq.deadline_ns = 0; /* after a timeout, two threads would run at once */
+        t->rq.gives_up = NULL;
         t->rq.idle_timeout_ns = 600 * NS_PER_SEC;
         if (!receiving) /* a holder in a chain has an open put */
                 world_interleave();
@@ -823,6 +826,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
                  str_of(versions ? "enabled" : ""));
         atomic_store(&w.ids, seed << 32);
         w.loss_pct = 0;
+        w.is_upgrading = false;
         old_slices_are_outdated = false;
         w.stores_used = TARGETS;
         for (unsigned i = 0; i < STORES; i++)
