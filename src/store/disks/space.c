@@ -379,10 +379,11 @@ static uint64_t spread_room_for_moves(struct store *s, const struct obj_key *key
         unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
         uint64_t room = 0;
 
-        if (size < STORE_SPREAD_MIN || !s->chunk_hooks.policy)
+        if (!s->chunk_hooks.policy)
                 return 0;
         struct chunk_policy p = s->chunk_hooks.policy(s->chunk_hooks.arg, key, (int64_t)size);
-        if (!p.may_spread || p.part > 0 || !(p.replicated || (p.limit > 0 && size >= p.limit) || size > home_room))
+        bool asked = p.limit > 0 && size >= p.limit, large = size >= STORE_SPREAD_MIN && (p.replicated || size > home_room);
+        if (!p.may_spread || p.part > 0 || !(asked || large))
                 return 0;
         AUTO_FREE struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
         unsigned n = fs ? ask_all(s, fs, mp_of, sharing) : 0;
