@@ -73,18 +73,18 @@ struct err *gcm_open(struct gcm *g, const unsigned char nonce[static GCM_NONCE],
         return ok ? NULL : err_new(ERR_CORRUPT, "encrypted data was modified");
 }
 
-struct err *aes_ctr(const unsigned char key[static GCM_KEY], uint64_t offset, void *p, size_t n)
+struct err *aes_ctr(const unsigned char key[static GCM_KEY], uint64_t offset, const void *p, size_t n, void *out)
 {
-        unsigned char counter[16] = { 0 }, skipped[16] = { 0 }, *at = p;
+        unsigned char counter[16] = { 0 }, skipped[16] = { 0 };
         EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
         int k;
         for (unsigned i = 0; i < 8; i++)
                 counter[15 - i] = (unsigned char)(offset / 16 >> 8 * i);
         bool ok = c && EVP_EncryptInit_ex2(c, EVP_aes_256_ctr(), key, counter, NULL) == 1 &&
                   EVP_EncryptUpdate(c, skipped, &k, skipped, (int)(offset % 16)) == 1;
-        for (size_t step; ok && n > 0; at += step, n -= step) {
-                step = n < INT_MAX ? n : INT_MAX;
-                ok = EVP_EncryptUpdate(c, at, &k, at, (int)step) == 1;
+        for (size_t at = 0, step; ok && at < n; at += step) {
+                step = n - at < INT_MAX ? n - at : INT_MAX;
+                ok = EVP_EncryptUpdate(c, (unsigned char *)out + at, &k, (const unsigned char *)p + at, (int)step) == 1;
         }
         EVP_CIPHER_CTX_free(c);
         return ok ? NULL : err_new(ERR_INTERNAL, "cannot encrypt");

@@ -22,7 +22,7 @@ MUST_CHECK struct err *gcm_seal(struct gcm *g, const unsigned char nonce[static 
 /* Decrypts n bytes, the tag among them, into out, which may be p. CORRUPT: they are not what was sealed with this key and nonce; then out holds nothing of worth. */
 MUST_CHECK struct err *gcm_open(struct gcm *g, const unsigned char nonce[static GCM_NONCE], const unsigned char *p, size_t n, unsigned char *out);
 
-/* AES-256-CTR in place, for the n bytes at this offset of a stream. It does not authenticate. Any thread. */
-MUST_CHECK struct err *aes_ctr(const unsigned char key[static GCM_KEY], uint64_t offset, void *p, size_t n);
+/* AES-256-CTR for the n bytes at this offset of a stream; out may be p. It does not authenticate. Any thread. */
+MUST_CHECK struct err *aes_ctr(const unsigned char key[static GCM_KEY], uint64_t offset, const void *p, size_t n, void *out);
 
 #endif

@@ -49,7 +49,7 @@ static void add_parts(struct object *o, unsigned count, size_t size)
                 struct s3_sealer *s;
                 char *p = buf_reserve(&o->plain, size + 1);
                 memset(p, 0, size);
-                assert_null(aes_ctr(key, o->plain.n, p, size));
+                assert_null(aes_ctr(key, o->plain.n, p, size, p));
                 o->plain.n += size;
                 assert_null(s3_sealer_new(key, to_buf, &o->stored, &s));
                 assert_null(s3_sealer_write(s, p, size));
@@ -154,10 +154,10 @@ static void test_counter_mode_at_any_offset(void **state)
 {
         char whole[200] = { 0 };
         (void)state;
-        assert_null(aes_ctr(key, 0, whole, sizeof(whole)));
+        assert_null(aes_ctr(key, 0, whole, sizeof(whole), whole));
         for (size_t at = 0; at < 100; at++) {
                 char piece[37] = { 0 };
-                assert_null(aes_ctr(key, at, piece, sizeof(piece)));
+                assert_null(aes_ctr(key, at, piece, sizeof(piece), piece));
                 assert_memory_equal(piece, whole + at, sizeof(piece));
         }
 }

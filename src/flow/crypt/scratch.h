@@ -22,7 +22,7 @@ static inline void flow_scratch_key_init(const struct node *n, struct scratch_ke
 /* Encrypts or decrypts in place the n bytes that belong at this offset of the file. */
 static inline MUST_CHECK struct err *flow_scratch_crypt(const struct scratch_key *k, uint64_t offset, void *p, size_t n)
 {
-        return k->exists ? aes_ctr(k->bytes, offset, p, n) : NULL;
+        return k->exists ? aes_ctr(k->bytes, offset, p, n, p) : NULL;
 }
 
 #endif

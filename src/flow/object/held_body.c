@@ -99,7 +99,7 @@ static struct err *write_file(struct held_body *h, const char *p, size_t n)
                 TRY(check_space(h));
         for (size_t done = 0, step; done < n; done += step) {
                 step = MIN(n - done, FILE_STEP);
-                TRY(aes_ctr(h->key, h->written + done, memcpy(piece, p + done, step), step));
+                TRY(aes_ctr(h->key, h->written + done, p + done, step, piece));
                 TRY(file_pwrite_full(h->fd, piece, step, (int64_t)(h->written + done)));
         }
         return NULL;
@@ -109,7 +109,7 @@ static struct err *read_file(void *arg, uint64_t offset, void *p, size_t n)
 {
         const struct held_body *h = arg;
         TRY(file_pread_full(h->fd, p, n, (int64_t)offset));
-        return aes_ctr(h->key, offset, p, n);
+        return aes_ctr(h->key, offset, p, n, p);
 }
 
 /* ---- either ---- */
