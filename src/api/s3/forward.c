@@ -185,7 +185,7 @@ static struct s3_forward *forward_new(struct s3_req *q)
         struct s3_forward *f = arena_new(q->r->arena, struct s3_forward);
         if (f != NULL)
                 flow_held_body_init(
-                        &f->copy, q->r->node->store, q->r->api->state_dir,
+                        &f->copy, q->r->node->store, &q->r->node->memory, q->r->api->state_dir,
                         (uint64_t)q->body.rules.length,
                         atomic_load_explicit(&q->r->api->s3_passes, memory_order_relaxed));
         return f;

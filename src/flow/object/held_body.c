@@ -2,6 +2,7 @@
 #include "flow/object/held_body.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/statvfs.h>
 
 #include "os/file.h"
@@ -13,6 +14,7 @@
 #define RAFT_RESERVE                                                                               \
         (UINT64_C(512) << 20) /* stays free in the directory of a node without a store */
 #define FILE_STEP ((size_t)256 << 10)
+#define BUDGET_SHARE 8u /* the rest is left to requests that have no alternative */
 
 /* ---- memory ---- */
 
@@ -49,6 +51,18 @@ static bool take_windows(struct held_body *h)
                 }
         }
         return true;
+}
+
+static bool take_heap(struct held_body *h, struct http_budget *budget)
+{
+        if (h->size > HELD_ON_HEAP_MAX ||
+            atomic_load(&budget->used) + h->size > atomic_load(&budget->max) / BUDGET_SHARE)
+                return false;
+        AUTO_ERR struct err *refused = http_budget_take(budget, &h->charge, (size_t)h->size);
+        h->windows[0] = refused == NULL ? malloc((size_t)h->size) : NULL;
+        if (h->windows[0] == NULL)
+                http_budget_release(&h->charge);
+        return h->windows[0] != NULL;
 }
 
 static void write_memory(struct held_body *h, const char *p, size_t n)
@@ -122,12 +136,13 @@ static void drop_if(struct held_body *h, struct err *e)
         err_free(e);
 }
 
-void flow_held_body_init(struct held_body *h, struct store *store, const char *dir, uint64_t size,
-                         unsigned others)
+void flow_held_body_init(struct held_body *h, struct store *store, struct http_budget *budget,
+                         const char *dir, uint64_t size, unsigned others)
 {
         ASSERT(size > 0);
         *h = (struct held_body){ .store = store, .size = size, .fd = -1 };
-        if (others >= HELD_IN_MEMORY_MAX || !take_windows(h))
+        bool has_windows = others < HELD_IN_MEMORY_MAX && take_windows(h);
+        if (!has_windows && !take_heap(h, budget))
                 drop_if(h, open_file(h, dir));
 }
 
@@ -164,6 +179,10 @@ void flow_held_body_fini(struct held_body *h)
 {
         if (flow_held_body_exists(h))
                 cleanup_fd(&h->fd);
-        give_windows(h);
+        if (h->charge.used > 0)
+                free(h->windows[0]);
+        else
+                give_windows(h);
+        http_budget_release(&h->charge);
         *h = (struct held_body){ .size = 0 };
 }

@@ -6,24 +6,27 @@
 #define ORLOP_FLOW_OBJECT_HELD_BODY_H
 
 #include "flow/own/source.h"
+#include "net/budget.h"
 #include "os/gcm.h"
 
 #define HELD_BODY_WINDOWS 4u
 #define HELD_IN_MEMORY_MAX 8u /* concurrent bodies; reads need the rest of the store's windows */
+#define HELD_ON_HEAP_MAX ((uint64_t)1 << 20) /* bytes; the allocator retains what is freed */
 
 /* All zero: it holds nothing. */
 struct held_body {
         struct store *store;
         uint64_t size, written;
         char *windows[HELD_BODY_WINDOWS]; /* all null: the data is in the file */
+        struct http_charge charge;        /* not empty: the only window is from the heap */
         int fd;
         unsigned char key[GCM_KEY];
 };
 
 /* Prepares for a body of this size, while the caller has `others` in progress. A node without a store passes a
- * directory for the file instead. */
-void flow_held_body_init(struct held_body *h, struct store *store, const char *dir, uint64_t size,
-                         unsigned others);
+ * directory for the file instead. A short body that gets no window of the store is counted in `budget`. */
+void flow_held_body_init(struct held_body *h, struct store *store, struct http_budget *budget,
+                         const char *dir, uint64_t size, unsigned others);
 /* Adds the next part of the body, unless the copy was dropped. */
 void flow_held_body_add(struct held_body *h, const void *p, size_t n);
 /* Whether it has all that was added. */

@@ -4,15 +4,17 @@
 #include "store/test_store.h"
 
 static char data[STORE_WINDOW_MAX + 70001], copy[sizeof(data)];
+static struct http_budget budget;
 
 static void round_trip(struct held_body *h, bool in_memory)
 {
+        const size_t size = (size_t)h->size;
         assert_int_equal(h->windows[0] != NULL, in_memory);
-        for (size_t at = 0, step = 300007; at < sizeof(data); at += step)
-                flow_held_body_add(h, data + at, MIN(step, sizeof(data) - at));
+        for (size_t at = 0, step = 300007; at < size; at += step)
+                flow_held_body_add(h, data + at, MIN(step, size - at));
         const struct flow_source source = flow_held_body_source(h);
-        assert_ok(flow__source_read(&source, 1, copy, sizeof(data) - 1));
-        assert_int_equal(memcmp(copy, data + 1, sizeof(data) - 1), 0);
+        assert_ok(flow__source_read(&source, 1, copy, size - 1));
+        assert_int_equal(memcmp(copy, data + 1, size - 1), 0);
         if (!in_memory) {
                 assert_ok(file_pread_full(h->fd, copy, 64, 0));
                 assert_int_not_equal(memcmp(copy, data, 64), 0);
@@ -25,26 +27,50 @@ static void test_round_trip(void **state)
         struct held_body first, second;
         struct test_store t;
         (void)state;
-        for (size_t i = 0; i < sizeof(data); i += 97)
-                data[i] = (char)(i % 251);
         test_store_begin(&t, 1);
         t.s->o.page_cache = STORE_WINDOW_MAX * 2 * 16; /* for two windows */
-        flow_held_body_init(&first, t.s, NULL, sizeof(data), 0);
-        flow_held_body_init(&second, t.s, NULL, sizeof(data), 1);
+        flow_held_body_init(&first, t.s, &budget, NULL, sizeof(data), 0);
+        flow_held_body_init(&second, t.s, &budget, NULL, sizeof(data), 1);
         round_trip(&first, true);
         round_trip(&second, false);
-        flow_held_body_init(&first, t.s, NULL, sizeof(data), HELD_IN_MEMORY_MAX);
+        flow_held_body_init(&first, t.s, &budget, NULL, sizeof(data), HELD_IN_MEMORY_MAX);
         round_trip(&first, false);
-        flow_held_body_init(&first, t.s, NULL, 2 * STORE_WINDOW_MAX, 0);
+        flow_held_body_init(&first, t.s, &budget, NULL, 2 * STORE_WINDOW_MAX, 0);
         assert_non_null(first.windows[1]);
         flow_held_body_fini(&first);
-        flow_held_body_init(&first, t.s, NULL, UINT64_C(1) << 60, 0);
+        flow_held_body_init(&first, t.s, &budget, NULL, UINT64_C(1) << 60, 0);
         assert_false(flow_held_body_exists(&first));
         test_store_end(&t);
 }
 
+static void test_short_body_without_a_store(void **state)
+{
+        const size_t size = HELD_ON_HEAP_MAX;
+        struct held_body first, second;
+        (void)state;
+        atomic_store(&budget.max, 8 * (size + 1000));
+        flow_held_body_init(&first, NULL, &budget, NULL, size, HELD_IN_MEMORY_MAX);
+        flow_held_body_init(&second, NULL, &budget, NULL, 1001, 0); /* beyond the budget's share */
+        assert_false(flow_held_body_exists(&second));
+        assert_int_equal(atomic_load(&budget.used), size);
+        round_trip(&first, true);
+        assert_int_equal(atomic_load(&budget.used), 0);
+
+        flow_held_body_init(&first, NULL, &budget, NULL, size + 1, 0);
+        assert_false(flow_held_body_exists(&first));
+
+        flow_held_body_init(&first, NULL, &budget, NULL, 1000, 0);
+        assert_true(flow_held_body_exists(&first));
+        flow_held_body_add(&first, data, 1001); /* longer than announced */
+        assert_false(flow_held_body_exists(&first));
+        assert_int_equal(atomic_load(&budget.used), 0);
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_round_trip) };
+        for (size_t i = 0; i < sizeof(data); i += 97)
+                data[i] = (char)(i % 251);
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_round_trip),
+                                            cmocka_unit_test(test_short_body_without_a_store) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -206,7 +206,8 @@ static void keep_copy(struct flow_stream *x)
         if (x->chain.put != NULL)
                 x->kept = store_put_hold(x->chain.put);
         else
-                flow_held_body_init(&x->held, x->node->store, x->node->scratch_dir, x->size,
+                flow_held_body_init(&x->held, x->node->store, &x->node->memory,
+                                    x->node->scratch_dir, x->size,
                                     (unsigned)atomic_load(&x->node->work->streams) - 1);
 }
 
