@@ -2,9 +2,9 @@
 #include "flow/object/held_body.h"
 
 #include <fcntl.h>
-#include <stdlib.h>
 #include <sys/statvfs.h>
 
+#include "os/bulk.h"
 #include "os/file.h"
 #include "os/random.h"
 #include "store/space.h"
@@ -18,24 +18,34 @@
 
 /* ---- memory ---- */
 
+static size_t window_size(const struct held_body *h)
+{
+        return h->charge.used > 0 ? BULK_SIZE : STORE_WINDOW_MAX;
+}
+
 /* The body's bytes from this offset to the end of its window. */
 static size_t rest_of_window(const struct held_body *h, uint64_t offset)
 {
-        return (size_t)MIN(h->size - offset, STORE_WINDOW_MAX - offset % STORE_WINDOW_MAX);
+        return (size_t)MIN(h->size - offset, window_size(h) - offset % window_size(h));
 }
 
 static char *address_of(const struct held_body *h, uint64_t offset)
 {
         ASSERT(offset < h->size);
-        return h->windows[offset / STORE_WINDOW_MAX] + offset % STORE_WINDOW_MAX;
+        return h->windows[offset / window_size(h)] + offset % window_size(h);
 }
 
 static void give_windows(struct held_body *h)
 {
-        for (size_t i = 0; i < HELD_BODY_WINDOWS && h->windows[i] != NULL; i++) {
-                store_window_give(h->store, h->windows[i], rest_of_window(h, i * STORE_WINDOW_MAX));
+        for (size_t i = 0; i < ARRAY_LEN(h->windows) && h->windows[i] != NULL; i++) {
+                if (h->charge.used > 0)
+                        bulk_give(h->windows[i]);
+                else
+                        store_window_give(h->store, h->windows[i],
+                                          rest_of_window(h, i * STORE_WINDOW_MAX));
                 h->windows[i] = NULL;
         }
+        http_budget_release(&h->charge);
 }
 
 static bool take_windows(struct held_body *h)
@@ -53,16 +63,25 @@ static bool take_windows(struct held_body *h)
         return true;
 }
 
-static bool take_heap(struct held_body *h, struct http_budget *budget)
+/* Unlike memory from malloc(), bulk buffers are reused without page faults. */
+static bool take_buffers(struct held_body *h, struct http_budget *budget)
 {
-        if (h->size > HELD_ON_HEAP_MAX ||
-            atomic_load(&budget->used) + h->size > atomic_load(&budget->max) / BUDGET_SHARE)
+        if (h->size > HELD_BODY_BUFFERS * BULK_SIZE)
                 return false;
-        AUTO_ERR struct err *refused = http_budget_take(budget, &h->charge, (size_t)h->size);
-        h->windows[0] = refused == NULL ? malloc((size_t)h->size) : NULL;
-        if (h->windows[0] == NULL)
-                http_budget_release(&h->charge);
-        return h->windows[0] != NULL;
+        size_t count = ((size_t)h->size + BULK_SIZE - 1) / BULK_SIZE, bytes = count * BULK_SIZE;
+        if (atomic_load(&budget->used) + bytes > atomic_load(&budget->max) / BUDGET_SHARE)
+                return false;
+        AUTO_ERR struct err *refused = http_budget_take(budget, &h->charge, bytes);
+        if (refused != NULL)
+                return false;
+        for (size_t i = 0; i < count; i++) {
+                h->windows[i] = bulk_take();
+                if (h->windows[i] == NULL) {
+                        give_windows(h);
+                        return false;
+                }
+        }
+        return true;
 }
 
 static void write_memory(struct held_body *h, const char *p, size_t n)
@@ -142,7 +161,7 @@ void flow_held_body_init(struct held_body *h, struct store *store, struct http_b
         ASSERT(size > 0);
         *h = (struct held_body){ .store = store, .size = size, .fd = -1 };
         bool has_windows = others < HELD_IN_MEMORY_MAX && take_windows(h);
-        if (!has_windows && !take_heap(h, budget))
+        if (!has_windows && !take_buffers(h, budget))
                 drop_if(h, open_file(h, dir));
 }
 
@@ -179,10 +198,6 @@ void flow_held_body_fini(struct held_body *h)
 {
         if (flow_held_body_exists(h))
                 cleanup_fd(&h->fd);
-        if (h->charge.used > 0)
-                free(h->windows[0]);
-        else
-                give_windows(h);
-        http_budget_release(&h->charge);
+        give_windows(h);
         *h = (struct held_body){ .size = 0 };
 }

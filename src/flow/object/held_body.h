@@ -10,15 +10,15 @@
 #include "os/gcm.h"
 
 #define HELD_BODY_WINDOWS 4u
+#define HELD_BODY_BUFFERS 8u  /* of os/bulk.h, which serve as the windows of a short body */
 #define HELD_IN_MEMORY_MAX 8u /* concurrent bodies; reads need the rest of the store's windows */
-#define HELD_ON_HEAP_MAX ((uint64_t)1 << 20) /* bytes; the allocator retains what is freed */
 
 /* All zero: it holds nothing. */
 struct held_body {
         struct store *store;
         uint64_t size, written;
-        char *windows[HELD_BODY_WINDOWS]; /* all null: the data is in the file */
-        struct http_charge charge;        /* not empty: the only window is from the heap */
+        char *windows[HELD_BODY_BUFFERS]; /* all null: the data is in the file */
+        struct http_charge charge;        /* not empty: the windows are bulk buffers */
         int fd;
         unsigned char key[GCM_KEY];
 };

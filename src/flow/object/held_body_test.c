@@ -1,6 +1,7 @@
 /* A held body returns its bytes from memory or from an encrypted file, and gives all memory back. */
 #include "flow/object/held_body.h"
 
+#include "os/bulk.h"
 #include "store/test_store.h"
 
 static char data[STORE_WINDOW_MAX + 70001], copy[sizeof(data)];
@@ -45,12 +46,12 @@ static void test_round_trip(void **state)
 
 static void test_short_body_without_a_store(void **state)
 {
-        const size_t size = HELD_ON_HEAP_MAX;
+        const size_t size = HELD_BODY_BUFFERS * BULK_SIZE;
         struct held_body first, second;
         (void)state;
-        atomic_store(&budget.max, 8 * (size + 1000));
+        atomic_store(&budget.max, 8 * (size + BULK_SIZE));
         flow_held_body_init(&first, NULL, &budget, NULL, size, HELD_IN_MEMORY_MAX);
-        flow_held_body_init(&second, NULL, &budget, NULL, 1001, 0); /* beyond the budget's share */
+        flow_held_body_init(&second, NULL, &budget, NULL, BULK_SIZE + 1, 0); /* beyond its share */
         assert_false(flow_held_body_exists(&second));
         assert_int_equal(atomic_load(&budget.used), size);
         round_trip(&first, true);
