@@ -39,7 +39,7 @@ static int get(const char *path, char *p, size_t n, off_t at, struct fuse_file_i
                 clock_gettime(CLOCK_MONOTONIC, &t);
                 dprintf(log, "%f %zu\n", t.tv_sec + t.tv_nsec / 1e9, n);
                 close(log);
-                usleep(30000);
+                usleep(setting("delay") > 0 ? setting("delay") : 30000);
                 for (long i = 0, after; i < 4000 && (after = setting("hold")) >= 0 && before >= after; i++)
                         usleep(30000);
         }
@@ -109,9 +109,11 @@ class ModelDisk:
         finally:
             (self.folder / name).unlink()
 
-    def watched(self) -> contextlib.AbstractContextManager[None]:
-        """Reads are logged, and take READ_S."""
-        return self._file("log", 0)
+    @contextlib.contextmanager
+    def watched(self, read_s: float = READ_S) -> Iterator[None]:
+        """Reads are logged, and take so many seconds."""
+        with self._file("delay", round(read_s * 1e6)), self._file("log", 0):
+            yield
 
     def held(self, after: int) -> contextlib.AbstractContextManager[None]:
         """Once so many bytes were read within watched(), no further read ends."""
