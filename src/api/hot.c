@@ -301,7 +301,7 @@ static enum http_next hot_get(struct api *a, struct http_req *rq, struct http_re
                 return api__hot_transform(a, rq, rs, &(struct hot_transform){ hot_snapshot(rq), b, object, query.etl, query.etl_args, c });
         uint64_t size = content_meta(c)->size, offset = 0, length = size;
         if (content_rendered(c).n == 0 || (range.p != NULL && http_range(range, size, &offset, &length) != RANGE_ONE) ||
-            api__object_body(rq, rs, c, offset, length) != NULL) {
+            api__may_pass_on(a, rq, length) || api__object_body(rq, rs, c, offset, length) != NULL) {
                 content_unref(c);
                 return HTTP_WORKER;
         }

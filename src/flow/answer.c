@@ -30,6 +30,7 @@
 #include "flow/site/transfer.h"
 #include "meta/evictable.h"
 #include "meta/validation.h"
+#include "net/load.h"
 #include "os/clock.h"
 #include "os/thread.h"
 #include "store/faults.h"
@@ -553,10 +554,12 @@ static struct err *do_write(struct rpc_req *rq)
         return flow__again_if_unstored(e);
 }
 
-/* object/probes.h */
+/* object/probes.h, replica/choice.h */
 static struct err *do_probe(struct rpc_req *rq)
 {
-        return rpc_reply_bytes(rq, STR(""));
+        char load[16];
+        snprintf(load, sizeof(load), "%u", net_load());
+        return rpc_reply_bytes(rq, str_of(load));
 }
 
 const struct rpc_route flow__peer_routes[] = {

@@ -4,6 +4,7 @@
  * small: memory does not stay with those who once had a large request. */
 #include <stdlib.h>
 
+#include "net/load.h"
 #include "net/priv.h"
 #include "os/bulk.h"
 
@@ -73,8 +74,25 @@ void net__exchange_give(struct net_loop *lp, struct exchange *x)
         lp->nspare++;
 }
 
+static atomic_uint long_responses;
+
+unsigned net_load(void)
+{
+        return long_responses;
+}
+
+void net__exchange_count(struct exchange *x)
+{
+        if (LIKELY(x->out.left < NET_LONG_BODY) || x->out.is_long)
+                return;
+        x->out.is_long = true;
+        long_responses++;
+}
+
 void net__exchange_reset(struct exchange *x)
 {
+        if (x->out.is_long)
+                long_responses--;
         http_resp_reset(&x->rs);
         x->rs.user = NULL;
         http_budget_release(&x->rq.charge);

@@ -96,6 +96,7 @@ struct net_out {
         size_t piece_off, piece_content;
         bool gen_end, gen_chunked;
         bool begun; /* by http_req_keep_alive(): `head` has all bytes of the response, with their framing */
+        bool is_long; /* counted by net_load() */
         uint64_t wire; /* bytes written to the socket */
         uint64_t sent; /* of these, body */
         int64_t stopped_ns; /* since when the reader is below the minimum rate; 0: he is not */
@@ -376,6 +377,8 @@ void net__exchange_give(struct net_loop *lp, struct exchange *x);
 void net__exchange_free(struct exchange *x);
 /* Ends the request: releases the body source, forgets request and response, keeps unconsumed input. */
 void net__exchange_reset(struct exchange *x);
+/* Counts the prepared response for net_load() if it is long, until the reset. */
+void net__exchange_count(struct exchange *x);
 /* Room for n bytes behind `end`; moves the unconsumed input to the front or grows. False: out of memory. Borrowed
  * strings die. */
 bool net__exchange_room(struct exchange *x, size_t n);

@@ -275,6 +275,7 @@ void net__answer_prepare(struct conn *c)
         strip_body(rs, head_method);
         render_head(c, head_method);
         x->out.left = rs->kind == BODY_NONE ? 0 : rs->length;
+        net__exchange_count(x);
         share_kernel_memory(c);
         if (c->tls && rs->kind == BODY_MEM && rs->mem.n <= TLS_JOIN) {
                 buf_adds(&x->out.head, rs->mem);

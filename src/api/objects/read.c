@@ -136,6 +136,9 @@ static struct err *get(struct api_req *r, struct flow_object *o)
         bool partial;
         uint64_t offset, length, size = o->meta.size;
         TRY(judge_range(r, size, &partial, &offset, &length));
+        bool any_holder = o->meta.layout == 0 && !(partial && r->bucket->props.checksum.enable_read_range);
+        if (any_holder && api__pass_on(r, length))
+                return NULL;
         bool planned = api__reply_plan(r, o, offset, length);
         if (!planned) {
                 TRY(flow_object_select(o, offset, length));

@@ -16,6 +16,8 @@
 #include "flow/flow.h"
 #include "flow/object/heat.h"
 #include "flow/replica/alone.h"
+#include "flow/replica/choice.h"
+#include "net/load.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -381,6 +383,31 @@ bool api__any_holder_answers(const struct api_req *r)
                         return false;
         }
         return is_read(r->rq) && r->rq->body_length == 0 && str_eq(r->items[0], STR("objects")) && flow_holders_answer(r->snap, r->bucket);
+}
+
+/* A client that asks for a plan reads at any target, and returns to the owner if that fails. */
+bool api__may_pass_on(struct api *a, const struct http_req *rq, uint64_t length)
+{
+        return length >= (uint64_t)NET_LONG_BODY && flow_is_busy(a->node) && http_req_header(rq, STR("Orlop-Plan")).p != NULL &&
+               !api__query_has(rq->query, ROUTE_HOT_KEY);
+}
+
+bool api__pass_on(struct api_req *r, uint64_t length)
+{
+        struct sign_claims c = { .hops = 0 };
+        if (!api__may_pass_on(r->api, r->rq, length) || r->relay != RELAY_NEVER || r->relayed || r->internal ||
+            !is_plain_get(r->rq) || !api__any_holder_answers(r))
+                return false;
+        (void)api__sign_of(r->api, r->snap, r->rq, &c); /* it was checked by the route */
+        /* A holder that fails redirects to the owner. During a rebalance, it may not have the object yet. */
+        if (c.hops + 2 > SIGN_HOPS_MAX || r->snap->earlier_count > 0)
+                return false;
+        const struct cluster_member *m = flow_less_busy_holder(r->node, r->snap, r->bucket, snapshot_digest(r->bucket, r->object));
+        const struct cluster_node *holder = m != NULL ? snapshot_node(r->snap, str_of(m->target)) : NULL;
+        if (holder == NULL)
+                return false;
+        AUTO_ERR struct err *e = redirect_to(r, holder, c.hops, ROUTE_HOT);
+        return e == NULL;
 }
 
 /* The node that has relayed the request finds the right target itself. */

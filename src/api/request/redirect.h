@@ -76,6 +76,10 @@ MUST_CHECK struct err *api__route_object(struct api_req *r, bool *ret_done);
 MUST_CHECK struct err *api__target_of(struct api_req *r, const struct cluster_node **ret);
 /* Whether the request is a read that any holder of its object may answer (flow/replica/alone.h). */
 bool api__any_holder_answers(const struct api_req *r);
+/* Whether this node is busy, and the request is liborlop's first one for a long response. */
+bool api__may_pass_on(struct api *a, const struct http_req *rq, uint64_t length);
+/* At the owner, redirects such a request to a holder that is much less busy. False: the response is untouched. Worker. */
+bool api__pass_on(struct api_req *r, uint64_t length);
 /* A GET with this parameter reads a slice. It is never redirected, so only api__signed_url() signs it. */
 #define ROUTE_SLICE_KEY "orlop-slice"
 /* Appends the URL to which r would be redirected at this target, with one more "key=value". Worker. */

@@ -7,6 +7,7 @@
 
 #include "flow/replica/holders.h"
 #include "flow/work.h"
+#include "net/load.h"
 #include "os/clock.h"
 
 #define PEERS 1024u
@@ -18,6 +19,8 @@
 #define SAMPLES_MIN 16u              /* before a target's usual delay is compared */
 #define SLOWER_TIMES 4               /* healthy targets differ less, even if their caches do */
 #define SLOWER_BY_NS (5 * NS_PER_MS) /* less may be the scheduler's delay */
+#define BUSY_LOAD 2u                 /* a lone client's last response may still be counted */
+#define BALANCED_NS (20 * NS_PER_MS) /* limits the calls of a node whose peers are as busy */
 
 enum { LEVEL_UNLIMITED = 2, LEVEL_FAILED };
 
@@ -32,6 +35,7 @@ struct flow_peer {
 };
 struct flow_peers {
         struct flow_peer of[PEERS];
+        _Atomic int64_t balanced_until_ns; /* clock_mono_coarse */
 };
 
 struct flow_peers *flow__peers_new(void)
@@ -260,4 +264,46 @@ bool flow__has_gone_silent(struct node *n, const struct cluster_member *m, int64
         AUTO_ERR struct err *e = rpc_call(cluster_rpc(n->cluster), &peer, "GET", "/data/probe",
                                           STR_NONE, clock_mono_ns() + PATIENCE_NS, 64, NULL);
         return err_code(e) == ERR_TIMEOUT;
+}
+
+/* ---- at an owner, for a client that can be redirected ---- */
+
+bool flow_is_busy(struct node *n)
+{
+        return net_load() >= BUSY_LOAD &&
+               clock_mono_coarse_ns() >= n->work->peers->balanced_until_ns;
+}
+
+const struct cluster_member *flow_less_busy_holder(struct node *n, const struct snapshot *s,
+                                                   const struct bucket *b, uint64_t digest)
+{
+        struct rpc_fan calls[BUCKET_COPIES_MAX];
+        const struct cluster_member *called[BUCKET_COPIES_MAX], *best = NULL;
+        struct flow_choice c;
+        unsigned count = 0;
+        list_holders(n, s, b, digest, 0, &c);
+        for (const struct flow_candidate *x = c.all; x < c.all + c.n; x++) {
+                if (level_in_read(x) > 0)
+                        continue;
+                calls[count] =
+                        (struct rpc_fan){ .peer = cluster_peer_of(x->member),
+                                          .rq = { .method = "GET", .target = STR("/data/probe") } };
+                called[count++] = x->member;
+        }
+        rpc_fanout(cluster_rpc(n->cluster), calls, count, clock_mono_ns() + PATIENCE_NS);
+        /* An object that always comes from its owner is cached only once, so a small difference does not count. */
+        uint64_t limit = (2 * (uint64_t)net_load() + 2) / 3, load;
+        for (unsigned i = 0; i < count; i++) {
+                if (calls[i].err != NULL) {
+                        set_level(peer_of(n, called[i]), called[i], 1);
+                } else if (str_u64(buf_str(&calls[i].body), &load) && load < limit) {
+                        best = called[i];
+                        limit = load;
+                }
+                err_free(calls[i].err);
+                buf_fini(&calls[i].body);
+        }
+        if (best == NULL)
+                n->work->peers->balanced_until_ns = clock_mono_coarse_ns() + BALANCED_NS;
+        return best;
 }

@@ -58,6 +58,12 @@ struct flow_peer *flow_transfer_begin(struct node *n, const struct cluster_membe
 /* Null is fine. Loops may call it. */
 void flow_transfer_end(struct flow_peer *p);
 
+/* Whether this node sends so many long responses (net/load.h) that it looks for another holder. Loops may call it. */
+bool flow_is_busy(struct node *n);
+/* Asks the other holders for their load. Returns one that is much less busy than this node, or null. */
+const struct cluster_member *flow_less_busy_holder(struct node *n, const struct snapshot *s,
+                                                   const struct bucket *b, uint64_t digest);
+
 /* ---- inside flow ---- */
 
 /* A choice for one of many blocks of a hot object. It takes the least busy holder, and among equals goes by `turn`. */
