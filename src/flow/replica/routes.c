@@ -10,6 +10,7 @@
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
+#include "flow/replica/last_read.h"
 #include "flow/replica/mend.h"
 #include "flow/replica/placeholder.h"
 #include "flow/replica/stage.h"
@@ -308,6 +309,7 @@ const struct rpc_route flow__replica_routes[] = {
         { .method = "PUT", .path = "/data/replica/survey", .cls = POOL_PEER, .handle = do_survey },
         { .method = "GET", .path = "/data/replica/name", .cls = POOL_PEER, .handle = do_name },
         { .method = "GET", .path = "/data/replica/check", .cls = POOL_PEER, .handle = do_check },
+        { .method = "GET", .path = "/data/replica/last-read", .cls = POOL_PEER, .handle = flow__last_read_serve },
         { .method = "PUT", .path = "/data/replica/update", .cls = POOL_PEER, .handle = do_update },
         { .method = "PUT", .path = "/data/replica/placeholder", .cls = POOL_PEER, .handle = do_placeholder },
         { .method = "PUT", .path = "/data/replica/prefetch", .cls = POOL_BACKEND, .handle = do_prefetch },

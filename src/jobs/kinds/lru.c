@@ -17,6 +17,7 @@
 #include "flow/cloud/holders.h"
 #include "flow/cloud/pieces.h"
 #include "flow/replica/health.h"
+#include "flow/replica/last_read.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
 #include "meta/evictable.h"
@@ -128,8 +129,19 @@ static struct err *look_at(struct job *j, const struct bucket *b, struct str nam
         }
         TRY(e);
         /* A cached object can be fetched again, so doubts about the date do not let a cache fill the disk. */
-        *ret_age = (flow_is_cache(b) ? l->latest_ns : l->earliest_ns) - store_latest_read_ns(job_node(j)->store, b->bid, ret->atime_ns);
-        if (*ret_age >= (l->min_idle_ns ? *l->min_idle_ns : b->props.lru.dont_evict_time_ns) && ret->mountpath < MOUNTPATHS_MAX &&
+        bool cache = flow_is_cache(b);
+        int64_t now_ns = cache ? l->latest_ns : l->earliest_ns;
+        int64_t min_idle_ns = l->min_idle_ns ? *l->min_idle_ns : b->props.lru.dont_evict_time_ns;
+        int64_t read_ns = store_latest_read_ns(job_node(j)->store, b->bid, ret->atime_ns);
+        if (now_ns - read_ns < min_idle_ns)
+                return NULL;
+        e = cache ? NULL : flow_last_read_at_holders(job_node(j), b, name, &read_ns); /* only owners serve a cache */
+        if (e != NULL) {
+                job_note_error(j, err_wrap(e, "an object of %s is not evicted, because a holder did not report its last read", b->bck.name));
+                return NULL;
+        }
+        *ret_age = now_ns - read_ns;
+        if (*ret_age >= min_idle_ns && ret->mountpath < MOUNTPATHS_MAX &&
             !flow_hub_retains(job_node(j), b, name, *ret_age))
                 *ret_disk = &l->disks[l->disk_of[ret->mountpath]];
         return NULL;
