@@ -107,6 +107,7 @@ ACCESSES(8)
 ACCESSES(16)
 ACCESSES(_range)
 ATOMICS(8)
+ATOMICS(16)
 ATOMICS(32)
 ATOMICS(64)
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,bugprone-macro-parentheses,readability-non-const-parameter) */
