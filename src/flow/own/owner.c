@@ -7,7 +7,6 @@
 #include "flow/own/protocol.h"
 #include "flow/replica/holders.h"
 #include "meta/hub.h"
-#include "meta/placement.h"
 #include "os/clock.h"
 
 /* A cluster whose only target is this one, with nothing left elsewhere: every key is its own. */
@@ -23,17 +22,10 @@ static bool owned_in(const struct placement *p, const struct snapshot *s, uint64
         return i >= 0 && strcmp(p->ids[i], s->target->id) == 0;
 }
 
-static struct holders holders_in(const struct placement *p, const struct bucket *b, uint64_t digest)
-{
-        struct holders h;
-        h.n = placement_spread(p->digests, p->weights, p->domains, p->n, digest, bucket_copies_at(b, p->epoch), h.at);
-        return h;
-}
-
 /* Whether a holder in an earlier placement is none any more, and may still have a lease. */
 static bool loses_holder(const struct placement *p, const struct snapshot *s, const struct bucket *b, uint64_t digest)
 {
-        struct holders before = holders_in(p, b, digest), now = holders_in(&s->placement, b, digest);
+        struct holders before = flow__holders(p, b, digest), now = flow__holders(&s->placement, b, digest);
         for (unsigned i = 0; i < before.n; i++) {
                 const char *id = p->ids[before.at[i]];
                 const struct cluster_member *m = snapshot_member(s, str_of(id));

@@ -18,13 +18,6 @@ static const struct placement *placement_at(const struct snapshot *s, const stru
         return placement_concerns(&s->earlier[i - 1], b->bid) ? &s->earlier[i - 1] : NULL;
 }
 
-struct holders flow__holders(const struct placement *p, const struct bucket *b, uint64_t digest)
-{
-        struct holders h;
-        h.n = placement_spread(p->digests, p->weights, p->domains, p->n, digest, bucket_copies_at(b, p->epoch), h.at);
-        return h;
-}
-
 bool flow__holds(const struct placement *p, const struct bucket *b, uint64_t digest, const char *target)
 {
         struct holders h = flow__holders(p, b, digest);

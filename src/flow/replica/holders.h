@@ -4,6 +4,7 @@
 #define ORLOP_FLOW_REPLICA_HOLDERS_H
 
 #include "cluster/control.h"
+#include "meta/placement.h"
 #include "store/object.h"
 
 /* Whether the bucket is replicated under this snapshot. With a single target it is not. */
@@ -21,8 +22,13 @@ static inline bool flow__is_self(const struct snapshot *s, const char *target)
 struct holders {
         unsigned n, at[BUCKET_COPIES_MAX];
 };
-/* Computes them. */
-struct holders flow__holders(const struct placement *p, const struct bucket *b, uint64_t digest);
+/* Computes them. It is inline because flow/own, a lower layer, uses it too. */
+static inline struct holders flow__holders(const struct placement *p, const struct bucket *b, uint64_t digest)
+{
+        struct holders h;
+        h.n = placement_spread(p->digests, p->weights, p->domains, p->n, digest, bucket_copies_at(b, p->epoch), h.at);
+        return h;
+}
 /* Whether `target` is a holder in this placement. */
 bool flow__holds(const struct placement *p, const struct bucket *b, uint64_t digest, const char *target);
 /* Whether this node is a holder in the current placement and in all unsettled ones, and has crashed in none. */
