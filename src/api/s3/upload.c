@@ -1,8 +1,8 @@
 /* api/s3/upload.c: multipart uploads, at the target that has the parts.
  *
  * A part's checksum, as the store keeps it, is its ETag (intake.h); a checksum of S3's follows behind
- * ' ' as "NAME base64". So the object's entity tag and checksum come out of the parts' own, without
- * reading them again. */
+ * ' ' as "NAME base64". So the object's ETag and checksum are computed from those of the parts,
+ * without reading the data again. */
 #include <stdio.h>
 
 #include "api/request/count.h"
