@@ -5,7 +5,7 @@ if(NOT ORLOP_ANY_COMPILER AND NOT CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
   message(FATAL_ERROR "Orlop cannot be built without a C compiler. On Debian or Ubuntu, install one with:\n"
                       "  sudo apt-get install gcc libc6-dev\n")
 endif()
-project(orlop VERSION 0.3.0 LANGUAGES C)
+project(orlop VERSION 0.4.0 LANGUAGES C)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(orlop)
 enable_testing()
@@ -31,7 +31,7 @@ if(ORLOP_PYTHON)
 endif()
 
 # Lowest first.
-foreach(folder base os net meta archive ec s3 auth store backend cluster flow etl jobs api daemon client mount cli bench)
+foreach(folder base os net meta archive ec host gateway s3 auth store backend cluster flow etl jobs api daemon client mount cli bench)
   add_subdirectory(src/${folder})
 endforeach()
 add_subdirectory(tests)

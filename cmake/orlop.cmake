@@ -138,6 +138,11 @@ if(ORLOP_SANITIZE STREQUAL address) # Without libFuzzer, the fuzz targets replay
   add_library(fuzz-replay OBJECT ${CMAKE_SOURCE_DIR}/tests/fuzz/replay.c)
 endif()
 
+if(CMOCKA_FOUND AND NOT ORLOP_PYTHON)
+  add_library(unit-case OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/runner/unit_case.c)
+  target_include_directories(unit-case PRIVATE ${CMAKE_SOURCE_DIR}/src) # for tests/lint.h
+endif()
+
 # There are hundreds of test programs, so they are built for a short build time. The libraries that they test are not affected.
 if(NOT CMAKE_CROSSCOMPILING)
   include(CheckLinkerFlag)
@@ -178,7 +183,7 @@ function(orlop_library name)
     string(REGEX REPLACE "[.]c$" "" path ${t})
     string(REPLACE / _ n ${path})
     add_executable(${name}_${n} ${t})
-    target_link_libraries(${name}_${n} PRIVATE orlop-${name} PkgConfig::CMOCKA)
+    target_link_libraries(${name}_${n} PRIVATE orlop-${name} PkgConfig::CMOCKA unit-case)
     set_target_properties(${name}_${n} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
     orlop_build_quickly(${name}_${n})
     orlop_test(${name}/${path} ${name}_${n})

@@ -1,4 +1,4 @@
-orlop_library(api USES auth s3 jobs etl flow cluster store archive meta net os base)
+orlop_library(api USES gateway auth s3 jobs etl flow cluster store archive meta net os base)
 
 # The files of the web console are part of the daemon. The assembler reads them as they are.
 set(www ${CMAKE_CURRENT_SOURCE_DIR}/console/www)

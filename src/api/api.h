@@ -49,6 +49,8 @@ struct api_options {
         bool orchestrated;             /* nodes join by a secret: a lost one is replaced at its address, and nobody is asked */
         bool is_gateway;
         uint64_t s3_redirect;          /* see state.h */
+        struct str subnets;            /* see state.h; borrowed */
+        bool all_addresses;
         void (*shutdown)(void *arg);   /* asks the daemon to end; after the answer has left */
         void *shutdown_arg;
         /* bytes that requests in progress may hold together; 0: 256 MiB */
@@ -74,6 +76,8 @@ void api_authn_app(struct api *a, struct http_app *ret);
 void api_reload_keys(struct api *a);
 /* The fingerprints of the new and the old key of --token-key; 0: none. Any thread. */
 void api_token_fingerprints(const struct api *a, uint64_t ret[static 2]);
+/* A hash of the names of the access keys in this process's file and environment; 0: it has none. Any thread. */
+uint64_t api_s3_keys_fingerprint(const struct api *a);
 /* Begins a new file of the audit, if there is one. */
 MUST_CHECK struct err *api_rotate_audit(struct api *a);
 /* Creates what api_options.provision lists, now or when this node becomes the primary. After the cluster was started. */

@@ -7,9 +7,9 @@
  * answered without waiting never gets here (hot.c). */
 #include "api/dispatch.h"
 
-#include "api/buckets/etl_jobs.h"
 #include "api/buckets/job_access.h"
 #include "api/console/serve.h"
+#include "api/gateway_routes.h"
 #include "api/hub/hub.h"
 #include "api/objects/objects.h"
 #include "api/request/access.h"
@@ -34,7 +34,7 @@ static const struct api_route *const tables[] = {
         api_routes_objects, api_routes_buckets, api_routes_cluster,  api_routes_daemon,
         api_routes_reverse, api_routes_batch,   api_routes_download, api_routes_sort,
         api_routes_tokens,  api_routes_own,     api_routes_backup,   api_routes_backup_objects, api_routes_etl,
-        api_routes_authn,   api_routes_settings, api_routes_replication, api_routes_versions,
+        api_routes_authn,   api_routes_settings, api_routes_replication, api_routes_versions, api_routes_gateways,
 };
 
 /* All rows that there are for this request. */
@@ -172,7 +172,7 @@ static struct err *check_role(struct api_req *r, struct str resource)
 static struct err *permit(struct api_req *r, const struct api_route *row)
 {
         uint64_t bits = (uint32_t)row->access | row->access >> 32;
-        if (row->needs & (NEED_TOKEN | NEED_NO_TOKEN) || api__etl_asks_for_job(r))
+        if (row->needs & (NEED_TOKEN | NEED_NO_TOKEN))
                 return NULL;
         if (row->needs & NEED_PUT_RIGHT)
                 return api__object_put_permit(r);
@@ -241,8 +241,10 @@ struct err *api__dispatch(struct api_req *r)
                 api__route_sender(r);
         if (!(needs & NEED_NO_TOKEN))
                 TRY(api__identify(r));
+        bool has_lists = str_eq(resource, STR("buckets")) ||
+                         str_eq(resource, STR("orlop")); /* of names or accounts */
         if (envelope)
-                TRY(api__read_envelope(r, str_eq(resource, STR("buckets")) ? LIST_BODY_MAX : CONTROL_BODY_MAX));
+                TRY(api__read_envelope(r, has_lists ? LIST_BODY_MAX : CONTROL_BODY_MAX));
         TRY(api__check_from_gateway(r, resource));
         if (api__gateway_passes(r, resource))
                 return api__relay_proxy(r);

@@ -3,11 +3,14 @@
 #include <stdio.h>
 
 #include "api/admin/leave.h"
+#include "api/admin/gateway_list.h"
 #include "api/admin/report.h"
 #include "api/api.h"
 #include "api/authn/authn.h"
 #include "api/buckets/job_rights.h"
 #include "api/dispatch.h"
+#include "api/forwarded.h"
+#include "api/gateway_routes.h"
 #include "api/hot.h"
 #include "api/provision.h"
 #include "api/request/ask.h"
@@ -85,6 +88,8 @@ struct err *api_new(const struct api_options *o, struct api **ret)
         a->orchestrated = o->orchestrated;
         a->is_gateway = o->is_gateway;
         a->s3_redirect = o->s3_redirect;
+        a->subnets = o->subnets;
+        a->all_addresses = o->all_addresses;
         a->log_dir = o->log_dir;
         a->shutdown = o->shutdown;
         a->shutdown_arg = o->shutdown_arg;
@@ -124,6 +129,10 @@ struct err *api_new(const struct api_options *o, struct api **ret)
                 e = api__s3_events_new(o->s3_webhooks, o->s3_webhook_tokens, &a->s3_events);
         if (e == NULL)
                 e = s3_keep_alive_new(&a->s3_keep_alive);
+        if (e == NULL && (a->gateways = gateway_list_new()) == NULL)
+                e = err_static(ERR_NO_MEMORY);
+        if (e == NULL && o->rpc != NULL)
+                e = rpc_server_add(o->rpc, api_calls_of_gateways, a);
         if (e == NULL && o->rpc != NULL)
                 e = api__relay_routes(a, o->rpc);
         if (e == NULL && o->rpc != NULL)
@@ -157,6 +166,7 @@ void api_free(struct api *a)
         report_counts_free(a->counts);
         api__s3_keys_free(a->s3_keys);
         json_decref(a->own_keys);
+        gateway_list_free(a->gateways);
         rates_free(a->rates);
         traffic_stop(a->traffic);
         tracing_free(a->tracing);
@@ -187,6 +197,7 @@ void api_stop(struct api *a)
         flow_sites_stop(a->node);
         api__s3_logs_stop(a->s3_logs);
         a->s3_logs = NULL;
+        task_stop(&a->gateway_reports);
         task_stop(&a->job_rights);
         task_stop(&a->orphans.task);
         if (a->audit != NULL)
@@ -256,8 +267,7 @@ struct err *api_ready(struct api *a, struct jobs *jobs, const char *url, struct 
         if (a->audit != NULL)
                 audit_name_people(a->audit, a->node->cluster);
         TRY(last_use_start(api__tokens_uses(a->tokens), a->node->cluster));
-        if (!a->is_gateway)
-                TRY(start_member_tasks(a));
+        TRY(a->is_gateway ? api__gateway_reports_start(a) : start_member_tasks(a));
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(a->node->cluster);
         api__tokens_follow(a->tokens, snap->config);
         traffic_follow(a->traffic, snap->config);
@@ -282,12 +292,9 @@ void api_app(struct api *a, struct http_app *ret)
 {
         *ret = (struct http_app){
                 .ctx = a,
-                .before_body = api__redirect_before_body,
-                .on_loop = api__hot_on_loop,
-                .handle = api__core_handle,
-                .refuse = api__core_refuse,
                 .on_sent = api__core_sent,
                 .loop_init = api__hot_loop_init,
                 .loop_fini = api__hot_loop_fini,
         };
+        api__native_port(ret);
 }

@@ -24,6 +24,7 @@
 #include "api/request/body.h"
 #include "api/request/count.h"
 #include "api/request/loop.h"
+#include "api/request/omit.h"
 #include "api/request/redirect.h"
 #include "api/request/redirect_sign.h"
 #include "api/request/relay.h"
@@ -176,10 +177,14 @@ static bool owns_all(const struct snapshot *s)
 static bool redirect_away(struct api *a, struct http_req *rq, struct http_resp *rs, const struct bucket *b,
                           const struct route *w, uint64_t access)
 {
-        struct redirect d = { .base = str_of(w->owner->addr[CLUSTER_NET_PUBLIC].url), .target = w->owner->id,
-                              .path = rq->path, .query = rq->query, .hops = w->hops + 1,
+        struct redirect d = { .node = w->owner,
+                              .target = w->owner->id,
+                              .path = rq->path,
+                              .query = rq->query,
+                              .hops = w->hops + 1,
                               .may = api__tokens_asked(a->tokens, hot_snapshot(rq)) ? access : 0,
-                              .user = rq->about.user, .parameter = w->spread ? ROUTE_HOT : NULL };
+                              .user = rq->about.user,
+                              .parameter = w->spread ? ROUTE_HOT : NULL };
         if (api__relay_wanted(hot_snapshot(rq), rq) != RELAY_NEVER)
                 return false;
         if (memchr(rq->path.p, '+', rq->path.n) != NULL || !api__redirect(a, hot_snapshot(rq), rq, rs, &d))
@@ -301,11 +306,19 @@ static enum http_next hot_get(struct api *a, struct http_req *rq, struct http_re
                 return api__hot_transform(a, rq, rs, &(struct hot_transform){ hot_snapshot(rq), b, object, query.etl, query.etl_args, c });
         uint64_t size = content_meta(c)->size, offset = 0, length = size;
         if (content_rendered(c).n == 0 || (range.p != NULL && http_range(range, size, &offset, &length) != RANGE_ONE) ||
-            api__may_pass_on(a, rq, length) || api__object_body(rq, rs, c, offset, length) != NULL) {
+            api__may_pass_on(a, rq, length)) {
                 content_unref(c);
                 return HTTP_WORKER;
         }
         api__object_status(rs, range.p != NULL, offset, length, size);
+        if (api__omits(rq))
+                api__omit(&(struct api_req){ .node = a->node, .snap = hot_snapshot(rq), .rq = rq, .rs = rs, .bucket = b, .object = object },
+                          content_meta(c), &offset, &length);
+        if (api__object_body(rq, rs, c, offset, length) != NULL) {
+                http_resp_reset(rs);
+                content_unref(c);
+                return HTTP_WORKER;
+        }
         http_resp_head_raw(rs, content_rendered(c));
         content_touch(c);
         if (alone && !snapshot_owns(hot_snapshot(rq), snapshot_digest(b, object)))

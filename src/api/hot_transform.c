@@ -66,8 +66,19 @@ enum http_next api__hot_transform(struct api *a, struct http_req *rq, struct htt
                 return HTTP_WORKER;
         }
         *k = (struct asked){
-                .object = { .etl = t->etl, .args = t->args, .bck = &t->bucket->bck, .object = t->object, .data = data, .done = done },
-                .api = a, .rq = rq, .rs = rs, .what = *t, .task = { .run = by_worker }, .begun_ns = clock_mono_ns(),
+                .object = { .etl = t->etl,
+                            .args = t->args,
+                            .user = rq->about.user,
+                            .bck = &t->bucket->bck,
+                            .object = t->object,
+                            .data = data,
+                            .done = done },
+                .api = a,
+                .rq = rq,
+                .rs = rs,
+                .what = *t,
+                .task = { .run = by_worker },
+                .begun_ns = clock_mono_ns(),
         };
         k->what.snap = snapshot_ref(t->snap);
         if (etl_quick_ask(l->etl, http_server_loop(rq), &k->object))

@@ -49,8 +49,10 @@ static json_t *ports_of(struct api *a, const struct snapshot *s, struct arena *a
         json_t *ports = json_array();
         char native[64];
         add_port(ports, "native", str_of(http_server_address(a->server, 0, native)), api__tokens_asked(a->tokens, s), a->tls != NULL);
-        if (a->s3_listen.n > 0)
-                add_port(ports, "S3", a->s3_listen, api__s3_keys_exist(a->s3_keys, a->node->cluster, arena) || api__tokens_s3_asked(a->tokens, s),
+        for (struct str rest = a->s3_listen; rest.n > 0;)
+                add_port(ports, "S3", str_trim(str_cut(&rest, ',')),
+                         api__s3_keys_exist(a->s3_keys, a->node->cluster, arena) ||
+                                 api__tokens_s3_asked(a->tokens, s),
                          a->tls != NULL);
         return ports;
 }

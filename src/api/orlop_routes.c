@@ -11,6 +11,7 @@
 #include "api/machines.h"
 #include "api/request/access.h"
 #include "api/request/ask.h"
+#include "api/request/placement.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
@@ -109,7 +110,7 @@ static struct err *get_cluster(struct api_req *r)
         jw_bool(&w, "settled", s->earlier_count == 0);
         /* Without a majority no node holds a lease, and what stands above is how things were. */
         jw_bool(&w, "leased", cluster_has_lease(r->node->cluster, clock_mono_ns()));
-        jw_cstr(&w, "s3", r->by_gateway ? "" : r->api->s3_url); /* its clients should not bypass it */
+        jw_cstr(&w, "s3", r->by_gateway || api__is_forwarded(r->rq) ? "" : r->api->s3_url); /* its clients should not bypass it */
         jw_cstr(&w, "tokens", api__tokens_source(r->api->tokens, s));
         jw_object_end(&w);
         return api_reply_json(r, &b);

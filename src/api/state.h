@@ -56,7 +56,11 @@ struct api {
         const char *state_dir, *log_dir; /* may be null */
         bool orchestrated;
         bool is_gateway;
+        struct gateway_list *gateways; /* see admin/gateway_list.h */
+        struct task gateway_reports;   /* of a trusted gateway */
         uint64_t s3_redirect; /* S3 GETs of at least so many bytes are redirected (s3/redirect.h); 0: none */
+        struct str subnets;   /* of this machine (os/subnet.h) */
+        bool all_addresses;   /* every client reaches all addresses of all nodes */
         char public_url[128], host[64], port[16];
         struct str s3_listen; /* empty: S3 has no port of its own */
         char s3_url[128]; /* what clients of S3 are told */

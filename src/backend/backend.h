@@ -131,7 +131,7 @@ struct backend_entry {
         uint64_t size;
         int64_t mtime_ns;
         struct str etag; /* without quotes */
-        /* Attached clusters report these in a full listing. Azure and Google report the version. */
+        /* Attached clusters report these in a full listing. Clouds report an MD5, and Azure and Google the version. */
         struct str cksum, version;
         int64_t atime_ns;
 };

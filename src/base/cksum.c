@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "base/fork_guard.h"
 #include "base/hash_git.h"
 
 #define XXH_INLINE_ALL
@@ -67,6 +68,7 @@ struct cksum_ctx *cksum_new(enum cksum_type t)
         XXH64_reset(&c->xxh, 0);
         if (!cksum_is_digest(t))
                 return c;
+        NO_FORK_SCOPE();
         pthread_once(&cksum_once, cksum_fetch);
         c->md = EVP_MD_CTX_new();
         /* A digest that the library lacks (MD5 under FIPS) reads as out of memory: there is no lesser lie at hand. */
@@ -90,6 +92,14 @@ struct cksum_ctx *cksum_new_git_blob(uint64_t size)
         return c;
 }
 
+/* The data cannot alias a local copy of the state, which therefore stays in registers. */
+__attribute__((flatten)) static void xxh_update(XXH64_state_t *state, const void *p, size_t n)
+{
+        XXH64_state_t local = *state;
+        XXH64_update(&local, p, n);
+        *state = local;
+}
+
 void cksum_update(struct cksum_ctx *c, const void *p, size_t n)
 {
         if (n == 0)
@@ -97,7 +107,7 @@ void cksum_update(struct cksum_ctx *c, const void *p, size_t n)
         switch (c->type) {
         case CKSUM_XXHASH:
         case CKSUM_XXHASH2:
-                XXH64_update(&c->xxh, p, n);
+                xxh_update(&c->xxh, p, n);
                 break;
         case CKSUM_CRC32C:
                 c->crc = hash_crc32c(c->crc, p, n);
@@ -143,6 +153,7 @@ void cksum_final(struct cksum_ctx *c, char hex[static CKSUM_HEX_MAX])
 
 void cksum_free(struct cksum_ctx *c)
 {
+        NO_FORK_SCOPE();
         if (!c)
                 return;
         EVP_MD_CTX_free(c->md);
@@ -164,6 +175,7 @@ void cksum_of(enum cksum_type t, const void *p, size_t n, char hex[static CKSUM_
         }
         unsigned char bin[EVP_MAX_MD_SIZE];
         unsigned len = 0;
+        NO_FORK_SCOPE();
         pthread_once(&cksum_once, cksum_fetch);
         ASSERT(cksum_md[t] && EVP_Digest(p, n, bin, &len, cksum_md[t], NULL) == 1);
         str_to_hex(bin, len, hex);

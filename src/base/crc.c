@@ -71,6 +71,8 @@ uint32_t hash_crc32_combine(uint32_t a, uint32_t b, uint64_t b_length)
 
 uint32_t hash_crc32c_combine(uint32_t a, uint32_t b, uint64_t b_length)
 {
+        if (b_length == 65536) /* the store's blocks; the factor is x^(8 * 65536) */
+                return (uint32_t)multiply(a, 0xfe7740e6, POLY_CRC32C, 32) ^ b;
         return (uint32_t)combine(a, b, b_length, POLY_CRC32C, 32);
 }
 

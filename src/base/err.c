@@ -12,6 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fork_guard.h"
+
 static const struct {
         const char *name, *text;
         bool retry;
@@ -92,6 +94,7 @@ static enum err_code err_code_of_errno(int errnum)
 
 struct err *err_sys_at(const char *file, int line, int errnum, const char *fmt, ...)
 {
+        NO_FORK_SCOPE();
         char buf[128];
         const char *text = strerror_r(errnum, buf, sizeof(buf));
         va_list ap;

@@ -3,6 +3,7 @@
  * jansson recurses, so nesting is bounded by a scan before it sees the text. Integers beyond int64 (unsigned 64-bit digests
  * travel as JSON numbers) become reals instead of errors. Failures: ERR_MALFORMED, ERR_TOO_LARGE, ERR_UNKNOWN_FIELD, ERR_INVALID. */
 #include "base/json.h"
+#include "base/json_large.h"
 #include "base/text.h"
 
 #define JSON_DEPTH_MAX 64u
@@ -22,7 +23,7 @@ static size_t json_skip_string(struct str s, size_t i)
 }
 
 /* Whether the text may be parsed: its depth and the number of its values are bounded before anything is made of it. */
-static struct err *json_bounds(struct str s)
+static struct err *json_bounds(struct str s, size_t values_max)
 {
         unsigned depth = 0;
         size_t values = 1;
@@ -37,8 +38,8 @@ static struct err *json_bounds(struct str s)
                                 return err_new(ERR_MALFORMED, "JSON nested deeper than %u", JSON_DEPTH_MAX);
                 } else if ((c == '}' || c == ']') && depth) {
                         depth--;
-                } else if (c == ',' && ++values > JSON_VALUES_MAX) {
-                        return err_new(ERR_TOO_LARGE, "JSON of more than %u values", JSON_VALUES_MAX);
+                } else if (c == ',' && ++values > values_max) {
+                        return err_new(ERR_TOO_LARGE, "JSON of more than %zu values", values_max);
                 } else if (c == '\0') { /* jansson passes over one behind a number */
                         return err_new(ERR_MALFORMED, "JSON with a NUL byte");
                 }
@@ -114,13 +115,19 @@ static struct err *parse(struct str text, size_t max, bool quote, json_t **ret)
 {
         if (text.n > max)
                 return err_new(ERR_TOO_LARGE, "JSON text of %zu bytes, the limit is %zu", text.n, max);
-        TRY(json_bounds(text));
+        TRY(json_bounds(text, JSON_VALUES_MAX));
         return json_load(text, quote, ret);
 }
 
 struct err *json_parse(struct str text, size_t max, json_t **ret)
 {
         return parse(text, max, true, ret);
+}
+
+struct err *json_parse_large(struct str text, json_t **ret)
+{
+        TRY(json_bounds(text, SIZE_MAX));
+        return json_load(text, true, ret);
 }
 
 struct err *json_parse_file(struct str text, size_t max, json_t **ret)

@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "base/json.h"
 #include "base/redact.h"
+#include "base/fork_guard.h"
 
 #define LOG_LINE_MAX 4096u
 #define LOG_FOLDERS_MAX 32u
@@ -171,6 +172,7 @@ static void log_emit(enum log_level level, char *line, size_t n)
 
 static size_t log_time(char *out, size_t size)
 {
+        NO_FORK_SCOPE();
         struct timespec ts;
         struct tm tm;
         clock_gettime(CLOCK_REALTIME, &ts);

@@ -4,6 +4,10 @@
 
 #include <string.h>
 
+#ifdef __x86_64__
+#include <immintrin.h>
+#endif
+
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "words are loaded as they lie");
 
 typedef uint32_t lanes __attribute__((vector_size(4 * MD5_LANES)));
@@ -32,6 +36,8 @@ static const uint32_t sines[64] = {
 static const unsigned char turns[4][4] = {
         { 7, 12, 17, 22 }, { 5, 9, 14, 20 }, { 4, 11, 16, 23 }, { 6, 10, 15, 21 }
 };
+/* The order in which each round takes the words of a block. */
+static const unsigned char first[4] = { 0, 1, 5, 0 }, stride[4] = { 1, 5, 3, 7 };
 
 /* Four words of each of four messages: ret[i] has the i-th of all. */
 INLINE void transpose(const unsigned char *const at[4], size_t offset, four ret[4])
@@ -67,7 +73,6 @@ INLINE void load_block(const struct md5_lanes *l, size_t offset, union word word
 /* b comes last, out of the step before: what needs none of it is added first. */
 INLINE void add_block(lanes state[4], const union word words[16])
 {
-        static const unsigned char first[4] = { 0, 1, 5, 0 }, stride[4] = { 1, 5, 3, 7 };
         lanes a = state[0], b = state[1], c = state[2], d = state[3];
 #pragma GCC unroll 64
         for (unsigned i = 0; i < 64; i++) {
@@ -115,7 +120,53 @@ __attribute__((target("avx512vl"))) static void by_avx512(struct md5_lanes *l, s
 {
         add_blocks(l, blocks);
 }
+
+/* The instruction overwrites its first operand, so that is d, which is known earliest. */
+#define BY_TABLE(b, c, d, table)                                                                   \
+        (four) _mm_ternarylogic_epi32((__m128i)(d), (__m128i)(c), (__m128i)(b), table)
+
+/* Each step waits for four instructions. With general registers, most steps wait for five. */
+__attribute__((target("avx512vl"))) static void one_by_avx512(uint32_t state[4],
+                                                              const unsigned char *p, size_t blocks)
+{
+        four a = { state[0] }, b = { state[1] }, c = { state[2] }, d = { state[3] };
+        for (; blocks > 0; blocks--, p += MD5_BLOCK) {
+                const four before[4] = { a, b, c, d };
+#pragma GCC unroll 64
+                for (unsigned i = 0; i < 64; i++) {
+                        unsigned round = i / 16, turn = turns[round][i % 4];
+                        uint32_t word;
+                        memcpy(&word, p + sizeof(word) * ((first[round] + stride[round] * i) % 16),
+                               sizeof(word));
+                        four x = a + (four){ word + sines[i] };
+                        __asm__("" : "+v"(x)); /* keeps this sum ahead of the wait for b */
+                        x += round == 0   ? BY_TABLE(b, c, d, 0xd8)
+                             : round == 1 ? BY_TABLE(b, c, d, 0xac)
+                             : round == 2 ? BY_TABLE(b, c, d, 0x96)
+                                          : BY_TABLE(b, c, d, 0x63);
+                        a = d;
+                        d = c;
+                        c = b;
+                        b += x << turn | x >> (32 - turn);
+                }
+                a += before[0];
+                b += before[1];
+                c += before[2];
+                d += before[3];
+        }
+        memcpy(state, (const uint32_t[]){ a[0], b[0], c[0], d[0] }, 4 * sizeof(state[0]));
+}
 #endif
+
+/* It requires vector instructions that take one cycle, and was measured only on Intel's. */
+md5_blocks_fn *md5_one_lane(void)
+{
+#ifdef __x86_64__
+        if (md5_vectors_best() == MD5_VECTORS_AVX512 && __builtin_cpu_is("intel"))
+                return one_by_avx512;
+#endif
+        return NULL;
+}
 
 enum md5_vectors md5_vectors_best(void)
 {

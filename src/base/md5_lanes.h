@@ -24,4 +24,9 @@ enum md5_vectors md5_vectors_best(void);
 /* Takes so many blocks of every lane into its state. */
 void md5_lanes_add(struct md5_lanes *l, size_t blocks, enum md5_vectors by);
 
+/* Takes whole blocks of one message into its state. */
+typedef void md5_blocks_fn(uint32_t state[4], const unsigned char *p, size_t blocks);
+/* Null: on this processor, vectors are not known to be faster than OpenSSL for one message. */
+md5_blocks_fn *md5_one_lane(void);
+
 #endif

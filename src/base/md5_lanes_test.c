@@ -81,11 +81,31 @@ static void test_many_digests(void **state)
         }
 }
 
+/* cksum_of() uses only OpenSSL. */
+static void test_one_message_in_two_pieces(void **state)
+{
+        (void)state;
+        for (size_t n = 0; n <= SIZE; n++) {
+                char want[CKSUM_HEX_MAX], got[CKSUM_HEX_MAX];
+                cksum_of(CKSUM_MD5, message(1), n, want);
+                for (size_t cut = 0; cut <= n; cut++) {
+                        unsigned char sum[DIGEST_MAX];
+                        struct digest d;
+                        digest_init(&d, DIGEST_MD5);
+                        digest_update(&d, message(1), cut);
+                        digest_update(&d, message(1) + cut, n - cut);
+                        str_to_hex(sum, digest_final(&d, sum), got);
+                        assert_string_equal(got, want);
+                }
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_all_vectors),
                 cmocka_unit_test(test_many_digests),
+                cmocka_unit_test(test_one_message_in_two_pieces),
         };
         return cmocka_run_group_tests(tests, fill, NULL);
 }

@@ -136,6 +136,8 @@ static void say_redundancy(struct cli *c, const struct orlop_bucket *b)
         AUTO_JSON json_t *props = NULL;
         err_free(json_parse(str_of(text), SIZE_MAX, &props));
         struct str rest = json_str(json_object_get(props, "redundancy"));
+        if (json_is_true(json_object_get(json_object_get(props, "mirror"), "enabled")))
+                return;
         if (json_is_true(json_object_get(json_object_get(props, "ec"), "enabled")) || !str_u64(str_cut(&rest, '+'), &copies))
                 return;
         if (str_u64(rest, &parity))
@@ -150,6 +152,30 @@ static void say_redundancy(struct cli *c, const struct orlop_bucket *b)
                            MIN((size_t)copies, targets));
         if (rest.n == 0 && copies > targets)
                 cli__error("note: it gets %zu copies when that many targets are up", (size_t)copies);
+}
+
+static void warn_of_mirror(struct cli *c, const struct orlop_bucket *b, const char *change)
+{
+        AUTO_FREE char *text = NULL;
+        AUTO_JSON json_t *props = NULL;
+        struct orlop_error e;
+        uint64_t nodes;
+        if (!change || (!strstr(change, "mirror") && !strstr(change, "redundancy")) ||
+            orlop_bucket_props(c->h, b, &text, &e) != ORLOP_OK)
+                return;
+        err_free(json_parse(str_of(text), SIZE_MAX, &props));
+        const json_t *mirror = json_object_get(props, "mirror");
+        if (!json_is_true(json_object_get(mirror, "enabled")) ||
+            !str_u64(json_str(json_object_get(props, "redundancy")), &nodes))
+                return;
+        size_t targets = count_targets(c),
+               disks = (size_t)json_integer_value(json_object_get(mirror, "copies"));
+        size_t holders = targets > 0 ? MIN((size_t)nodes, targets) : (size_t)nodes;
+        if (holders > 1)
+                cli__error("warning: the bucket stores %zu copies of each object: a mirror of %zu "
+                           "on each of %zu nodes. "
+                           "With mirror.enabled=false it still survives the loss of a disk or node",
+                           holders * disks, disks, holders);
 }
 
 int cli__run_bucket_create(struct cli *c, const struct cli_args *a)
@@ -172,6 +198,8 @@ int cli__run_bucket_create(struct cli *c, const struct cli_args *a)
                         cli__done(c, text_of(&u.bucket, uri), exists ? "exists" : "created");
                 if (!code && !exists && !c->json && !c->quiet)
                         say_redundancy(c, &u.bucket);
+                if (!code && !exists)
+                        warn_of_mirror(c, &u.bucket, props);
                 good += code == CLI_OK;
                 worst = worst ? worst : code;
         }
@@ -508,6 +536,7 @@ int cli__run_props_set(struct cli *c, const struct cli_args *a)
                 return code;
         }
         cli__keys_warn(DESCRIBE_BUCKET, a->pos + 1, a->npos - 1);
+        warn_of_mirror(c, &u.bucket, patch);
         if (job[0])
                 return cli__job_started(c, a, "change of properties", job);
         code = cli_has(a, "wait") && sets_redundancy(a) ? cli__wait_rebalance(c, a) : CLI_OK;

@@ -13,6 +13,12 @@ static const struct cli_option token_options[] = {
         { 0, "revoke", "WHICH", "shut out the gateways of a token; give the token, a gateway's ID, or all", CLI_NOTHING },
         { 0 },
 };
+static const struct cli_option warm_options[] = {
+        { 0, "check", NULL, "only print how much is cached", CLI_NOTHING },
+        OPT_JOBS,
+        OPT_PROGRESS,
+        { 0 },
+};
 static const struct cli_option join_help_options[] = {
         { 0, "ttl", "DURATION", "token lifetime (default 1h)", CLI_NOTHING },
         { 0, "uses", "N", "number of nodes that can join with the token (default 1)", CLI_NOTHING },

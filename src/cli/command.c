@@ -3,6 +3,7 @@
 #include "cli/data_jobs.h"
 #include "cli/doctor/doctor.h"
 #include "cli/etl_options.h"
+#include "cli/gateway.h"
 #include "cli/identity.h"
 #include "cli/keys.h"
 #include "cli/object_options.h"
@@ -27,7 +28,8 @@ static const struct cli_option quota_options[] = {
         { 0 },
 };
 static const struct cli_option replication_wait_options[] = {
-        { 0, "max-wait", "DURATION", "fail if the replication is not current after this time", CLI_NOTHING },
+        { 0, "max-wait", "DURATION", "fail after this time", CLI_NOTHING },
+        { 0, "until-now", NULL, "wait only for the writes that were acknowledged before this command; a prefix implies it", CLI_NOTHING },
         { 0 },
 };
 static const struct cli_option demote_options[] = { { 'f', "force", NULL, "do not ask for confirmation", CLI_NOTHING }, { 0 } };
@@ -209,6 +211,7 @@ static const struct cli_option user_set_options[] = {
         { 0, "all", "ACCESS", "permissions on all other buckets and on the cluster, such as CREATE-BUCKET", CLI_NOTHING }, \
         { 0, "cluster", "UUID", "cluster that the role applies to (default: the endpoint's)", CLI_NOTHING }, \
         { 0, "group", "NAME", "give the role to members of this group, as ISSUER:GROUP; may be repeated", CLI_NOTHING }, \
+        { 0, "etl", NULL, "members can define ETLs that the nodes' --etl file allows, and manage their own", CLI_NOTHING }, \
         { 0, "desc", "TEXT", "description of the role", CLI_NOTHING }, \
         OPT_POLICY
 #define OPT_SEES { 0, "sees", "own|all", "which buckets the members see in lists (default on a new cluster: own)", CLI_NOTHING }
@@ -333,6 +336,9 @@ static const struct cli_option mount_options[] = {
         { 0, "cache", "DURATION", "how long names, sizes and times are cached (default 10s)", CLI_NOTHING },
         { 0, "wait", "DURATION", "how long file operations wait for an unreachable cluster (default 2m)", CLI_NOTHING },
         { 0, "scratch", "DIR", "directory for files that are being written (default /var/tmp)", CLI_DIR },
+        { 0, "scratch-limit", "SIZE", "space for all mounts in that directory together, such as 4GiB or 10% (default: no limit)", CLI_NOTHING },
+        { 0, "scratch-reserve", "SIZE", "space to leave free on that disk, such as 20GiB or 15% (default 0)", CLI_NOTHING },
+        { 0, "any-user", NULL, "let every local user read and change all files, as if they owned them", CLI_NOTHING },
         { 0, "file-mode", "OCTAL", "permissions of all files (default 644)", CLI_NOTHING },
         { 0, "dir-mode", "OCTAL", "permissions of all directories (default 755)", CLI_NOTHING },
         { 'f', "foreground", NULL, "stay in the foreground until unmounted or interrupted", CLI_NOTHING },
@@ -432,13 +438,14 @@ static const struct cli_command commands[] = {
           .examples = "  orlop find ais://data --name '*.ckpt' --larger 1GiB --older-than 30d",
           .options = find_options, .min_args = 1, .max_args = 1000, .complete = CLI_URI, .run = cli__run_find },
         { .name = "share", .synopsis = "OBJECT", .summary = "print a presigned link that downloads or uploads an object without credentials",
-          .details = "The link uses the address of your endpoint. With a login it lasts up to 12h, and no longer than the\n"
+          .details = "The link uses the address of your endpoint, or of the cluster if that is a gateway.\n"
+                     "With a login it lasts up to 12h, and no longer than the\n"
                      "login. Otherwise it is signed with the S3 key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
           .examples = "  orlop share ais://data/report.pdf --expires 8h",
           .options = share_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_share },
         { .name = "shard create", .synopsis = "DIR|URI SHARD", .summary = "pack files or objects into shards",
           .details = "SHARD ends in .tar, .tgz, .tar.lz4 or .zip. With %06d in its name, a series is written, numbered from 0.\n"
-                     "Files are packed in order of names, and those of one sample (a.jpg, a.json) stay in one shard.\n"
+                     "Files are packed in order of names unless you give --shuffle. Those of one sample (a.jpg, a.json) stay in one shard.\n"
                      "TMPDIR (default /var/tmp) needs space for one shard.",
           .examples = "  orlop shard create ./train ais://data/train-%06d.tar --size 1GiB\n"
                       "  orlop shard create ais://data/labels/ ais://data/labels.zip",
@@ -482,6 +489,17 @@ static const struct cli_command commands[] = {
           .examples = "  orlop mount ais://train /mnt/train --read-only\n"
                       "  orlop mount ais://runs/2026 ~/runs -o allow_other",
           .options = mount_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .offline = true, .run = cli__run_mount },
+        { .name = "gateway ls", .synopsis = "", .summary = "list the gateways with their releases, hit rates and cache errors",
+          .details = "Gateways report every 10 seconds, with counts since their start. Anybody who reaches a node can send\n"
+                     "such a report, so only ADDRESS and TRUSTED are verified.",
+          .examples = "  orlop gateway ls",
+          .run = cli__run_gateway_ls },
+        { .name = "gateway warm", .synopsis = "URI", .summary = "load a prefix or a hub's model into this host's cache",
+          .details = "The endpoint must be a gateway with --cache. Reads all objects whose names begin with the URI, and prints\n"
+                     "how much of them is cached. The exit code is 4 if that is not all. A gated model requires HF_TOKEN.",
+          .examples = "  orlop gateway warm ais://data/train/\n"
+                      "  orlop gateway warm --check hf://models/openai-community/gpt2",
+          .options = warm_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_gateway_warm },
         { .name = "prefetch", .synopsis = "URI", .summary = "cache objects of a cloud bucket in the cluster",
           .details = "Fetches all objects whose names begin with the URI, except those that are already cached.",
           .examples = "  orlop prefetch s3://data/train/ --wait",
@@ -666,7 +684,7 @@ static const struct cli_command commands[] = {
                      "Where a command takes NODE, give the ID of the node or of its target.",
           .examples = "  orlop cluster nodes",
           .run = cli__run_cluster_nodes },
-        { .name = "cluster token", .synopsis = "", .summary = "create a join token for new nodes or gateways",
+        { .name = "cluster token", .synopsis = "", .summary = "create a join token for new nodes or trusted gateways",
           .details = "Anyone who has the token can join the cluster and read all its data. Treat it as a password.",
           .examples = "  orlopd --cluster-listen 10.0.0.2:9080 --join $(orlop cluster token) /data\n"
                       "  orlop cluster token --role gateway > gateway.token",
@@ -797,7 +815,7 @@ static const struct cli_command commands[] = {
           .options = recover_options, .min_args = 1, .max_args = 2, .complete = CLI_DIR, .run = cli__run_recover },
         { .name = "job ls", .synopsis = "", .summary = "list jobs and their progress",
           .section = "Jobs",
-          .details = "The columns are the job's ID, kind, state, start time and progress.",
+          .details = "The columns are the job's ID, kind, state, start time, progress, buckets and user.",
           .examples = "  orlop job ls --running",
           .options = job_ls_options, .run = cli__run_job_ls },
         { .name = "job show", .synopsis = "ID", .summary = "show one job",
@@ -807,6 +825,8 @@ static const struct cli_command commands[] = {
           .examples = "  orlop job wait ID",
           .options = job_wait_options, .min_args = 1, .max_args = 1, .run = cli__run_job_wait },
         { .name = "job stop", .synopsis = "ID | --kind KIND", .summary = "stop a job",
+          .details = "Users can stop the jobs that they have started. Administrators can stop any job.\n"
+                     "With an ID, the command waits up to 10 seconds for the job to end.",
           .examples = "  orlop job stop ID\n"
                       "  orlop job stop --kind copy-bck",
           .options = job_stop_options, .max_args = 1, .run = cli__run_job_stop },
@@ -881,9 +901,12 @@ static const struct cli_command commands[] = {
           .examples = "  orlop replication show\n"
                       "  orlop replication show ais://data",
           .min_args = 0, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_show },
-        { .name = "replication wait", .synopsis = "BUCKET", .summary = "wait until all changes have reached the destination",
-          .details = "Exit code 4: the objects have arrived, but the destination has refused the listed settings or accounts.",
-          .examples = "  orlop replication wait ais://data --max-wait 10m",
+        { .name = "replication wait", .synopsis = "BUCKET[/PREFIX]", .summary = "wait until all changes have reached the destination",
+          .details = "With --until-now, the permission to list the prefix is enough. Without it, the command requires an\n"
+                     "administrator, and may never finish while clients keep writing.\n"
+                     "Exit code 4: the objects have arrived, but the destination has refused the listed settings or accounts.",
+          .examples = "  orlop replication wait ais://data --max-wait 10m\n"
+                      "  orlop replication wait ais://runs/llm/ --until-now",
           .options = replication_wait_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_wait },
         { .name = "replication verify", .synopsis = "BUCKET", .summary = "compare a bucket with its destination, and list the differences",
           .details = "It compares versions and their metadata, reads no object data and changes nothing. Changes in the\n"
@@ -999,7 +1022,7 @@ static const struct cli_command commands[] = {
                       "  orlop role add owners --all rw,CREATE-BUCKET,DESTROY-BUCKET",
           .options = role_options, .min_args = 1, .max_args = 1, .run = cli__run_role_add },
         { .name = "role set", .synopsis = "NAME", .summary = "replace a role's permissions",
-          .details = "The options replace all of the role's bucket rules, cluster rules and groups. The role keeps its policy\n"
+          .details = "The options replace all of the role's bucket rules, cluster rules, groups and --etl. The role keeps its policy\n"
                      "unless you give --policy, --prefix or --no-policy.",
           .examples = "  orlop role set readers --bucket data,models=ro",
           .options = role_set_options, .min_args = 1, .max_args = 1, .run = cli__run_role_set,

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/pattern.h"
 #include "cli/guard.h"
 #include "cli/output.h"
-#include "cli/pattern.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -263,7 +263,7 @@ static int download_to_stdout(struct download *d, const struct orlop_get_options
 static bool found_entry(void *arg, const struct orlop_entry *e)
 {
         struct download *d = arg;
-        if (e->dir || (d->pattern[0] && !cli_pattern_match(str_of(d->pattern), str_of(e->name))))
+        if (e->dir || (d->pattern[0] && !pattern_match(str_of(d->pattern), str_of(e->name))))
                 return true;
         d->found = true;
         if (!cli_filter_selects(&d->cli->filter, cli_prefix_relative(d->from.object, e->name)))
@@ -470,7 +470,7 @@ static bool take_pattern(struct download *d)
         struct str name = str_of(d->from.object);
         struct orlop_info info;
         struct orlop_error e;
-        size_t plain = cli_pattern_plain(name);
+        size_t plain = pattern_plain(name);
         if (plain == name.n || !orlop_head(d->cli->h, &d->from.bucket, d->from.object, &info, &e) ||
             e.code != ORLOP_NOT_FOUND)
                 return false;

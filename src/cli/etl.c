@@ -104,8 +104,11 @@ int cli__run_etl_list(struct cli *c, const struct cli_args *a)
                 if (c->json)
                         cli__json_line(one);
                 else
-                        printf("%-32s  %-12s  %lld objects\n", cli__field(one, "id"), cli__field(one, "stage"),
-                               (long long)json_integer_value(json_object_get(one, "obj_count")));
+                        printf("%-32s  %-12s  %lld objects%s%s\n", cli__field(one, "id"),
+                               cli__field(one, "stage"),
+                               (long long)json_integer_value(json_object_get(one, "obj_count")),
+                               cli__field(one, "owner")[0] ? "  of " : "",
+                               cli__field(one, "owner"));
         }
         return CLI_OK;
 }

@@ -27,18 +27,25 @@ static const struct cli_option etl_run_options[] = {
           "in shards, give each sample to the ETL as a TAR, and take a TAR back", CLI_NOTHING },
         { 0, "all", NULL, "transform every object, and replace whatever has the name of a result",
           CLI_NOTHING },
-        { 'n', "dry-run", NULL, "transform every object, but store nothing", CLI_NOTHING },
+        { 'n', "dry-run", NULL, "run the ETL, but only print what would be stored and deleted",
+          CLI_NOTHING },
+        { 0, "delete", NULL,
+          "delete this ETL's results whose source is gone or has another result now", CLI_NOTHING },
+        { 'f', "force", NULL, "allow --delete when the source is empty", CLI_NOTHING },
+        OPT_FILTER,
         OPT_PROGRESS,
         { 0 },
 };
-static const char etl_run_details[] = "It transforms only objects that are new, have changed or "
-                                      "have failed, or all of them if the ETL or its\n"
-                                      "argument has changed. It continues after failures. NAME may "
-                                      "list several ETLs, separated by commas.\n"
-                                      "A result has the name of its source below the last slash of "
-                                      "SOURCE, in the directory DESTINATION.\n"
-                                      "\n"
-                                      "The exit status is 4 if some objects failed, 1 if all did "
-                                      "or the job stopped, and 3 if there were none.";
+static const char etl_run_details[] =
+        "It transforms only objects that are new, have changed or "
+        "have failed, or all of them if the ETL or its\n"
+        "argument has changed. It continues after failures. NAME may "
+        "list several ETLs, separated by commas.\n"
+        "A result has the name of its source below the last slash of "
+        "SOURCE, in the directory DESTINATION.\n"
+        "Patterns match the names of sources. The results of excluded sources are never deleted.\n"
+        "\n"
+        "The exit status is 4 if some objects failed, 1 if all did "
+        "or the job stopped, and 3 if there were none.";
 
 #endif

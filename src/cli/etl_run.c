@@ -1,6 +1,7 @@
 /* cli/etl_run.c: applies an ETL to a bucket, and reports what became of its objects. */
 #include "cli/data_jobs.h"
 #include "cli/settings.h"
+#include "cli/whoami.h"
 
 #define FAILURES_SHOWN 10u
 #define REASON_SHOWN 300
@@ -87,15 +88,46 @@ int cli__run_etl_failures(struct cli *c, const struct cli_args *a)
         return CLI_INTERRUPTED;
 }
 
-static void print_summary(struct cli *c, const char *job, const json_t *summary)
+/* Adds the later pages of a dry run's report to the first. */
+static int read_all_pages(struct cli *c, const char *job, json_t *report)
+{
+        while (cli__field(report, "next")[0] != '\0') {
+                AUTO_JSON json_t *page = NULL;
+                int code = get_report(c, job, cli__field(report, "next"), &page);
+                if (code)
+                        return code;
+                json_array_extend(json_object_get(report, "changes"),
+                                  json_object_get(page, "changes"));
+                json_array_extend(json_object_get(report, "obj_errors"),
+                                  json_object_get(page, "obj_errors"));
+                if (json_object_set_new(report, "next", json_string(cli__field(page, "next"))) != 0)
+                        return cli__fail_err(err_static(ERR_NO_MEMORY));
+        }
+        return CLI_OK;
+}
+
+static void warn_of_stale(const json_t *summary)
+{
+        if (cli__number(summary, "stale") > 0)
+                cli__error("warning: the destination has stale results, whose sources are gone or "
+                           "have other results now; "
+                           "--delete removes them, and --delete --dry-run lists them");
+        if (cli__number(summary, "stale_other") > 0)
+                cli__error("warning: the destination has stale results of another ETL; only a run "
+                           "of that ETL with --delete removes them");
+}
+
+static void print_summary(struct cli *c, const char *job, const json_t *summary,
+                          const json_t *changes)
 {
         static const struct {
                 const char *key, *text;
-        } counts[] = { { "transformed", "transformed" },
-                       { "unchanged", "up to date" },
-                       { "dropped", "dropped" },
-                       { "skipped", "skipped (not shards)" },
-                       { "failed", "failed" } };
+        } counts[] = {
+                { "transformed", "transformed" }, { "unchanged", "up to date" },
+                { "dropped", "dropped" },         { "skipped", "skipped (not shards)" },
+                { "failed", "failed" },           { "stale", "stale" },
+                { "deleted", "stale deleted" },   { "stale_other", "stale of another ETL" }
+        };
         struct buf b = BUF_INIT;
         struct json_w w;
         char number[32];
@@ -105,8 +137,15 @@ static void print_summary(struct cli *c, const char *job, const json_t *summary)
                 for (size_t i = 0; i < ARRAY_LEN(counts); i++)
                         jw_uint(&w, counts[i].key, cli__number(summary, counts[i].key));
                 jw_bool(&w, "aborted", json_is_true(json_object_get(summary, "aborted")));
+                if (c->dry && changes != NULL)
+                        jw_json(&w, "changes", changes);
                 cli__json_end(&w);
                 return;
+        }
+        for (size_t i = 0; i < json_array_size(changes); i++) {
+                const json_t *one = json_array_get(changes, i);
+                cli__would(c, cli__field(one, "action"),
+                           json_string_value(json_object_get(one, "from")), cli__field(one, "to"));
         }
         cli__say(c, "job %s:", job);
         for (size_t i = 0; i < ARRAY_LEN(counts); i++)
@@ -114,7 +153,7 @@ static void print_summary(struct cli *c, const char *job, const json_t *summary)
                         cli__say(c, "%s %s %s", i > 0 ? "," : "",
                                  cli__count(cli__number(summary, counts[i].key), number),
                                  counts[i].text);
-        cli__say(c, "%s\n", c->dry ? "; nothing was stored" : "");
+        cli__say(c, "%s\n", c->dry ? "; nothing was stored or deleted" : "");
 }
 
 /* `code` is the outcome of waiting for the job. */
@@ -122,6 +161,8 @@ static int conclude(struct cli *c, const struct cli_args *a, const char *job, in
 {
         AUTO_JSON json_t *report = NULL;
         int asked = get_report(c, job, "", &report);
+        if (!asked && c->dry)
+                asked = read_all_pages(c, job, report);
         if (asked)
                 return code ? code : asked;
         const json_t *summary = json_object_get(report, "job"),
@@ -134,15 +175,23 @@ static int conclude(struct cli *c, const struct cli_args *a, const char *job, in
         if (failed > 0)
                 cli__error("\"orlop etl failures %s\" lists all failures", job);
         bool incomplete = is_incomplete(summary);
-        print_summary(c, job, summary);
+        if (cli_has(a, "delete") && !c->dry && json_is_true(json_object_get(summary, "resumed"))) {
+                cli__error("warning: the job was resumed because a target left or joined; the "
+                           "stale results that it had deleted until then are not counted");
+                incomplete = true;
+        }
+        warn_of_stale(summary);
+        print_summary(c, job, summary, json_object_get(report, "changes"));
+        *c->filter.included = true; /* the targets have applied the patterns */
         if (json_is_true(json_object_get(summary, "aborted")))
                 return CLI_FAILED;
         if (failed > 0)
                 return good > 0 ? CLI_PARTIAL : CLI_FAILED;
-        if (code || good > 0 || incomplete)
+        if (code || good > 0 || incomplete || cli__number(summary, "deleted") > 0)
                 return code;
-        cli__error("%s has no %s", a->pos[1],
-                   cli_has(a, "samples") || cli_has(a, "members") ? "shards" : "objects");
+        cli__error("%s has no %s%s", a->pos[1],
+                   cli_has(a, "samples") || cli_has(a, "members") ? "shards" : "objects",
+                   c->filter.includes + c->filter.excludes > 0 ? " that the filters select" : "");
         return CLI_NOT_FOUND;
 }
 
@@ -174,8 +223,22 @@ static void write_list(struct json_w *w, const char *key, struct str commas)
         jw_array_end(w);
 }
 
-static struct err *write_message(const struct cli_args *a, const struct cli_uri *from,
-                                 const struct cli_uri *to, struct buf *out)
+static void write_filter(const struct cli_filter *f, struct json_w *w)
+{
+        jw_array(w, "include");
+        for (unsigned i = 0; i < f->includes; i++)
+                jw_cstr(w, NULL, f->include[i]);
+        jw_array_end(w);
+        jw_array(w, "exclude");
+        for (unsigned i = 0; i < f->excludes; i++)
+                jw_cstr(w, NULL, f->exclude[i]);
+        jw_array_end(w);
+}
+
+/* compares: it is a dry run, and the cluster can compare it with the destination. */
+static struct err *write_message(const struct cli *c, const struct cli_args *a,
+                                 const struct cli_uri *from, const struct cli_uri *to,
+                                 bool compares, struct buf *out)
 {
         struct str names = str_of(a->pos[0]), directory = str_of(to->object);
         struct json_w w;
@@ -193,11 +256,55 @@ static struct err *write_message(const struct cli_args *a, const struct cli_uri 
         jw_cstr(&w, "args", cli_opt(a, "args"));
         write_list(&w, "members", str_of(cli_opt(a, "members")));
         jw_bool(&w, "samples", cli_has(a, "samples"));
-        jw_bool(&w, "incremental", !cli_has(a, "all") && !cli_has(a, "dry-run"));
+        jw_bool(&w, "incremental", !cli_has(a, "all") && (!c->dry || compares));
+        jw_bool(&w, "compare", compares);
+        jw_bool(&w, "delete", cli_has(a, "delete"));
+        write_filter(&c->filter, &w);
         jw_bool(&w, "dry_run", cli_has(a, "dry-run"));
         jw_bool(&w, "coer", true);
         jw_object_end(&w);
         return buf_err(out);
+}
+
+struct search {
+        const struct cli_filter *filter;
+        const char *prefix;
+        bool found;
+};
+
+static bool find_source(void *search, const struct orlop_entry *e)
+{
+        struct search *s = search;
+        s->found = !str_ends(str_of(e->name), STR("/")) &&
+                   cli_filter_selects(s->filter, cli_prefix_relative(s->prefix, e->name));
+        return !s->found && !cli__interrupted();
+}
+
+/* The sources may have been deleted to save space, and then the results are all that is left. */
+static int check_source(struct cli *c, const struct cli_args *a, const struct cli_uri *from)
+{
+        struct search s = { &c->filter, from->object, false };
+        struct orlop_error e;
+        if (!cli_has(a, "delete") || cli_has(a, "force") || c->dry)
+                return CLI_OK;
+        if (orlop_list(c->h, &from->bucket, from->object, NULL, ORLOP_LIST_RECURSIVE, find_source,
+                       &s, &e) &&
+            !s.found)
+                return cli__fail(&e, "list %s", a->pos[1]);
+        if (s.found)
+                return CLI_OK;
+        cli__error("%s has no objects to transform: check the name; --force would delete the "
+                   "results of its former objects",
+                   a->pos[1]);
+        return CLI_FAILED;
+}
+
+static int check_cluster(struct cli *c, const struct cli_args *a, bool *ret_upgraded)
+{
+        const char *option = c->filter.includes + c->filter.excludes > 0 ? "a filter" : NULL;
+        if (cli_has(a, "delete"))
+                option = "--delete";
+        return option != NULL || c->dry ? cli_check_upgraded(c, option, ret_upgraded) : CLI_OK;
 }
 
 int cli__run_etl_run(struct cli *c, const struct cli_args *a)
@@ -206,12 +313,17 @@ int cli__run_etl_run(struct cli *c, const struct cli_args *a)
         AUTO_TARGET struct cli_target t = { .path = "" };
         AUTO_FREE char *job = NULL;
         struct cli_uri from, to;
+        bool upgraded = false;
         int code = cli__uri(a->pos[1], &from);
         if (!code)
                 code = cli__uri(a->pos[2], &to);
+        if (!code)
+                code = check_cluster(c, a, &upgraded);
+        if (!code)
+                code = check_source(c, a, &from);
         if (code)
                 return code;
-        struct err *e = write_message(a, &from, &to, &message);
+        struct err *e = write_message(c, a, &from, &to, c->dry && upgraded, &message);
         if (e)
                 return cli__usage(a, e);
         buf_printf(&destination, "%s/%s/%s/", to.bucket.provider,

@@ -4,6 +4,7 @@
 #include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/suggest.h"
+#include "cli/whoami.h"
 
 static bool profile_in_use;
 
@@ -32,17 +33,23 @@ int cli__exit_code(enum orlop_code code)
 static const char *advice(const struct orlop_error *e)
 {
         if (strstr(e->message, "backend is not configured") && strstr(e->message, "hf://"))
-                return "enable the provider first: orlop config set backend='{\"hf\": {}}', together with any other providers";
+                return "an administrator must enable the provider first: orlop config set "
+                       "backend='{\"hf\": {}}', together with any other providers";
         if (strstr(e->message, "backend is not configured"))
-                return "enable the provider first, for example: orlop config set backend='{\"aws\": {}}'";
+                return "an administrator must enable the provider first, for example: orlop config "
+                       "set backend='{\"aws\": {}}'";
         if (strstr(e->message, "no usable credentials"))
                 return "give every node the cloud's credentials (docs/use/cloud-buckets.md); \"orlop log\" shows why a node cannot use them";
         if (strstr(e->message, "invalid xaction (job) kind"))
                 return "\"orlop job start --help\" lists the kinds that can be started";
         if (strstr(e->message, "is already running - not starting another"))
-                return "\"orlop job wait ID\" waits for that job, and \"orlop job stop ID\" stops it";
+                return "\"orlop job wait ID\" waits for that job; the user who started it, or an "
+                       "administrator, can stop it";
         if (strstr(e->message, "etl job \"") && strstr(e->message, "is not running"))
-                return "\"orlop etl show NAME\" shows its state, and \"orlop etl start NAME\" starts it";
+                return "its owner or an administrator can start it with \"orlop etl start NAME\"";
+        if (strstr(e->message, "etl job \"") && strstr(e->message, "already exists"))
+                return "all users share the names of ETLs: choose another name, or remove the ETL "
+                       "first if it is yours";
         if (strstr(e->message, "etl job \"") && strstr(e->message, "does not exist"))
                 return "\"orlop etl list\" lists the ETLs";
         if (strstr(e->message, "EC configuration") && strstr(e->message, "requires at least"))
@@ -87,6 +94,8 @@ static const char *advice(const struct orlop_error *e)
                         return "ask an administrator to run \"orlop user enable\"";
                 if (strstr(e->message, "through a gateway"))
                         return "give the address of a node with --endpoint";
+                if (strstr(e->message, "only its owner can apply it"))
+                        return "every user can apply an ETL that an administrator has defined";
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";
                 return "run \"orlop login USER --save\" (without USER for single sign-on), "
@@ -96,7 +105,8 @@ static const char *advice(const struct orlop_error *e)
         case ORLOP_NO_SPACE:
                 if (strstr(e->message, "the quota of "))
                         return "delete something, or have an administrator raise it: orlop quota set";
-                return "free space, or attach a disk with \"orlop mountpath attach\"";
+                return "free space, or have an administrator attach a disk with \"orlop mountpath "
+                       "attach\"";
         case ORLOP_BUSY:
                 return e->status == 503 ? "try again in a moment; if the error persists, \"orlop health\" shows what is down" : "try again in a moment";
         default:
@@ -140,6 +150,26 @@ static bool try_bucket(void *arg, const struct orlop_bucket *b)
         return true;
 }
 
+/* False if the user's roles are known to have no rule that allows creating buckets. It prints nothing. */
+static bool may_create_buckets(const struct cli *c)
+{
+        AUTO_JSON json_t *me = NULL;
+        struct orlop_reply *reply;
+        if (orlop_call(c->h, &(struct orlop_call){ .method = "GET", .path = WHOAMI_PATH }, &reply,
+                       NULL))
+                return true;
+        err_free(json_parse(str_of(orlop_reply_body(reply, NULL)), SIZE_MAX, &me));
+        orlop_reply_free(reply);
+        const json_t *rules = json_object_get(me, "rules");
+        for (size_t i = 0; i < json_array_size(rules); i++) {
+                const json_t *rule = json_array_get(rules, i);
+                if (!cli__field(rule, "bucket")[0] &&
+                    strstr(cli__field(rule, "access"), "CREATE-BUCKET"))
+                        return true;
+        }
+        return !json_is_false(json_object_get(me, "admin"));
+}
+
 void cli__hint_bucket(const struct cli *c)
 {
         char *uri = atomic_exchange(&missing, NULL);
@@ -152,6 +182,9 @@ void cli__hint_bucket(const struct cli *c)
                 cli__error("hint: did you mean %s?", near.word);
         else if (!str_starts(str_of(uri), STR("ais://")))
                 cli__error("hint: \"orlop bucket ls --all\" lists the buckets of the clouds; create new ones with the cloud's own tools");
+        else if (!may_create_buckets(c))
+                cli__error("hint: \"orlop ls\" lists the buckets; an administrator can create this "
+                           "one");
         else
                 cli__error("hint: \"orlop ls\" lists the buckets, \"orlop bucket create %s\" creates this one", uri);
         free(uri);

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pattern.h"
 #include "base/text.h"
-#include "cli/pattern.h"
 #include "cli/priv.h"
 #include "os/file.h"
 
@@ -20,7 +20,7 @@ static struct err *check(const char *option, const char *pattern)
                         ERR_INVALID,
                         "--%s: expected a pattern for relative names, such as '*.tmp', not \"%s\"",
                         option, pattern);
-        if (cli_pattern_is_unclosed(str_of(pattern)))
+        if (pattern_is_unclosed(str_of(pattern)))
                 return err_new(ERR_INVALID,
                                "--%s %s: \"[\" is not closed; write [[] for the character itself",
                                option, pattern);
@@ -112,7 +112,8 @@ static struct err *add_exclusion(const struct cli_args *a, struct str text, stru
         TRY(check("exclude", p));
         if (foreign_exclusion(p))
                 TRY(doubt(a, "exclude", p, foreign_exclusion(p)));
-        for (unsigned k = 0; k < a->npos; k++)
+        bool of_etl = strcmp(a->command->name, "etl run") == 0; /* its first argument is no path */
+        for (unsigned k = of_etl; k < a->npos; k++)
                 if (k == 0 || k + 1 < a->npos || cli_has(a, "delete"))
                         TRY(check_relative(p, a->pos[k]));
         if (is_everything(p) && f->includes > 0)
@@ -176,36 +177,10 @@ void cli_filter_fini(struct cli_filter *f)
         free(f->exclude);
 }
 
-/* Whether the pattern matches the name, or a directory at its start. */
-static bool matches_start(struct str pattern, const char *name, bool whole)
-{
-        for (const char *end = strchr(name, '/'); end; end = strchr(end + 1, '/'))
-                if (cli_pattern_match(pattern, (struct str){ name, (size_t)(end - name) }))
-                        return true;
-        return whole && cli_pattern_match(pattern, str_of(name));
-}
-
-static bool matches(const char *text, const char *name, bool directory)
-{
-        struct str pattern = str_of(text);
-        bool anchored = text[0] == '/' || str_starts(pattern, STR("./"));
-        if (anchored || str_starts(pattern, STR("**/")))
-                (void)str_cut(&pattern, '/');
-        bool only_directories = str_ends(pattern, STR("/"));
-        pattern.n -= only_directories;
-        while (!matches_start(pattern, name, directory || !only_directories)) {
-                name = strchr(name, '/');
-                if (anchored || !name)
-                        return false;
-                name++;
-        }
-        return true;
-}
-
 bool cli_filter_excludes(const struct cli_filter *f, const char *name, bool directory)
 {
         for (unsigned i = 0; i < f->excludes; i++)
-                if (matches(f->exclude[i], name, directory))
+                if (pattern_covers(f->exclude[i], name, directory))
                         return true;
         return false;
 }
@@ -214,7 +189,7 @@ bool cli_filter_selects(const struct cli_filter *f, const char *name)
 {
         bool included = f->includes == 0;
         for (unsigned i = 0; i < f->includes && !included; i++)
-                included = matches(f->include[i], name, false);
+                included = pattern_covers(f->include[i], name, false);
         if (included && f->included != NULL)
                 *f->included = true;
         return included && !cli_filter_excludes(f, name, false);

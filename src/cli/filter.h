@@ -1,7 +1,6 @@
 /* cli/filter.h: --include and --exclude.
  *
- * A pattern (pattern.h) matches whole elements of a relative name, at any depth. A leading "/" anchors it at the top,
- * and a trailing "/" restricts it to directories. A directory that matches stands for everything below it.
+ * pattern_covers() in base/pattern.h decides what a pattern matches.
  * An exclusion always wins, so the order of the options does not matter. */
 #ifndef ORLOP_CLI_FILTER_H
 #define ORLOP_CLI_FILTER_H

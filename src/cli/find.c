@@ -1,5 +1,5 @@
 /* cli/find.c: objects by name, size and age. */
-#include "cli/pattern.h"
+#include "base/pattern.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 
@@ -21,7 +21,7 @@ static bool matches(struct search *s, const struct orlop_entry *e)
         s->exists = true;
         if (!cli_filter_selects(&s->cli->filter, cli_prefix_relative(s->at.object, e->name)))
                 return false;
-        if (s->name && !cli_pattern_match(str_of(s->name), str_of(cli__basename(e->name))))
+        if (s->name && !pattern_match(str_of(s->name), str_of(cli__basename(e->name))))
                 return false;
         if ((s->has_larger && e->size <= s->larger) || e->size >= s->smaller)
                 return false;
@@ -67,7 +67,7 @@ static struct err *read_options(const struct cli_args *a, struct search *s)
         if (cli_opt_nth(a, "name", 1) || str_find(str_of(s->name), '/') >= 0)
                 return err_new(ERR_INVALID, "--name takes one pattern without \"/\"; use --include "
                                             "for paths or several patterns");
-        if (cli_pattern_is_unclosed(str_of(s->name)))
+        if (pattern_is_unclosed(str_of(s->name)))
                 return err_new(ERR_INVALID,
                                "--name %s: \"[\" is not closed; write [[] for the character itself",
                                s->name);

@@ -5,6 +5,7 @@
 #include "os/clock.h"
 
 #define FLAG_LOST_DISKS 65536u /* of cleanup-store */
+#define STOP_WAIT_MS 10000u
 
 int cli__job_started(struct cli *c, const struct cli_args *a, const char *what, const char *id)
 {
@@ -67,6 +68,8 @@ int cli__run_job_stop(struct cli *c, const struct cli_args *a)
         }
         if (!code)
                 code = cli__act(c, "PUT", "/v1/cluster", NULL, NULL, "stop", "", buf_cstr(&value), NULL);
+        if (!code && id) /* the same job can start again only after this one has ended */
+                (void)orlop_job_wait(c->h, id, STOP_WAIT_MS, NULL);
         if (!code)
                 cli__done(c, id ? id : kind, "asked to stop");
         return code;

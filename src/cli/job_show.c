@@ -78,6 +78,8 @@ static void add_part(struct cli_job *j, const json_t *snap)
         j->bytes += MAX(cli__number(stats, "loc-bytes"), cli__number(stats, "out-bytes"));
         j->counted += cli__number(snap, "total-objs") > 0 || end != 0;
         j->total_objects += end == 0 ? cli__number(snap, "total-objs") : cli__number(stats, "loc-objs");
+        if (!j->user[0])
+                snprintf(j->user, sizeof(j->user), "%s", cli__field(snap, "user"));
         if (!j->err[0])
                 snprintf(j->err, sizeof(j->err), "%s", err);
 }
@@ -172,8 +174,9 @@ static void print_job(const struct cli_job *j)
 {
         char when[32], text[256];
         cli__job_text(j, clock_wall_ns() / NS_PER_SEC, text, sizeof(text));
-        printf("%-14s  %-18s  %-8s  %s  %s%s%s%s%s\n", j->id, j->kind, cli__job_state(j), cli__when(j->start_s * NS_PER_SEC, when), text,
-               j->bucket[0] ? "  " : "", j->bucket, j->err[0] ? "  " : "", j->err);
+        printf("%-14s  %-18s  %-8s  %s  %s%s%s%s%s%s%s\n", j->id, j->kind, cli__job_state(j),
+               cli__when(j->start_s * NS_PER_SEC, when), text, j->bucket[0] ? "  " : "", j->bucket,
+               j->user[0] ? "  by " : "", j->user, j->err[0] ? "  " : "", j->err);
 }
 
 /* These kinds only count ordinary requests, and would keep `job ls --running` from ever being empty. */
@@ -284,7 +287,10 @@ int cli__job_wait(struct cli *c, const struct cli_args *a, const char *id, int64
         cli__progress_init(c, a, &progress);
         int code = follow(c, a, id, deadline, &progress);
         cli__progress_end(&progress);
-        if (code == CLI_INTERRUPTED)
+        if (code == CLI_INTERRUPTED &&
+            strcmp(c->command, "job wait") == 0) /* it may be another user's */
+                cli__error("job %s is still running", id);
+        else if (code == CLI_INTERRUPTED)
                 cli__error("job %s is still running; \"orlop job stop %s\" stops it", id, id);
         if (code)
                 return code;

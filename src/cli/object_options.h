@@ -96,6 +96,8 @@ static const struct cli_option share_options[] = {
 static const struct cli_option shard_create_options[] = {
         { 0, "size", "SIZE", "start a new shard after this much data (default 256MiB)", CLI_NOTHING },
         { 0, "overwrite", NULL, "replace existing shards", CLI_NOTHING },
+        { 0, "shuffle", NULL, "pack the samples in a random order, so that each shard has a mix of all folders", CLI_NOTHING },
+        { 0, "seed", "N", "choose another order for --shuffle (default 0)", CLI_NOTHING },
         OPT_FILTER, OPT_DRY_RUN, OPT_PROGRESS,
         { 0 },
 };

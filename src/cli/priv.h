@@ -284,6 +284,7 @@ int cli__job_started(struct cli *c, const struct cli_args *a, const char *what, 
 
 /* A job: the parts that nodes have of it, summed up. */
 struct cli_job {
+        char user[256]; /* the user who started it; may be empty */
         char id[64], kind[32], bucket[200], err[256];
         unsigned parts, running, idle, counted; /* counted: parts whose total is known */
         int64_t start_s, end_s;

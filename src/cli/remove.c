@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/pattern.h"
 #include "cli/guard.h"
-#include "cli/pattern.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 
@@ -58,7 +58,7 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
 
 static bool is_meant(struct removal *r, const struct orlop_entry *e)
 {
-        if ((r->pattern.n && !cli_pattern_match(r->pattern, str_of(e->name))) ||
+        if ((r->pattern.n && !pattern_match(r->pattern, str_of(e->name))) ||
             !cli_filter_selects(&r->cli->filter, cli_prefix_relative(r->prefix, e->name)))
                 return false;
         if (r->by_age) {
@@ -96,7 +96,7 @@ static int each_meant(struct removal *r, bool (*fn)(void *arg, const struct orlo
         char uri[ORLOP_OBJECT_MAX + 256], *prefix = r->prefix;
         str_copy(prefix, sizeof(r->prefix), str_of(r->u.object));
         if (r->pattern.n)
-                prefix[cli_pattern_plain(r->pattern)] = '\0';
+                prefix[pattern_plain(r->pattern)] = '\0';
         orlop_uri_text(&r->u.bucket, prefix, uri, sizeof(uri));
         unsigned flags = ORLOP_LIST_RECURSIVE | (r->by_age ? ORLOP_LIST_CONTENT : 0);
         enum orlop_code code = orlop_list(r->cli->h, &r->u.bucket, prefix, NULL, flags, fn, arg, &e);
@@ -181,7 +181,7 @@ static bool exists(struct cli *c, const char *text)
 
 static int remove_arg(struct removal *r, const char *text, bool recursive, bool glob)
 {
-        bool many = cli_pattern_is(text) && (glob || (r->person && !r->force && !exists(r->cli, text)));
+        bool many = pattern_is(text) && (glob || (r->person && !r->force && !exists(r->cli, text)));
         if (!recursive && !many)
                 return remove_named(r, text);
         int code = cli__uri(text, &r->u);
@@ -222,7 +222,7 @@ int cli__run_rm(struct cli *c, const struct cli_args *a)
         AUTO_FREE struct removal *r = calloc(1, sizeof(*r));
         struct err *e = r ? cli__jobs(a, &jobs) : err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < a->npos; i++)
-                patterns = patterns || cli_pattern_is(a->pos[i]);
+                patterns = patterns || pattern_is(a->pos[i]);
         if (!e && (recursive || glob) && a->npos > 1)
                 e = err_new(ERR_INVALID, "rm %s takes one URI at a time", recursive ? "-r" : "--glob");
         if (!e && recursive && glob)

@@ -22,6 +22,10 @@ const struct cli_option cli__replication_set_options[] = {
         { 'n', "dry-run", NULL, "only count what would be lost at the destination", CLI_NOTHING },
         { 0, "no-deletes", NULL, "do not replicate deletes or delete markers", CLI_NOTHING },
         { 0, "no-existing", NULL, "only versions that are written from now on", CLI_NOTHING },
+        { 0, "last", "PATTERN",
+          "send commit markers with such names, for example .metadata, only after all earlier "
+          "writes; requires --no-deletes; may be repeated",
+          CLI_NOTHING },
         { 0, "bandwidth", "SIZE", "maximum bytes per second, for all nodes together", CLI_NOTHING },
         { 0, "max-backlog", "N",
           "changes that a target queues before it falls back to comparing the bucket (default "
@@ -112,6 +116,12 @@ static struct err *write_wish(const struct cli_args *a, struct json_w *w)
         for (unsigned i = 0; (text = cli_opt_nth(a, "prefix", i)) != NULL; i++)
                 jw_cstr(w, NULL, text);
         jw_array_end(w);
+        if (cli_has(a, "last")) { /* earlier releases refuse the member */
+                jw_array(w, "last");
+                for (unsigned i = 0; (text = cli_opt_nth(a, "last", i)) != NULL; i++)
+                        jw_cstr(w, NULL, text);
+                jw_array_end(w);
+        }
         jw_object(w, "tags");
         for (unsigned i = 0; (text = cli_opt_nth(a, "tag", i)) != NULL; i++) {
                 struct str value = str_of(text);
@@ -396,10 +406,16 @@ static void print_details(const json_t *row)
                 printf(", existing objects: %s, deletes: %s, deletes of versions: %s%s\n", yes_no(rule, "existing"), yes_no(rule, "deletes"),
                        yes_no(rule, "version_deletes"), json_is_true(json_object_get(rule, "enabled")) ? "" : " (disabled)");
         }
+        const json_t *last = json_object_get(row, "last");
+        for (size_t i = 0; i < json_array_size(last); i++)
+                printf("last:      %s\n", json_string_value(json_array_get(last, i)));
         printf("follows:   bucket settings: %s, users: %s\n", yes_no(row, "settings"),
                yes_no(row, "users"));
         if (cli__number(row, "bandwidth") > 0)
                 printf("bandwidth: %s/s\n", cli__bytes(cli__number(row, "bandwidth"), text));
+        if (cli__number(row, "held_objects") > 0)
+                printf("held back: %s from expiry or eviction\n",
+                       cli__bytes(cli__number(row, "held_bytes"), text));
         if (json_is_true(json_object_get(row, "comparing")))
                 printf("compared:  %s names so far\n", cli__count(cli__number(row, "compared"), text));
 }
@@ -473,15 +489,63 @@ static int confirm(struct cli *c, const struct cli_args *a, json_t *row, size_t 
         return code;
 }
 
+static int wait_for_earlier_writes(struct cli *c, const struct cli_args *a, const struct cli_uri *u,
+                                   int64_t limit)
+{
+        int64_t began = clock_mono_ns(), shown = began;
+        char until[24] = "0";
+        while (!cli__interrupted()) {
+                AUTO_TARGET struct cli_target t = { .path = "" };
+                AUTO_JSON json_t *response = NULL;
+                cli__target_of("replicated", &u->bucket, "", NULL, &t);
+                cli__target_add(&t, "prefix", u->object);
+                cli__target_add(&t, "until", until);
+                AUTO_FREE char *text = NULL;
+                int code =
+                        cli__act(c, "GET", t.path, buf_cstr(&t.query), NULL, NULL, "", NULL, &text);
+                if (code)
+                        return code;
+                struct err *e = json_parse(str_of(text), SIZE_MAX, &response);
+                if (e != NULL)
+                        return cli__fail_err(e);
+                if (json_is_true(json_object_get(response, "arrived"))) {
+                        cli__done_as(c, a->pos[0], "arrived",
+                                     "all earlier writes have been replicated");
+                        return CLI_OK;
+                }
+                (void)str_copy(until, sizeof(until), str_of(cli__field(response, "until")));
+                int64_t now = clock_mono_ns();
+                if (now - began > limit) {
+                        cli__error("gave up waiting; %s", cli__field(response, "reason"));
+                        return CLI_FAILED;
+                }
+                if (!c->quiet && now - shown > PROGRESS_EVERY_NS) {
+                        cli__error("waiting; %s", cli__field(response, "reason"));
+                        shown = now;
+                }
+                clock_sleep_ns(now - began < PROGRESS_EVERY_NS ? POLL_NS : NS_PER_SEC);
+        }
+        return CLI_INTERRUPTED;
+}
+
 int cli__run_replication_wait(struct cli *c, const struct cli_args *a)
 {
         int64_t began = clock_mono_ns(), shown = began, limit;
         struct err *e = cli_opt_duration(a, "max-wait", INT64_MAX, &limit);
         if (e != NULL)
                 return cli__usage(a, e);
+        struct cli_uri u;
+        int invalid = cli__uri(a->pos[0], &u);
+        if (invalid)
+                return invalid;
+        if (cli_has(a, "until-now") || u.object[0] != '\0')
+                return wait_for_earlier_writes(c, a, &u, limit);
         for (; !cli__interrupted(); clock_sleep_ns(POLL_NS)) {
                 AUTO_JSON json_t *rows = NULL;
                 int code = act(c, a, "GET", NULL, NULL, &rows);
+                if (code == CLI_FAILED)
+                        cli__error(
+                                "note: users who are not administrators can wait with --until-now");
                 json_t *row = json_array_get(rows, 0);
                 size_t refused = 0;
                 if (!code && strcmp(cli__field(row, "state"), "current") == 0)

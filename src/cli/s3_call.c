@@ -39,12 +39,18 @@ struct str cli_s3_path(struct arena *a, const struct orlop_bucket *b, struct str
 int cli_s3_presign(const struct cli *c, struct arena *a, const struct cli_s3_key *key,
                    int64_t life_s, struct orlop_call *call)
 {
+        return cli_s3_presign_for(orlop_endpoint(c->h), a, key, life_s, call);
+}
+
+int cli_s3_presign_for(const char *endpoint, struct arena *a, const struct cli_s3_key *key,
+                       int64_t life_s, struct orlop_call *call)
+{
         AUTO_BUF struct buf query = BUF_INIT;
         if (!call->path || !call->query)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         if (key->access.n == 0)
                 return CLI_OK;
-        struct str host = str_of(orlop_endpoint(c->h)), scheme = str_cut(&host, ':');
+        struct str host = str_of(endpoint), scheme = str_cut(&host, ':');
         struct str usual_port = str_eq(scheme, STR("https")) ? STR(":443") : STR(":80");
         host = str_skip(host, 2);
         if (str_ends(host, usual_port)) /* clients leave it out of the header */

@@ -18,6 +18,9 @@ struct str cli_s3_path(struct arena *a, const struct orlop_bucket *b, struct str
 /* Adds a signature to the call's query, unless the key is empty. */
 int cli_s3_presign(const struct cli *c, struct arena *a, const struct cli_s3_key *key,
                    int64_t life_s, struct orlop_call *call);
+/* The same for another endpoint of the cluster. */
+int cli_s3_presign_for(const char *endpoint, struct arena *a, const struct cli_s3_key *key,
+                       int64_t life_s, struct orlop_call *call);
 /* Sends a request and parses its response, unless `ret` is null. CLI_NOT_FOUND is not printed. */
 int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
                 const struct xml_node **ret);

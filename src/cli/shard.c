@@ -7,17 +7,20 @@
 #include <unistd.h>
 
 #include "archive/archive.h"
+#include "base/hash.h"
 #include "cli/guard.h"
 #include "cli/settings.h"
 #include "os/file.h"
 
 #define LIST_ARCHIVES "8" /* flags of the AIStore API */
 #define ENTRY_ARCHIVE 512u
+#define TWIN_DISTANCE 16u /* more than the kinds of file in a sample */
 
 struct member {
         struct member *next;
         const char *source, *name; /* the path or object; its end, which is the name in the shard */
         uint64_t size;
+        uint64_t rank; /* of its sample, in a shuffle */
         unsigned shard;
 };
 struct packing {
@@ -28,7 +31,8 @@ struct packing {
         const char *number,
                 *suffix; /* the "%06d" in to.object, and what follows it; null: there is one shard */
         int width;
-        uint64_t limit, filled;
+        uint64_t limit, seed;
+        size_t count;
         struct member *first, *last;
         struct archive_writer *writer;
         struct err *failed; /* in a callback */
@@ -52,16 +56,10 @@ static bool add_member(void *arg, const char *source, const char *name, uint64_t
                 p->failed = err_static(ERR_NO_MEMORY);
                 return false;
         }
-        *m = (struct member){ .source = copy,
-                              .name = copy + (name - source),
-                              .size = size,
-                              .shard = p->last ? p->last->shard : 0 };
-        if (p->number && p->last && p->filled >= p->limit &&
-            !str_eq(sample_of(name), sample_of(p->last->name))) {
-                m->shard++;
-                p->filled = 0;
-        }
-        p->filled += size;
+        *m = (struct member){ .source = copy, .name = copy + (name - source), .size = size };
+        struct str sample = sample_of(m->name);
+        m->rank = hash_xxh64(sample.p, sample.n, p->seed);
+        p->count++;
         p->work.progress.bytes_total += size;
         *(p->last ? &p->last->next : &p->first) = m;
         p->last = m;
@@ -86,6 +84,7 @@ static int list_source(struct packing *p, const char *source)
         };
         struct orlop_error error;
         unsigned skipped = 0;
+        orlop_set_latest(p->work.cli->h, true);
         if (p->local) {
                 struct err *e = cli__tree_walk(source, &walk, &skipped);
                 if (e)
@@ -105,7 +104,84 @@ static int list_source(struct packing *p, const char *source)
         return p->failed ? cli__fail_err(p->failed) : cli__interrupted() ? CLI_INTERRUPTED : CLI_OK;
 }
 
-static struct err *read_destination(struct packing *p, const struct cli_args *a)
+static int by_rank(const void *a, const void *b)
+{
+        const struct member *x = *(struct member *const *)a, *y = *(struct member *const *)b;
+        return x->rank != y->rank ? (x->rank > y->rank) - (x->rank < y->rank)
+                                  : strcmp(x->name, y->name);
+}
+
+static struct err *shuffle(struct packing *p)
+{
+        struct member **all = arena_alloc(&p->arena, (p->count + 1) * sizeof(*all));
+        size_t n = 0;
+        if (!all)
+                return err_static(ERR_NO_MEMORY);
+        for (struct member *m = p->first; m; m = m->next)
+                all[n++] = m;
+        qsort(all, n, sizeof(*all), by_rank);
+        all[n] = NULL;
+        p->first = all[0];
+        for (size_t i = 0; i < n; i++) {
+                all[i]->next = all[i + 1];
+                p->last = all[i];
+        }
+        return NULL;
+}
+
+static bool same_sample(const struct member *a, const struct member *b)
+{
+        return str_eq(sample_of(a->name), sample_of(b->name));
+}
+
+static void divide(struct packing *p)
+{
+        uint64_t filled = 0;
+        ASSERT(p->first != NULL);
+        for (struct member *m = p->first; m->next; m = m->next) {
+                filled += m->size;
+                bool full = p->number && filled >= p->limit && !same_sample(m, m->next);
+                m->next->shard = m->shard + full;
+                if (full)
+                        filled = 0;
+        }
+}
+
+/* One of the next files of the same sample that has the same last extension, or null. */
+static const struct member *twin_of(const struct member *m)
+{
+        const char *extension = strrchr(cli__basename(m->name), '.');
+        const struct member *other = m->next;
+        for (unsigned i = 0; extension && i < TWIN_DISTANCE && other && same_sample(m, other);
+             i++, other = other->next)
+                if (str_ends(str_of(other->name), str_of(extension)))
+                        return other;
+        return NULL;
+}
+
+/* It is no error, because a.left.jpg and a.right.jpg are meant to be one sample. */
+static void warn_of_merged_samples(const struct packing *p)
+{
+        const struct member *example = NULL, *twin = NULL;
+        uint64_t samples = 0;
+        char text[2][32];
+        for (const struct member *m = p->first; m; m = m->next) {
+                samples += !m->next || !same_sample(m, m->next);
+                if (!twin) {
+                        example = m;
+                        twin = twin_of(m);
+                }
+        }
+        if (twin)
+                cli__error("warning: %s and %s become one sample, because a sample's name ends at "
+                           "the first dot (files: %s, samples: %s); "
+                           "if they are separate samples, rename them so that only the extension "
+                           "has a dot",
+                           example->name, twin->name, cli__count(p->count, text[0]),
+                           cli__count(samples, text[1]));
+}
+
+static struct err *read_options(struct packing *p, const struct cli_args *a)
 {
         if (archive_format_of_name(str_of(p->to.object)) == ARCHIVE_NONE)
                 return err_new(ERR_INVALID, "the name of a shard must end in .tar, .tgz, .tar.gz, "
@@ -120,6 +196,9 @@ static struct err *read_destination(struct packing *p, const struct cli_args *a)
                 return err_new(ERR_INVALID, "--size requires a number in the name of the shards, "
                                             "as in train-%%06d.tar");
         }
+        if (cli_has(a, "seed") &&
+            (!cli_has(a, "shuffle") || !str_u64(str_of(cli_opt(a, "seed")), &p->seed)))
+                return err_new(ERR_INVALID, "--seed takes a number from 0, and requires --shuffle");
         return cli_opt_size(a, "size", (uint64_t)256 << 20, &p->limit);
 }
 
@@ -240,6 +319,11 @@ static int create(struct packing *p, const struct cli_args *a)
                 cli__error("%s: there is nothing to pack", a->pos[0]);
                 return CLI_NOT_FOUND;
         }
+        warn_of_merged_samples(p);
+        struct err *e = cli_has(a, "shuffle") ? shuffle(p) : NULL;
+        if (e)
+                return cli__fail_err(e);
+        divide(p);
         p->work.progress.total = p->last->shard + 1;
         p->work.progress.scanning = false;
         code = check_names(p, p->last->shard + 1, cli_has(a, "overwrite"));
@@ -259,7 +343,7 @@ int cli__run_shard_create(struct cli *c, const struct cli_args *a)
 {
         struct packing p = { .work.cli = c, .local = !orlop_uri_has_scheme(a->pos[0]) };
         int code = cli__uri_object(a->pos[1], &p.to);
-        struct err *e = code ? NULL : read_destination(&p, a);
+        struct err *e = code ? NULL : read_options(&p, a);
         if (code || e)
                 return code ? code : cli__usage(a, e);
         arena_init(&p.arena, 0, SIZE_MAX / 2);

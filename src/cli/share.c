@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/profile.h"
+#include "cli/gateway.h"
 #include "cli/s3_call.h"
 #include "os/clock.h"
 #include "s3/sig.h"
@@ -69,7 +70,7 @@ static int choose_key(const struct cli *c, struct arena *a, struct str token, in
 
 /* c->h has no token, like the recipient. An upload link is tried with a wrong digest, which the server refuses
  * after it has checked the permissions and before it commits. */
-static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
+static int share(const struct cli *c, struct arena *a, const char *base, const struct cli_uri *u,
                  const struct cli_s3_key *key, int64_t life_s, bool upload)
 {
         struct orlop_call call = { .method = upload ? "PUT" : "GET",
@@ -80,7 +81,10 @@ static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
         struct orlop_error e;
         char when[32];
         bool is_signed = key->access.n > 0;
+        struct orlop_call link = call;
         int code = cli_s3_presign(c, a, key, life_s, &call);
+        if (!code)
+                code = cli_s3_presign_for(base, a, key, life_s, &link);
         if (code)
                 return code;
         if (orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e) &&
@@ -96,8 +100,8 @@ static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
                                    "AWS_SECRET_ACCESS_KEY to a key of this cluster");
                 return cli__exit_code(e.code);
         }
-        struct str url = str_printf(a, "%s%s%s%s", orlop_endpoint(c->h), call.path,
-                                    is_signed ? "?" : "", call.query);
+        struct str url =
+                str_printf(a, "%s%s%s%s", base, link.path, is_signed ? "?" : "", link.query);
         cli__when(clock_wall_ns() + life_s * NS_PER_SEC, when);
         AUTO_JSON json_t *result =
                 json_pack("{ss,ss?}", "url", url.p, "expires", is_signed ? when : NULL);
@@ -169,8 +173,11 @@ int cli__run_share(struct cli *c, const struct cli_args *a)
         if (orlop_open(&o, &anonymous.h, &error))
                 return cli__fail(&error, "open");
         code = choose_key(&anonymous, &arena, str_of(token), &life_s, &key);
+        /* Only this host reaches its gateway. */
+        AUTO_JSON json_t *gateway = cli__own_json(c, CLI_GATEWAY_SELF);
+        const char *base = gateway ? cli__field(gateway, "endpoint") : orlop_endpoint(anonymous.h);
         if (!code)
-                code = share(&anonymous, &arena, &u, &key, life_s, upload);
+                code = share(&anonymous, &arena, base, &u, &key, life_s, upload);
         orlop_close(anonymous.h);
         return code;
 }

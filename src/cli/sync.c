@@ -2,7 +2,7 @@
  *
  * Both sides are listed and sorted by name. What only the source has, or has with another size, is
  * copied; what has the same size is compared by its checksum, on the workers, and by time only where
- * an object has no checksum. With --delete, what only the destination has goes last, and only when
+ * an object has neither a checksum nor a matching ETag. With --delete, what only the destination has goes last, and only when
  * all else went well: a source that could not be read must not look like an empty one. */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,11 +14,13 @@
 #include "base/hash.h"
 #include "cli/backup/calls.h"
 #include "cli/guard.h"
+#include "cli/multipart_etag.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
 
 #define SPREAD_MIN ((uint64_t)32 << 20) /* a smaller object has spread slices only if its bucket asks for chunks */
+#define PART_MIN ((uint64_t)5 << 20)    /* of an S3 multipart upload, except the last */
 
 /* One file or object. */
 struct thing {
@@ -249,12 +251,13 @@ static bool is_younger(const struct thing *copy, const struct thing *original)
         return original->written_s > 0 && copy->written_s > original->written_s;
 }
 
-/* A copy may be younger than its original, and yet have come from a stale cache. A cloud computes its own ETags. */
-static bool has_other_origin(const struct sync *s, const struct thing *from, const struct thing *to)
+/* A copy in the cluster keeps the ETag of its original in a cloud until it is overwritten. A cloud computes its own ETags. */
+static bool origin_decides(const struct sync *s, const struct thing *from, const struct thing *to)
 {
         const struct orlop_bucket *b = &s->to.at.bucket;
         bool own = strcmp(b->provider, "ais") == 0 && b->namespace_[0] != '@';
-        return own && from->cloud == to->cloud && from->etag != 0 && to->etag != 0 && from->etag != to->etag;
+        return own && from->cloud != 0 && from->etag != 0 &&
+               (to->cloud == from->cloud || to->cloud == 0);
 }
 
 static bool add_to_digest(void *digest, const void *p, size_t n)
@@ -298,6 +301,20 @@ static bool has_its_data(const struct sync *s, const struct thing *to)
         return object && !e;
 }
 
+static bool has_same_etag(const struct sync *s, const struct thing *from, const struct thing *to)
+{
+        const struct side *files = s->from.local ? &s->from : &s->to,
+                          *objects = s->from.local ? &s->to : &s->from;
+        const struct thing *t = s->from.local ? to : from;
+        if (t->size < PART_MIN &&
+            is_younger(to, from)) /* many small objects are not worth a request each */
+                return false;
+        AUTO_FREE char *path = place_of(files, t->name),
+                       *object = cli__join(objects->at.object, t->object ? t->object : t->name);
+        return path && object &&
+               cli_multipart_etag_matches(s->cli, &objects->at.bucket, object, path, t->size);
+}
+
 static bool is_same(struct sync *s, const struct thing *from, const struct thing *to)
 {
         if (from->size != to->size || !has_its_data(s, to))
@@ -306,8 +323,12 @@ static bool is_same(struct sync *s, const struct thing *from, const struct thing
         const char *cksum = s->from.local ? to->cksum : from->cksum, *other = to->cksum;
         char digests[2][132];
         bool comparable = cksum[0] && (has_file || strlen(cksum) == strlen(other));
+        if (!comparable && has_file && has_same_etag(s, from, to))
+                return true;
         if (!comparable && !s->exact) {
-                bool same = is_younger(to, from) && (has_file || !has_other_origin(s, from, to));
+                if (!has_file && origin_decides(s, from, to))
+                        return from->etag == to->etag;
+                bool same = is_younger(to, from);
                 atomic_fetch_add(&s->assumed, same);
                 return same;
         }

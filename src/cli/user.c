@@ -8,6 +8,7 @@
 #include "cli/people.h"
 #include "cli/policy.h"
 #include "cli/profile.h"
+#include "cli/whoami.h"
 #include "meta/bucket.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -175,6 +176,8 @@ int cli__run_whoami(struct cli *c, const struct cli_args *a)
                 printf("ID        %s\n", cli__field(me, "user"));
         if (json_is_true(json_object_get(me, "admin")))
                 printf("may do    everything\n");
+        else if (json_is_true(json_object_get(me, "etl")))
+                printf("may       define ETLs\n");
         json_array_foreach(json_object_get(me, "rules"), i, rule) {
                 const char *bucket = cli__field(rule, "bucket"), *cluster = cli__field(rule, "cluster");
                 printf("%-9s %s: %s\n", bucket[0] ? "bucket" : "cluster", bucket[0] ? bucket : cluster[0] ? cluster : "any",
@@ -486,7 +489,10 @@ static int send_role(struct cli *c, const struct cli_args *a, const char *method
         const char *sees = cli_opt(a, "sees");
         if (sees != NULL && strcmp(sees, "own") != 0 && strcmp(sees, "all") != 0)
                 return cli__usage(a, err_new(ERR_INVALID, "--sees %s: expected own or all", sees));
+        bool upgraded;
         int code = cli__find_cluster(c, a, cluster);
+        if (!code && cli_has(a, "etl"))
+                code = cli_check_upgraded(c, "--etl", &upgraded);
         if (code)
                 return code;
         jw_init(&w, &body, false);
@@ -494,6 +500,7 @@ static int send_role(struct cli *c, const struct cli_args *a, const char *method
         jw_cstr(&w, "name", a->pos[0]);
         jw_cstr(&w, "desc", desc);
         jw_bool(&w, "replace", true);
+        jw_bool(&w, "etl", cli_has(a, "etl"));
         jw_json(&w, "own_buckets",
                 sees != NULL ? json_boolean(strcmp(sees, "own") == 0) : json_null());
         jw_array(&w, "groups");
@@ -535,6 +542,10 @@ int cli__run_role_set(struct cli *c, const struct cli_args *a)
         code = e != NULL ? cli__fail_err(e) : send_role(c, a, "PUT", a->pos[0], "changed");
         if (!code && !policy && !none && json_object_get(old, "policy") != NULL)
                 cli__error("note: role %s keeps its policy; --no-policy removes it", a->pos[0]);
+        if (!code && !cli_has(a, "etl") && json_is_true(json_object_get(old, "etl")))
+                cli__error("warning: role %s may no longer define ETLs; repeat --etl to keep that "
+                           "right",
+                           a->pos[0]);
         if (!code && !cli_has(a, "group") && json_array_size(json_object_get(old, "groups")) > 0)
                 cli__error("warning: no group has role %s any more; repeat --group to keep the groups", a->pos[0]);
         return code;
@@ -569,6 +580,8 @@ int cli__run_role_ls(struct cli *c, const struct cli_args *a)
                 printf("%s%s%s\n", cli__field(role, "name"), cli__field(role, "desc")[0] ? ": " : "", cli__field(role, "desc"));
                 show_rules(json_object_get(role, "clusters"), "cluster");
                 show_rules(json_object_get(role, "buckets"), "bucket");
+                if (json_is_true(json_object_get(role, "etl")))
+                        printf("  may define ETLs\n");
                 print_list("  groups: ", json_object_get(role, "groups"));
                 if (json_object_get(role, "policy") != NULL)
                         printf("  has a policy (--json shows it)\n");

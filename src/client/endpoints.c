@@ -5,7 +5,9 @@
  * new handle for each checkpoint still knows the other nodes when the first one has died.
  *
  * An address from the map may mean another server to this client, for example 127.0.0.1 behind a tunnel. It is used
- * only after a request without credentials has shown the same cluster UUID there. */
+ * only after a request without credentials has shown the same cluster UUID there.
+ *
+ * The caller's endpoints are in order of preference: the first may be a gateway with a cache. */
 #include "client/priv.h"
 #include "os/clock.h"
 
@@ -13,6 +15,9 @@
 #define UNUSED_LISTS_MAX 16u
 #define DISCOVER_EVERY_NS (60 * NS_PER_SEC)
 #define PROBE_NS (2 * NS_PER_SEC)
+#define FAIL_BACK_EVERY_NS (5 * NS_PER_SEC)
+#define FAIL_BACK_PROBE_NS NS_PER_SEC
+#define FAIL_BACK_REST 30 /* times a probe's duration, so a silent host costs one thread 3% */
 #define ANSWER_MAX ((size_t)16 << 20)
 
 /* Entries are only appended, under the process lock, and never change: readers need no lock. */
@@ -23,6 +28,8 @@ struct endpoints {
         atomic_uint n, current;
         _Atomic(const char *) uuid; /* of the newest cluster map; null: none was read */
         _Atomic int64_t discover_ns;
+        _Atomic int64_t fail_back_ns; /* when the next probe is due */
+        atomic_uint probes;
         atomic_bool reached;
         struct endpoint all[ENDPOINTS_MAX];
 };
@@ -183,12 +190,53 @@ bool client__endpoint_failed(struct orlop *h, const struct endpoint *failed)
 {
         struct endpoints *l = h->endpoints;
         const unsigned from = (unsigned)(failed - l->all), n = l->n;
+        if (from == 0)
+                l->fail_back_ns = clock_mono_ns() + FAIL_BACK_EVERY_NS;
         for (unsigned i = 1; i < n && l->current == from && !client__interrupted(h); i++) {
                 unsigned to = (from + i) % n, expected = from;
                 if (!l->all[to].uuid || is_same_cluster(h, &l->all[to]))
                         atomic_compare_exchange_strong(&l->current, &expected, to);
         }
         return l->current != from;
+}
+
+static bool is_ready(const struct orlop *h, const struct endpoint *x)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
+        AUTO_REPLY struct http_reply *r = NULL;
+        buf_adds(&target, x->at.base);
+        buf_adds(&target, STR("/v1/health?readiness=true"));
+        const struct http_client_request rq = { .method = "GET",
+                                                .endpoint = x->at,
+                                                .target = buf_str(&target),
+                                                .total_timeout_ns = FAIL_BACK_PROBE_NS };
+        client__nested = true;
+        AUTO_ERR struct err *e = target.bad ? buf_err(&target) : http_client_send(h->http, &rq, &r);
+        client__nested = false;
+        return !e && http_reply_status(r) == 200;
+}
+
+/* One thread probes one endpoint, while the others continue at the current endpoint. */
+void client__endpoint_fail_back(struct orlop *h)
+{
+        struct endpoints *l = h->endpoints;
+        unsigned from = l->current, preferred = 1;
+        if (from == 0)
+                return;
+        int64_t began = clock_mono_ns(), due = l->fail_back_ns;
+        if (began < due ||
+            !atomic_compare_exchange_strong(&l->fail_back_ns, &due, began + FAIL_BACK_EVERY_NS))
+                return;
+        while (preferred < from && !l->all[preferred].uuid)
+                preferred++;
+        unsigned to = l->probes++ % preferred;
+        if (is_ready(h, &l->all[to])) {
+                atomic_compare_exchange_strong(&l->current, &from, to);
+                return;
+        }
+        int64_t rest = backoff_rest(clock_mono_ns() - began, FAIL_BACK_REST,
+                                    FAIL_BACK_REST * FAIL_BACK_PROBE_NS);
+        l->fail_back_ns = began + MAX(rest, FAIL_BACK_EVERY_NS);
 }
 
 /* ---- discovery ---- */

@@ -1,13 +1,13 @@
 /* client/handle.c: the handle, and calls of the interface that have no function of their own. */
 #include <stdio.h>
-#include <unistd.h>
 
+#include "base/fork_guard.h"
 #include "client/priv.h"
 #include "client/profiles.h"
 #include "client/ranges.h"
 #include "client/watch.h"
 #include "os/clock.h"
-#include "os/tls.h"
+#include "os/tls_reload.h"
 #include "orlop_version.h"
 
 #define PIECE ((size_t)256 << 10) /* of an answer that is handed on */
@@ -35,15 +35,19 @@ static struct err *find_token(struct orlop *h, const struct orlop_options *o)
         const char *token = by_file ? NULL : pick(o->token, "ORLOP_TOKEN", "AIS_AUTHN_TOKEN", NULL), *path = pick(o->token_file, "AIS_AUTHN_TOKEN_FILE", NULL, NULL);
         h->has_token = token || path;
         if (!token && path) {
-                /* The program may change its directory. Links stay unresolved: Kubernetes replaces a secret by them. */
-                AUTO_FREE char *cwd = path[0] == '/' ? NULL : getcwd(NULL, 0);
-                AUTO_BUF struct buf whole = BUF_INIT;
-                buf_printf(&whole, "%s%s%s", cwd ? cwd : "", cwd ? "/" : "", path);
-                h->token_file = whole.bad ? NULL : str_dup(buf_str(&whole));
-                return h->token_file ? client__token_read(path, &h->token) : err_static(ERR_NO_MEMORY);
+                TRY(client__path_keep(path, &h->token_file));
+                h->token_state = client__file_state(h->token_file);
+                return client__token_read(path, &h->token);
         }
         h->token = token ? str_dup(str_of(token)) : NULL;
         return token && !h->token ? err_static(ERR_NO_MEMORY) : NULL;
+}
+
+static struct err *use_login(struct orlop *h, const char *login, const json_t *saved)
+{
+        TRY(client__path_keep(text_of(saved, "token_file"), &h->token_file));
+        h->token_state = client__file_state(h->token_file);
+        return client__login_use(h, login, saved);
 }
 
 static struct err *retry_from_environment(struct orlop *h)
@@ -79,12 +83,17 @@ static struct err *relay_from_environment(struct orlop *h)
         return NULL;
 }
 
-/* Of the user, for servers that ask for one. */
-static struct err *show_certificate(struct orlop *h, const json_t *saved)
+static struct err *open_tls(struct orlop *h, const char *ca, bool insecure, const json_t *saved)
 {
         const char *cert = pick(text_of(saved, "cert_file"), "ORLOP_CERT", "AIS_CRT", NULL),
                    *key = pick(text_of(saved, "key_file"), "ORLOP_CERT_KEY", "AIS_CRT_KEY", NULL);
-        if (h->tls == NULL || (cert == NULL && key == NULL))
+        TRY(client__path_keep(ca, &h->ca_file));
+        TRY(client__path_keep(tls_system_ca_file(), &h->system_ca_file));
+        TRY(client__path_keep(cert, &h->cert_file));
+        TRY(client__path_keep(key, &h->key_file));
+        h->tls_state = client__tls_state(h);
+        TRY(tls_client_new(ca, insecure, &h->tls));
+        if (cert == NULL && key == NULL)
                 return NULL;
         return cert != NULL && key != NULL ? tls_client_show(h->tls, cert, key) :
                                              err_new(ERR_INVALID, "ORLOP_CERT and ORLOP_CERT_KEY must be set together");
@@ -96,8 +105,7 @@ static struct err *open_http(struct orlop *h, const struct orlop_options *o, con
         const char *endpoints = pick(o->endpoint, "ORLOP_ENDPOINT", "AIS_ENDPOINT", DEFAULT_ENDPOINT);
         TRY(client__endpoints_open(endpoints, o->insecure ? "(insecure)" : ca ? ca : "", &h->endpoints));
         if (client__endpoints_tls(h->endpoints) || ca || o->insecure)
-                TRY(tls_client_new(ca, o->insecure, &h->tls));
-        TRY(show_certificate(h, saved));
+                TRY(open_tls(h, ca, o->insecure, saved));
         int64_t timeout = (int64_t)(o->timeout_ms ? o->timeout_ms : 60000) * NS_PER_MS;
         h->timeout_ns = timeout;
         const struct http_client_options ho = {
@@ -127,7 +135,7 @@ static enum orlop_code open_handle(const struct orlop_options *o, const char *lo
         h->user_agent = str_dup(str_of(o->user_agent ? o->user_agent : "orlop/" ORLOP_VERSION));
         struct err *e = h->user_agent ? open_http(h, o, saved) : err_static(ERR_NO_MEMORY);
         if (!e)
-                e = login ? client__login_use(h, login, saved) : find_token(h, o);
+                e = login ? use_login(h, login, saved) : find_token(h, o);
         if (!e)
                 e = retry_from_environment(h);
         if (!e)
@@ -146,9 +154,17 @@ static enum orlop_code open_handle(const struct orlop_options *o, const char *lo
 
 static const struct orlop_options no_options;
 
+/* jansson draws its seed at its first use, and other threads spin until that is done. */
+static void seed_json(void)
+{
+        NO_FORK_SCOPE();
+        json_object_seed(0);
+}
+
 enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret,
                            struct orlop_error *ret_error)
 {
+        seed_json();
         return open_handle(o ? o : &no_options, NULL, NULL, ret, ret_error);
 }
 
@@ -161,6 +177,7 @@ static bool environment_has_credentials(void)
 enum orlop_code orlop_open_saved(const struct orlop_options *o, const char *login,
                                  struct orlop **ret, struct orlop_error *ret_error)
 {
+        seed_json();
         AUTO_JSON json_t *doc = NULL;
         struct orlop_options own = o ? *o : no_options;
         own.endpoint = pick(own.endpoint, "ORLOP_ENDPOINT", "AIS_ENDPOINT", NULL);
@@ -211,6 +228,10 @@ void orlop_close(struct orlop *h)
         tls_ctx_free(h->tls);
         client__endpoints_close(h->endpoints);
         free(h->token_file);
+        free(h->ca_file);
+        free(h->system_ca_file);
+        free(h->cert_file);
+        free(h->key_file);
         free(h->login);
         free(h->token);
         free(h->user_agent);
@@ -247,11 +268,16 @@ static void call_request(const struct orlop_call *c, struct client_request *rq, 
         rq->body = c->action ? buf_str(message) : str_of(c->json);
 }
 
+#define RESTORE_BYTES_PER_MS 100 /* on a very busy node */
+
 static enum orlop_code call_send(struct orlop *h, const struct orlop_call *c, struct orlop_reply *reply, struct orlop_error *ret_error)
 {
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf message = BUF_INIT;
         call_request(c, &rq, &message);
+        /* The primary responds when it has stored all accounts. */
+        if (c->action && strcmp(c->action, "restore-state") == 0)
+                rq.work_ns = (int64_t)(rq.body.n / RESTORE_BYTES_PER_MS) * NS_PER_MS;
         return client__do(h, &rq, &reply->body, &reply->http, ret_error);
 }
 

@@ -77,7 +77,8 @@ struct orlop_options {
         const char *endpoint;   /* "http://host:port" or "https://…", or several of one cluster with commas between them: when one fails,
                                  * the next is used. Null: ORLOP_ENDPOINT, else AIS_ENDPOINT, else http://127.0.0.1:8080 */
         const char *token;      /* bearer token; null: that of token_file, else ORLOP_TOKEN, AIS_AUTHN_TOKEN, the file AIS_AUTHN_TOKEN_FILE, none */
-        const char *token_file; /* file with a token, or with AIStore's {"token": "…"}; read again after a 401. Null: see token */
+        const char *
+                token_file; /* file with a token, or with AIStore's {"token": "…"}; read again when it changes. Null: see token */
         const char *ca_file;    /* CA certificates in PEM; null: ORLOP_CA_FILE, else the system's. ORLOP_CERT and
                                  * ORLOP_CERT_KEY, or else AIS_CRT and AIS_CRT_KEY, name the files of a client certificate */
         bool insecure;          /* do not verify certificates */

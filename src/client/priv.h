@@ -20,6 +20,10 @@ struct orlop {
         atomic_bool has_token;      /* once true, it stays true */
         char *login;                /* the endpoint whose saved login is used, or null */
         char *token_file;           /* null: the token did not come from a file */
+        char *ca_file, *cert_file, *key_file;    /* each may be null */
+        char *system_ca_file;                    /* in use without ca_file */
+        _Atomic uint64_t token_state, tls_state; /* renewal.c: of the files that were read last */
+        _Atomic int64_t renew_ns;                /* when they are checked next */
         atomic_uint patience_ms;    /* these four: orlop_set_retry() */
         atomic_bool wait_for_first;
         atomic_bool discover;
@@ -77,6 +81,17 @@ MUST_CHECK struct err *client__login_use(struct orlop *h, const char *login, con
 /* Reads the token file or the saved login again. False: that gave no token. */
 bool client__token_reload(struct orlop *h);
 
+/* ---- renewal.c ---- */
+
+/* Makes a path absolute, because the program may change its directory. Null leaves *ret alone. */
+MUST_CHECK struct err *client__path_keep(const char *path, char **ret);
+/* A digest that changes with the file. Take it before the file is read. Null is allowed. */
+uint64_t client__file_state(const char *path);
+/* The same for all certificate and key files of a handle. */
+uint64_t client__tls_state(const struct orlop *h);
+/* Reads the files that have changed, if a check is due. */
+void client__renew(struct orlop *h);
+
 /* ---- endpoints.c ---- */
 
 struct endpoint {
@@ -99,6 +114,8 @@ bool client__endpoints_reached(const struct endpoints *l);
 const struct endpoint *client__endpoint(const struct endpoints *l);
 /* Moves on to another endpoint; false if there is none. */
 bool client__endpoint_failed(struct orlop *h, const struct endpoint *failed);
+/* Returns to an endpoint that the caller listed earlier, if a probe is due and finds it ready. */
+void client__endpoint_fail_back(struct orlop *h);
 /* Notes a response. True if the caller should now read the cluster map for client__endpoints_learn(). */
 bool client__endpoint_answered(struct orlop *h);
 /* Adds the proxies of a cluster map, given as JSON. */

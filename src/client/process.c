@@ -2,7 +2,9 @@
  * the process forks.
  *
  * A child that went on with its parent's connections would read answers meant for the parent or for another child. So
- * each handle lets go of them at the moment of the fork, while nobody else holds its locks. */
+ * each handle lets go of them at the moment of the fork, while nobody else holds its locks.
+ * base/fork_guard.h does the same for the locks of other libraries. */
+#include "base/fork_guard.h"
 #include "client/priv.h"
 #include "os/bulk.h"
 
@@ -25,10 +27,12 @@ static void before_fork(void)
                 mutex_lock_for_fork(&LIST_ENTRY(l, struct orlop, link)->lock);
                 http_client_before_fork(LIST_ENTRY(l, struct orlop, link)->http);
         }
+        fork_guard_before_fork(); /* last, since the holders of those locks may begin a scope */
 }
 
 static void after_fork(bool in_child)
 {
+        fork_guard_after_fork(in_child);
         LIST_FOREACH(l, &handles) {
                 http_client_after_fork(LIST_ENTRY(l, struct orlop, link)->http, in_child);
                 mutex_unlock_after_fork(&LIST_ENTRY(l, struct orlop, link)->lock);
@@ -53,6 +57,13 @@ static void begin(void)
         list_init(&handles);
         int r = pthread_atfork(before_fork, in_parent, in_child);
         ASSERT(r == 0); /* it fails without memory alone */
+        fork_guard_enable();
+}
+
+/* A handler that is registered while another thread forks would miss that fork. */
+__attribute__((constructor)) static void on_load(void)
+{
+        (void)pthread_once(&once, begin);
 }
 
 struct mutex *client__process_lock(void)

@@ -370,6 +370,7 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
         struct backoff retry = { .failures = 0 };
         bool reloaded = false, unknown = false, at_owner = false, awaited = false;
         for (unsigned failovers = 0;;) {
+                client__renew(h);
                 const struct endpoint *x = client__endpoint(h->endpoints);
                 bool elsewhere;
                 enum orlop_code code = send_to(h, x, rq, &feed, &elsewhere, ret, error);
@@ -429,6 +430,7 @@ enum orlop_code client__send(struct orlop *h, struct client_request *rq, struct 
         struct orlop_error error = { .status = 0 };
         struct http_reply *r = NULL;
         enum orlop_code code = ORLOP_OK;
+        client__endpoint_fail_back(h);
         if (!is_idempotent(rq) && (h->patience_ms > 0 || client__endpoints_count(h->endpoints) > 1))
                 code = find_endpoint(h, &error);
         if (!code)

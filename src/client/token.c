@@ -1,4 +1,6 @@
 /* client/token.c: reads a handle's token file or saved login. */
+#include <string.h>
+
 #include "base/text.h"
 #include "client/priv.h"
 #include "client/profiles.h"
@@ -18,6 +20,8 @@ struct err *client__token_read(const char *path, char **ret)
                 TRY_WRAP(json_parse_file(text, TOKEN_FILE_MAX, &doc), "token file %s", path);
                 text = json_str(json_object_get(doc, "token"));
         }
+        if (text.n > 0 && (memchr(text.p, '\n', text.n) || memchr(text.p, '\r', text.n)))
+                return err_new(ERR_INVALID, "token file %s: the token must be on one line", path);
         *ret = text.n > 0 ? str_dup(text) : NULL;
         return text.n == 0 ? err_new(ERR_INVALID, "token file %s: it has no token", path) : *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }

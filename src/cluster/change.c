@@ -67,6 +67,10 @@ static struct err *check_own_props(const struct state *s, const struct bucket *b
                 TRY(check_skip_md5(s, b, is_remote || b->props.backend_bck.name[0]));
         if (b->props.chunks.single_disk && s->feature_level < FEATURE_LEVEL_9) /* the previous release could not read the bucket */
                 return err_new(ERR_NOT_IMPLEMENTED, "chunks.single_disk requires a finished upgrade: run `orlop cluster upgrade finish`");
+        if (b->props.rate_limit.backend.on_demand && s->feature_level < FEATURE_LEVEL_10)
+                return err_new(ERR_NOT_IMPLEMENTED,
+                               "rate_limit.backend.on_demand requires a finished upgrade: run "
+                               "`orlop cluster upgrade finish`");
         if (b->props.extra.cold_range[0] && !is_remote)
                 return err_new(ERR_INVALID, "extra.cold_range applies only to cloud buckets");
         if (b->props.extra.requester_pays && b->bck.provider != PROVIDER_AWS && b->bck.provider != PROVIDER_GCP)
@@ -280,7 +284,7 @@ struct err *cluster_buckets_convert(struct cluster *c)
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(c, &ch));
         TRY(cluster__conversions_end(&ch.next));
-        TRY(cluster__conversions_begin(&ch.next, cluster__runs_one_release(c, &ch.next)));
+        TRY(cluster__conversions_begin(&ch.next, cluster__all_write_layouts(c, &ch.next)));
         return ch.next.bmd_version != ch.now.bmd_version ? cluster__change_commit(&ch) : NULL;
 }
 

@@ -3,14 +3,16 @@
 #include "cluster/member/member.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
+#include "cluster/state/redundancy.h"
 #include "cluster/state/state.h"
 #include "meta/config_auth.h"
 #include "os/clock.h"
 #include "os/date.h"
 
 /* An edited and checked copy of `from`. */
-static struct err *config_edited(const struct shared_config *from, struct err *(*fn)(void *arg, struct config *config),
-                                 void *arg, struct shared_config **ret)
+static struct err *config_edited(const struct state *s, const struct shared_config *from,
+                                 struct err *(*fn)(void *arg, struct config *config), void *arg,
+                                 struct shared_config **ret)
 {
         struct config *config = config_clone(from->c);
         if (!config)
@@ -18,6 +20,8 @@ static struct err *config_edited(const struct shared_config *from, struct err *(
         struct err *e = fn(arg, config);
         if (!e)
                 e = config_check(config);
+        if (!e)
+                e = cluster__redundancy_check_config(s, from->c, config);
         if (e) {
                 config_free(config);
                 return e;
@@ -38,7 +42,7 @@ static struct err *edit_in_force(void *arg, struct state *s)
 {
         const struct edit *edit = arg;
         struct shared_config *edited;
-        TRY(config_edited(s->in_force, edit->fn, edit->arg, &edited));
+        TRY(config_edited(s, s->in_force, edit->fn, edit->arg, &edited));
         cluster__state_config_unref(s->in_force);
         s->in_force = edited;
         return NULL;
@@ -49,6 +53,11 @@ static struct err *config_replace(struct change *ch, struct shared_config *next)
 {
         struct state *s = &ch->next;
         TRY(cluster__state_config_take(s, next));
+        if (config_bool_at(s->config->c, CONFIG_O_RATE_LIMIT_BACKEND_ON_DEMAND) &&
+            s->feature_level < FEATURE_LEVEL_10)
+                return err_new(ERR_NOT_IMPLEMENTED,
+                               "rate_limit.backend.on_demand requires a finished upgrade: run "
+                               "`orlop cluster upgrade finish`");
         s->config_version++;
         TRY(cluster__state_config_stamp(s, date_now_ns()));
         return cluster__change_commit(ch);
@@ -63,7 +72,7 @@ struct err *cluster_config_edit(struct cluster *c, struct err *(*fn)(void *arg, 
         AUTO_CHANGE struct change ch = { .c = NULL };
         struct shared_config *edited;
         TRY(cluster__change_begin(c, &ch));
-        TRY(config_edited(ch.next.config, fn, arg, &edited));
+        TRY(config_edited(&ch.next, ch.next.config, fn, arg, &edited));
         return config_replace(&ch, edited);
 }
 

@@ -34,6 +34,9 @@ struct cluster_addr {
         char url[300];  /* "http://host:port" */
 };
 
+#define CLUSTER_URLS_MAX 8 /* client addresses of one node */
+#define CLUSTER_MORE_URLS_SIZE 512
+
 /* Node flags (wire values). */
 enum { NODE_NON_ELECTABLE = 1, NODE_IC = 2, NODE_MAINTENANCE = 4, NODE_DECOMMISSION = 8, NODE_POST_REBALANCE = 16 };
 /* The control and data nets carry the address of the cluster port, where there is one. */
@@ -45,6 +48,7 @@ struct cluster_node {
         uint64_t digest; /* placement_digest(id) */
         uint64_t weight; /* of a target, if the operator has set it; else 0 */
         struct cluster_addr addr[CLUSTER_NETS];
+        char more_urls[CLUSTER_MORE_URLS_SIZE]; /* further client addresses, separated by commas */
 };
 
 /* One process of the cluster: up to two nodes. */
@@ -86,11 +90,13 @@ struct cluster_mountpath {
         bool enabled;
 };
 
-/* The level of the previous release, and the lowest at which a node serves (cluster/migration.h). */
+/* The lowest level at which a node serves (cluster/migration.h). */
 #define FEATURE_LEVEL_8 8
+/* The level of the previous release. */
+#define FEATURE_LEVEL_9 9
 /* The newest level. Formats and calls that the previous release does not know may be used only at this level. A new cluster
  * starts with it; an existing one reaches it when the operator finishes the upgrade. */
-#define FEATURE_LEVEL_9 9
+#define FEATURE_LEVEL_10 10
 
 /* One state of the cluster: immutable. Everything reachable from it lives as long as a reference to it is held. */
 struct cluster_key;
@@ -176,6 +182,7 @@ struct cluster_opts {
         const char *state_dir;
         /* What clients are told; may differ from one start to the next. All three may be the same. */
         struct cluster_addr addr[CLUSTER_NETS];
+        char more_urls[CLUSTER_MORE_URLS_SIZE]; /* published from feature level 10 on */
         /* Wishes for the first start (identifiers of 8 characters or more), null: chosen at random. Later they must
          * agree with the stored identity (ERR_FOREIGN). */
         const char *cluster_uuid, *proxy_id, *target_id;

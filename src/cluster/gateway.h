@@ -44,7 +44,11 @@ enum gateway_rule {
 /* The fingerprints of a process's keys, in the order of their files, and then zeros. */
 struct gateway_keys {
         uint64_t token[2], master[16];
+        uint64_t s3; /* of all access keys in its options and environment */
 };
+#define GATEWAY_LACKS_S3_KEYS                                                                      \
+        "this gateway lacks the root keys of the nodes: give it their ORLOP_ACCESS_KEY and "       \
+        "ORLOP_SECRET_KEY, or their --s3-keys"
 
 /* What a member and a gateway compare in each poll. */
 struct gateway_terms {
@@ -73,6 +77,7 @@ struct gateway_opts {
         const char *token; /* null: it joins with `secret` */
         struct str secret;
         struct str names; /* "NAME:PORT[,…]": proxies besides those that the token names */
+        struct str label;
         struct gateway_terms own;
         struct pool *pool;
 };
@@ -88,6 +93,10 @@ MUST_CHECK struct err *cluster_gateway_start(struct cluster *c);
 MUST_CHECK struct err *cluster_gateway_refresh(struct cluster *c);
 /* The rules of all members that it has heard from. Any thread. */
 unsigned cluster_gateway_rules(struct cluster *c);
+/* Whether the member of the last poll has other access keys of its own. Any thread. */
+bool cluster_gateway_lacks_s3_keys(struct cluster *c);
+/* Its --label. Any thread. */
+struct str cluster_gateway_label(struct cluster *c);
 /* Copies "IP:PORT" of the gateway, as the member of the last poll has seen it. Any thread. */
 void cluster_gateway_address(struct cluster *c, char ret[static GATEWAY_ADDRESS_SIZE]);
 /* The proxy to which it should pass a request, after `failures` others. Null: none is up. Borrowed from s. */

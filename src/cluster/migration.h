@@ -1,4 +1,4 @@
-/* cluster/migration.h: the start of a store that is older than the previous release's feature level
+/* cluster/migration.h: the start of a store that is below feature level 8
  * (docs/operate/upgrade.md#from-013-or-earlier).
  *
  * Such a store migrates by one change of the cluster metadata, which the first primary makes before it gives any lease.

@@ -25,5 +25,8 @@ MUST_CHECK struct err *cluster_offline_export(const struct offline_voter *v,
 /* Makes it the only voter; a copy of the directory stays beside it (".before-recover-N"). A proxy that is no voter
  * has no log: at its next start it begins one with its copy of the state. */
 MUST_CHECK struct err *cluster_offline_recover(const struct offline_voter *v);
+/* The host of the cluster port by which the cluster last knew this node, voter or not. False if
+ * there is none, or the state cannot be read. */
+bool cluster_offline_host(const char *state_dir, char ret[static 256]);
 
 #endif

@@ -70,6 +70,8 @@ static struct err *add_bucket(struct state *s, uint64_t bid)
         b.props.ec.enabled = b.props.lru.enabled = false;
         str_copy(b.props.versions, sizeof(b.props.versions),
                  STR("suspended")); /* it may have some */
+        /* A default of D+P could fail for lack of targets. */
+        b.props.redundancy = (unsigned)config_int(s->in_force->c, "redundancy.copies");
         TRY(cluster__redundancy_of_new(s, &b));
         log_error("a disk has a bucket that is newer than the cluster metadata: it is kept as "
                   "ais://%s; set its access property to read it",

@@ -3,6 +3,7 @@
 #include "cluster/upgrade.h"
 
 #include "base/log.h"
+#include "cluster/member/gateway.h"
 #include "cluster/state/change_frame.h"
 
 unsigned cluster_newest_level(void)
@@ -35,9 +36,22 @@ static struct err *check_member(const struct cluster *c, const struct member *m)
         return NULL;
 }
 
+/* It waits for other members, so it precedes the change. That reports the members that are not ready. */
+static struct err *check_gateways(struct cluster *c)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        if (s->feature_level >= FEATURE_LEVEL || s->feature_level < FEATURE_LEVEL_9)
+                return NULL;
+        for (unsigned i = 0; i < s->member_count; i++)
+                if (!s->members[i].up || cluster_member_level(c, &s->members[i]) < FEATURE_LEVEL)
+                        return NULL;
+        return cluster__gateways_check_level(c);
+}
+
 struct err *cluster_upgrade_finish(struct cluster *c)
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
+        TRY_WRAP(check_gateways(c), "cannot finish the upgrade");
         TRY(cluster__change_begin(c, &ch));
         struct state *s = &ch.next;
         if (s->feature_level >= FEATURE_LEVEL)

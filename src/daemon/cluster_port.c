@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "cluster/migration.h"
 #include "daemon/left.h"
+#include "daemon/listeners.h"
 #include "daemon/rested.h"
 #include "daemon/settling.h"
 #include "flow/own/owner.h"
@@ -45,22 +46,6 @@ struct cluster_port {
 };
 
 /* ---- flags and addresses ---- */
-
-struct err *address_told(struct str told, struct str bound, char buf[static 64], struct str *ret_host,
-                         uint16_t *ret_port)
-{
-        ptrdiff_t scheme = str_find_str(told, STR("://"));
-        struct str address = told.n == 0 ? bound : scheme < 0 ? told : str_skip(told, (size_t)scheme + 3);
-        struct str host;
-        if (str_find(address, '@') >= 0 || str_find(address, '?') >= 0)
-                return err_new(ERR_INVALID,
-                               "expecting a host and a port, without credentials or a query");
-        TRY(sock_split_address(address, &host, ret_port));
-        if (str_eq(host, STR("0.0.0.0")) || str_eq(host, STR("::")))
-                host = str_of(sock_host_ip(buf));
-        *ret_host = host;
-        return NULL;
-}
 
 static bool is_role(struct str s)
 {
@@ -113,6 +98,9 @@ struct err *cluster_port_address(const struct settings *s, char ret_host[static 
         struct str bound_host, host;
         uint16_t bound_port;
         char ip[64];
+        if (str_find(s->cluster_listen, ',') >= 0)
+                return err_new(ERR_INVALID, "--cluster-listen takes one address: use a bond for "
+                                            "several cards between nodes");
         TRY_WRAP(sock_split_address(s->cluster_listen, &bound_host, &bound_port), "--cluster-listen");
         if (bound_port == 0)
                 return err_new(ERR_INVALID, "--cluster-listen " STR_FMT ": give a fixed port, so that other nodes can reconnect",
@@ -177,24 +165,17 @@ static struct err *on_credentials(void *arg, const char *cert, const char *key, 
         return p->tls != NULL ? tls_ctx_set_pem(p->tls, &pem) : tls_mutual_server_new(&pem, &p->tls);
 }
 
-static bool is_exposed(struct str address)
-{
-        struct str host;
-        uint16_t port;
-        struct err *e = address.n > 0 ? sock_split_address(address, &host, &port) : err_static(ERR_INVALID);
-        bool exposed = e == NULL && !sock_is_loopback(host);
-        err_free(e);
-        return exposed;
-}
-
 /* What check_exposure() of serve.c will ask of the cluster, since this node does not bring it. */
 static const char *needs(const struct settings *s)
 {
         if (s->insecure || s->token_key.n > 0)
                 return NULL;
-        if (is_exposed(s->listen))
+        if (listeners_are_exposed(s->listen))
                 return "";
-        return is_exposed(s->s3_listen) && s->s3_keys.n == 0 && getenv(settings_key_variable(false)) == NULL ? "user/" : NULL;
+        return listeners_are_exposed(s->s3_listen) && s->s3_keys.n == 0 &&
+                               getenv(settings_key_variable(false)) == NULL
+                       ? "user/"
+                       : NULL;
 }
 
 void cluster_port_options(struct cluster_port *p, struct pool *pool, struct cluster_opts *o)

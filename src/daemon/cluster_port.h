@@ -30,10 +30,7 @@ void cluster_port_stop(struct cluster_port *p);
 void cluster_port_free(struct cluster_port *p);
 
 /* What other nodes are told of the port that s names. INVALID. */
-MUST_CHECK struct err *cluster_port_address(const struct settings *s, char ret_host[static 256], uint16_t *ret_port);
-/* The address of `told` ("host:port", with or without a scheme), else that of `bound`, with an address of this machine
- * in place of a wildcard. The host is one of buf or borrowed from the texts. INVALID. */
-MUST_CHECK struct err *address_told(struct str told, struct str bound, char buf[static 64], struct str *ret_host,
-                                    uint16_t *ret_port);
+MUST_CHECK struct err *cluster_port_address(const struct settings *s, char ret_host[static 256],
+                                            uint16_t *ret_port);
 
 #endif

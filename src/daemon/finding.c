@@ -56,7 +56,7 @@ static struct err *check_gateway(const struct settings *s)
                 return err_new(ERR_INVALID, "a gateway joins with a token or with the join secret: remove one of them");
         if (s->join.n > 0 || (has_secret && s->discover.n > 0))
                 return NULL;
-        return err_new(ERR_INVALID, "--role gateway requires --join-file FILE with a token from \"orlop cluster token --role gateway\", "
+        return err_new(ERR_INVALID, "--role gateway requires --endpoint URL. A trusted gateway requires --join-file FILE with a token from \"orlop cluster token --role gateway\", "
                                     "or --join-secret FILE and --discover NAME:PORT");
 }
 

@@ -1,13 +1,12 @@
 /* daemon/node_files.c: the wire's node files, read into settings:
  *
- *   local:    confdir → --state; log_dir → --log-dir; host_net: port → --listen, and hostname → --public-url, since the
- *             node listens on all addresses; port_intra_control and hostname_intra_control likewise for the cluster port;
+ *   local:    confdir → --state; log_dir → --log-dir; host_net → addresses (host_net.h);
  *             fspaths (or root/mp1 … of test_fspaths) → directories. A proxy, which has none, keeps its state only.
  *   cluster:  net.http.use_https, server_crt, server_key → --tls-cert, --tls-key; client_ca_tls → --tls-client-ca, if
  *             client_auth_tls wants verified certificates; identity and version are the cluster's own and left out; all other
  *             sections are first values of a new cluster's configuration.
  *
- * Nodes here have one port for each other: port_intra_data is not used. */
+ * Every other value gets a warning (ignored.h). */
 #define LOG_FOLDER "daemon"
 #include "daemon/node_files.h"
 
@@ -18,18 +17,16 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "daemon/host_net.h"
+#include "daemon/ignored.h"
+#include "meta/describe.h"
 #include "meta/tracing.h"
 #include "os/file.h"
-#include "os/sock.h"
 
 #define FILE_MAX (1024 * 1024)
 #define TEST_PATHS_MAX 32
 #define HIDDEN "**********" /* what the init image of ais-k8s writes for a secret, or for none */
 #define VERIFIED_IF_GIVEN 3 /* client_auth_tls; https.c reads its exact value */
-
-struct local_net {
-        struct str host, control_host, data_host, port, control_port, data_port;
-};
 
 static struct err *read_object(struct str path, json_t **ret)
 {
@@ -40,52 +37,16 @@ static struct err *read_object(struct str path, json_t **ret)
 }
 
 /* Keeps a text when nothing else has set it. */
-static struct err *set_text(struct settings *s, struct str *to, struct str value)
+static struct err *set_text(struct settings *s, struct str *to, const json_t *section,
+                            const char *key)
 {
+        struct str value = json_str(json_object_get(section, key));
+        if (to->n > 0 && value.n > 0 && !str_eq(*to, value))
+                ignored_note(s, key, "an option or an environment variable overrides it");
         if (to->n > 0 || value.n == 0)
                 return NULL;
         *to = str_arena(&s->arena, value);
         return to->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
-}
-
-static struct err *set_printed(struct settings *s, struct str *to, const char *before, struct str host, struct str port)
-{
-        if (to->n > 0)
-                return NULL;
-        *to = str_printf(&s->arena, "%s" STR_FMT ":" STR_FMT, before, STR_ARG(host), STR_ARG(port));
-        return to->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
-}
-
-/* On all addresses, and the first of the names is what others are told. A loopback address is listened on itself, and so is
- * one in place of no name, unless it was thought of who may come from elsewhere. */
-static struct err *set_address(struct settings *s, struct str *to, struct str *told, struct str names, struct str port)
-{
-        struct str host = str_cut(&names, ',');
-        bool open = s->insecure || s->token_key.n > 0 || getenv(NODE_FILES_SECRET) != NULL;
-        if (to->n > 0 || port.n == 0)
-                return NULL;
-        if (host.n == 0)
-                return set_printed(s, to, "", open ? STR("0.0.0.0") : STR("127.0.0.1"), port);
-        if (sock_is_loopback(host))
-                return set_printed(s, to, "", host, port);
-        TRY(set_printed(s, told, "http://", host, port));
-        return set_printed(s, to, "", STR("0.0.0.0"), port);
-}
-
-static struct err *take_net(struct settings *s, json_t *j)
-{
-        static const struct json_field fields[] = {
-                JSON_FIELD(struct local_net, "hostname", JSON_F_STR, host),
-                JSON_FIELD(struct local_net, "hostname_intra_control", JSON_F_STR, control_host),
-                JSON_FIELD(struct local_net, "hostname_intra_data", JSON_F_STR, data_host),
-                JSON_FIELD(struct local_net, "port", JSON_F_STR, port),
-                JSON_FIELD(struct local_net, "port_intra_control", JSON_F_STR, control_port),
-                JSON_FIELD(struct local_net, "port_intra_data", JSON_F_STR, data_port),
-        };
-        struct local_net n = { .host = STR_NONE };
-        TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "host_net", &n));
-        TRY(set_address(s, &s->listen, &s->public_url, n.host, n.port));
-        return set_address(s, &s->cluster_listen, &s->cluster_url, n.control_host.n > 0 ? n.control_host : n.host, n.control_port);
 }
 
 /* {"/disk/1": "label", …}; the labels are the cluster's to change, and not taken from here. */
@@ -94,7 +55,9 @@ static struct err *take_paths(struct settings *s, json_t *j)
         const char *path;
         json_t *label;
         json_object_foreach(j, path, label) {
-                (void)label;
+                if (json_string_length(label) > 0)
+                        ignored_note(s, "a label in fspaths",
+                                     "Orlop tells disks apart by their file systems");
                 TRY(settings_add_dir(s, str_of(path)));
         }
         return NULL;
@@ -125,35 +88,93 @@ static struct err *take_test_paths(struct settings *s, json_t *j)
 static struct err *take_dirs(struct settings *s, json_t *local)
 {
         json_t *paths = json_object_get(local, "fspaths"), *nested = json_object_get(paths, "paths");
-        if (s->ndirs > 0 || str_eq(s->role, STR("proxy")))
-                return NULL;
+        json_t *numbered = json_object_get(local, "test_fspaths");
+        bool has_numbered = json_integer_value(json_object_get(numbered, "count")) > 0;
         if (json_is_object(nested))
                 paths = nested;
+        if (s->ndirs > 0 || str_eq(s->role, STR("proxy"))) {
+                if (json_object_size(paths) > 0 || has_numbered)
+                        ignored_note(s, json_object_size(paths) > 0 ? "fspaths" : "test_fspaths",
+                                     s->ndirs > 0
+                                             ? "the directories on the command line override it"
+                                             : "a proxy stores no objects");
+                return NULL;
+        }
         if (json_is_object(paths))
                 TRY(take_paths(s, paths));
-        if (s->ndirs == 0 && json_is_object(json_object_get(local, "test_fspaths")))
-                TRY(take_test_paths(s, json_object_get(local, "test_fspaths")));
-        return NULL;
+        if (s->ndirs > 0 && has_numbered)
+                ignored_note(s, "test_fspaths", "fspaths overrides it");
+        return s->ndirs == 0 && json_is_object(numbered) ? take_test_paths(s, numbered) : NULL;
+}
+
+/* Warns of the members of the local file that are not read. */
+static void check_members(struct settings *s, json_t *j, const char *prefix)
+{
+        static const struct {
+                const char *path;
+                json_type type;
+        } known[] = { { "confdir", JSON_STRING },         { "log_dir", JSON_STRING },
+                      { "host_net", JSON_OBJECT },        { "fspaths", JSON_OBJECT },
+                      { "test_fspaths", JSON_OBJECT },    { "placement", JSON_OBJECT },
+                      { "placement.weight", JSON_STRING } };
+        const char *key;
+        json_t *value;
+        json_object_foreach (j, key, value) {
+                char path[128];
+                size_t i = 0;
+                snprintf(path, sizeof(path), "%s%s", prefix, key);
+                while (i < ARRAY_LEN(known) && strcmp(known[i].path, path) != 0)
+                        i++;
+                if (i == ARRAY_LEN(known))
+                        ignored_note(s, path, "the local configuration has no such key");
+                else if (json_typeof(value) != known[i].type && !json_is_null(value))
+                        ignored_note(s, path,
+                                     known[i].type == JSON_STRING ? "it must be a string"
+                                                                  : "it must be an object");
+        }
 }
 
 static struct err *take_local(struct settings *s, json_t *j)
 {
-        json_t *net = json_object_get(j, "host_net");
-        TRY(set_text(s, &s->state, json_str(json_object_get(j, "confdir"))));
-        TRY(set_text(s, &s->log_dir, json_str(json_object_get(j, "log_dir"))));
-        TRY(set_text(s, &s->weight, json_str(json_object_get(json_object_get(j, "placement"), "weight"))));
-        if (net != NULL)
-                TRY(take_net(s, net));
+        json_t *net = json_object_get(j, "host_net"), *placement = json_object_get(j, "placement");
+        check_members(s, j, "");
+        check_members(s, placement, "placement.");
+        TRY(set_text(s, &s->state, j, "confdir"));
+        TRY(set_text(s, &s->log_dir, j, "log_dir"));
+        TRY(set_text(s, &s->weight, placement, "weight"));
         TRY(take_dirs(s, j));
+        if (net != NULL)
+                TRY(host_net_read(s, net));
         return s->ndirs == 0 && s->state.n > 0 ? settings_add_dir(s, s->state) : NULL;
 }
 
-/* Takes the member at a path such as "net.l4" out of the document. */
-static void drop(json_t *j, struct str path)
+/* Appends the paths of the values that are neither empty nor their key's default. */
+static void list_values(const char *path, json_t *j, struct buf *list)
+{
+        AUTO_FREE char *text = json_dumps(j, JSON_ENCODE_ANY | JSON_COMPACT);
+        const char *key, *value = json_is_string(j) ? json_string_value(j) : text;
+        struct description d;
+        json_t *member;
+        char longer[128];
+        json_object_foreach (j, key, member) {
+                snprintf(longer, sizeof(longer), "%s.%s", path, key);
+                list_values(longer, member, list);
+        }
+        if (value == NULL || value[0] == '\0' || json_is_null(j) || json_is_object(j))
+                return;
+        if (!describe_find(DESCRIBE_CONFIG, str_of(path), &d) || strcmp(d.initial, value) != 0)
+                buf_printf(list, "%s%s", list->n > 0 ? ", " : "", path);
+}
+
+/* Takes the member at a path such as "net.l4" out of the document, and lists what it has set. */
+static void drop(json_t *j, const char *path, struct buf *list)
 {
         char key[64];
-        while (str_copy(key, sizeof(key), str_cut(&path, '.')) && path.n > 0)
+        for (struct str rest = str_of(path);
+             str_copy(key, sizeof(key), str_cut(&rest, '.')) && rest.n > 0;)
                 j = json_object_get(j, key);
+        if (json_object_get(j, key) != NULL)
+                list_values(path, json_object_get(j, key), list);
         json_object_del(j, key);
 }
 
@@ -174,7 +195,8 @@ static struct err *take_tracing(struct settings *s, json_t *j)
         json_t *section = json_object_get(j, "tracing");
         struct err *e = json_is_object(section) ? check_tracing(section) : NULL;
         if (e == NULL && json_is_object(section))
-                return set_text(s, &s->tracing_token_file, json_str(json_object_get(json_object_get(section, "exporter_auth"), "token_file")));
+                return set_text(s, &s->tracing_token_file,
+                                json_object_get(section, "exporter_auth"), "token_file");
         log_err(LOG_WARN, LOG_FOLDER, e, "%s: the section \"tracing\" is ignored", s->config.p);
         json_object_del(j, "tracing");
         return NULL;
@@ -191,15 +213,23 @@ static struct err *take_cluster(struct settings *s, json_t *j)
                 if (json_string_length(
                             json_object_get(json_object_get(http, "pub"), "server_crt")) > 0)
                         http = json_object_get(http, "pub");
-                TRY(set_text(s, &s->tls_cert, json_str(json_object_get(http, "server_crt"))));
-                TRY(set_text(s, &s->tls_key, json_str(json_object_get(http, "server_key"))));
+                TRY(set_text(s, &s->tls_cert, http, "server_crt"));
+                TRY(set_text(s, &s->tls_key, http, "server_key"));
                 if (json_integer_value(json_object_get(http, "client_auth_tls")) >= VERIFIED_IF_GIVEN)
-                        TRY(set_text(s, &s->tls_client_ca, json_str(json_object_get(http, "client_ca_tls"))));
+                        TRY(set_text(s, &s->tls_client_ca, http, "client_ca_tls"));
         }
         if (json_is_true(json_object_get(json_object_get(j, "proxy"), "non_electable")))
-                log_warn("%s: proxy.non_electable has no effect in the file of the whole cluster: use --non-electable", s->config.p);
+                ignored_warn(s,
+                             "%s: proxy.non_electable has no effect in the file of the whole "
+                             "cluster: use --non-electable",
+                             s->config.p);
+        json_object_del(json_object_get(j, "proxy"), "non_electable");
+        AUTO_BUF struct buf dropped = BUF_INIT;
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
-                drop(j, str_of(own[i]));
+                drop(j, own[i], &dropped);
+        if (dropped.n > 0)
+                ignored_warn(s, "these settings of %s have no effect: " STR_FMT, s->config.p,
+                             STR_ARG(buf_str(&dropped)));
         TRY(take_tracing(s, j));
         json_t *signature = json_object_get(json_object_get(j, "auth"), "signature");
         if (str_eq(json_str(json_object_get(signature, "key")), STR(HIDDEN)))

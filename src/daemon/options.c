@@ -8,7 +8,7 @@
 
 #include "api/request/audit.h"
 #include "base/log.h"
-#include "daemon/cluster_port.h"
+#include "daemon/listeners.h"
 #include "os/egress.h"
 #include "os/sock.h"
 
@@ -38,18 +38,28 @@ static struct err *check_urls(const struct settings *s)
         if (s->authn_url.n > 0 && !is_url(s->authn_url))
                 return err_new(ERR_INVALID,
                                "--authn-url: expecting http://host:port or https://host:port");
-        if (s->public_url.n == 0)
-                return NULL;
-        if (!is_url(s->public_url))
-                return err_new(ERR_INVALID,
-                               "--public-url: expecting http://host:port or https://host:port");
-        return err_wrap(address_told(s->public_url, STR_NONE, ip, &host, &port), "public address");
+        unsigned n = 0;
+        for (struct str rest = s->public_url; rest.n > 0;) {
+                struct str url = str_trim(str_cut(&rest, ','));
+                if (!is_url(url))
+                        return err_new(
+                                ERR_INVALID,
+                                "--public-url: expecting http://host:port or https://host:port");
+                if (++n > CLUSTER_URLS_MAX)
+                        return err_new(ERR_INVALID, "--public-url: at most %d addresses",
+                                       CLUSTER_URLS_MAX);
+                TRY_WRAP(address_told(url, STR_NONE, ip, &host, &port), "public address");
+        }
+        return NULL;
 }
 
 struct err *options_parse(const struct settings *s, struct option_values *ret)
 {
         struct option_values v = { .sandbox = SANDBOX_SYSTEM };
         TRY(parse_log(s));
+        TRY_WRAP(listeners_check(s->listen), "--listen");
+        TRY_WRAP(listeners_check(s->s3_listen), "--s3-listen");
+        TRY_WRAP(listeners_check(s->authn_listen), "--authn-listen");
         TRY(check_urls(s));
         TRY_WRAP(egress_check(s->trusted_proxies), "--trusted-proxies");
         TRY_WRAP(egress_check(s->download_from), "--download-from");
@@ -71,13 +81,6 @@ struct err *options_parse(const struct settings *s, struct option_values *ret)
         return NULL;
 }
 
-static struct err *check_address(struct str address)
-{
-        struct str host;
-        uint16_t port;
-        return address.n > 0 ? sock_split_address(address, &host, &port) : NULL;
-}
-
 /* A start creates missing directories, so the nearest one that exists must be writable. */
 static struct err *check_writable(struct str path)
 {
@@ -97,11 +100,9 @@ static struct err *check_writable(struct str path)
 
 struct err *options_check_places(const struct settings *s)
 {
-        TRY_WRAP(check_address(s->listen), "--listen");
-        TRY_WRAP(check_address(s->s3_listen), "--s3-listen");
-        TRY_WRAP(check_address(s->authn_listen), "--authn-listen");
         TRY_WRAP(check_writable(s->log_dir), "--log-dir");
-        TRY_WRAP(check_writable(s->cache), "--cache");
+        for (unsigned i = 0; i < s->cache_dir_count; i++)
+                TRY_WRAP(check_writable(str_of(s->cache_dirs[i])), "--cache");
         if (s->audit.n == 0)
                 return NULL;
         TRY(audit_check(s->audit.p));

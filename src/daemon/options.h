@@ -13,7 +13,7 @@ struct option_values {
 
 /* The first step of a start and of --check. It also sets the log levels. INVALID names the option. */
 MUST_CHECK struct err *options_parse(const struct settings *s, struct option_values *ret);
-/* For --check, in place of binding the ports and creating the log files. It changes nothing. */
+/* For --check, in place of creating the log files. It changes nothing. */
 MUST_CHECK struct err *options_check_places(const struct settings *s);
 
 #endif

@@ -26,9 +26,12 @@
 #include "daemon/disks.h"
 #include "daemon/ending.h"
 #include "daemon/finding.h"
+#include "daemon/forwarder.h"
 #include "daemon/gateway.h"
 #include "daemon/https.h"
+#include "daemon/ignored.h"
 #include "daemon/left.h"
+#include "daemon/listeners.h"
 #include "daemon/load_monitor.h"
 #include "daemon/node_files.h"
 #include "daemon/options.h"
@@ -40,17 +43,20 @@
 #include "etl/etl.h"
 #include "flow/accounts/holders.h"
 #include "flow/crypt/master_keys.h"
-#include "flow/host/cache.h"
+#include "flow/replica/baseline.h"
+#include "host/cache.h"
 #include "flow/own/owner.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/withdraw.h"
 #include "jobs/table.h"
 #include "os/clock.h"
+#include "os/inherited.h"
 #include "os/missing.h"
 #include "os/notify.h"
 #include "os/guard.h"
 #include "os/sandbox.h"
 #include "os/sock.h"
+#include "os/subnet.h"
 #include "os/sysinfo.h"
 #include "store/detached.h"
 #include "store/disks/trust.h"
@@ -61,6 +67,7 @@
 #define SUCCESSION_NS (2500 * NS_PER_MS) /* until a new primary lets targets return */
 #define END_NS (30 * NS_PER_SEC)   /* for the whole end */
 #define STALLED_PERIODS 3          /* of timeout.send_file_time: a training run may pause for long */
+#define FORWARDER_STALL_NS (900 * NS_PER_SEC) /* the same by default, where the configuration is unknown */
 
 struct service {
         bool crash_noted; /* the store is open, and the cluster knows how its last run ended */
@@ -70,7 +77,8 @@ struct service {
         struct shares shares;
         struct node node;
         struct http_app s3, authn;
-        unsigned s3_at, authn_at; /* their listeners */
+        unsigned s3_at, authn_at; /* their first listeners */
+        unsigned native_count;    /* the listeners of --listen come first */
         struct pool *pool;
         struct logfile *log;
         struct tls_ctx *tls;
@@ -80,7 +88,9 @@ struct service {
         struct empty_disks empty_disks;
         struct load_monitor load;
         struct expired_sweep expired;
-        struct api *api;
+        struct api *api;           /* null in a gateway without secrets, which has no cluster either */
+        struct forwarder_parts forwarder;
+        struct gateway_addresses addresses;
         struct http_server *server;
         struct cluster_port *port; /* null: a cluster of one */
         char url[160], s3_url[160], authn_url[160];
@@ -127,6 +137,7 @@ static void on_change(void *arg, const struct snapshot *before, const struct sna
         if (before->primary != NULL && after->primary != NULL && strcmp(before->primary->id, after->primary->id) != 0)
                 atomic_store(&v->node.stats.elected, after->smap_version);
         unused_settings_log(before, after);
+        task_wake(&v->addresses.task);
         if (before->config == after->config)
                 return;
         apply_limits(v, after->config);
@@ -147,6 +158,7 @@ static struct err *start_log(struct service *v)
         struct logfile_options o = { .dir = s->log_dir.p, .name = "orlopd", .max_size = 64u << 20, .max_total = (uint64_t)10 << 30, .to_stderr = true };
         TRY(logfile_open(&o, &v->log));
         log_err(LOG_WARN, LOG_FOLDER, node_files_log_name(s), "link to the log file");
+        ignored_log(s);
         return NULL;
 }
 
@@ -161,15 +173,12 @@ static struct err *check_id(const struct settings *s, const struct snapshot *sna
 }
 
 /* Beyond this machine nothing is served to people nobody has asked who they are. S3 asks once there is a key. */
-static struct err *check_exposure(const struct settings *s, struct str address, const char *flag, bool keys, bool *ret_always)
+static struct err *check_exposure(const struct settings *s, struct str address, bool keys,
+                                  bool *ret_always)
 {
-        struct str host;
-        uint16_t port;
-        if (address.n == 0)
-                return NULL;
-        TRY_WRAP(sock_split_address(address, &host, &port), "%s", flag);
-        *ret_always = !sock_is_loopback(host) && !s->insecure;
-        if (sock_is_loopback(host) || keys)
+        bool exposed = listeners_are_exposed(address);
+        *ret_always = exposed && !s->insecure;
+        if (!exposed || keys)
                 return NULL;
         if (!s->insecure)
                 return err_new(ERR_FORBIDDEN, "refusing to listen on " STR_FMT " without credentials: set --token-key or S3 keys, "
@@ -239,40 +248,34 @@ static struct err *config_base(void *arg, struct config *c)
 /* The server binds first (port 0 must be known before the map is made); requests wait for the start. */
 static struct err *bind_server(struct service *v, const struct http_app *app)
 {
-        const struct settings *s = v->set;
-        struct http_listener l[3] = { { .address = s->listen.p, .tls = v->tls } };
-        unsigned n = 1;
-        if (s->s3_listen.n > 0)
-                l[v->s3_at = n++] = (struct http_listener){ .address = s->s3_listen.p, .tls = v->tls, .app = &v->s3 };
-        if (s->authn_listen.n > 0)
-                l[v->authn_at = n++] = (struct http_listener){ .address = s->authn_listen.p, .tls = v->tls, .app = &v->authn };
-        struct http_server_options o = { .listeners = l, .nlisteners = n, .loops = v->shares.loops, .pool = v->pool, .app = *app,
-                                         .trusted_proxies = s->trusted_proxies, .limits = { .max_connections = v->shares.connections } };
+        struct settings *s = v->set;
+        struct listeners l = { .n = 0 };
+        TRY(listeners_add(&l, &s->arena, s->listen, (struct http_listener){ .tls = v->tls }));
+        v->native_count = l.n;
+        TRY(listeners_add(&l, &s->arena, s->loopback, (struct http_listener){ .tls = v->tls }));
+        v->s3_at = s->s3_listen.n > 0 ? l.n : 0;
+        TRY(listeners_add(&l, &s->arena, s->s3_listen,
+                          (struct http_listener){ .tls = v->tls, .app = &v->s3 }));
+        v->authn_at = s->authn_listen.n > 0 ? l.n : 0;
+        TRY(listeners_add(&l, &s->arena, s->authn_listen,
+                          (struct http_listener){ .tls = v->tls, .app = &v->authn }));
+        struct http_server_options o = { .listeners = l.at,
+                                         .nlisteners = l.n,
+                                         .loops = v->shares.loops,
+                                         .pool = v->pool,
+                                         .app = *app,
+                                         .trusted_proxies = s->trusted_proxies,
+                                         .limits = { .max_connections = v->shares.connections } };
         o.limits.stopped_reader_now_ns = &v->stopped_reader_ns;
         struct err *e = http_server_new(&o, &v->server);
+        if (e == NULL && settings_is_gateway(s))
+                return inherited_check_taken();
         if (err_code(e) != ERR_IN_USE)
                 return e;
         char cause[512];
         err_text(e, cause, sizeof(cause));
         err_free(e);
         return err_new(ERR_IN_USE, "%s. Is a node already running? --listen, --s3-listen and --authn-listen set other ports", cause);
-}
-
-/* What clients are told: the URL that was asked for, else the address bound, with a real address in place of a wildcard. */
-static struct err *public_address(struct service *v, struct cluster_addr *ret)
-{
-        char bound[64], ip[64];
-        struct str host;
-        uint16_t port;
-        struct str url = v->set->public_url;
-        struct str address = str_of(http_server_address(v->server, 0, bound));
-        TRY_WRAP(address_told(url, address, ip, &host, &port), "public address");
-        bool v6 = str_find(host, ':') >= 0;
-        str_copy(ret->host, sizeof(ret->host), host);
-        snprintf(ret->port, sizeof(ret->port), "%u", (unsigned)port);
-        snprintf(ret->url, sizeof(ret->url), "%s://%s%s%s:%u", v->tls ? "https" : "http", v6 ? "[" : "", ret->host, v6 ? "]" : "", (unsigned)port);
-        str_copy(v->url, sizeof(v->url), str_of(ret->url));
-        return NULL;
 }
 
 /* What clients of a further port are told: its address, under the public name where it is bound to a wildcard. */
@@ -297,7 +300,8 @@ static struct err *s3_address(struct service *v, const struct cluster_addr *publ
                 return NULL;
         }
         TRY(port_url(v, public, v->s3_at, v->s3_url));
-        api_s3_at(v->api, v->s3_url);
+        if (v->api != NULL)
+                api_s3_at(v->api, v->s3_url);
         return NULL;
 }
 
@@ -370,6 +374,15 @@ static void tell_keys(void *service, struct gateway_keys *ret)
         const struct service *v = service;
         api_token_fingerprints(v->api, ret->token);
         flow_master_fingerprints(v->node.master_keys, ret->master);
+        ret->s3 = api_s3_keys_fingerprint(v->api);
+}
+
+static struct err *find_urls(struct service *v, struct cluster_opts *o)
+{
+        TRY_WRAP(listeners_advertise(v->server, v->native_count, v->set->public_url, v->tls != NULL, o),
+                 "public address");
+        str_copy(v->url, sizeof(v->url), str_of(o->addr[CLUSTER_NET_PUBLIC].url));
+        return s3_address(v, &o->addr[CLUSTER_NET_PUBLIC]);
 }
 
 static struct err *open_cluster(struct service *v)
@@ -379,12 +392,11 @@ static struct err *open_cluster(struct service *v)
         o.config_arg = (void *)(uintptr_t)v->set;
         o.weight = v->values.weight;
         o.size = weighs_by_size(v->set) ? size_of_disks(v->set) : 0;
-        TRY(public_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
-        TRY(s3_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
+        TRY(find_urls(v, &o));
         TRY(authn_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         if (settings_is_gateway(v->set)) {
                 const struct gateway_terms own = { gateway_rules_of(v->set, NULL), tell_keys, v };
-                TRY(gateway_join(v->set, v->pool, &own, &v->node.cluster));
+                TRY(gateway_join(v->set, v->pool, &v->addresses, &own, &v->node.cluster));
                 cluster_watch(v->node.cluster, on_change, v);
                 return NULL;
         }
@@ -465,6 +477,7 @@ static struct err *open_store(struct service *v)
         TRY(e);
         cluster_time_resume(v->node.cluster, store_clock_now(v->node.store));
         TRY(flow_start(&v->node)); /* not earlier: its background tasks read node.store */
+        flow_baseline_load(&v->node);
         apply_watermarks(v->node.store, snap->config);
         TRY(disks_publish(&v->node, snap));
         if (store_crashed(v->node.store))
@@ -477,10 +490,11 @@ static struct err *open_store(struct service *v)
 static struct err *open_host_cache(struct service *v)
 {
         const struct host_cache_options o = { .memory = v->shares.cache,
-                                              .dir = v->set->cache.n > 0 ? v->set->cache.p : NULL,
+                                              .dirs = v->set->cache_dirs,
+                                              .dir_count = v->set->cache_dir_count,
                                               .disk_bytes = v->shares.disk_cache };
         v->node.scratch_dir = v->state_path;
-        return err_wrap(flow_host_cache_new(&o, &v->node.host), "--cache " STR_FMT, STR_ARG(v->set->cache));
+        return err_wrap(host_cache_new(&o, &v->node.host), "--cache");
 }
 
 static struct err *make_dir(const char *path)
@@ -511,10 +525,13 @@ static struct err *enter_sandbox(const struct settings *s, enum sandbox_mode mod
         for (unsigned i = 0; i < n; i++)
                 TRY(make_dir(paths[i]));
         paths[n++] = settings_is_gateway(s) ? gateway_scratch_dir() : PROMOTE_ROOT;
-        if (s->cache.n > 0) {
-                err_free(file_mkdir_all(s->cache.p, 0700)); /* the cache judges a failure */
-                paths[n++] = s->cache.p;
-        }
+        unsigned optional = n;
+        for (unsigned i = 0; i < s->cache_dir_count; i++)
+                paths[n++] = s->cache_dirs[i];
+        if (settings_is_gateway(s) && gateway_state_parent(s) != NULL)
+                paths[n++] = gateway_state_parent(s);
+        for (unsigned i = optional; i < n; i++)
+                err_free(file_mkdir_all(paths[i], 0700)); /* their users judge a failure */
         struct sandbox_options o = { .mode = mode, .paths = paths, .npaths = n };
         return err_wrap(sandbox_enter(&o, ret), "enter the sandbox (--sandbox off disables it)");
 }
@@ -598,6 +615,23 @@ static struct err *start_gateway(struct service *v)
         return cluster_gateway_start(v->node.cluster);
 }
 
+static struct err *start_forwarder(struct service *v)
+{
+        struct settings *s = v->set;
+        struct http_app app;
+        TRY(https_open(s, NULL, &v->renewal, &v->tls));
+        if (s->cache.n > 0 || s->cache_size.n > 0)
+                TRY(open_host_cache(v));
+        TRY(forwarder_open(&v->forwarder, s, v->node.host, v->shares.requests));
+        gateway_apps(v->forwarder.gateway, &app, &v->s3);
+        atomic_store(&v->stopped_reader_ns, FORWARDER_STALL_NS);
+        TRY(bind_server(v, &app));
+        TRY(find_urls(v, &(struct cluster_opts){ .state_dir = NULL }));
+        TRY(gateway_start(v->forwarder.gateway));
+        TRY(renewal_start(&v->renewal, v->tls));
+        return http_server_start(v->server);
+}
+
 /* It also loads the master keys. */
 static struct err *describe_api(struct service *v, struct api_options *ret)
 {
@@ -630,6 +664,10 @@ static struct err *describe_api(struct service *v, struct api_options *ret)
         ao.public_bucket_metrics = s->public_bucket_metrics;
         ao.no_ui = s->no_ui || settings_is_gateway(s);
         ao.ui_client = s->ui_client;
+        AUTO_BUF struct buf subnets = BUF_INIT;
+        subnet_list(&subnets);
+        ao.subnets = str_arena(&v->set->arena, buf_str(&subnets));
+        ao.all_addresses = s->all_addresses;
         ao.s3_no_v2 = s->s3_no_v2;
         ao.is_gateway = settings_is_gateway(s);
         if (s->s3_redirect.n > 0 && (!str_size(s->s3_redirect, &ao.s3_redirect) || ao.s3_redirect == 0))
@@ -651,7 +689,8 @@ static struct err *start(struct service *v, struct settings *s)
         struct sandbox_result sandbox;
         if (s->etl.n > 0)
                 TRY_WRAP(etl_launcher_start(&v->launcher), "--etl");
-        TRY_WRAP(backend_helper_start(&v->helper), "credential_process");
+        if (!settings_is_forwarder(s))
+                TRY_WRAP(backend_helper_start(&v->helper), "credential_process");
         bool sees_evictions = guard_setup();
         TRY(enter_sandbox(s, v->values.sandbox, &sandbox));
         TRY(start_log(v));
@@ -666,6 +705,8 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(shares_make(s, files, &v->shares));
         TRY(pool_new_groups(&v->shares.workers, v->shares.groups, &v->pool));
         v->node.pool = v->pool;
+        if (settings_is_forwarder(s))
+                return start_forwarder(v);
         tls_openssl_alone(s->openssl_alone);
         tls_trust_network(s->trusted_network);
         struct api_options ao;
@@ -700,8 +741,8 @@ static struct err *start(struct service *v, struct settings *s)
                                "the cluster's TLS settings (net.http) are new to this node, which "
                                "has now saved them: start it again");
         bool native_always = false, s3_always = false;
-        TRY(check_exposure(s, s->listen, "--listen", api_asks_tokens(v->api), &native_always));
-        TRY(check_exposure(s, s->s3_listen, "--s3-listen", api_s3_has_keys(v->api), &s3_always));
+        TRY(check_exposure(s, s->listen, api_asks_tokens(v->api), &native_always));
+        TRY(check_exposure(s, s->s3_listen, api_s3_has_keys(v->api), &s3_always));
         api_always_ask(v->api, native_always, s3_always);
         know_clouds(v);
         v->node.day_ns = v->values.day_ns;
@@ -712,6 +753,7 @@ static struct err *start(struct service *v, struct settings *s)
                         apply_log_level(config_str(snap->config, "log.level"));
                 apply_limits(v, snap->config);
                 unused_settings_log(NULL, snap);
+                unused_settings_log_file(s->config.p, s->cluster, snap);
                 backends_share(v->node.backends, snap->target_count);
                 backends_follow(v->node.backends, config_str(snap->config, "backend"));
                 if (snap->target != NULL) {
@@ -743,6 +785,7 @@ static struct err *check(struct service *v, struct settings *s)
         co.old_level = str_u64(s->feature_level, &co.feature_level);
         TRY(options_parse(s, &v->values));
         TRY(log_set_levels(STR("warn")));
+        ignored_log(s);
         TRY(shares_make(s, sysinfo_raise_nofile(), &v->shares));
         TRY(cluster_options_check(&co));
         if (!settings_is_gateway(s))
@@ -752,6 +795,8 @@ static struct err *check(struct service *v, struct settings *s)
         TRY(pool_new_groups(&v->shares.workers, v->shares.groups, &v->pool));
         TRY(backends_new(&bo, &v->node.backends));
         TRY(https_open(s, settings_is_gateway(s) ? NULL : state_dir(s), &v->renewal, &v->tls));
+        if (settings_is_forwarder(s))
+                return forwarder_open(&v->forwarder, s, NULL, v->shares.requests);
         TRY(describe_api(v, &ao));
         ao.audit = NULL; /* a running node may be writing that file */
         TRY(api_new(&ao, &v->api));
@@ -762,7 +807,7 @@ static struct err *check(struct service *v, struct settings *s)
 /* Other nodes cut their connections once this node has left, so their writes must end before that. */
 static void finish_requests(struct service *v)
 {
-        bool handed_over = v->serving && !atomic_load(&v->shut_down) && cluster_hand_over_keys(v->node.cluster);
+        bool handed_over = v->serving && v->api != NULL && !atomic_load(&v->shut_down) && cluster_hand_over_keys(v->node.cluster);
         if (handed_over)
                 clock_sleep_ns(REDIRECTS_NS);
         int64_t deadline = clock_mono_ns() + DRAIN_NS;
@@ -800,13 +845,14 @@ static void stop(struct service *v)
                 log_err(LOG_WARN, LOG_FOLDER, save_https(v, &unused),
                         "save the TLS settings for the next start");
         ending_step("leaving the cluster");
-        if (v->port != NULL && v->node.cluster != NULL && !atomic_load(&v->shut_down))
+        if (v->serving && v->port != NULL && !atomic_load(&v->shut_down))
                 log_err(LOG_WARN, LOG_FOLDER, rested_note(v->node.cluster, v->home), "this node will stay in maintenance");
         if (v->api != NULL)
                 api_stop(v->api);
+        task_stop(&v->addresses.task);
         task_stop(&v->expired.task);
         cluster_date_stop();
-        bool lingers = v->serving && awaits_successor(v->node.cluster);
+        bool lingers = v->serving && v->api != NULL && awaits_successor(v->node.cluster);
         if (v->node.cluster != NULL)
                 cluster_stop(v->node.cluster);
         int64_t exit_ns = clock_mono_ns() + SUCCESSION_NS;
@@ -823,14 +869,19 @@ static void stop(struct service *v)
                 http_server_free(v->server);
         ending_step("the store");
         flow_release_store(&v->node);
-        if (v->crash_noted && !cluster_has_unrecorded_crash(v->node.cluster))
-                log_err(LOG_WARN, LOG_FOLDER, store_note_stop(v->node.store), "the next start will be treated as one after a crash");
+        if (v->crash_noted && !cluster_has_unrecorded_crash(v->node.cluster)) {
+                struct err *unsaved = flow_baseline_save(&v->node);
+                log_err(LOG_WARN, LOG_FOLDER,
+                        unsaved != NULL ? unsaved : store_note_stop(v->node.store),
+                        "the next start will be treated as one after a crash");
+        }
         if (v->node.store != NULL)
                 store_close(v->node.store);
         etl_free(v->node.etl);
         etl_launcher_stop(v->launcher);
         flow_stop(&v->node);
-        flow_host_cache_free(v->node.host);
+        forwarder_close(&v->forwarder);
+        host_cache_free(v->node.host);
         cluster_close(v->node.cluster);
         backends_free(v->node.backends);
         backend_helper_stop(v->helper);
@@ -851,8 +902,10 @@ static void on_hangup(struct service *v)
         if (v->tls != NULL)
                 log_err(LOG_ERROR, LOG_FOLDER, tls_server_reload(v->tls), "SIGHUP");
         log_err(LOG_WARN, LOG_FOLDER, logfile_rotate(v->log), "log rotation");
-        log_err(LOG_WARN, LOG_FOLDER, api_rotate_audit(v->api), "rotation of the audit log");
-        api_reload_keys(v->api);
+        if (v->api != NULL) {
+                log_err(LOG_WARN, LOG_FOLDER, api_rotate_audit(v->api), "rotation of the audit log");
+                api_reload_keys(v->api);
+        }
         log_info("reloaded");
 }
 
@@ -893,7 +946,7 @@ struct err *serve(struct settings *s)
         starting_done();
         if (e == NULL) {
                 v.serving = true;
-                if (api_serves_console(v.api))
+                if (v.api != NULL && api_serves_console(v.api))
                         fprintf(stderr, "console at %s/ui/\n", v.url);
                 fprintf(stderr, "S3 at %s\nready %s\n", v.s3_url, v.url);
                 notify_manager("READY=1\nSTATUS=Serving");

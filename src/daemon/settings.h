@@ -19,8 +19,14 @@ struct settings {
                 local_config, daemon_id, ntargets, sandbox, download_from, etl,
                 join_secret, discover, expect, cloud_identity, cloud_ca, allowed_hosts, trusted_proxies, cluster_tokens;
         struct str join_secret_text; /* what the file of join_secret has (finding.h) */
+        struct str
+                loopback; /* a further address of the native API that is not advertised (host_net.h) */
+        bool all_addresses;
+        json_t *warnings; /* their texts are the keys (ignored.h); null if there are none */
         struct str ui_client;
-        struct str cache, join_file, s3_redirect;
+        struct str cache, join_file, s3_redirect, endpoint, ca_file;
+        const char *cache_dirs[SETTINGS_DIRS_MAX]; /* of all --cache options; `cache` is the last of those */
+        unsigned cache_dir_count;
         bool no_ui, attach_empty_disks, check;
         bool insecure, s3_no_v2, s3_require_user, public_bucket_metrics, init, non_electable, skip_startup, openssl_alone, trusted_network, audit_required, help, version;
         struct str dirs[SETTINGS_DIRS_MAX];
@@ -36,6 +42,11 @@ MUST_CHECK struct err *settings_add_dir(struct settings *s, struct str dir);
 static inline bool settings_is_gateway(const struct settings *s)
 {
         return str_eq(s->role, STR("gateway"));
+}
+/* Whether it is a gateway without secrets, and not a trusted one. */
+static inline bool settings_is_forwarder(const struct settings *s)
+{
+        return s->endpoint.n > 0;
 }
 /* Frees. */
 void settings_fini(struct settings *s);

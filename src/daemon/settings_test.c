@@ -105,7 +105,7 @@ static void test_node_files(void **state)
         assert_text(s.daemon_id, "t1");
         assert_text(s.state, "/n/conf");
         assert_text(s.log_dir, "/n/log");
-        assert_text(s.listen, "127.0.0.2:81");
+        assert_text(s.listen, "127.0.0.2:81,127.0.0.3:81");
         assert_text(s.cluster_listen, "127.0.0.2:91");
         assert_int_equal(s.ndirs, 2);
         assert_text(s.tls_cert, "/c.pem");
@@ -132,11 +132,11 @@ static void test_node_names(void **state)
         struct settings s;
         (void)state;
 #define NET(host) "{\"confdir\": \"/n\", \"host_net\": {\"hostname\": \"" host "\", \"port\": \"81\", \"port_intra_control\": \"91\"}}"
-        assert_ok(READ(&s, "-local_config", file("h.json", NET("ais-0.ais")), "-role=target"));
+        assert_ok(READ(&s, "-local_config", file("h.json", NET("192.0.2.77")), "-role=target"));
         assert_text(s.listen, "0.0.0.0:81");
-        assert_text(s.public_url, "http://ais-0.ais:81");
+        assert_text(s.public_url, "http://192.0.2.77:81");
         assert_text(s.cluster_listen, "0.0.0.0:91");
-        assert_text(s.cluster_url, "http://ais-0.ais:91");
+        assert_text(s.cluster_url, "http://192.0.2.77:91");
         settings_fini(&s);
         assert_ok(READ(&s, "-local_config", file("e.json", NET(""))));
         assert_text(s.listen, "127.0.0.1:81");

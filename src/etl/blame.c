@@ -55,6 +55,8 @@ static struct err *call(struct transformer *t, struct etl_attempt *a)
                                                      : etl__function(t, a);
         if (e == NULL || is_passed_on(e))
                 return e;
+        if (e->code == ERR_CANCELLED && etl__is_cancelled(a->in))
+                return e;
         bool lost = etl__is_lost(t), server = etl__is_server(t);
         a->suspect = a->suspect || lost || (server && e->code != ERR_INVALID);
         a->hung = server && e->code == ERR_TIMEOUT;
@@ -120,6 +122,7 @@ struct err *etl__transform_supervised(struct transformer **t, struct str args,
                         etl__transformer_unref(*t);
                         *t = next;
                 }
+                TRY(etl__permit_one((*t)->spec.name, (*t)->owner, in->user));
                 TRY(etl__turn_begin(*t, &a));
                 bool missed = atomic_load(&(*t)->over);
                 struct err *e = missed ? NULL : attempt(*t, &a, ret, ret_size);

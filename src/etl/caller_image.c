@@ -19,7 +19,11 @@ enum {
         ACCESS_SEQUENTIAL = 1,
         KERNEL_CUBIC = 2,
         FAIL_ON_TRUNCATED = 1,
-        SPACE_SRGB = 22
+        FORMAT_UCHAR = 0,
+        SPACE_CMYK = 15,
+        SPACE_SRGB = 22,
+        SPACE_RGB16 = 25,
+        SPACE_GREY16 = 26
 };
 
 static struct {
@@ -28,6 +32,12 @@ static struct {
         void (*cache_set_max)(int operations);
         int (*thumbnail_buffer)(const void *data, size_t size, void **out, int width, ...);
         int (*jpegload_buffer)(const void *data, size_t size, void **out, ...);
+        void *(*image_new_from_buffer)(const void *data, size_t size, const char *options, ...);
+        int (*thumbnail_image)(void *in, void **out, int width, ...);
+        int (*copy)(void *in, void **out, ...);
+        int (*invert)(void *in, void **out, ...);
+        int (*image_get_format)(const void *image);
+        size_t (*image_get_typeof)(const void *image, const char *field);
         void *(*image_copy_memory)(void *image);
         int (*extract_area)(void *in, void **out, int left, int top, int width, int height, ...);
         int (*resize)(void *in, void **out, double scale, ...);
@@ -37,6 +47,8 @@ static struct {
         int (*image_get_orientation)(void *image);
         int (*colourspace)(void *in, void **out, int space, ...);
         int (*flatten)(void *in, void **out, ...);
+        void *(*array_double_new)(const double *values, int n);
+        void (*area_unref)(void *array);
         int (*image_get_interpretation)(const void *image);
         int (*image_hasalpha)(void *image);
         int (*image_write_to_buffer)(void *in, const char *suffix, void **out, size_t *size, ...);
@@ -47,7 +59,7 @@ static struct {
 } vips;
 static int width, height;
 static char suffix[8] = ".jpg";
-static bool keeps_channels;
+static bool keeps_channels, keeps_alpha;
 
 const char *etl__image_load(const char *const *words)
 {
@@ -60,6 +72,12 @@ const char *etl__image_load(const char *const *words)
                 { "vips_cache_set_max", (void *)&vips.cache_set_max },
                 { "vips_thumbnail_buffer", (void *)&vips.thumbnail_buffer },
                 { "vips_jpegload_buffer", (void *)&vips.jpegload_buffer },
+                { "vips_image_new_from_buffer", (void *)&vips.image_new_from_buffer },
+                { "vips_thumbnail_image", (void *)&vips.thumbnail_image },
+                { "vips_copy", (void *)&vips.copy },
+                { "vips_invert", (void *)&vips.invert },
+                { "vips_image_get_format", (void *)&vips.image_get_format },
+                { "vips_image_get_typeof", (void *)&vips.image_get_typeof },
                 { "vips_image_copy_memory", (void *)&vips.image_copy_memory },
                 { "vips_extract_area", (void *)&vips.extract_area },
                 { "vips_resize", (void *)&vips.resize },
@@ -69,6 +87,8 @@ const char *etl__image_load(const char *const *words)
                 { "vips_image_get_orientation", (void *)&vips.image_get_orientation },
                 { "vips_colourspace", (void *)&vips.colourspace },
                 { "vips_flatten", (void *)&vips.flatten },
+                { "vips_array_double_new", (void *)&vips.array_double_new },
+                { "vips_area_unref", (void *)&vips.area_unref },
                 { "vips_image_get_interpretation", (void *)&vips.image_get_interpretation },
                 { "vips_image_hasalpha", (void *)&vips.image_hasalpha },
                 { "vips_image_write_to_buffer", (void *)&vips.image_write_to_buffer },
@@ -103,6 +123,7 @@ const char *etl__image_load(const char *const *words)
                 else
                         snprintf(suffix, sizeof(suffix), ".%s", *words);
         keeps_channels = keeps_channels && strcmp(suffix, ".ppm") != 0;
+        keeps_alpha = keeps_channels && strcmp(suffix, ".jpg") != 0;
         return NULL;
 }
 
@@ -120,12 +141,22 @@ static bool make_rgb(void **image)
                         return false;
                 replace(image, next);
         }
-        if (vips.image_hasalpha(*image)) {
-                if (vips.flatten(*image, &next, NULL) != 0)
-                        return false;
-                replace(image, next);
-        }
         return true;
+}
+
+/* libvips's own background is black, which would hide a black drawing. */
+static bool put_on_white(void **image)
+{
+        if (!vips.image_hasalpha(*image))
+                return true;
+        int space = vips.image_get_interpretation(*image);
+        double most = space == SPACE_RGB16 || space == SPACE_GREY16 ? 65535 : 255;
+        void *white = vips.array_double_new(&most, 1), *next;
+        bool good = vips.flatten(*image, &next, "background", white, "max_alpha", most, NULL) == 0;
+        vips.area_unref(white);
+        if (good)
+                replace(image, next);
+        return good;
 }
 
 static bool open_jpeg(const struct orlop_etl *e, int shrink, void **ret)
@@ -181,11 +212,58 @@ static bool reduce_jpeg(const struct orlop_etl *e, void **ret)
         return good;
 }
 
+/* A JPEG or TIFF in CMYK that has no color profile, or null. */
+static void *open_plain_cmyk(const struct orlop_etl *e)
+{
+        if (e->size < 2 || (memcmp(e->data, "\xff\xd8", 2) != 0 && memcmp(e->data, "II", 2) != 0 &&
+                            memcmp(e->data, "MM", 2) != 0))
+                return NULL;
+        void *image = vips.image_new_from_buffer(e->data, e->size,
+                                                 "access=sequential,fail_on=truncated", NULL);
+        if (image &&
+            (vips.image_get_interpretation(image) != SPACE_CMYK ||
+             vips.image_get_bands(image) != 4 || vips.image_get_format(image) != FORMAT_UCHAR ||
+             vips.image_get_typeof(image, "icc-profile-data") != 0))
+                replace(&image, NULL);
+        return image;
+}
+
+/* libvips would assume the profile of a printing press. Pillow computes red as (1 - C) * (1 - K), which is the
+ * inverted image on black, with K as its alpha channel. */
+static bool reduce_cmyk(void **image)
+{
+        void *next;
+        if (vips.invert(*image, &next, NULL) != 0)
+                return false;
+        replace(image, next);
+        if (vips.copy(*image, &next, "interpretation", SPACE_SRGB, NULL) != 0)
+                return false;
+        replace(image, next);
+        if (vips.flatten(*image, &next, NULL) != 0)
+                return false;
+        replace(image, next);
+        next = vips.image_copy_memory(*image); /* notices a truncated file */
+        if (!next)
+                return false;
+        replace(image, next);
+        if (vips.thumbnail_image(*image, &next, width, "height", height, "crop", CROP_CENTRE,
+                                 NULL) != 0)
+                return false;
+        replace(image, next);
+        return true;
+}
+
 static bool make_thumbnail(const struct orlop_etl *e, void **ret)
 {
         if (reduce_jpeg(e, ret))
                 return true;
+        *ret = open_plain_cmyk(e);
         vips.error_clear();
+        if (*ret) {
+                if (!reduce_cmyk(ret))
+                        replace(ret, NULL);
+                return *ret != NULL;
+        }
         return vips.thumbnail_buffer(e->data, e->size, ret, width, "height", height, "crop",
                                      CROP_CENTRE, "fail_on", FAIL_ON_TRUNCATED, "option_string",
                                      "fail_on=truncated", NULL) == 0;
@@ -201,6 +279,7 @@ const char *etl__image_transform(struct orlop_etl *e)
         if (!make_thumbnail(e, &image))
                 return vips.error_buffer();
         bool written = (keeps_channels || make_rgb(&image)) &&
+                       (keeps_alpha || put_on_white(&image)) &&
                        vips.image_write_to_buffer(image, suffix, &file, &size, NULL) == 0;
         vips.unref(image);
         if (!written)

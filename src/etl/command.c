@@ -92,7 +92,7 @@ static struct err *work(struct work *w, char *room, int64_t deadline_ns)
                 int64_t left_ms = (deadline_ns - clock_mono_ns()) / NS_PER_MS;
                 if (left_ms <= 0)
                         return err_static(ERR_TIMEOUT);
-                if (atomic_load(&w->t->over))
+                if (atomic_load(&w->t->over) || etl__is_cancelled(w->in))
                         return err_static(ERR_CANCELLED);
                 if (poll(p, ARRAY_LEN(p), (int)MIN(left_ms, 200)) <= 0)
                         continue;

@@ -7,13 +7,14 @@
 struct object_error {
         struct list link;
         char etl[ETL_NAME_MAX + 1], job[40];
-        char *object, *text;
+        char *owner, *object, *text;
 };
 
 static void drop(struct etls *t, struct object_error *o)
 {
         list_remove(&o->link);
         t->nerrors--;
+        free(o->owner);
         free(o->object);
         free(o->text);
         free(o);
@@ -37,7 +38,8 @@ static void make_room(struct etls *t, const char *job)
                 drop(t, LIST_ENTRY(t->errors.next, struct object_error, link));
 }
 
-void etl__error_add(struct etls *t, struct str etl, const char *job, struct str object, const struct err *e)
+void etl__error_add(struct etls *t, struct str etl, struct str owner, const char *job,
+                    struct str object, const struct err *e)
 {
         char text[2048];
         struct object_error *o = calloc(1, sizeof(*o));
@@ -45,6 +47,7 @@ void etl__error_add(struct etls *t, struct str etl, const char *job, struct str 
                 return;
         str_copy(o->etl, sizeof(o->etl), etl);
         str_copy(o->job, sizeof(o->job), str_of(job));
+        o->owner = owner.n > 0 ? str_dup(owner) : NULL;
         o->object = str_dup(object);
         o->text = str_dup(str_of(err_text(e, text, sizeof(text))));
         LOCK_SCOPE(&t->lock);
@@ -65,6 +68,8 @@ void etl__errors_write(struct etls *t, struct str etl, const char *job, struct j
                 jw_cstr(w, "obj_name", o->object);
                 jw_cstr(w, "msg", o->text);
                 jw_int(w, "ecode", 500);
+                if (o->owner != NULL)
+                        jw_cstr(w, "owner", o->owner);
                 if (strcmp(job, "*") == 0)
                         jw_cstr(w, "job", o->job);
                 jw_object_end(w);

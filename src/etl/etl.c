@@ -74,6 +74,7 @@ struct err *etl_check(struct etls *t, struct etl_record *r, struct arena *a, int
         struct err *e = etl__spec_read(rules, r->message, STR(""), a, &s);
         etl__rules_free(rules);
         TRY(e);
+        TRY(etl__spec_check_owner(&s, r->owner));
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(t->node->cluster);
         const struct bucket *results = s.results.n > 0 ? snapshot_bucket_ais(snap, s.results) : NULL;
         if (s.results.n > 0 && results == NULL)
@@ -121,12 +122,13 @@ struct err *etl_spool_read(void *spool, uint64_t offset, void *p, size_t n)
         return flow_spool_read(spool, offset, p, n);
 }
 
-static void note_error(struct etls *t, struct str name, const char *job, const struct etl_input *in, const struct err *e)
+static void note_error(const struct transformer *t, const char *job, const struct etl_input *in,
+                       const struct err *e)
 {
         AUTO_BUF struct buf object = BUF_INIT;
         char bucket[192];
         buf_printf(&object, "%s/" STR_FMT, bck_text(in->bck, bucket), STR_ARG(in->object));
-        etl__error_add(t, name, job, buf_str(&object), e);
+        etl__error_add(t->all, t->spec.name, t->owner, job, buf_str(&object), e);
 }
 
 static struct err *one_stage(struct etls *t, struct str name, struct str args, const struct etl_input *in, const char *job,
@@ -152,8 +154,8 @@ static struct err *one_stage(struct etls *t, struct str name, struct str args, c
                 err_free(e);
                 e = err_new(ERR_NOT_FOUND, "ETL \"" STR_FMT "\" has dropped \"" STR_FMT "\"", STR_ARG(name), STR_ARG(in->object));
         } else if (e != NULL) {
-                if (e->code != ERR_CANCELLED)
-                        note_error(t, name, job, in, e);
+                if (e->code != ERR_CANCELLED && etl__serves(one->owner, in->user))
+                        note_error(one, job, in, e);
         } else {
                 atomic_fetch_add(&one->objects, job[0] == '\0');
                 atomic_fetch_add(&one->in_bytes, job[0] == '\0' ? in->size : 0);

@@ -36,6 +36,7 @@ struct etl_pace {
 struct etl_input {
         const struct bck *bck;
         struct str object; /* its name, which transformers are told */
+        struct str user;   /* who wants the result; empty: only ETLs without an owner accept it */
         uint64_t size;
         struct stamp stamp; /* of the object's write, if this is all of it; else 0 */
         const struct encryption *encryption; /* of the object, and so of results that are stored; may be null */
@@ -49,6 +50,9 @@ struct etl_input {
 struct err *etl_spool_read(void *spool, uint64_t offset, void *p, size_t n);
 /* The input for an open object. It borrows all arguments, and fills `encryption`. */
 struct etl_input etl_input_of(const struct bucket *b, struct str name, struct flow_object *o, struct encryption *encryption);
+/* FORBIDDEN if one of these ETLs has another owner than `user`. It refuses a request as a whole; each input is checked
+ * again, because a name can pass to another owner meanwhile. */
+MUST_CHECK struct err *etl_permit(struct etls *t, struct str names, struct str user);
 /* Passes an input through ETLs, in order: names, separated by commas. args: a text for the first. *ret is the whole
  * result, ready to be read; the caller's. job: whose errors are noted, "" for a client's own read. JOB_NOT_FOUND: no
  * such ETL runs; INVALID: it failed; NOT_FOUND: it has dropped the object; OVERLOAD: no worker was free for a client. */
@@ -64,7 +68,7 @@ struct etl_object {
 #define ETL_AT_ONCE 32u
 /* How many small objects are best given at once: 1 to ETL_AT_ONCE. */
 unsigned etl_at_once(struct etls *t, struct str names);
-/* The same as etl_transform() for up to ETL_AT_ONCE, of clients' reads. */
+/* The same as etl_transform() for up to ETL_AT_ONCE, of one client's read. */
 void etl_transform_some(struct etls *t, struct str names, struct str args, struct etl_object *list, unsigned n);
 /* Adds to `identity` what these ETLs compute with these arguments, and counts their workers here. JOB_NOT_FOUND;
  * INVALID: the arguments would have no effect. */
@@ -80,6 +84,7 @@ uint64_t etl_digest_number(struct digest *d);
 struct etl_record {
         struct str name, job; /* job: the id of the newest one that runs it */
         struct str message;   /* as the client has sent it */
+        struct str owner;     /* the user who defined it; empty: an administrator did */
         bool stopped;         /* on purpose */
         int64_t results_id;   /* of the bucket that caches its results; 0: none, or an earlier release started it */
 };
@@ -89,6 +94,8 @@ MUST_CHECK struct err *etl_check(struct etls *t, struct etl_record *r, struct ar
 /* Texts in the arena. JOB_NOT_FOUND: "etl job N does not exist". */
 MUST_CHECK struct err *etl_record_get(struct etls *t, struct str name, struct arena *a, struct etl_record *ret);
 MUST_CHECK struct err *etl_record_put(struct etls *t, const struct etl_record *r);
+/* As etl_record_put(), unless an ETL has this name: EXISTS. */
+MUST_CHECK struct err *etl_record_add(struct etls *t, const struct etl_record *r);
 MUST_CHECK struct err *etl_record_remove(struct etls *t, struct str name);
 MUST_CHECK struct err *etl_record_list(struct etls *t, struct arena *a, struct etl_record **ret, unsigned *ret_n);
 

@@ -28,6 +28,7 @@
 #define QUICK_NS (20 * NS_PER_MS) /* with all that a busy machine adds */
 #define REST_NS (10 * NS_PER_SEC)
 #define QUICK_ROW 8u
+#define STOP_NS (2 * NS_PER_SEC)
 #define LOOK_NS (20 * NS_PER_MS)
 
 /* ---- the processes ---- */
@@ -97,24 +98,32 @@ struct patience {
         void *arg;
 };
 
-static struct err *await_greeting(struct transformer *t, struct caller *c, const struct patience *p)
+static struct err *await_input(struct transformer *t, int fd, const struct patience *p)
 {
-        char greeting[1 + sizeof(c->port)];
         for (;;) {
-                struct err *e = sock_wait(c->run.out, POLLIN, MIN(p->deadline_ns, clock_mono_ns() + LOOK_NS));
-                if (e == NULL)
-                        break;
-                if (e->code != ERR_TIMEOUT || clock_mono_ns() >= p->deadline_ns)
+                struct err *e =
+                        sock_wait(fd, POLLIN, MIN(p->deadline_ns, clock_mono_ns() + LOOK_NS));
+                if (err_code(e) != ERR_TIMEOUT || clock_mono_ns() >= p->deadline_ns)
                         return e;
                 err_free(e);
                 if (p->go_on != NULL && !p->go_on(p->arg))
                         return err_static(ERR_CANCELLED);
                 (void)etl__log_read(t); /* nobody else does during the first start */
         }
+}
+
+static struct err *await_greeting(struct transformer *t, struct caller *c, const struct patience *p)
+{
+        char greeting[1 + sizeof(c->port)];
+        TRY(await_input(t, c->run.out, p));
         ssize_t n = read(c->run.out, greeting, sizeof(greeting));
         if (n == sizeof(greeting) && greeting[0] == 'h' && t->spec.is_class)
                 memcpy(&c->port, greeting + 1, sizeof(c->port));
-        return n > 0 ? NULL : how_it_ended(t, c, NULL);
+        if (n > 0)
+                return NULL;
+        /* The reason comes with the worker's exit, which can be long after it has closed its output. */
+        TRY(await_input(t, c->run.leash, p));
+        return how_it_ended(t, c, NULL);
 }
 
 static struct err *load(struct transformer *t, struct caller *c, const struct patience *p)
@@ -319,6 +328,21 @@ struct caller *etl__caller_apart(struct transformer *t)
         return NULL;
 }
 
+/* A job that is stopped does not wait for a slow object. It waits a moment, because a new worker may be slow to start. */
+static struct err *await_answer(const struct caller *c, const struct etl_input *in,
+                                int64_t deadline_ns)
+{
+        for (;;) {
+                struct err *e =
+                        sock_wait(c->run.out, POLLIN, MIN(deadline_ns, clock_mono_ns() + STOP_NS));
+                if (err_code(e) != ERR_TIMEOUT || clock_mono_ns() >= deadline_ns)
+                        return e;
+                err_free(e);
+                if (etl__is_cancelled(in))
+                        return err_static(ERR_CANCELLED);
+        }
+}
+
 /* CLOSED: the worker has exited. *ret_well: it can take another object. */
 static struct err *by_pipes(struct transformer *t, struct caller *c, struct etl_attempt *a, bool *ret_well)
 {
@@ -326,6 +350,8 @@ static struct err *by_pipes(struct transformer *t, struct caller *c, struct etl_
         uint64_t size = 0;
         bool refused = false;
         struct err *e = ask(c, a->args, a->in, deadline);
+        if (e == NULL && a->in->pace != NULL)
+                e = await_answer(c, a->in, deadline);
         if (e == NULL)
                 e = take_answer(t, c, a, deadline, &size, &refused);
         if (!refused)

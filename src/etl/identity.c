@@ -12,6 +12,8 @@
 #define PIECE ((size_t)64 * 1024)
 #define READ_MAX ((off_t)64 << 20) /* a larger file counts with its size and these first bytes */
 #define PAYLOAD "ETL_CLASS_PAYLOAD="
+#define IMAGE_REVISION                                                                             \
+        "2" /* raise it when the results of @image change, so that jobs replace them */
 
 void etl__digest_text(struct digest *d, struct str s)
 {
@@ -78,6 +80,8 @@ struct digest etl__identity_of(const struct etl_spec *s)
         digest_init(&d, DIGEST_SHA256);
         etl__digest_text(&d, s->pod);
         etl__digest_text(&d, words);
+        if (s->ready != NULL && s->ready->script == NULL)
+                etl__digest_text(&d, STR(IMAGE_REVISION));
         while (words.n > 0) {
                 struct str word = str_cut(&words, '\0');
                 if (str_starts(word, STR("/")))

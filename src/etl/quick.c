@@ -182,7 +182,8 @@ bool etl_quick_ask(struct etl_quick *q, struct loop *loop, struct etl_quick_obje
                 look_for_one(q, loop, o->etl);
                 l = find(q, o->etl);
         }
-        if (l == NULL || atomic_load(&l->t->over) || l->nwaiting == WAITING_MAX)
+        if (l == NULL || atomic_load(&l->t->over) || l->nwaiting == WAITING_MAX ||
+            !etl__serves(l->t->owner, o->user))
                 return false;
         if (l->nsent > 0) {
                 list_append(&l->waiting, &o->link);

@@ -15,7 +15,7 @@ struct etl_quick;
 /* A small object that is to be transformed. All is borrowed until done(). */
 struct etl_quick_object {
         struct list link; /* etl's */
-        struct str etl, args;
+        struct str etl, args, user;
         const struct bck *bck;
         struct str object, data;
         /* On the loop, once, never before etl_quick_ask() has returned. result: valid until this returns; null: a worker must do it. */

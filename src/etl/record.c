@@ -15,6 +15,7 @@ static struct err *read_record(struct arena *a, struct str key, struct str body,
         static const struct json_field fields[] = {
                 JSON_FIELD(struct etl_record, "job", JSON_F_STR, job),
                 JSON_FIELD(struct etl_record, "message", JSON_F_STR, message),
+                JSON_FIELD(struct etl_record, "owner", JSON_F_STR, owner),
                 JSON_FIELD(struct etl_record, "stopped", JSON_F_BOOL, stopped),
                 JSON_FIELD(struct etl_record, "results_id", JSON_F_INT, results_id),
         };
@@ -25,8 +26,11 @@ static struct err *read_record(struct arena *a, struct str key, struct str body,
         r.name = str_arena(a, r.name);
         r.job = str_arena(a, r.job);
         r.message = str_arena(a, r.message);
+        r.owner = str_arena(a, r.owner);
         *ret = r;
-        return r.name.p != NULL && r.job.p != NULL && r.message.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        return r.name.p != NULL && r.job.p != NULL && r.message.p != NULL && r.owner.p != NULL
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
 }
 
 struct listing {
@@ -67,7 +71,7 @@ struct err *etl_record_get(struct etls *t, struct str name, struct arena *a, str
         return NULL;
 }
 
-struct err *etl_record_put(struct etls *t, const struct etl_record *r)
+static struct err *write_record(struct etls *t, const struct etl_record *r, bool is_new)
 {
         AUTO_ARENA struct arena a;
         AUTO_BUF struct buf b = BUF_INIT;
@@ -80,11 +84,29 @@ struct err *etl_record_put(struct etls *t, const struct etl_record *r)
         jw_str(&w, "job", r->job);
         jw_bool(&w, "stopped", r->stopped);
         jw_str(&w, "message", r->message);
+        if (r->owner.n > 0)
+                jw_str(&w, "owner", r->owner);
         if (r->results_id != 0)
                 jw_int(&w, "results_id", r->results_id);
         jw_object_end(&w);
         TRY(buf_err(&b));
+        if (is_new)
+                return cluster_doc_replace(t->node->cluster, key, STR_NONE, buf_str(&b));
         return cluster_doc_put(t->node->cluster, key, buf_str(&b));
+}
+
+struct err *etl_record_put(struct etls *t, const struct etl_record *r)
+{
+        return write_record(t, r, false);
+}
+
+struct err *etl_record_add(struct etls *t, const struct etl_record *r)
+{
+        struct err *e = write_record(t, r, true);
+        if (err_code(e) != ERR_CONFLICT)
+                return e;
+        return err_first(
+                err_new(ERR_EXISTS, "etl job \"" STR_FMT "\" already exists", STR_ARG(r->name)), e);
 }
 
 struct err *etl_record_remove(struct etls *t, struct str name)

@@ -65,28 +65,41 @@ static uint64_t version_of(const struct obj_meta *m)
         return etl_digest_number(&d);
 }
 
-struct etl_origin etl_origin_of(const struct bucket *b, struct str name,
-                                const struct obj_meta *source, uint64_t transformer)
+uint64_t etl_source_digest(const struct bucket *b, struct str name)
 {
         struct digest d;
         char uname[192];
         digest_init(&d, DIGEST_SHA256);
         etl__digest_text(&d, str_of(bck_uname(&b->bck, uname)));
         etl__digest_text(&d, name);
-        return (struct etl_origin){ etl_digest_number(&d), version_of(source), transformer, false };
+        return etl_digest_number(&d);
+}
+
+struct etl_origin etl_origin_of(const struct bucket *b, struct str name,
+                                const struct obj_meta *source, uint64_t transformer)
+{
+        return (struct etl_origin){ .source = etl_source_digest(b, name),
+                                    .version = version_of(source),
+                                    .transformer = transformer };
 }
 
 bool etl_origin_read(const struct obj_meta *result, struct etl_origin *ret)
 {
         struct str text = store_custom_get(result->custom, STR(ETL_ORIGIN));
-        struct etl_origin o;
+        struct etl_origin o = { .etl = 0 };
         if (text.n == 0)
                 text = store_custom_get(result->custom, STR(ETL_ORIGIN_S3));
         if (!str_hex64(str_cut(&text, '-'), &o.source) ||
             !str_hex64(str_cut(&text, '-'), &o.version) ||
             !str_hex64(str_cut(&text, '-'), &o.transformer))
                 return false;
-        o.partial = text.n > 0;
+        o.partial = str_starts(text, STR("partial"));
+        if (o.partial)
+                (void)str_cut(&text, '-');
+        if (text.n > 0 &&
+            (!str_hex64(str_cut(&text, '-'), &o.etl) || !str_u64(str_cut(&text, '.'), &o.cut) ||
+             !str_copy(o.extension, sizeof(o.extension), text)))
+                return false;
         *ret = o;
         return true;
 }
@@ -138,11 +151,15 @@ struct err *etl_result_store(struct node *n, const struct etl_result *r, const s
 {
         AUTO_BUF struct buf inherited = BUF_INIT, own = BUF_INIT, all = BUF_INIT;
         const char *type;
-        char origin[64];
+        char origin[160];
         TRY(type_of(r, name, &type));
-        snprintf(origin, sizeof(origin), "%016" PRIx64 "-%016" PRIx64 "-%016" PRIx64 "%s",
-                 r->origin.source, r->origin.version, r->origin.transformer,
-                 r->origin.partial ? "-partial" : "");
+        size_t length = (size_t)snprintf(origin, sizeof(origin),
+                                         "%016" PRIx64 "-%016" PRIx64 "-%016" PRIx64 "%s",
+                                         r->origin.source, r->origin.version, r->origin.transformer,
+                                         r->origin.partial ? "-partial" : "");
+        if (r->origin.etl != 0)
+                snprintf(origin + length, sizeof(origin) - length, "-%016" PRIx64 "-%" PRIu64 ".%s",
+                         r->origin.etl, r->origin.cut, r->origin.extension);
         if (type != NULL) {
                 buf_add_lstr(&own, STR("content-type"));
                 buf_add_lstr(&own, str_of(type));

@@ -12,7 +12,13 @@ struct etl_origin {
         uint64_t version;     /* its data and metadata */
         uint64_t transformer; /* the ETLs and their arguments; 0: not known */
         bool partial;         /* a shard that lacks samples which failed */
+        uint64_t etl;         /* the names of the ETLs; 0: not known */
+        /* With `etl`: the extension that the source has in place of the last `cut` bytes of the result's name. */
+        uint64_t cut;
+        char extension[32];
 };
+/* The member `source` of the origins of this object's results. */
+uint64_t etl_source_digest(const struct bucket *b, struct str name);
 /* The origin of a result that is made of this object now. */
 struct etl_origin etl_origin_of(const struct bucket *b, struct str name,
                                 const struct obj_meta *source, uint64_t transformer);

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "cluster/control.h"
 #include "etl/transformer.h"
+#include "net/http_duplex.h"
 #include "os/clock.h"
 #include "os/random.h"
 #include "os/sock.h"
@@ -70,6 +71,7 @@ static struct err *begin_pod(struct transformer *t, const struct etl_rules *rule
                                      .url = s->target->addr[CLUSTER_NET_PUBLIC].url, .pod = t->spec.pod, .port = t->spec.port };
         struct http_client_options client = { .max_idle = 64, .interrupted = is_over, .interrupted_arg = t };
         TRY(http_client_new(&client, &t->client));
+        http_client_set_duplex(t->client);
         return etl__pod_new(&o, &t->pod);
 }
 
@@ -95,6 +97,10 @@ static struct err *begin(struct transformer *t, struct life *l)
         if (l->rules == NULL)
                 TRY(etl__rules_now(t->all, &l->rules));
         TRY(etl__spec_read(l->rules, r->message, url, &t->arena, &t->spec));
+        TRY(etl__spec_check_owner(&t->spec, r->owner));
+        t->owner = str_arena(&t->arena, r->owner);
+        if (t->owner.n != r->owner.n)
+                return err_static(ERR_NO_MEMORY);
         t->largest = l->rules->largest;
         t->identity = etl__identity_of(&t->spec);
         atomic_store(&t->workers, t->spec.workers);
@@ -106,6 +112,7 @@ static struct err *begin(struct transformer *t, struct life *l)
         if (t->spec.start.network && etl__is_server(t))
                 TRY(check_port(t));
         TRY(http_client_new(&o, &t->client));
+        http_client_set_duplex(t->client);
         return etl__launch(t->all->launcher, &t->spec.start, &t->warden);
 }
 
@@ -131,7 +138,7 @@ static struct err *has_exited(struct transformer *t, struct life *l, const char 
                    str_find_str(etl__transformer_words(t, &t->arena, LAST_WORDS), STR(ETL_STOPPED_INSIDE)) < 0;
         if (!l->again)
                 return e;
-        etl__error_add(t->all, t->spec.name, "", STR(""), e);
+        etl__error_add(t->all, t->spec.name, t->owner, "", STR(""), e);
         log_info("ETL \"" STR_FMT "\" %s, and is started again", STR_ARG(t->spec.name), how);
         err_free(e);
         return NULL;
@@ -279,7 +286,8 @@ static struct err *run_once(struct life *l)
                 e = NULL;
         }
         if (e != NULL)
-                etl__error_add(all, r->name, t->job, STR(""), e); /* for who waits for its start */
+                etl__error_add(all, r->name, r->owner, t->job, STR(""),
+                               e); /* for who waits for its start */
         log_info("ETL \"" STR_FMT "\" %s", STR_ARG(r->name), e != NULL ? "has failed" : "has exited");
         etl__transformer_unref(t);
         return e;

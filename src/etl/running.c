@@ -52,3 +52,38 @@ struct err *etl__transformer_get(struct etls *t, struct str name, const struct e
                 clock_sleep_ns(50 * NS_PER_MS);
         }
 }
+
+struct err *etl__permit_one(struct str name, struct str owner, struct str user)
+{
+        if (etl__serves(owner, user))
+                return NULL;
+        return err_new(ERR_FORBIDDEN,
+                       "ETL \"" STR_FMT
+                       "\" belongs to another user, and only its owner can apply it",
+                       STR_ARG(name));
+}
+
+/* The transformer spares each read the parsing of the record. */
+static struct err *permit(struct etls *t, struct str name, struct str user)
+{
+        AUTO_ARENA struct arena a;
+        struct etl_record r;
+        arena_init(&a, 1024, 0);
+        struct transformer *one = etl__transformer_find(t, name);
+        bool serves = one != NULL && etl__serves(one->owner, user);
+        etl__transformer_unref(one);
+        if (serves)
+                return NULL;
+        AUTO_ERR struct err *e = etl_record_get(t, name, &a, &r); /* its first use reports this */
+        return e == NULL ? etl__permit_one(name, r.owner, user) : NULL;
+}
+
+struct err *etl_permit(struct etls *t, struct str names, struct str user)
+{
+        while (names.n > 0) {
+                struct str name = str_cut(&names, ',');
+                if (name.n > 0)
+                        TRY(permit(t, name, user));
+        }
+        return NULL;
+}

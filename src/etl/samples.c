@@ -131,6 +131,7 @@ static struct err *transform(struct pass *p, struct sample *s, struct str member
 {
         struct flow_spool *result;
         struct etl_input in = { .bck = p->shard->bck,
+                                .user = p->shard->user,
                                 .size = *size,
                                 .encryption = p->shard->encryption,
                                 .read = etl_spool_read,

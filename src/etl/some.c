@@ -86,7 +86,7 @@ static void by_tray(struct transformer *t, struct str args, struct etl_object *l
 void etl_transform_some(struct etls *t, struct str names, struct str args, struct etl_object *list, unsigned n)
 {
         struct transformer *one = n > 1 && str_find(args, '\0') < 0 ? quick_one(t, names) : NULL;
-        if (one != NULL)
+        if (one != NULL && etl__serves(one->owner, list[0].in.user))
                 by_tray(one, args, list, n);
         etl__transformer_unref(one);
         for (unsigned i = 0; i < n; i++)

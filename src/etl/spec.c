@@ -439,3 +439,16 @@ struct err *etl__spec_read(const struct etl_rules *rules, struct str message, st
         *ret = s;
         return NULL;
 }
+
+struct err *etl__spec_check_owner(const struct etl_spec *s, struct str owner)
+{
+        if (owner.n > 0 && s->pod.n > 0)
+                return err_new(
+                        ERR_FORBIDDEN,
+                        "only administrators can define an ETL that runs as a Kubernetes pod");
+        if (owner.n > 0 && s->results.n > 0)
+                return err_new(ERR_FORBIDDEN,
+                               "only administrators can define an ETL that caches its results, "
+                               "because the cache holds the data of all its users");
+        return NULL;
+}

@@ -35,5 +35,7 @@ struct etl_spec {
  * the operator does not let it run. */
 MUST_CHECK struct err *etl__spec_read(const struct etl_rules *rules, struct str message, struct str url, struct arena *a,
                                       struct etl_spec *ret);
+/* FORBIDDEN if the ETL has an owner, and uses what the --etl file does not confine. */
+MUST_CHECK struct err *etl__spec_check_owner(const struct etl_spec *s, struct str owner);
 
 #endif

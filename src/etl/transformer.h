@@ -41,6 +41,7 @@ struct transformer {
         struct arena arena;
         struct etl_spec spec;
         char job[40];
+        struct str owner; /* see etl_record */
         int64_t begun_ns; /* clock_mono */
         char secret[17];
         struct digest source; /* of what makes its results: kept.c */
@@ -76,6 +77,13 @@ MUST_CHECK struct err *etl__rules_now(struct etls *t, struct etl_rules **ret);
 MUST_CHECK struct err *etl__transformer_get(struct etls *t, struct str name, const struct etl_pace *pace, struct transformer **ret);
 /* The same without waiting; null: none runs here. */
 struct transformer *etl__transformer_find(struct etls *t, struct str name);
+/* An ETL's owner controls its code and reads its log, so it gets no data of other users, or of administrators. */
+static inline bool etl__serves(struct str owner, struct str user)
+{
+        return owner.n == 0 || str_eq(owner, user);
+}
+/* FORBIDDEN unless etl__serves(). */
+MUST_CHECK struct err *etl__permit_one(struct str name, struct str owner, struct str user);
 /* One reference less. Null is fine. */
 void etl__transformer_unref(struct transformer *t);
 /* Where its port is. */
@@ -180,7 +188,8 @@ void etl__pull_accept(struct transformer *t);
 /* ---- errors of objects (errors.c) ---- */
 
 /* object: as clients write it. */
-void etl__error_add(struct etls *t, struct str etl, const char *job, struct str object, const struct err *e);
+void etl__error_add(struct etls *t, struct str etl, struct str owner, const char *job,
+                    struct str object, const struct err *e);
 /* Writes those of a job as an array. */
 void etl__errors_write(struct etls *t, struct str etl, const char *job, struct json_w *w, const char *key);
 /* Forgets those of an ETL; empty: all. */

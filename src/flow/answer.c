@@ -23,6 +23,7 @@
 #include "flow/own/limits.h"
 #include "flow/own/pins.h"
 #include "flow/protocol/table.h"
+#include "flow/read/stream.h"
 #include "flow/replica/shared.h"
 #include "flow/single/settle.h"
 #include "flow/shard/cache.h"
@@ -107,7 +108,7 @@ static struct err *do_head(struct rpc_req *rq)
         return reply_parcel(rq, &p);
 }
 
-/* See object/current.h. For validation and eviction this is a read like any other. */
+/* See read/version.h. For validation and eviction this is a read like any other. */
 static struct err *do_current(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
@@ -117,7 +118,10 @@ static struct err *do_current(struct rpc_req *rq)
         TRY(read_about(rq, &q, &s, &b));
         if (bucket_validates_reads(&b->props))
                 TRY(flow_refresh(rq->ctx, b, q.name));
-        TRY(flow_open(rq->ctx, b, q.name, FLOW_OPEN(.stored = true, .cached = true, .unaliased = true, .holder = true), rq->http->arena, &o));
+        TRY(flow_open(rq->ctx, b, q.name,
+                      FLOW_OPEN(.stored = true, .cached = true, .unaliased = true,
+                                .place = FLOW_AT_HOLDER),
+                      rq->http->arena, &o));
         if (o.content != NULL) {
                 content_touch(o.content);
                 flow__pins_retain(rq->ctx, o.content);
@@ -137,32 +141,11 @@ static struct err *do_fetch(struct rpc_req *rq)
         return rpc_reply_bytes(rq, STR(""));
 }
 
-static struct err *open_stamp(struct node *n, const struct obj_key *key, struct stamp stamp, struct content **ret)
-{
-        struct err *e = flow__open_stamp(n->store, key, stamp, ret);
-        if (err_code(e) != ERR_CONFLICT || (*ret = flow__pins_retained(n, stamp)) == NULL)
-                return e;
-        err_free(e);
-        return NULL;
-}
-
 static struct err *do_object(struct rpc_req *rq)
 {
-        struct node *n = rq->ctx;
         struct question q;
-        uint64_t hlc, node, offset;
-        struct content *c;
         TRY(read_question(rq, &q));
-        TRY(rpc_query_u64(rq, "hlc", 0, &hlc));
-        TRY(rpc_query_u64(rq, "node", 0, &node));
-        TRY(rpc_query_u64(rq, "offset", 0, &offset));
-        TRY(open_stamp(n, &(struct obj_key){ q.bid, q.name }, (struct stamp){ hlc, (uint32_t)node }, &c));
-        if (rpc_query(rq, "retain").n > 0)
-                flow__pins_retain(n, c);
-        struct err *e = flow__send_content(rq, c, offset);
-        if (e != NULL)
-                content_unref(c);
-        return e;
+        return flow__stream_serve(rq, &(struct obj_key){ q.bid, q.name });
 }
 
 /* ---- copies ---- */
@@ -554,7 +537,7 @@ static struct err *do_write(struct rpc_req *rq)
         return flow__again_if_unstored(e);
 }
 
-/* object/probes.h, replica/choice.h */
+/* read/probes.h, replica/choice.h */
 static struct err *do_probe(struct rpc_req *rq)
 {
         char load[16];

@@ -27,9 +27,10 @@ struct err *flow_census(struct node *n, const struct snapshot *s, const struct b
         }
         if (e == NULL)
                 return buf_err(&ret->names);
-        uint64_t examined = 0;
+        uint64_t counted = 0;
         for (unsigned i = 0; i < CENSUS_CLASSES; i++)
-                examined += ret->objects[i];
+                counted += ret->objects[i];
+        uint64_t examined = ret->covered > 0 ? ret->covered : counted;
         ret->objects[CENSUS_UNCHECKED] = held.objects - MIN(held.objects, examined);
         return e == err_static(ERR_TIMEOUT) ? NULL : e;
 }

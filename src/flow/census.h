@@ -21,9 +21,13 @@ enum census_class {
 struct census_options {
         const char *without; /* counts as if the targets with these IDs, separated by commas, were lost too; null: none */
         int64_t deadline_ns; /* clock_mono */
+        /* The name at which the count begins; it continues at the first name. If the time runs out, this becomes the next
+         * name that was not examined, and otherwise empty. */
+        struct buf *position;
 };
 struct census {
         uint64_t objects[CENSUS_CLASSES];
+        uint64_t covered; /* of the objects of store_held(), those that a scan has reached */
         bool estimated;   /* the unavailable objects were on a disk that is down, and were extrapolated from the others */
         struct buf names; /* of the first CENSUS_NAMES_MAX unavailable objects whose names are known, each followed by NUL */
         unsigned name_count;

@@ -25,7 +25,7 @@ struct s3_sealer;
 struct node {
         struct cluster *cluster;
         struct store *store;    /* null: this process is no target; operations on objects are NOT_OWNER then */
-        struct host_cache *host; /* flow/host/cache.h: takes the place of the store's cache; null in a target */
+        struct host_cache *host; /* host/cache.h: for data that other nodes store */
         const char *scratch_dir; /* for temporary files of a node without a store; null: none */
         struct backends *backends; /* clouds; null: none */
         struct pool *pool;      /* for objects on their way here from clouds; null: whoever asks for one does all himself */
@@ -40,22 +40,29 @@ struct node {
         struct flow_work *work; /* flow/own/owner.h; null until flow_start(): fine for a cluster of one */
 };
 
+/* Where an object may be opened. At the last three, NOT_OWNER means: send the request to the owner. */
+enum flow_place {
+        FLOW_AT_OWNER,
+        FLOW_AT_HOLDER, /* also at another holder, if that can answer alone (replica/alone.h) */
+        FLOW_ALONE,     /* only in that way, also at the owner */
+        FLOW_NEARBY, /* at another node, if that saves a transfer: it has a copy, reads the slices, or caches it */
+        FLOW_HOT, /* at another node in any case, which caches what it does not store */
+};
+
 struct flow_fetch_options;
 struct flow_open_options {
+        enum flow_place place;
         bool stored;   /* the bytes as they are stored, also if they are encrypted (CUSTOM_SEALED) */
         bool anywhere; /* also at a node that is not the owner */
         bool download; /* for a client: slices that are read often go through the memory cache */
-        bool holder;   /* also at another holder, if that can answer alone (replica/alone.h) */
-        bool alone;    /* only in that way, also at the owner; NOT_OWNER otherwise */
-        /* These two are for a node that is not the owner, and include `holder`. NOT_OWNER: send the request to the owner. */
-        bool nearby; /* if that saves a transfer: it has a copy of a large object, can read its slices, or caches it */
-        bool hot;    /* in any case, and it caches what it does not store */
-        const struct obj_meta *current; /* with either: the version that the owner has just named; no arena is needed then */
+        /* With FLOW_NEARBY or FLOW_HOT: the version that a holder has just named. No arena is needed then. */
+        const struct obj_meta *current;
+        uint64_t current_data_id; /* see flow_data_id() */
         /* In a cloud bucket: */
         bool range_only; /* a partial read caches nothing, unless checksum.validate_cold_get requires the whole object */
         bool latest;    /* the cloud's current object, even if the bucket disables cold reads */
         bool cached;    /* NOT_FOUND unless it is cached */
-        bool unaliased; /* the name is a stored one (own/alias.h); `hot` then adds to `anywhere` */
+        bool unaliased; /* the name is a stored one (own/alias.h); FLOW_HOT then adds to `anywhere` */
         /* If set, a large object is read while it arrives, and has the cloud's checksum. Its last bytes come after the
          * copy is verified. With `partial`, flow_object_select() must precede the first read. */
         const struct flow_fetch_options *arriving;
@@ -207,12 +214,6 @@ void flow_part_abort(struct flow_part *p);
 /* Parts so far, ascending, with the sizes of their plaintext; in the arena. */
 MUST_CHECK struct err *flow_upload_parts(struct node *n, const struct bucket *b, struct str name, struct str id, struct arena *a, struct upload_part **ret,
                                          unsigned *ret_n);
-/* The uploads to a bucket that this target is responsible for, in no order. NOT_OWNER: this is no target. */
-MUST_CHECK struct err *flow_uploads(struct node *n, const struct bucket *b, struct arena *a, struct upload_info **ret, unsigned *ret_n);
-/* Those of them that are not replicated. */
-MUST_CHECK struct err *flow_uploads_local(struct node *n, const struct bucket *b, struct arena *a, struct upload_info **ret, unsigned *ret_n);
-/* The replicated uploads of all targets, at any node. Errors as flow_list(). */
-MUST_CHECK struct err *flow_uploads_replicated(struct node *n, const struct bucket *b, struct arena *a, struct upload_info **ret, unsigned *ret_n);
 /* Whether new uploads to this bucket are replicated. */
 bool flow_uploads_are_replicated(const struct snapshot *s, const struct bucket *b);
 /* The packed pairs that it was started with; in the arena. Any target can read those of a replicated upload. */

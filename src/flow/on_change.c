@@ -12,7 +12,9 @@
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
 #include "flow/object/chunks.h"
-#include "flow/object/heat.h"
+#include "flow/object/held_body.h"
+#include "flow/read/cached.h"
+#include "flow/read/heat.h"
 #include "flow/own/kept_index.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/object/write_ids.h"
@@ -24,6 +26,7 @@
 #include "flow/own/pins.h"
 #include "flow/own/tombstones.h"
 #include "flow/protocol/table.h"
+#include "flow/replica/baseline.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/choice.h"
 #include "flow/replica/confirmed.h"
@@ -40,6 +43,7 @@
 #include "store/atime.h"
 #include "store/faults.h"
 #include "store/bucket_names.h"
+#include "store/purge.h"
 
 #define SETTLED_DELAY_NS (30 * NS_PER_SEC)
 #define PURGE_AGAIN_NS (60 * NS_PER_SEC) /* after one that failed */
@@ -103,9 +107,12 @@ static struct err *purge(struct node *n, uint64_t hlc)
 static struct err *purge_names(struct node *n, struct purge_schedule *s, int64_t settled_ns)
 {
         int64_t began = clock_mono_ns();
+        struct purge_figures figures = store_purge_figures(n->store);
         struct purge_facts f = { .now_ns = cluster_time_ns(n->cluster),
                                  .tombstones = store_name_tombstones(n->store),
-                                 .held_since = n->work->held_since };
+                                 .held_since = n->work->held_since,
+                                 .pending = figures.pending,
+                                 .records = figures.records };
         f.last_stamp = store_clock_now(n->store);
         uint64_t before = flow__purge_due(s, &f), removed;
         if (before == 0 || began - SETTLED_DELAY_NS < settled_ns)
@@ -197,9 +204,11 @@ static struct err *expire(void *arg)
                 memcpy(&id, codings.p + at, sizeof(id));
                 e = err_first(e, store_slices_drop(n->store, id));
         }
+        flow__baseline_renew(n);
         flow__list_cursors_expire(w->cursors, clock_mono_ns());
         flow__staged_expire(n, clock_mono_ns());
         flow__write_ids_expire(n, clock_mono_ns());
+        buffers_trim(flow_held_buffers());
         return e;
 }
 
@@ -225,17 +234,28 @@ static struct err *purge_tombstones(void *arg)
         return n->store != NULL ? purge_names(n, &w->upkeep->names, settled_since(n)) : TASK_SKIPPED;
 }
 
+/* The soak test shortens it. A tombstone must still outlive the updates that it rejects. */
+static int64_t tombstone_age_ns(void)
+{
+        const char *text = getenv("ORLOP_TEST_TOMBSTONE_AGE");
+        int64_t ns;
+        return text != NULL && str_duration(str_of(text), &ns) ? MAX(ns, SETTLED_DELAY_NS)
+                                                               : TOMBSTONE_AGE_NS;
+}
+
 static struct err *start_tasks(struct node *n)
 {
         struct flow_upkeep *u = n->work->upkeep = calloc(1, sizeof(*u));
         if (u == NULL)
                 return err_static(ERR_NO_MEMORY);
         u->sweep.quiet = true;
+        u->names.age_ns = tombstone_age_ns();
         TRY(flow__protocols_start(n));
         TRY(flow__upload_sweep_start(n));
         TRY(flow__heat_start(n));
         TRY(task_start(&u->expiry, "expiry", TEND_EVERY_NS, expire, n));
-        TRY(task_start(&u->tombstones, "tombstones", TEND_EVERY_NS, purge_tombstones, n));
+        TRY(task_start(&u->tombstones, "tombstones", MIN(TEND_EVERY_NS, u->names.age_ns / 10),
+                       purge_tombstones, n));
         TRY(task_start(&u->repair, "copy-repair", TEND_EVERY_NS, repair_copies, n));
         TRY(task_start(&u->lost_chunks, "lost-chunks", LOST_CHUNKS_EVERY_NS, free_lost_chunks, n));
         return task_start(&u->sweep, "slice-sweep", TEND_EVERY_NS, sweep_slices, n);
@@ -277,9 +297,11 @@ struct err *flow_start(struct node *n)
         w->write_ids = &flow__write_id_ops;
         n->work = w;
         w->heat = flow__heat_new();
-        w->peers = flow__peers_new();
+        w->peers = host_peers_new();
         w->confirmed = flow__confirmed_new(share_of_memory(1024, UINT64_C(256) << 20));
         struct err *e = w->heat != NULL && w->peers != NULL && w->confirmed != NULL ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
+        if (e == NULL)
+                e = flow__target_cache_start(n);
         if (e == NULL)
                 e = flow__hub_new(&w->hub);
         if (e == NULL)
@@ -302,6 +324,7 @@ void flow_release_store(struct node *n)
         task_stop(&w->upkeep->lost_chunks);
         task_stop(&w->upkeep->sweep);
         flow__heat_stop(n);
+        flow__target_cache_stop(n);
         flow__upload_sweep_stop(n);
         flow__protocols_stop(n);
         flow__staged_expire(n, INT64_MAX);
@@ -321,6 +344,7 @@ static void end_work(struct node *n, struct flow_work *w)
         flow__layouts_free(n);
         flow__upload_sweep_free(n);
         flow__pins_free(n);
+        flow__target_cache_free(n);
         n->work = NULL;
         flow__shard_cache_fini(&w->shards);
         buf_fini(&w->codings);
@@ -365,6 +389,8 @@ static void follow_tombstones(struct node *n, const struct snapshot *after)
                 w->purge_ns = due;
         }
         task_wake_at(&w->upkeep->tombstones, due);
+        if (after->earlier_count == 0 && after->placement.epoch != w->baseline.epoch)
+                task_wake(&w->upkeep->expiry);
 }
 
 void flow_hold_tombstones(struct node *n, uint64_t since, bool unreplicated)

@@ -14,6 +14,7 @@
 #include "flow/own/owner.h"
 #include "flow/own/pace.h"
 #include "flow/protocol/table.h"
+#include "flow/replica/baseline.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/shared.h"
@@ -519,6 +520,11 @@ static struct err *code_buckets(struct pass *p, flow_go_on_fn *go_on, void *arg)
 {
         struct coding c = { p, go_on, arg };
         AUTO_ROLL_CALL struct roll_call roll = { 0 };
+        if (p->node->work != NULL)
+                TRY(flow__baseline_begin(p->node, p->snap, &roll.baseline));
+        if (roll.baseline != 0)
+                log_info("the rebalance compares only the objects that changed after epoch %lu",
+                         (unsigned long)roll.baseline);
         for (size_t i = 0; i < p->snap->bucket_count; i++) {
                 struct flow_moved sum;
                 const struct bucket *b = snapshot_bucket_at(p->snap, i);
@@ -527,7 +533,9 @@ static struct err *code_buckets(struct pass *p, flow_go_on_fn *go_on, void *arg)
                 p->sum.bytes += sum.bytes;
                 p->sum.left += sum.left;
         }
-        return NULL;
+        if (p->node->work == NULL || p->sum.left > 0)
+                return NULL;
+        return flow__baseline_end(p->node, p->snap, roll.baseline, go_on, arg, &p->sum);
 }
 
 /* What lost disks held of this node's own keys in replicated buckets is here again then. */

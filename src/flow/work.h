@@ -21,7 +21,7 @@ struct confirmed;
 struct flow_aliases;
 struct flow_heat;
 struct flow_hub;
-struct flow_peers;
+struct host_peers;
 struct flow_pins;
 struct flow_predecessor;
 struct flow_protocol;
@@ -46,7 +46,6 @@ struct flow_work {
         uint64_t name_bytes_max; /* replica/name_limit.h */
         struct flow_pace pace;
         atomic_int stream_slots; /* replica/chain.h */
-        atomic_uint streams;     /* object/writer.h */
         _Atomic uint64_t range_bytes; /* in buffers of cloud/read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
         struct task grant_renewal;
@@ -58,8 +57,11 @@ struct flow_work {
                 _Atomic int64_t longest_idle_ns;
         } caches[256]; /* by bucket ID; buckets may share an entry */
         struct shard_cache shards;
-        struct flow_heat *heat;             /* object/heat.h */
-        struct flow_peers *peers;           /* replica/choice.h */
+        struct flow_heat *heat;             /* read/heat.h */
+        struct host_peers *peers;           /* host/choice.h */
+        struct host_cache *target_cache;    /* read/cached.c */
+        bool shares_memory;                 /* with the store */
+        _Atomic int64_t balanced_until_ns;  /* replica/choice.c; clock_mono_coarse */
         struct confirmed *confirmed;        /* replica/confirmed.h */
         struct flow_hub *hub;               /* hub/hub.h */
         const struct flow_aliases *aliases; /* own/alias.h */
@@ -79,13 +81,18 @@ struct flow_work {
         _Atomic int64_t lacked_key_ns;           /* clock_mono of the last failure to unwrap an object's key, or 0 */
         _Atomic uint64_t repair_bid;             /* flow__repair_soon(); 0: none */
         _Atomic uint64_t stuck_bid, stuck_epoch; /* a replicated bucket in which the last pass of that rebalance left objects */
+        struct flow_baseline {
+                _Atomic uint64_t epoch, disks_joined;
+                _Atomic uint64_t void_through; /* no epoch up to this one is a baseline */
+                _Atomic uint64_t passed;       /* the last epoch in which a pass has left nothing */
+        } baseline;                            /* replica/baseline.c */
         /* Operations in progress, spread over many locks by flow__stripe(). */
         struct flow_stripe {
                 struct mutex lock;         /* RANK_FLOW */
                 struct cond ended;         /* a claim, a flight or a question has ended */
                 struct list claims;        /* struct flow_claim of own/claim.h, by key */
                 struct list flights;       /* struct flight of single/settle.c, by key */
-                struct list questions;     /* struct flow_question of object/current.c, by key */
+                struct list questions;     /* struct flow_question of read/version.c, by key */
                 struct list staged;        /* struct staged_put of replica/stage.c, by ticket */
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
                 struct list write_ids;     /* struct open_write of object/write_ids.c, by id */

@@ -45,7 +45,7 @@ struct rate_limit {
         char per_op_max_tokens[64];
         int64_t interval_ns;
         int64_t max_tokens, num_retries, burst_size;
-        bool enabled;
+        bool enabled, on_demand;
 };
 /* How many requests of a kind ("get", "put", "delete") an interval allows: the limit's own number,
  * or that of the kind, "get:100 put:50". Pure. */
@@ -147,6 +147,8 @@ static inline unsigned bucket_width(const struct bucket_props *p)
 {
         return p->data_slices > 0 ? p->data_slices + p->redundancy - 1 : bucket_copies(p);
 }
+/* Sets the redundancy from "D+P". False: the text is not that, or exceeds the limits. */
+bool bucket_slices_parse(struct str text, struct bucket_props *p);
 /* The property `redundancy` as users write it: "3" or "4+2". */
 const char *bucket_redundancy_text(const struct bucket_props *p, char text[static 24]);
 /* Whether the bucket has the erasure coding of earlier releases, and its conversion has not begun. It is unavailable then. */

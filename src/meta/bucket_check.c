@@ -93,6 +93,7 @@ static struct err *check_ec(const struct bucket_props *old, const struct bucket_
                                        "cannot change EC object-size limit (%lld => %lld) while EC is enabled (tip: "
                                        "consider using '--force')",
                                        (long long)old->ec.objsize_limit, (long long)p->ec.objsize_limit);
+                return NULL; /* the targets are counted only when it is enabled */
         }
         int64_t needed =
                 p->ec.objsize_limit == -1 ? p->ec.parity_slices + 1 : p->ec.data_slices + p->ec.parity_slices + 1;

@@ -39,7 +39,8 @@ static const struct prop props[] = {
         OWN("extra.aws.endpoint", STR, PROP_TEXT, extra.aws_endpoint, 0, 0, F_OMIT),
         OWN("extra.aws.profile", STR, PROP_TEXT, extra.aws_profile, 0, 0, F_OMIT),
         OWN("extra.aws.max_pagesize", INT, PROP_I64, extra.aws_max_pagesize, 0, 10000, F_OMIT),
-        OWN("extra.aws.multipart_size", SIZE, PROP_U64, extra.aws_multipart_size, MIB(5), GIB(5), F_OMIT | F_OFF),
+        OWN("extra.aws.multipart_size", SIZE, PROP_U64, extra.aws_multipart_size, MIB(5), GIB(5),
+            F_OMIT | F_OFF),
         OWN("extra.gcp.application_creds", STR, PROP_TEXT, extra.gcp_creds, 0, 0, F_OMIT),
         OWN("extra.oci.region", STR, PROP_TEXT, extra.oci_region, 0, 0, F_OMIT),
         OWN("extra.requester_pays", BOOL, PROP_BOOL, extra.requester_pays, 0, 0, F_OMIT),
@@ -48,6 +49,7 @@ static const struct prop props[] = {
         OWN("extra.custom", STR, PROP_TEXT, extra.custom, 0, 0, F_OMIT),
         RATE(backend, BACKEND),
         INHERITED(PROP_I64, rate_limit.backend.num_retries, RATE_LIMIT_BACKEND_NUM_RETRIES),
+        INHERITED(PROP_BOOL, rate_limit.backend.on_demand, RATE_LIMIT_BACKEND_ON_DEMAND),
         RATE(frontend, FRONTEND),
         INHERITED(PROP_I64, rate_limit.frontend.burst_size, RATE_LIMIT_FRONTEND_BURST_SIZE),
         INHERITED(PROP_TEXT, ec.compression, EC_COMPRESSION),
@@ -65,7 +67,10 @@ static const struct prop props[] = {
         INHERITED(PROP_U64, chunks.flags, CHUNKS_FLAGS),
         OWN("chunks.single_disk", BOOL, PROP_BOOL, chunks.single_disk, 0, 0, F_OMIT),
         /* One copy is how clients switch mirroring off, so the range is wider than the configuration's. */
-        { PROP_I64, AT(mirror.copies), CONFIG_O_MIRROR_COPIES, { "mirror.copies", CONFIG_INT, "2", 1, 32, NULL, F_Z } },
+        { PROP_I64,
+          AT(mirror.copies),
+          CONFIG_O_MIRROR_COPIES,
+          { "mirror.copies", CONFIG_INT, "2", 1, 32, NULL, F_Z } },
         INHERITED(PROP_I64, mirror.burst_buffer, MIRROR_BURST_BUFFER),
         INHERITED(PROP_BOOL, mirror.enabled, MIRROR_ENABLED),
         INHERITED(PROP_I64, lru.dont_evict_time_ns, LRU_DONT_EVICT_TIME),
@@ -201,19 +206,31 @@ static struct err *prop_set_backend(struct bck *b, const json_t *j)
         return NULL;
 }
 
+bool bucket_slices_parse(struct str text, struct bucket_props *p)
+{
+        uint64_t data, parity;
+        if (text.n == 0 || !str_u64(str_cut(&text, '+'), &data) || !str_u64(text, &parity))
+                return false;
+        if (data < 2 || data > BUCKET_DATA_SLICES_MAX || parity < 1 || parity >= BUCKET_COPIES_MAX)
+                return false;
+        p->redundancy = (unsigned)parity + 1;
+        p->data_slices = (unsigned)data;
+        return true;
+}
+
 /* A number of copies, the same as a string, or "D+P". */
 static struct err *prop_set_redundancy(struct bucket_props *b, const json_t *j)
 {
-        struct str rest = json_str(j);
-        bool sliced = rest.n > 0 && memchr(rest.p, '+', rest.n) != NULL;
-        uint64_t data = 0, number = json_is_integer(j) ? (uint64_t)json_integer_value(j) : 0;
-        bool valid = !sliced || (str_u64(str_cut(&rest, '+'), &data) && data >= 2 && data <= BUCKET_DATA_SLICES_MAX);
-        if (!valid || (rest.n > 0 && !str_u64(rest, &number)) || number < 1 || number > BUCKET_COPIES_MAX - sliced)
+        struct str text = json_str(j);
+        uint64_t number = json_is_integer(j) ? (uint64_t)json_integer_value(j) : 0;
+        if (bucket_slices_parse(text, b))
+                return NULL;
+        if ((text.n > 0 && !str_u64(text, &number)) || number < 1 || number > BUCKET_COPIES_MAX)
                 return err_new(ERR_INVALID, "invalid redundancy: expected a number of copies from 1 to %u, or D+P such as "
                                             "4+2, with 2 to %u data slices and 1 to %u parity slices",
                                BUCKET_COPIES_MAX, BUCKET_DATA_SLICES_MAX, BUCKET_COPIES_MAX - 1);
-        b->redundancy = (unsigned)number + sliced;
-        b->data_slices = (unsigned)data;
+        b->redundancy = (unsigned)number;
+        b->data_slices = 0;
         return NULL;
 }
 

@@ -235,12 +235,31 @@ static struct err *check_rest(const struct config *c)
         return bucket__features_check((uint64_t)INT(FEATURES));
 }
 
+static struct err *check_erasure_coding(const struct config *c)
+{
+        struct str text = str_of(TEXT(REDUNDANCY_ERASURE_CODING));
+        struct bucket_props unused;
+        if (text.n == 0)
+                return NULL;
+        if (!bucket_slices_parse(text, &unused))
+                return err_new(
+                        ERR_INVALID,
+                        "invalid redundancy.erasure_coding: expected D+P such as 4+2, with 2 to %u "
+                        "data slices and 1 to %u parity slices, or an empty value for copies",
+                        BUCKET_DATA_SLICES_MAX, BUCKET_COPIES_MAX - 1);
+        if (config_bool_at(c, CONFIG_O_EC_ENABLED))
+                return err_new(ERR_INVALID, "redundancy.erasure_coding and ec.enabled both set the "
+                                            "redundancy of new buckets: set only one of them");
+        return NULL;
+}
+
 struct err *config_check(const struct config *c)
 {
         struct bucket_props shared;
         TRY(check_inherited_texts(c));
         bucket_props_default(c, PROVIDER_AIS, &shared);
         TRY(bucket__sections_check(&shared, true));
+        TRY(check_erasure_coding(c));
         TRY(check_log(c));
         TRY(check_space(c));
         TRY(check_disk(c));

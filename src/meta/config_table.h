@@ -59,6 +59,8 @@
         X(RATE_LIMIT_BACKEND_MAX_TOKENS, "rate_limit.backend.max_tokens", INT, "1000", 1, INT32_MAX - 1, NULL, F_Z)    \
         X(RATE_LIMIT_BACKEND_ENABLED, "rate_limit.backend.enabled", BOOL, "false", 0, 0, NULL, 0)                      \
         X(RATE_LIMIT_BACKEND_NUM_RETRIES, "rate_limit.backend.num_retries", INT, "3", 1, 10, NULL, F_Z)                \
+        X(RATE_LIMIT_BACKEND_ON_DEMAND, "rate_limit.backend.on_demand", BOOL, "false", 0, 0, NULL,                     \
+          F_C | F_OMIT | F_APART)                                                                                      \
         X(RATE_LIMIT_FRONTEND_PER_OP_MAX_TOKENS, "rate_limit.frontend.per_op_max_tokens", STR, "", 0, 0,               \
           NULL, F_OMIT)                                                                                                \
         X(RATE_LIMIT_FRONTEND_INTERVAL, "rate_limit.frontend.interval", DURATION, "1m", SECS(1), MINS(60),             \
@@ -237,6 +239,7 @@
         X(HUB_REDIRECT, "hub.redirect", BOOL, "true", 0, 0, NULL, F_C | F_APART)                                       \
         X(HUB_ALLOW_ANONYMOUS, "hub.allow_anonymous", BOOL, "false", 0, 0, NULL, F_C | F_APART)                        \
         X(REDUNDANCY_COPIES, "redundancy.copies", INT, "3", 1, 8, NULL, F_C | F_APART)                                 \
+        X(REDUNDANCY_ERASURE_CODING, "redundancy.erasure_coding", STR, "", 0, 0, NULL, F_C | F_OMIT | F_APART)         \
         X(REDUNDANCY_REPAIR_DELAY, "redundancy.repair_delay", DURATION, "10m", SECS(1), MINS(10080), NULL,             \
           F_C | F_OFF | F_APART)                                                                                       \
         X(TRACING_ENABLED, "tracing.enabled", BOOL, "false", 0, 0, NULL, F_C | F_OMIT | F_APART)                       \

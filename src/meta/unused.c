@@ -74,6 +74,24 @@ void unused_config(const struct config *before, const struct config *now, struct
         unused_features((uint64_t)config_int_at(now, CONFIG_O_FEATURES) & ~old, list);
 }
 
+struct err *unused_initial(const struct config *c, const json_t *file, struct buf *list)
+{
+        struct config *wanted = config_clone(c);
+        if (wanted == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = config_apply(wanted, file, CONFIG_SCOPE_CLUSTER, NULL);
+        for (enum config_option o = 0; o < CONFIG_OPTION_COUNT; o++) {
+                const char *path = option__config(o)->path;
+                bool differs = config__is_changed(c, wanted, o) || config__is_changed(wanted, c, o);
+                /* A node reads its TLS settings from the file at every start. */
+                if (differs && !(str_starts(str_of(path), STR("net.http.")) &&
+                                 (option__config(o)->flags & F_R)))
+                        add(list, path);
+        }
+        config_free(wanted);
+        return e;
+}
+
 static bool is_changed(const struct prop *p, const struct bucket_props *before,
                        const struct bucket_props *now)
 {

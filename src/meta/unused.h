@@ -13,5 +13,7 @@ void unused_config(const struct config *before, const struct config *now, struct
 /* The same for the properties of a bucket. */
 void unused_props(const struct bucket_props *before, const struct bucket_props *now,
                   struct buf *list);
+/* The same for the keys to which a file gives other values than `c` has. Errors of config_apply(). */
+MUST_CHECK struct err *unused_initial(const struct config *c, const json_t *file, struct buf *list);
 
 #endif

@@ -8,6 +8,8 @@
 #include "mount/priv.h"
 #include "os/clock.h"
 
+#define LOG_INTERVAL_NS (60 * NS_PER_SEC)
+
 void mount__say(const struct mount *m, const char *fmt, ...)
 {
         char text[ORLOP_OBJECT_MAX + 1200];
@@ -16,6 +18,15 @@ void mount__say(const struct mount *m, const char *fmt, ...)
         vsnprintf(text, sizeof(text), fmt, ap);
         va_end(ap);
         m->o.say(text);
+}
+
+int mount__errno_logged(struct mount *m, enum orlop_code code, const struct orlop_error *why)
+{
+        if (code == ORLOP_CONNECTION && clock_mono_ns() >= m->outage.quiet_until_ns) {
+                m->outage.quiet_until_ns = clock_mono_ns() + LOG_INTERVAL_NS;
+                mount__say(m, "waiting for the cluster: %s", why->message);
+        }
+        return mount__errno(code);
 }
 
 /* ---- facts ---- */
@@ -201,11 +212,13 @@ int mount__replace_time(struct mount *m, const char *path, int64_t mtime_ns)
 
 int mount__head(struct mount *m, const char *path, struct facts *ret, struct orlop_info *ret_info)
 {
+        struct orlop_error why;
         struct backoff p = { .failures = 0 };
         struct orlop_info own, *info = ret_info ? ret_info : &own;
         int error;
         do
-                error = mount__errno(orlop_head(m->h, &m->o.bucket, path, info, NULL));
+                error = mount__errno_logged(m, orlop_head(m->h, &m->o.bucket, path, info, &why),
+                                            &why);
         while (mount__again(m, &p, &error));
         *ret = error ? (struct facts){ .kind = KIND_ABSENT } : mount__facts_at(info, path);
         return error == ENOENT ? 0 : error;
@@ -289,6 +302,7 @@ static bool note(void *arg, const struct orlop_entry *e)
 
 static int look(struct mount *m, const char *suffix, struct look *l)
 {
+        struct orlop_error why;
         struct backoff p = { .failures = 0 };
         const unsigned flags = ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW | ORLOP_LIST_CONTENT;
         struct path prefix;
@@ -297,7 +311,9 @@ static int look(struct mount *m, const char *suffix, struct look *l)
                 return 0; /* no name is that long */
         do {
                 l->entries = l->inside = 0;
-                error = mount__errno(orlop_list(m->h, &m->o.bucket, prefix.text, NULL, flags, note, l, NULL));
+                error = mount__errno_logged(
+                        m, orlop_list(m->h, &m->o.bucket, prefix.text, NULL, flags, note, l, &why),
+                        &why);
         } while (mount__again(m, &p, &error));
         return error;
 }

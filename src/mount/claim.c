@@ -5,8 +5,8 @@
 #include "mount/priv.h"
 
 struct wanted {
-        struct name *name;
-        const char *leaf; /* in the folder `name`; null: `name` itself */
+        const struct mount_inode *inode;
+        const char *leaf; /* in the folder `inode`; null: the inode's own name */
         struct claim *claim;
 };
 
@@ -36,9 +36,10 @@ static int try_take(struct mount *m, const struct wanted *w, size_t n, enum clai
         struct name *names[2] = { NULL, NULL };
         int error = 0;
         for (size_t i = 0; i < n && !error; i++) {
+                struct name *name = w[i].inode->name;
                 if (!w[i].leaf)
-                        w[i].name->refs++;
-                names[i] = w[i].leaf ? mount__name_get(m, w[i].name, w[i].leaf) : w[i].name;
+                        name->refs++;
+                names[i] = w[i].leaf ? mount__name_get(m, name, w[i].leaf) : name;
                 if (!names[i])
                         error = ENOMEM;
                 else
@@ -79,21 +80,20 @@ static int claim(struct mount *m, const struct wanted *w, size_t n, enum claim_m
 int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode,
                  struct claim *ret)
 {
-        return claim(m, &(struct wanted){ inode->name, NULL, ret }, 1, mode);
+        return claim(m, &(struct wanted){ inode, NULL, ret }, 1, mode);
 }
 
 int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf,
                     enum claim_mode mode, struct claim *ret)
 {
-        return claim(m, &(struct wanted){ folder->name, leaf, ret }, 1, mode);
+        return claim(m, &(struct wanted){ folder, leaf, ret }, 1, mode);
 }
 
 int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf,
                       const struct mount_inode *to, const char *new_leaf, struct claim *ret_from,
                       struct claim *ret_to)
 {
-        const struct wanted both[] = { { from->name, leaf, ret_from },
-                                       { to->name, new_leaf, ret_to } };
+        const struct wanted both[] = { { from, leaf, ret_from }, { to, new_leaf, ret_to } };
         return claim(m, both, 2, CLAIM_EXCLUSIVE);
 }
 

@@ -75,12 +75,13 @@ static int fetch_once(struct fetch *x)
         if (x->facts.unmatched || !x->path[0])
                 return ESTALE;
         x->done = 0;
+        struct orlop_error why;
         enum orlop_code code =
-                orlop_get(x->m->h, &x->m->o.bucket, x->path, &o, receive, x, NULL, NULL);
+                orlop_get(x->m->h, &x->m->o.bucket, x->path, &o, receive, x, NULL, &why);
         if (code == ORLOP_NOT_FOUND || code == ORLOP_RANGE || code == ORLOP_CONFLICT)
                 return ESTALE;
         if (code)
-                return x->error ? x->error : mount__errno(code);
+                return x->error ? x->error : mount__errno_logged(x->m, code, &why);
         if (x->done != x->n)
                 return EIO;
         return x->doubtful ? confirm(x) : 0;
@@ -100,12 +101,17 @@ int mount__download(struct mount *m, const char *path, const struct facts *facts
                     const atomic_uint *wanted, int *ret_fd)
 {
         struct fetch x = { .m = m, .path = path, .facts = *facts, .n = n, .wanted = wanted };
-        int error = mount__scratch_new(m, &x.fd);
+        int error = mount__room_take_for_copy(m, n, wanted);
         if (error)
                 return error;
-        error = n > 0 ? fetch(&x) : 0;
+        error = mount__scratch_new(m, &x.fd);
+        if (!error && n > 0) {
+                error = fetch(&x);
+                if (error)
+                        close(x.fd);
+        }
         if (error)
-                close(x.fd);
+                mount__quota_return(m->quota, n);
         else
                 *ret_fd = x.fd;
         return error;
@@ -251,8 +257,10 @@ void mount__content_drop_locked(struct file *f)
         f->delivered = (struct ranges){ .n = 0 };
         memset(f->streams, 0, sizeof(f->streams));
         f->data_id = 0;
-        if (f->retained_fd >= 0)
+        if (f->retained_fd >= 0) {
                 close(f->retained_fd);
+                mount__quota_return(f->m->quota, f->retained_size);
+        }
         f->retained_fd = -1;
 }
 

@@ -5,14 +5,17 @@
 
 #include "mount/priv.h"
 
-#define FILE_MAX ((uint64_t)5 << 40)
-
 static void changed(struct file *f, uint64_t size, enum file_event event)
 {
         LOCK_SCOPE(&f->m->lock);
         f->inode->size = size;
         f->inode->mtime_ns = clock_wall_ns();
         mount__step_locked(f, event);
+}
+
+bool mount__draft_overwrites(const struct file *f)
+{
+        return f->draft.keep == 0 && f->inode->stored.size > 0;
 }
 
 int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end)
@@ -69,7 +72,9 @@ int mount__draft_resize(struct file *f, const char *path, uint64_t size)
         if (d->fd >= 0 && ftruncate(d->fd, (off_t)size) != 0)
                 return errno;
         mount__upload_revise(d->upload, MIN(size, f->inode->size), UINT64_MAX);
+        uint64_t before = mount__ranges_space(&d->written, size, FILE_MAX);
         mount__ranges_cut(&d->written, size);
+        mount__scratch_freed(f, before - mount__ranges_space(&d->written, size, FILE_MAX));
         d->keep = MIN(d->keep, size);
         if (d->intent == DRAFT_APPENDS)
                 d->intent = DRAFT_EDITS;
@@ -77,6 +82,7 @@ int mount__draft_resize(struct file *f, const char *path, uint64_t size)
         return 0;
 }
 
+/* EDQUOT: the quota is used up. ENOSPC: the disk is full. */
 static int write_once(const struct mount_handle *h, const char *p, size_t n, uint64_t at)
 {
         struct file *f = h->file;
@@ -85,14 +91,18 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
         if (error)
                 return error;
         mount__upload_revise(d->upload, MIN(at, f->inode->size), at + n);
-        mount__room_await(f, n);
         if (mount__is_dismissed()) /* the program was told that nothing is written */
                 return EINTR;
+        uint64_t growth = mount__ranges_growth(&d->written, at, at + n);
+        if (!mount__room_take(f, growth))
+                return EDQUOT;
         error = mount__scratch_write(d->fd, p, n, at);
-        if (error)
+        if (!error && !mount__ranges_add(&d->written, at, at + n))
+                error = ENOMEM;
+        if (error) {
+                mount__scratch_freed(f, growth);
                 return error;
-        if (!mount__ranges_add(&d->written, at, at + n))
-                return ENOMEM;
+        }
         /* For "> file", a shell closes a duplicate of the descriptor first, which stores the empty file. */
         if (d->intent == DRAFT_APPENDS && !(h->flags & O_APPEND && at == f->inode->size))
                 d->intent = h->flags & O_TRUNC && f->inode->size == 0 && !f->was_locked
@@ -102,39 +112,58 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
         return 0;
 }
 
-/* A full disk gets a few seconds after the last upload that could free space. */
+/* Whether the draft can be stored now without destroying anything: it only adds to the end of the
+ * object, or the object is an earlier state of what this handle is writing. */
+static bool can_store_early(const struct mount_handle *h)
+{
+        const struct draft *d = &h->file->draft;
+        if (d->upload || d->intent == DRAFT_REPLACES || d->written.n == 0)
+                return false;
+        if (d->keep == 0) /* a new file waits, so that it does not appear unfinished */
+                return d->intent == DRAFT_APPENDS || (h->file->inode->stored.kind != KIND_ABSENT &&
+                                                      h->file->inode->stored.size == 0);
+        return h->began_empty ||
+               (d->keep == h->file->inode->stored.size && d->written.v[0].start >= d->keep);
+}
+
+/* The last resort for a new file whose parts do not become complete, for example because of gaps.
+ * An old object is never given up for space. */
+static bool must_store_early(const struct file *f, int error, uint64_t growth)
+{
+        return f->draft.keep == 0 && f->draft.written.n > 0 && f->draft.space >= growth &&
+               !mount__draft_overwrites(f) &&
+               (error == EDQUOT || (!f->draft.upload && f->draft.intent != DRAFT_REPLACES));
+}
+
 static int write_with_room(const struct mount_handle *h, const char *path, const char *p, size_t n,
                            uint64_t at)
 {
         struct file *f = h->file;
-        struct backoff pause = { .first_ns = 20 * NS_PER_MS, .max_ns = NS_PER_SEC, .attempts = 9 };
-        int64_t deadline_ns = clock_mono_ns() + f->m->o.patience_ms * NS_PER_MS;
+        struct room_wait w = mount__room_wait_begin();
         for (;;) {
+                uint64_t growth = mount__ranges_growth(&f->draft.written, at, at + n);
+                mount__room_await(f, path, growth, w.began_ns);
                 int error = mount__draft_recall(f, path, at, at + n);
                 if (error)
                         return error;
                 error = write_once(h, p, n, at);
-                if (error != ENOSPC)
+                if (error != ENOSPC && error != EDQUOT)
                         return error;
-                if (mount__upload_make_room(f->draft.upload) || mount__room_reclaim(f->m))
+                if (mount__room_make(f, path))
                         continue;
                 if (mount__interrupted(f->m))
                         return EINTR;
-                if (f->m->sending > 0 && clock_mono_ns() < deadline_ns)
-                        pause.failures = 0;
-                /* What was added to the end of an object can be stored now without destroying anything. */
-                const struct ranges *written = &f->draft.written;
-                if (path[0] && !f->draft.upload && f->draft.intent != DRAFT_REPLACES &&
-                    written->n > 0 && f->draft.keep == f->inode->stored.size &&
-                    written->v[0].start >= f->draft.keep) {
-                        error = mount__store(f, path);
-                        if (error)
-                                return error;
-                } else if (!backoff_wait(&pause)) {
-                        mount__say(f->m, "%s is full: free space there, or use another --scratch",
-                                   f->m->o.scratch);
-                        return ENOSPC;
+                if (!path[0] || !can_store_early(h)) {
+                        if (mount__room_wait(f->m, &w, growth) ||
+                            (error == EDQUOT && mount__upload_squeeze(f, path)))
+                                continue;
+                        if (!path[0] || !must_store_early(f, error, growth))
+                                return mount__room_refuse(f->m, error);
                 }
+                error = mount__store(f, path);
+                if (error)
+                        return error;
+                w.pause.failures = 0;
         }
 }
 
@@ -151,6 +180,8 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
         if (!error && path[0] && f->inode->kind == KIND_FILE) {
                 mount__accept();
                 error = mount__upload_advance(f, path, at, at + n);
+                if (!error)
+                        mount__room_spare(f, path);
         }
         mount__room_note_write(f, n, began_ns);
         if (error && error != EINTR) {

@@ -134,9 +134,11 @@ int mount__retain(struct file *f, const char *path)
         if (f->readers == 0 || f->inode->abandoned)
                 return 0;
         int error = mount__draft_recall(f, path, 0, UINT64_MAX);
-        if (!error && f->retained_fd < 0 && f->draft.keep > 0)
-                error = mount__download(f->m, path, &f->inode->stored, f->draft.keep, &f->readers,
-                                        &f->retained_fd);
+        if (!error && f->retained_fd < 0 && f->draft.keep > 0) {
+                f->retained_size = f->draft.keep;
+                error = mount__download(f->m, path, &f->inode->stored, f->retained_size,
+                                        &f->readers, &f->retained_fd);
+        }
         if (error == ENOSPC && f->readers == f->pinning_readers)
                 return 0;
         return error == ESTALE ? 0 : error; /* the data or the readers are gone already */
@@ -201,7 +203,7 @@ bool mount_keeps_cache(struct mount_handle *h)
         LOCK_SCOPE(&h->file->m->lock);
         bool same = inode->open_etag == inode->stored.etag;
         inode->open_etag = inode->stored.etag;
-        return same || !mount__is_ambiguous(h->file->m, &inode->stored);
+        return !inode->bound && (same || !mount__is_ambiguous(h->file->m, &inode->stored));
 }
 
 int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mount_handle **ret)
@@ -298,19 +300,35 @@ int mount_open_name(struct mount *m, struct mount_inode *folder, const char *lea
 
 /* ---- data ---- */
 
-/* EAGAIN: it requires an exclusive claim. */
-static int read_as(struct file *f, enum claim_mode mode, void *p, size_t n, uint64_t offset,
-                   size_t *ret_n)
+/* A limit frees parts routinely, so a mere reader must not replace an object by recalling them. */
+static int check_recall(const struct mount_handle *h, const char *path)
 {
+        const struct file *f = h->file;
+        if (writes(h->flags) || !mount__draft_overwrites(f) ||
+            !mount__quota_is_bounded(f->m->quota))
+                return 0;
+        mount__say(f->m,
+                   "cannot read %s until its writer closes or syncs it: "
+                   "the data has left the scratch space",
+                   path);
+        return ENOSPC;
+}
+
+/* EAGAIN: it requires an exclusive claim. */
+static int read_as(const struct mount_handle *h, enum claim_mode mode, void *p, size_t n,
+                   uint64_t offset, size_t *ret_n)
+{
+        struct file *f = h->file;
         AUTO_CLAIM struct claim c;
         int error = mount__claim(f->m, f->inode, mode, &c);
         if (error)
                 return error;
         offset = MIN(offset, f->inode->size);
         n = MIN(n, f->inode->size - offset);
-        if (mode == CLAIM_SHARED && mount__upload_is_evicted(f->draft.upload, offset, offset + n))
-                return EAGAIN;
-        error = mount__draft_recall(f, c.path.text, offset, offset + n);
+        if (mount__upload_is_evicted(f->draft.upload, offset, offset + n))
+                error = mode == CLAIM_SHARED ? EAGAIN : check_recall(h, c.path.text);
+        if (!error)
+                error = mount__draft_recall(f, c.path.text, offset, offset + n);
         if (!error)
                 error = mount__draft_read(f, c.path.text, p, n, offset);
         if (!error)
@@ -320,8 +338,8 @@ static int read_as(struct file *f, enum claim_mode mode, void *p, size_t n, uint
 
 int mount_read(struct mount_handle *h, void *p, size_t n, uint64_t offset, size_t *ret_n)
 {
-        int error = read_as(h->file, CLAIM_SHARED, p, n, offset, ret_n);
-        return error == EAGAIN ? read_as(h->file, CLAIM_EXCLUSIVE, p, n, offset, ret_n) : error;
+        int error = read_as(h, CLAIM_SHARED, p, n, offset, ret_n);
+        return error == EAGAIN ? read_as(h, CLAIM_EXCLUSIVE, p, n, offset, ret_n) : error;
 }
 
 static int claim_to_change(struct mount_handle *h, struct claim *ret)
@@ -336,8 +354,11 @@ int mount_write(struct mount_handle *h, const void *p, size_t n, uint64_t offset
 {
         AUTO_CLAIM struct claim c;
         int error = claim_to_change(h, &c);
-        if (!error)
-                error = mount__draft_write(h, c.path.text, p, n, offset);
+        if (error)
+                return error;
+        h->began_empty |= h->file->draft.keep == 0 || h->flags & O_TRUNC;
+        error = mount__draft_write(h, c.path.text, p, n,
+                                   h->ignores_offsets ? h->file->inode->size : offset);
         /* A shell ignores the result of close(), so `>>` has to learn of a refusal here. */
         if (!error && h->flags & O_APPEND && h->file->m->doubts_appends &&
             h->file->draft.intent == DRAFT_APPENDS) {

@@ -110,13 +110,18 @@ static void sort(struct mount_folder *f)
 static int list(struct mount_folder *f)
 {
         struct mount *m = f->m;
+        struct orlop_error why;
         struct backoff p = { .failures = 0 };
         int error = 0;
         do {
                 clear(f);
                 add_local(f);
                 if (!f->failed)
-                        error = mount__errno(orlop_list(m->h, &m->o.bucket, f->prefix.text, NULL, ORLOP_LIST_CONTENT, add_entry, f, NULL));
+                        error = mount__errno_logged(m,
+                                                    orlop_list(m->h, &m->o.bucket, f->prefix.text,
+                                                               NULL, ORLOP_LIST_CONTENT, add_entry,
+                                                               f, &why),
+                                                    &why);
         } while (!f->failed && mount__again(m, &p, &error));
         sort(f);
         return f->failed ? ENOMEM : error;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "base/hash.h"
 #include "base/macros.h"
@@ -60,12 +61,23 @@ static struct mount_inode *begin(fuse_req_t req, fuse_ino_t ino)
         return c.inodes[0];
 }
 
-static struct fuse_entry_param entry_of(struct mount_inode *node)
+/* Even without permission checks, the kernel lets only the owner set an ACL, as cp -a does. */
+static void stat_for(fuse_req_t req, struct mount_inode *node, struct stat *ret)
+{
+        mount_stat(served->m, node, ret);
+        if (!served->any_user)
+                return;
+        ret->st_uid = fuse_req_ctx(req)->uid;
+        ret->st_gid = fuse_req_ctx(req)->gid;
+        mount_stat_creator(served->m, node, ret);
+}
+
+static struct fuse_entry_param entry_of(fuse_req_t req, struct mount_inode *node)
 {
         struct fuse_entry_param e = { .ino = (uintptr_t)node, .attr_timeout = served->cache_s };
         if (served->cache_s > 0 && mount_allow_caching(served->m, node))
                 e.entry_timeout = served->cache_s;
-        mount_stat(served->m, node, &e.attr);
+        stat_for(req, node, &e.attr);
         return e;
 }
 
@@ -80,7 +92,7 @@ static void end_with_node(fuse_req_t req, int error, struct mount_inode *node)
         bool waits = kernel_call_end(error);
         if (error)
                 return;
-        struct fuse_entry_param e = entry_of(node);
+        struct fuse_entry_param e = waits ? entry_of(req, node) : (struct fuse_entry_param){ 0 };
         if (!waits || fuse_reply_entry(req, &e) != 0)
                 mount_forget(served->m, node, 1);
 }
@@ -137,7 +149,7 @@ static void do_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_dat
 static void reply_stat(fuse_req_t req, struct mount_inode *node)
 {
         struct stat st;
-        mount_stat(served->m, node, &st);
+        stat_for(req, node, &st);
         fuse_reply_attr(req, &st, served->cache_s);
 }
 
@@ -147,6 +159,15 @@ static void do_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
                 fuse_reply_err(req, ESTALE); /* the kernel looks the name up again */
         else
                 reply_stat(req, node_of(ino));
+}
+
+/* The kernel asks only with any_user. It still executes only files whose mode allows that. */
+static void do_access(fuse_req_t req, fuse_ino_t ino, int mask)
+{
+        struct stat st;
+        mount_stat(served->m, node_of(ino), &st);
+        fuse_reply_err(req,
+                       mask & X_OK && S_ISREG(st.st_mode) && !(st.st_mode & 0111) ? EACCES : 0);
 }
 
 static int truncate_by_name(fuse_req_t req, struct mount_inode *node, uint64_t size)
@@ -181,7 +202,10 @@ static void do_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t
 {
         struct mount_inode *node = NULL;
         (void)mode;
+        const struct fuse_ctx user = *fuse_req_ctx(req);
         int error = mount_mkdir(served->m, begin(req, parent), name, &node);
+        if (!error)
+                mount_set_creator(served->m, node, user.uid, user.gid);
         end_with_node(req, error, node);
 }
 
@@ -234,6 +258,10 @@ static void do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         fi->fh = (uintptr_t)h;
         fi->keep_cache = !error && mount_keeps_cache(h);
         fi->noflush = served->read_only;
+        if (!error && mount_is_bound(node_of(ino))) {
+                (void)fuse_lowlevel_notify_inval_inode(session, ino, -1, 0);
+                fi->direct_io = (fi->flags & O_APPEND) != 0; /* the kernel's offset may be wrong */
+        }
         if (!kernel_call_end(error) || fuse_reply_open(req, fi) != 0)
                 mount_close(h);
 }
@@ -242,12 +270,14 @@ static void do_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_
 {
         struct mount_inode *node;
         struct mount_handle *h;
+        const struct fuse_ctx user = *fuse_req_ctx(req);
         int error = mount_open_name(served->m, begin(req, parent), name, fi->flags | O_CREAT, &node, &h);
         bool waits = kernel_call_end(error == ELOOP ? ESTALE : error); /* the kernel must follow the link */
         (void)mode;
         if (error)
                 return;
-        struct fuse_entry_param e = entry_of(node);
+        mount_set_creator(served->m, node, user.uid, user.gid);
+        struct fuse_entry_param e = waits ? entry_of(req, node) : (struct fuse_entry_param){ 0 };
         fi->fh = (uintptr_t)h;
         fi->keep_cache = mount_keeps_cache(h);
         if (!waits || fuse_reply_create(req, &e, fi) != 0) {
@@ -333,7 +363,7 @@ static size_t add_inode(fuse_req_t req, const struct mount_folder *f, size_t i, 
                 return 0;
         struct mount_inode *node = mount_folder_inode(f, i);
         if (node)
-                e = entry_of(node);
+                e = entry_of(req, node);
         if (S_ISDIR(e.attr.st_mode) && e.attr.st_mtim.tv_sec == 0)
                 e.entry_timeout = 0; /* a lookup finds its time */
         return fuse_add_direntry_plus(req, p, room, name, &e, (off_t)i + 1);
@@ -392,6 +422,7 @@ static const struct fuse_lowlevel_ops ops = {
         .forget = do_forget,
         .forget_multi = do_forget_multi,
         .getattr = do_getattr,
+        .access = do_access,
         .setattr = do_setattr,
         .mkdir = do_mkdir,
         .rmdir = do_rmdir,

@@ -12,6 +12,7 @@ struct kernel_mount {
         const char *at;       /* the directory */
         double cache_s;       /* how long names and attributes are believed */
         bool foreground, read_only;
+        bool any_user; /* the kernel checks no permissions, and the owners are the callers */
         void (*ready)(void *arg); /* it is mounted */
         void *arg;
 };

@@ -81,8 +81,17 @@ void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret)
         ret->st_atim = ret->st_ctim = ret->st_mtim;
 }
 
-bool mount_is_abandoned(struct mount *m, struct mount_inode *inode)
+void mount_set_creator(struct mount *m, struct mount_inode *inode, uid_t uid, gid_t gid)
 {
         LOCK_SCOPE(&m->lock);
-        return inode->abandoned;
+        inode->creator = (struct creator){ true, uid, gid };
+}
+
+void mount_stat_creator(struct mount *m, const struct mount_inode *inode, struct stat *st)
+{
+        LOCK_SCOPE(&m->lock);
+        if (inode->creator.known) {
+                st->st_uid = inode->creator.uid;
+                st->st_gid = inode->creator.gid;
+        }
 }

@@ -18,14 +18,24 @@
 
 #define MEMORY ((size_t)256 << 20)
 #define GRACE_MS 10000u /* longer than a failover */
+#define NO_ID UINT32_MAX
 #define FROZEN_S (365.0 * 86400)
 
-/* Exit codes are those of orlop. */
-enum { FAILED = 1, USAGE = 2, NOT_FOUND = 3, NO_CONNECTION = 5 };
+/* Exit codes are those of orlop, and two more with the CSI driver's --auth-exit-codes. */
+enum {
+        FAILED = 1,
+        USAGE = 2,
+        NOT_FOUND = 3,
+        NO_CONNECTION = 5,
+        UNAUTHENTICATED = 6,
+        FORBIDDEN = 7
+};
 
 struct settings {
         char *endpoint, *token_file, *ca_file, *prefix, *cache, *wait, *scratch, *timeout, *file_mode, *dir_mode;
-        int insecure, foreground, frozen, json, quiet, help, version, read_only;
+        char *scratch_limit, *scratch_reserve;
+        int insecure, foreground, frozen, json, quiet, help, version, read_only, any_user;
+        int auth_exit_codes;
         bool ro; /* as an option for libfuse */
         unsigned uid, gid;
         const char *source;
@@ -44,6 +54,9 @@ static const struct fuse_opt options[] = {
         OPTION("wait=%s", wait),
         OPTION("timeout=%s", timeout),
         OPTION("scratch=%s", scratch),
+        OPTION("scratch-limit=%s", scratch_limit),
+        OPTION("scratch-reserve=%s", scratch_reserve),
+        OPTION("any-user", any_user),
         OPTION("file-mode=%s", file_mode),
         OPTION("dir-mode=%s", dir_mode),
         OPTION("frozen", frozen),
@@ -51,6 +64,7 @@ static const struct fuse_opt options[] = {
         OPTION("gid=%u", gid),
         { "--foreground", offsetof(struct settings, foreground), 1 },
         { "--read-only", offsetof(struct settings, read_only), 1 },
+        { "--auth-exit-codes", offsetof(struct settings, auth_exit_codes), 1 },
         { "--json", offsetof(struct settings, json), 1 },
         { "--quiet", offsetof(struct settings, quiet), 1 },
         { "--help", offsetof(struct settings, help), 1 },
@@ -144,6 +158,26 @@ static bool mode(const char *name, const char *text, mode_t *bits)
         return false;
 }
 
+static bool space(const char *name, const char *text, struct mount_space *ret)
+{
+        uint64_t percent;
+        if (!text)
+                return true;
+        struct str s = str_of(text);
+        if (str_ends(s, STR("%")) && str_u64((struct str){ s.p, s.n - 1 }, &percent) &&
+            percent <= 100) {
+                ret->percent = (unsigned)percent;
+                return true;
+        }
+        if (str_size(s, &ret->bytes))
+                return true;
+        fprintf(stderr,
+                "orlop-mount: %s: expected a size like 4GiB or a percentage like 15%%, not "
+                "\"%s\"\n",
+                name, text);
+        return false;
+}
+
 /* "a/b" and "a/b/" are the folder "a/b/"; below it the URI may name another one. */
 static bool make_prefix(const char *in_uri, const char *more, char ret[static ORLOP_OBJECT_MAX + 1])
 {
@@ -184,8 +218,10 @@ static void ready(void *arg)
         in_background = !s->foreground;
 }
 
-static int exit_code(enum orlop_code code)
+static int exit_code(const struct settings *s, enum orlop_code code, int status)
 {
+        if (s->auth_exit_codes && code == ORLOP_DENIED && status != 0)
+                return status == 401 ? UNAUTHENTICATED : FORBIDDEN;
         return code == ORLOP_NOT_FOUND ? NOT_FOUND : code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT ? NO_CONNECTION : FAILED;
 }
 
@@ -193,17 +229,20 @@ static int run(const struct settings *s, struct fuse_args *args)
 {
         char prefix[ORLOP_OBJECT_MAX + 1], object[ORLOP_OBJECT_MAX + 1], name[2 * ORLOP_OBJECT_MAX], *more = NULL;
         int64_t cache = 10 * NS_PER_SEC, wait = 120 * NS_PER_SEC, timeout = 60 * NS_PER_SEC;
-        struct orlop_error error;
+        struct orlop_error error = { .status = 0 };
         struct mount *m;
         struct mount_options o = {
-                .server = { .endpoint = s->endpoint, .token_file = s->token_file, .ca_file = s->ca_file, .insecure = s->insecure },
+                .server = { .endpoint = s->endpoint,
+                            .token_file = s->token_file,
+                            .ca_file = s->ca_file,
+                            .insecure = s->insecure },
                 .prefix = prefix,
                 .scratch = s->scratch ? s->scratch : "/var/tmp",
                 .frozen = s->frozen,
                 .grace_ms = GRACE_MS,
                 .memory = MEMORY,
-                .uid = s->uid,
-                .gid = s->gid,
+                .uid = s->uid == NO_ID ? getuid() : s->uid,
+                .gid = s->gid == NO_ID ? getgid() : s->gid,
                 .file_mode = 0644,
                 .folder_mode = 0755,
                 .say = say,
@@ -222,19 +261,44 @@ static int run(const struct settings *s, struct fuse_args *args)
             !duration("--timeout", s->timeout, &timeout) || !mode("--file-mode", s->file_mode, &o.file_mode) ||
             !mode("--dir-mode", s->dir_mode, &o.folder_mode))
                 return USAGE;
+        if (!space("--scratch-limit", s->scratch_limit, &o.scratch_limit) ||
+            !space("--scratch-reserve", s->scratch_reserve, &o.scratch_reserve))
+                return USAGE;
+        if (o.scratch_limit.bytes > 0 && o.scratch_limit.bytes < MOUNT_SCRATCH_MIN)
+                return fail(USAGE, "--scratch-limit", "must be at least 64MiB, or 0 for no limit");
+        if (s->any_user && (s->uid != NO_ID || s->gid != NO_ID))
+                return fail(USAGE, "--any-user", "cannot be combined with uid or gid");
+        /* In the background, the working directory is "/". */
+        AUTO_FREE char *scratch = o.scratch[0] == '/' ? NULL : realpath(o.scratch, NULL);
+        if (scratch)
+                o.scratch = scratch;
         o.server.timeout_ms = (unsigned)MIN(timeout / NS_PER_MS + 1, (int64_t)INT32_MAX);
         o.patience_ms = (unsigned)MIN(wait / NS_PER_MS, (int64_t)INT32_MAX);
         enum orlop_code code = mount_new(&o, &m, &error);
         if (code)
-                return fail(exit_code(code), s->source, error.message);
-        const struct kernel_mount k = { .m = m, .at = s->at, .cache_s = s->frozen ? FROZEN_S : (double)cache / NS_PER_SEC,
-                                        .foreground = s->foreground, .read_only = s->read_only || s->ro,
-                                        .ready = ready, .arg = (void *)(uintptr_t)s };
+                return fail(exit_code(s, code, error.status), s->source, error.message);
+        if ((s->read_only || s->ro) && mount_is_missing(m))
+                fprintf(stderr,
+                        "orlop-mount: warning: bucket %s has no objects in \"%s\", so the mount is "
+                        "empty: check the prefix\n",
+                        o.bucket.name, prefix);
+        const struct kernel_mount k = { .m = m,
+                                        .at = s->at,
+                                        .cache_s =
+                                                s->frozen ? FROZEN_S : (double)cache / NS_PER_SEC,
+                                        .foreground = s->foreground,
+                                        .read_only = s->read_only || s->ro,
+                                        .any_user = s->any_user,
+                                        .ready = ready,
+                                        .arg = (void *)(uintptr_t)s };
         /* `mount -a` finds what is mounted already by comparing this name with the first field of fstab. */
         snprintf(name, sizeof(name), "fsname=%s", s->source);
-        bool ok = fuse_opt_add_opt_escaped(&more, name) == 0 &&
-                  fuse_opt_add_opt(&more, s->read_only ? "subtype=orlop,default_permissions,ro" : "subtype=orlop,default_permissions") == 0 &&
-                  fuse_opt_add_arg(args, "-o") == 0 && fuse_opt_add_arg(args, more) == 0 && kernel_serve(args, &k);
+        bool ok =
+                fuse_opt_add_opt_escaped(&more, name) == 0 &&
+                fuse_opt_add_opt(&more, s->read_only ? "subtype=orlop,ro" : "subtype=orlop") == 0 &&
+                fuse_opt_add_opt(&more, s->any_user ? "allow_other" : "default_permissions") == 0 &&
+                fuse_opt_add_arg(args, "-o") == 0 && fuse_opt_add_arg(args, more) == 0 &&
+                kernel_serve(args, &k);
         free(more);
         mount_free(m);
         return ok ? 0 : FAILED;
@@ -243,7 +307,7 @@ static int run(const struct settings *s, struct fuse_args *args)
 int main(int argc, char **argv)
 {
         struct fuse_args args = FUSE_ARGS_INIT(argc, argv);
-        struct settings s = { .uid = getuid(), .gid = getgid() };
+        struct settings s = { .uid = NO_ID, .gid = NO_ID };
         if (fuse_opt_parse(&args, &s, options, take_word))
                 return USAGE;
         if (s.version)
@@ -255,8 +319,11 @@ int main(int argc, char **argv)
         mallopt(M_ARENA_MAX, 1); /* otherwise each thread keeps its own freed buffers */
         openlog("orlop-mount", LOG_PID, LOG_DAEMON);
         int code = run(&s, &args);
-        char *const texts[] = { s.endpoint, s.token_file, s.ca_file, s.prefix, s.cache, s.wait, s.scratch, s.timeout, s.at,
-                                s.file_mode, s.dir_mode };
+        char *const texts[] = { s.endpoint,       s.token_file, s.ca_file,
+                                s.prefix,         s.cache,      s.wait,
+                                s.scratch,        s.timeout,    s.at,
+                                s.file_mode,      s.dir_mode,   s.scratch_limit,
+                                s.scratch_reserve };
         for (size_t i = 0; i < ARRAY_LEN(texts); i++)
                 free(texts[i]);
         fuse_opt_free_args(&args);

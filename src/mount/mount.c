@@ -1,4 +1,5 @@
 /* mount/mount.c: creating and freeing a mount. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -18,13 +19,24 @@ static bool is_cached(const struct orlop_bucket *b, const char *props)
         return cached || b->namespace_[0] == '@';
 }
 
+static enum orlop_code open_quota(struct mount *m, struct orlop_error *ret_error)
+{
+        int error = mount__quota_new(&m->o, &m->quota);
+        if (error && ret_error) {
+                *ret_error = (struct orlop_error){ .code = ORLOP_FAILED };
+                snprintf(ret_error->message, sizeof(ret_error->message),
+                         "cannot open and lock %s (--scratch): %s", m->o.scratch, strerror(error));
+        }
+        return error ? ORLOP_FAILED : ORLOP_OK;
+}
+
 enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
                           struct orlop_error *ret_error)
 {
         struct mount *m = calloc(1, sizeof(*m));
         const struct pool_limits limits = {
-                .max_running = { [POOL_CONTROL] = 2, [POOL_DATA] = 16, [POOL_UPLOAD] = 16 },
-                .max_queued = { [POOL_CONTROL] = 2, [POOL_DATA] = 256, [POOL_UPLOAD] = 256 },
+                .max_running = { [POOL_CONTROL] = 3, [POOL_DATA] = 16, [POOL_UPLOAD] = 16 },
+                .max_queued = { [POOL_CONTROL] = 3, [POOL_DATA] = 256, [POOL_UPLOAD] = 256 },
         };
         char *props = NULL;
         if (!m)
@@ -49,6 +61,8 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
         struct err *e = pool_new(&limits, &m->pool);
         enum orlop_code code = e ? ORLOP_NO_MEMORY : orlop_open(&server, &m->h, ret_error);
         err_free(e);
+        if (!code)
+                code = open_quota(m, ret_error);
         if (!code)
                 orlop_set_retry(m->h, 0, ORLOP_RETRY_DISCOVER); /* ask.c does the waiting */
         if (!code)
@@ -87,12 +101,30 @@ void mount_free(struct mount *m)
         mutex_unlock(&m->lock);
         pool_free(m->pool);
         ASSERT(!m->names && m->piece_bytes == 0);
+        mount__quota_free(m->quota);
         orlop_close(m->h);
         orlop_close(m->latest);
         cond_fini(&m->changed);
         cond_fini(&m->ended);
         mutex_fini(&m->lock);
         free(m);
+}
+
+static bool note_entry(void *found, const struct orlop_entry *e)
+{
+        (void)e;
+        *(bool *)found = true;
+        return true;
+}
+
+bool mount_is_missing(struct mount *m)
+{
+        bool found = false;
+        return m->o.prefix[0] &&
+               orlop_list(m->h, &m->o.bucket, m->o.prefix, NULL,
+                          ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW, note_entry, &found,
+                          NULL) == ORLOP_OK &&
+               !found;
 }
 
 struct mount_inode *mount_root(struct mount *m)

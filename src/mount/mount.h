@@ -17,6 +17,13 @@ struct mount_handle; /* an open file */
 struct mount_folder; /* a listing */
 
 #define MOUNT_LINK_MAX 4096
+#define MOUNT_SCRATCH_MIN ((uint64_t)64 << 20) /* no limit or reserve leaves the mounts less */
+
+/* An amount of disk space. At most one member is set. */
+struct mount_space {
+        uint64_t bytes;
+        unsigned percent; /* of the disk */
+};
 
 enum mount_caller {
         CALLER_WAITS,
@@ -33,6 +40,8 @@ struct mount_options {
         unsigned patience_ms; /* how long to retry while the server is unreachable or busy */
         unsigned grace_ms;    /* how long that must have lasted before a signal has an effect */
         size_t memory;        /* for read-ahead */
+        /* What all mounts may hold in `scratch`, and what they leave free there. Zero: no bound. */
+        struct mount_space scratch_limit, scratch_reserve;
         uid_t uid;
         gid_t gid;
         mode_t file_mode, folder_mode;
@@ -49,6 +58,8 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
                           struct orlop_error *ret_error);
 /* Logs the files that were not stored, and frees everything. No call may be in progress. Null is allowed. */
 void mount_free(struct mount *m);
+/* Whether the mounted folder is known to have neither objects nor a marker. */
+bool mount_is_missing(struct mount *m);
 /* The top folder, which requires no reference. */
 struct mount_inode *mount_root(struct mount *m);
 
@@ -67,6 +78,12 @@ void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret);
 bool mount_allow_caching(struct mount *m, struct mount_inode *inode);
 /* Whether the attributes describe data that was never stored, and that no program has open. */
 bool mount_is_abandoned(struct mount *m, struct mount_inode *inode);
+/* Whether the inode is the source of a bind mount, so that its data can change with each open. */
+bool mount_is_bound(const struct mount_inode *inode);
+/* Records the user who has created an inode. It is not stored. */
+void mount_set_creator(struct mount *m, struct mount_inode *inode, uid_t uid, gid_t gid);
+/* Makes that user the owner in *st, if one is recorded. */
+void mount_stat_creator(struct mount *m, const struct mount_inode *inode, struct stat *st);
 /* Sets the modification time. */
 int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns);
 /* Creates a folder and its marker. */

@@ -49,9 +49,10 @@ void mount__name_unref(struct mount *m, struct name *name)
                         tdelete(name, &m->names, compare);
                         parent->changed = MAX(parent->changed, name->checked);
                 }
+                struct name *next = parent ? parent : name->former_parent;
                 free(name->leaf);
                 free(name);
-                name = parent;
+                name = next;
         }
 }
 
@@ -76,14 +77,16 @@ static void detach(struct mount *m, struct name *name)
 
 void mount__name_remove(struct mount *m, struct name *name)
 {
+        name->former_parent = name->parent;
+        name->parent->refs++;
         detach(m, name);
         clear_notes(m, name);
 }
 
-/* `from` takes over the other name's place in the search tree, so no allocation can fail. */
+/* `from` takes over the other name's place in the search tree, so the move cannot fail. */
 void mount__name_move(struct mount *m, struct name *from, struct name *to)
 {
-        char *leaf = from->leaf;
+        char *leaf = from->leaf, *former_leaf = strdup(to->leaf);
         detach(m, from);
         struct name **slot = tfind(to, &m->names, compare);
         ASSERT(slot && *slot == to && to->exclusive);
@@ -93,7 +96,12 @@ void mount__name_move(struct mount *m, struct name *from, struct name *to)
         from->leaf_hash = to->leaf_hash;
         from->checked = ++m->tick;
         to->parent = NULL;
-        to->leaf = leaf;
+        to->leaf = former_leaf ? former_leaf : leaf;
+        if (former_leaf) {
+                free(leaf);
+                to->former_parent = from->parent;
+                from->parent->refs++;
+        }
         mount__touch(from->parent);
         clear_notes(m, to);
 }

@@ -13,6 +13,7 @@
 #include "client/edit.h"
 #include "meta/edit.h"
 #include "mount/mount.h"
+#include "mount/quota.h"
 #include "mount/ranges.h"
 #include "mount/state.h"
 #include "os/backoff.h"
@@ -21,6 +22,7 @@
 #include "os/thread.h"
 
 #define STREAMS 32u /* sequential readers of one file that get read-ahead */
+#define FILE_MAX ((uint64_t)5 << 40)
 #define PINS_MAX 128u
 #define REFUSALS_MAX 256u
 #define CKSUM_TEXT 132
@@ -51,6 +53,7 @@ struct path {
 /* A place in the tree. A rename moves it, together with its inodes and the names below it. */
 struct name {
         struct name *parent; /* null for the root, and after this mount has removed the name */
+        struct name *former_parent; /* of a removed name, with a reference; may be null */
         char *leaf;
         uint64_t leaf_hash;        /* it stays when the name is removed */
         struct mount_inode *inode; /* the newest; may be null */
@@ -69,7 +72,8 @@ struct name {
         struct list in_notes; /* holds a reference */
 };
 
-/* What the kernel caches. Only this mount changes its data; another client's version is another inode. */
+/* What the kernel caches. Only this mount changes its data; another client's version is another inode.
+ * bound.c has the exception. */
 struct mount_inode {
         struct name *name;
         uint64_t number, refs;
@@ -82,6 +86,15 @@ struct mount_inode {
         bool was_read;     /* the kernel probably has its data */
         bool abandoned;    /* close() failed */
         bool cacheable;    /* the kernel can open it without a lookup */
+        struct creator {
+                bool known;
+                uid_t uid;
+                gid_t gid;
+        } creator;
+        /* bound.c */
+        atomic_bool bound;
+        int64_t refused_ns; /* its first ESTALE, or 0 */
+        unsigned lookups;   /* their count at its last ESTALE */
         struct list link;
 };
 
@@ -98,6 +111,7 @@ struct draft {
         } intent;
         uint64_t id;
         uint64_t total;    /* bytes in all writes */
+        uint64_t space;    /* its share of the quota: the written blocks that are not evicted */
         struct facts sent; /* the last attempt, which may have taken effect */
         struct upload *upload;
 };
@@ -117,6 +131,7 @@ struct file {
         bool was_idle;        /* room.c: as the leader */
         struct facts renamed; /* rename.c: the object under its new name, if that is known */
         int retained_fd;      /* a copy of the object, or -1 */
+        uint64_t retained_size;
         /* content.c */
         struct list pieces;
         struct ranges delivered;
@@ -131,6 +146,8 @@ struct mount_handle {
         int flags;         /* with O_PATH, it neither reads nor writes */
         bool flushed;      /* close() was its last use; the kernel's release follows later */
         bool pins;         /* no program has it */
+        bool began_empty;  /* it has written to the file when that had no older data */
+        bool ignores_offsets; /* it appends, and the kernel may know an outdated size */
         int64_t closed_ns; /* the last close() of one of its descriptors; 0: it has set a lock since */
         struct list link;
 };
@@ -165,6 +182,11 @@ struct mount {
         void *names; /* a tree of search.h, by parent and leaf */
         struct list inodes, files, notes, waiters;
         struct pins pins;
+        atomic_uint lookups[4096]; /* bound.c: counts by the hash of the leaf */
+        struct quota *quota;
+        struct pool_task monitor; /* room.c */
+        bool monitoring;
+        atomic_bool starved;
         struct file *leader; /* see room.c */
         int64_t led_ns;      /* its last progress */
         atomic_uint sending; /* files and parts whose scratch space is about to be free */
@@ -177,6 +199,7 @@ struct mount {
                 bool probing;
                 int64_t probed_ns;                /* when the last probe began */
                 _Atomic int64_t failing_until_ns; /* a request has failed for the whole grace time */
+                _Atomic int64_t quiet_until_ns;   /* a failed connection was logged recently */
         } outage;
         struct name top;
         struct mount_inode root;
@@ -207,6 +230,8 @@ int mount__wait_locked(struct mount *m);
 
 /* Logs a message. */
 void mount__say(const struct mount *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* As mount__errno(). It also logs why a connection has failed, at most once a minute. */
+int mount__errno_logged(struct mount *m, enum orlop_code code, const struct orlop_error *why);
 /* The value of a metadata key, or "". */
 const char *mount__custom(const struct orlop_info *info, const char *key);
 /* From the headers of a response. */
@@ -335,7 +360,8 @@ int mount__identify(struct mount *m, const char *path, struct facts *stored);
 int mount__content_open(struct file *f, const char *path, bool reads);
 /* Reads exactly n bytes of the stored version. */
 int mount__content_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
-/* Copies the first n bytes of a version to a new scratch file. It stops if *wanted becomes 0. */
+/* Copies the first n bytes of a version to a new scratch file. It stops if *wanted becomes 0.
+ * The caller returns n bytes to the quota when it closes the file. */
 int mount__download(struct mount *m, const char *path, const struct facts *facts, uint64_t n,
                     const atomic_uint *wanted, int *ret_fd);
 /* Forgets what was read. */
@@ -373,10 +399,23 @@ int mount__pins_open(struct mount *m, struct mount_inode *inode, int flags,
 /* Closes the pins that are too old, so that mount__retain() copies nothing for them. */
 void mount__pins_expire(struct mount *m);
 
+/* ---- bound.c ---- */
+
+/* Call for each lookup by the kernel. */
+void mount__bound_note_lookup(struct mount *m, const char *leaf);
+/* Call before an unknown thread gets ESTALE. True: no lookup has followed the previous ESTALE, so
+ * the inode is bound. It can wait for a second. */
+bool mount__bound_detect(struct mount *m, struct mount_inode *inode);
+/* As mount_open(), for a bound inode. ESTALE: an older version is still open. */
+int mount__bound_open(struct mount *m, struct mount_inode *inode, int flags,
+                      struct mount_handle **ret);
+
 /* ---- scratch.c ---- */
 
 /* Creates a file without a name. */
 int mount__scratch_new(const struct mount *m, int *ret_fd);
+/* Returns n bytes of the draft's space. */
+void mount__scratch_freed(struct file *f, uint64_t n);
 /* Writes exactly n bytes. */
 int mount__scratch_write(int fd, const void *p, size_t n, uint64_t at);
 /* Reads exactly n bytes, with zeros beyond the end. */
@@ -398,12 +437,28 @@ int mount__body_prepare(struct body *b);
 
 /* ---- room.c ---- */
 
-/* Waits until a write of n bytes leaves enough scratch space for another file's progress. */
-void mount__room_await(struct file *f, size_t n);
+/* Waits until n more bytes leave enough space for another file's progress. It can evict parts. */
+void mount__room_await(struct file *f, const char *path, uint64_t n, int64_t began_ns);
+/* Adds n bytes to the draft's space. False: the quota does not allow it. */
+bool mount__room_take(struct file *f, uint64_t n);
+/* Waits for n bytes of the quota. ENOSPC, EINTR. ESTALE: *wanted has become 0. */
+int mount__room_take_for_copy(struct mount *m, uint64_t n, const atomic_uint *wanted);
+struct room_wait {
+        int64_t began_ns;
+        struct backoff pause;
+};
+/* Starts the clock for mount__room_wait(). */
+struct room_wait mount__room_wait_begin(void);
+/* Pauses after n bytes were not available. False: further waiting is useless. */
+bool mount__room_wait(struct mount *m, struct room_wait *w, uint64_t n);
+/* Logs that the quota (EDQUOT) or the disk is full, and returns ENOSPC. */
+int mount__room_refuse(struct mount *m, int error);
+/* Frees space if a write has left too little for the next write to another file. */
+void mount__room_spare(struct file *f, const char *path);
 /* Call after each write. */
 void mount__room_note_write(struct file *f, size_t n, int64_t began_ns);
-/* Frees the sent parts of the files that no operation is using. False: nothing was freed. */
-bool mount__room_reclaim(struct mount *m);
+/* Frees the sent parts of this file, or else of unclaimed files. False: nothing was freed. */
+bool mount__room_make(struct file *f, const char *path);
 /* Call when the file's scratch space is freed. */
 void mount__room_leave_locked(struct file *f);
 
@@ -418,6 +473,8 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
                        uint64_t at);
 /* Reads exactly n bytes of the changed file. */
 int mount__draft_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
+/* Whether storing the draft would discard all data of an existing object. */
+bool mount__draft_overwrites(const struct file *f);
 /* Makes a range available that has left the scratch file, by storing the file. */
 int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end);
 
@@ -440,10 +497,14 @@ void mount__upload_revise(struct upload *u, uint64_t start, uint64_t end);
 bool mount__upload_is_evicted(const struct upload *u, uint64_t start, uint64_t end);
 /* The end of the last part that was begun. */
 uint64_t mount__upload_extent(const struct upload *u);
-/* Frees the scratch space of the parts that have arrived. False: nothing was freed. */
-bool mount__upload_evict(struct upload *u);
-/* The same after the parts in transit have arrived. */
+#define EVICT_ALL INT64_MAX
+/* Frees about `wanted` bytes of the parts that have arrived, and returns how many it has freed. */
+int64_t mount__upload_evict(struct upload *u, int64_t wanted);
+/* Sends revised parts again, waits for all parts, and frees them. False: nothing was freed. */
 bool mount__upload_make_room(struct upload *u);
+/* Sends and frees all that a file without gaps holds, even its first part and an incomplete part.
+ * False: nothing was freed. */
+bool mount__upload_squeeze(struct file *f, const char *path);
 /* Sends the rest, and creates the object that `draft.sent` describes. */
 int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
                          struct orlop_error *ret_error);

@@ -6,6 +6,8 @@
 
 #include "base/macros.h"
 
+#define BLOCK 4096u
+
 static size_t first_reaching(const struct ranges *r, uint64_t end)
 {
         size_t low = 0, high = r->n;
@@ -53,4 +55,36 @@ struct byte_range mount__ranges_next(const struct ranges *r, uint64_t at)
 {
         size_t i = first_reaching(r, at + 1);
         return i < r->n ? r->v[i] : (struct byte_range){ UINT64_MAX, UINT64_MAX };
+}
+
+static uint64_t block_start(uint64_t offset)
+{
+        return offset / BLOCK * BLOCK;
+}
+
+static uint64_t block_end(uint64_t offset)
+{
+        return block_start(offset + BLOCK - 1);
+}
+
+uint64_t mount__ranges_space(const struct ranges *r, uint64_t start, uint64_t end)
+{
+        uint64_t space = 0;
+        end = block_end(end);
+        for (uint64_t at = block_start(start); at < end;) {
+                struct byte_range next = mount__ranges_next(r, at);
+                if (next.start >= end)
+                        break;
+                uint64_t from = MAX(at, block_start(next.start));
+                at = MIN(end, block_end(next.end));
+                space += at - from;
+        }
+        return space;
+}
+
+uint64_t mount__ranges_growth(const struct ranges *r, uint64_t start, uint64_t end)
+{
+        if (start == end)
+                return 0;
+        return block_end(end) - block_start(start) - mount__ranges_space(r, start, end);
 }

@@ -20,5 +20,9 @@ bool mount__ranges_add(struct ranges *r, uint64_t start, uint64_t end);
 void mount__ranges_cut(struct ranges *r, uint64_t end);
 /* The first range that ends after this offset. Without one, both members are UINT64_MAX. */
 struct byte_range mount__ranges_next(const struct ranges *r, uint64_t at);
+/* The bytes of all disk blocks that overlap [start, end) and contain a byte of the set. */
+uint64_t mount__ranges_space(const struct ranges *r, uint64_t start, uint64_t end);
+/* By how much that space grows if the range is added. */
+uint64_t mount__ranges_growth(const struct ranges *r, uint64_t start, uint64_t end);
 
 #endif

@@ -13,6 +13,7 @@ struct attempt {
         int flags;
         int64_t since_ns;
         struct mount_handle *handle; /* null before the lookup */
+        uint64_t refused;            /* the number of the inode; 0 after a lookup */
 };
 
 /* Guarded by the mount's lock. */
@@ -35,12 +36,13 @@ void mount_reopens_free(struct reopens *r)
         free(r);
 }
 
-static void remember(struct reopens *r, pid_t thread, int flags, struct mount_handle *handle)
+static void remember(struct reopens *r, pid_t thread, int flags, struct mount_handle *handle,
+                     uint64_t refused)
 {
         mutex_lock(&r->m->lock);
         bool fits = r->n < ATTEMPTS_MAX;
         if (fits)
-                r->v[r->n++] = (struct attempt){ thread, flags, clock_mono_ns(), handle };
+                r->v[r->n++] = (struct attempt){ thread, flags, clock_mono_ns(), handle, refused };
         mutex_unlock(&r->m->lock);
         if (!fits)
                 mount_close(handle);
@@ -77,6 +79,7 @@ int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *fo
                          const char *leaf, struct mount_inode **ret)
 {
         struct attempt a;
+        mount__bound_note_lookup(r->m, leaf);
         if (thread == 0)
                 return mount__pins_lookup(r->m, folder, leaf, ret);
         if (!take(r, thread, &a))
@@ -88,7 +91,7 @@ int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *fo
         if (error && error != ENOENT) /* a folder or a link on the way to the file */
                 error = mount_lookup(r->m, folder, leaf, ret);
         if (!error)
-                remember(r, thread, a.flags, a.handle);
+                remember(r, thread, a.flags, a.handle, 0);
         return error;
 }
 
@@ -96,15 +99,24 @@ int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inod
                        struct mount_handle **ret)
 {
         struct attempt a;
-        if (thread == 0)
-                return mount__pins_open(r->m, inode, flags, ret);
-        bool second = take(r, thread, &a);
+        bool second = thread != 0 && take(r, thread, &a);
+        if (second && a.refused == inode->number)
+                inode->bound = true;
+        if (inode->bound) {
+                mount_close(second ? a.handle : NULL);
+                return mount__bound_open(r->m, inode, flags, ret);
+        }
+        if (thread == 0) {
+                int error = mount__pins_open(r->m, inode, flags, ret);
+                bool bound = error == ESTALE && mount__bound_detect(r->m, inode);
+                return bound ? mount__bound_open(r->m, inode, flags, ret) : error;
+        }
         bool prepared = second && a.handle && a.handle->file->inode == inode && a.flags == flags;
         if (!prepared || (flags & (O_ACCMODE | O_TRUNC)) == (O_RDONLY | O_TRUNC)) {
                 mount_close(second ? a.handle : NULL);
                 int error = mount_open(r->m, inode, flags, ret);
                 if (error == ESTALE && !second)
-                        remember(r, thread, flags, NULL);
+                        remember(r, thread, flags, NULL, inode->number);
                 return error;
         }
         mutex_lock(&r->m->lock);

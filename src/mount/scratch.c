@@ -29,6 +29,13 @@ int mount__scratch_new(const struct mount *m, int *ret_fd)
         return 0;
 }
 
+void mount__scratch_freed(struct file *f, uint64_t n)
+{
+        ASSERT(n <= f->draft.space);
+        f->draft.space -= n;
+        mount__quota_return(f->m->quota, n);
+}
+
 int mount__scratch_write(int fd, const void *p, size_t n, uint64_t at)
 {
         AUTO_ERR struct err *e = file_pwrite_full(fd, p, n, (int64_t)at);

@@ -90,9 +90,11 @@ static int rewrite(struct storing *s, const struct facts *old, const struct clie
                                 error = mount__scratch_write(
                                         fd, p, n, (uint64_t)((int64_t)at + changes->shift));
                 }
-        if (error)
-                return error == ESTALE ? EAGAIN : error;
-        return put_if(s, fd, edit);
+        if (!error)
+                error = put_if(s, fd, edit);
+        if (fd >= 0)
+                mount__quota_return(s->file->m->quota, edit->keep);
+        return error == ESTALE ? EAGAIN : error;
 }
 
 /* EAGAIN: the object is no longer `old`. */
@@ -229,6 +231,7 @@ void mount__draft_reset(struct file *f)
         mount__upload_drop(&f->draft);
         if (f->draft.fd >= 0)
                 close(f->draft.fd);
+        mount__scratch_freed(f, f->draft.space);
         free(f->draft.written.v);
         LOCK_SCOPE(&f->m->lock);
         mount__room_leave_locked(f);
@@ -240,6 +243,7 @@ static void stored(struct file *f, const struct facts *result)
         struct mount_inode *inode = f->inode;
         LOCK_SCOPE(&f->m->lock);
         inode->stored = *result;
+        inode->refused_ns = 0;
         inode->stored.kind = inode->kind;
         inode->stored.size = inode->size;
         mount__step_locked(f, EVENT_STORED);

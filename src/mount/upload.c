@@ -1,9 +1,11 @@
 /* mount/upload.c: a file that keeps nothing of an old object is sent in parts while it is written.
  *
- * Sent parts stay in the scratch file while its disk has room, so the program can read and change them, and a failed
- * upload can be repeated as one PUT. The first part always stays, because many formats write their header last. */
+ * Sent parts stay in the scratch file while space is plentiful, so the program can read and change them, and a failed
+ * upload can be repeated as one PUT. The first part stays, because many formats write their header last.
+ *
+ * An upload that cannot get the space for two parts is squeezed: its first part leaves too, and its
+ * current part is cut short. Unlike S3, the native API has no minimum size for a part. */
 #include <fcntl.h>
-#include <sys/statvfs.h>
 
 #include "mount/priv.h"
 
@@ -11,12 +13,13 @@
 #define PARTS_PER_SIZE 1000u /* then the size doubles */
 #define PARTS_MAX 10000u
 #define IN_TRANSIT_MAX 4u
-#define SCRATCH_RESERVE ((uint64_t)1 << 30)
+#define CUT_UNIT ((uint64_t)4096) /* two parts must not share a disk block */
 
 enum part_state { PART_NEW, PART_SENDING, PART_SENT, PART_EVICTED, PART_REVISED };
 
 struct upload {
         struct mount *m;
+        struct file *file;
         struct orlop_upload *remote;
         int fd;
         unsigned parts; /* all later ones are PART_NEW */
@@ -25,6 +28,8 @@ struct upload {
         atomic_int error;
         struct orlop_error why; /* of `error` */
         _Atomic uint8_t states[PARTS_MAX];
+        bool squeezed;
+        uint64_t shortfall[PARTS_MAX + 1]; /* the bytes that were cut from all earlier parts */
 };
 
 struct part {
@@ -34,19 +39,25 @@ struct part {
         struct byte_range range;
 };
 
-static uint64_t start_of(unsigned index)
+static uint64_t start_of(const struct upload *u, unsigned index)
 {
+        ASSERT(index <= PARTS_MAX);
         uint64_t size = PART_MIN << (index / PARTS_PER_SIZE);
-        return (size - PART_MIN) * PARTS_PER_SIZE + size * (index % PARTS_PER_SIZE);
+        return (size - PART_MIN) * PARTS_PER_SIZE + size * (index % PARTS_PER_SIZE) -
+               (u ? u->shortfall[index] : 0);
 }
 
-static unsigned index_at(uint64_t offset)
+static unsigned index_at(const struct upload *u, uint64_t offset)
 {
-        unsigned first = 0;
-        while (start_of(first + PARTS_PER_SIZE) <= offset)
-                first += PARTS_PER_SIZE;
-        return first +
-               (unsigned)((offset - start_of(first)) / (PART_MIN << (first / PARTS_PER_SIZE)));
+        unsigned low = 0;
+        for (unsigned high = PARTS_MAX; high - low > 1;) {
+                unsigned middle = (low + high) / 2;
+                if (start_of(u, middle) <= offset)
+                        low = middle;
+                else
+                        high = middle;
+        }
+        return low;
 }
 
 static void send_part(struct pool_task *task)
@@ -94,7 +105,7 @@ static int start_part(struct upload *u, unsigned index, uint64_t end)
         struct part *part = malloc(sizeof(*part));
         if (!part)
                 return ENOMEM;
-        *part = (struct part){ { .run = send_part }, u, index, { start_of(index), end } };
+        *part = (struct part){ { .run = send_part }, u, index, { start_of(u, index), end } };
         u->states[index] = PART_SENDING;
         u->parts = MAX(u->parts, index + 1);
         u->in_transit++;
@@ -104,21 +115,51 @@ static int start_part(struct upload *u, unsigned index, uint64_t end)
         return 0;
 }
 
-/* The last part may be short, and may still grow, so only whole parts leave. */
-bool mount__upload_evict(struct upload *u)
+static unsigned evictable_start(const struct upload *u)
 {
-        bool freed = false;
-        struct stat st;
-        if (!u || u->error || fstat(u->fd, &st) != 0)
-                return false;
-        for (unsigned i = 1; i < u->parts && start_of(i + 1) <= (uint64_t)st.st_size; i++)
+        return u && u->squeezed ? 0 : 1;
+}
+
+/* The end of the parts that may leave. The last part may still grow. The newest whole part stays if
+ * possible, because archives return to the header of the member that they have just written. */
+static unsigned evictable_end(const struct upload *u, int64_t wanted)
+{
+        if (!u || u->error)
+                return 0;
+        unsigned whole = MIN(u->parts, index_at(u, u->file->inode->size));
+        return wanted == EVICT_ALL || whole == 0 ? whole : whole - 1;
+}
+
+static int64_t space_of(const struct upload *u, unsigned index)
+{
+        return (int64_t)mount__ranges_space(&u->file->draft.written, start_of(u, index),
+                                            start_of(u, index + 1));
+}
+
+int64_t mount__upload_evict(struct upload *u, int64_t wanted)
+{
+        int64_t freed = 0;
+        for (unsigned i = evictable_start(u), end = evictable_end(u, wanted);
+             i < end && freed < wanted; i++)
                 if (u->states[i] == PART_SENT &&
-                    fallocate(u->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)start_of(i),
-                              (off_t)(start_of(i + 1) - start_of(i))) == 0) {
+                    fallocate(u->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                              (off_t)start_of(u, i),
+                              (off_t)(start_of(u, i + 1) - start_of(u, i))) == 0) {
                         u->states[i] = PART_EVICTED;
-                        freed = true;
+                        freed += space_of(u, i);
                 }
+        if (freed > 0)
+                mount__scratch_freed(u->file, (uint64_t)freed);
         return freed;
+}
+
+/* Sends revised parts again, so that they can leave. A failure stays in the upload. */
+static void resend(struct upload *u, int64_t wanted)
+{
+        for (unsigned i = evictable_start(u), end = evictable_end(u, wanted); i < end && wanted > 0;
+             i++)
+                if (u->states[i] == PART_REVISED && start_part(u, i, start_of(u, i + 1)) == 0)
+                        wanted -= space_of(u, i);
 }
 
 /* A failure is kept in the upload, so that it is not tried again for each part. */
@@ -130,6 +171,7 @@ static struct upload *begin(struct file *f, const char *path)
         if (!u)
                 return NULL;
         u->m = m;
+        u->file = f;
         u->fd = f->draft.fd;
         int error = mount__require_edits(m);
         if (!error) {
@@ -142,35 +184,38 @@ static struct upload *begin(struct file *f, const char *path)
         return u;
 }
 
+static bool can_upload(const struct file *f)
+{
+        return f->draft.intent == DRAFT_REPLACES ||
+               (f->inode->stored.kind == KIND_ABSENT && f->draft.intent != DRAFT_APPENDS);
+}
+
 int mount__upload_advance(struct file *f, const char *path, uint64_t start, uint64_t end)
 {
         struct draft *d = &f->draft;
-        struct statvfs disk;
-        if (d->intent != DRAFT_REPLACES &&
-            (f->inode->stored.kind != KIND_ABSENT || d->intent == DRAFT_APPENDS))
+        if (!can_upload(f))
                 return 0;
-        for (unsigned i = index_at(start); start_of(i) < end; i++) {
-                struct byte_range written = mount__ranges_next(&d->written, start_of(i));
-                if (written.start > start_of(i) || written.end < start_of(i + 1))
+        for (unsigned i = index_at(d->upload, start); start_of(d->upload, i) < end; i++) {
+                struct byte_range written = mount__ranges_next(&d->written, start_of(d->upload, i));
+                if (written.start > start_of(d->upload, i) ||
+                    written.end < start_of(d->upload, i + 1))
                         continue;
                 if (!d->upload)
                         d->upload = begin(f, path);
                 if (!d->upload || d->upload->states[i] != PART_NEW)
                         continue;
-                int error = start_part(d->upload, i, start_of(i + 1));
+                int error = start_part(d->upload, i, start_of(d->upload, i + 1));
                 if (error)
                         return mount__upload_is_evicted(d->upload, 0, UINT64_MAX) ? error : 0;
-                if (fstatvfs(d->fd, &disk) == 0 &&
-                    disk.f_bavail * disk.f_frsize <
-                            MIN(SCRATCH_RESERVE, disk.f_blocks * disk.f_frsize / 2))
-                        (void)mount__upload_evict(d->upload);
+                int64_t excess = mount__quota_state(f->m->quota).excess;
+                resend(d->upload, excess - mount__upload_evict(d->upload, excess));
         }
         return 0;
 }
 
 void mount__upload_revise(struct upload *u, uint64_t start, uint64_t end)
 {
-        for (unsigned i = index_at(start); u && i < u->parts && start_of(i) < end; i++) {
+        for (unsigned i = index_at(u, start); u && i < u->parts && start_of(u, i) < end; i++) {
                 if (u->states[i] == PART_SENDING)
                         wait_for(u, 0);
                 ASSERT(u->states[i] != PART_EVICTED);
@@ -181,7 +226,7 @@ void mount__upload_revise(struct upload *u, uint64_t start, uint64_t end)
 
 bool mount__upload_is_evicted(const struct upload *u, uint64_t start, uint64_t end)
 {
-        for (unsigned i = index_at(start); u && i < u->parts && start_of(i) < end; i++)
+        for (unsigned i = index_at(u, start); u && i < u->parts && start_of(u, i) < end; i++)
                 if (u->states[i] == PART_EVICTED)
                         return true;
         return false;
@@ -189,22 +234,59 @@ bool mount__upload_is_evicted(const struct upload *u, uint64_t start, uint64_t e
 
 uint64_t mount__upload_extent(const struct upload *u)
 {
-        return u ? start_of(u->parts) : 0;
+        return u ? start_of(u, u->parts) : 0;
+}
+
+static bool send_and_evict(struct upload *u, int64_t wanted)
+{
+        resend(u, wanted);
+        wait_for(u, 0);
+        return mount__upload_evict(u, wanted) > 0;
 }
 
 bool mount__upload_make_room(struct upload *u)
 {
-        if (u)
-                wait_for(u, 0);
-        return mount__upload_evict(u);
+        return u && (send_and_evict(u, QUOTA_HEADROOM) || send_and_evict(u, EVICT_ALL));
+}
+
+/* Ends the first unsent part at `end`, if the remaining parts can still hold the largest file. */
+static bool cut(struct upload *u, uint64_t end)
+{
+        if (end <= start_of(u, u->parts) || end >= start_of(u, u->parts + 1))
+                return false;
+        uint64_t n = start_of(u, u->parts + 1) - end;
+        if (start_of(u, PARTS_MAX) - n <= FILE_MAX)
+                return false;
+        for (unsigned i = u->parts + 1; i <= PARTS_MAX; i++)
+                u->shortfall[i] += n;
+        ASSERT(start_of(u, u->parts + 1) == end);
+        return true;
+}
+
+bool mount__upload_squeeze(struct file *f, const char *path)
+{
+        struct draft *d = &f->draft;
+        if (!path[0] || !can_upload(f) || d->written.n != 1 || d->written.v[0].start > 0 ||
+            d->written.v[0].end < CUT_UNIT || f->inode->kind != KIND_FILE)
+                return false;
+        if (!d->upload)
+                d->upload = begin(f, path);
+        struct upload *u = d->upload;
+        if (!u || u->error)
+                return false;
+        u->squeezed = true;
+        uint64_t end = d->written.v[0].end / CUT_UNIT * CUT_UNIT;
+        if (cut(u, end) && start_part(u, u->parts, end) != 0)
+                return false;
+        return send_and_evict(u, EVICT_ALL);
 }
 
 static int send_rest(struct upload *u, uint64_t size, struct orlop_error *ret_error)
 {
         int error = 0;
-        for (unsigned i = 0; !error && start_of(i) < size; i++)
+        for (unsigned i = 0; !error && start_of(u, i) < size; i++)
                 if (u->states[i] == PART_NEW || u->states[i] == PART_REVISED)
-                        error = start_part(u, i, MIN(size, start_of(i + 1)));
+                        error = start_part(u, i, MIN(size, start_of(u, i + 1)));
         wait_for(u, 0);
         if (!u->error)
                 return error;

@@ -119,7 +119,7 @@ void net__accept_stop(struct net_loop *lp)
                 struct net_listener *l = &lp->listeners[i];
                 if (l->w.fd < 0)
                         continue;
-                if (l->w.events)
+                if (l->w.events && !l->inherited)
                         on_listener(&l->w, EPOLLIN); /* whom the kernel has welcomed already */
                 loop_fd_remove(lp->loop, &l->w);
                 (void)close(l->w.fd);

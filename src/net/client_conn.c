@@ -228,7 +228,7 @@ static struct err *send_some(struct client_conn *c, struct iovec *iov, unsigned 
 
         *ret_n = 0;
         if (c->tls) {
-                enum tls_result t = tls_writev(c->tls, iov, n, false, ret_n);
+                enum tls_result t = tls_writev(c->tls, iov, n, c->sends_plain, ret_n);
 
                 *ret_events = tls_events(t);
                 if (t == TLS_FAILED || t == TLS_CLOSED)
@@ -272,6 +272,40 @@ struct err *client__conn_send(struct client_conn *c, struct iovec *iov, unsigned
         }
 }
 
+/* Sends at most one piece, without waiting. Adds POLLOUT to *events if more is left. */
+static struct err *upload_some(struct client_conn *c, struct client_upload *u, short *events)
+{
+        size_t n;
+
+        if (u->closed || client__upload_is_sent(u))
+                return NULL;
+        if (u->sent == u->piece.n) {
+                buf_clear(&u->piece);
+                u->sent = 0;
+                if (!buf_reserve(&u->piece, CLIENT_PIECE))
+                        return buf_err(&u->piece);
+                TRY(u->read(u->arg, u->piece.p, (size_t)MIN(u->unread, (uint64_t)CLIENT_PIECE),
+                            &n));
+                if (n == 0)
+                        return err_new(ERR_INVALID, "body is not of the announced length");
+                u->piece.n = n;
+                u->unread -= n;
+        }
+        ssize_t r = send(c->fd, u->piece.p + u->sent, u->piece.n - u->sent, MSG_NOSIGNAL);
+
+        if (r >= 0) {
+                u->sent += (size_t)r;
+        } else if (is_gone(errno)) { /* a response may still be waiting */
+                u->closed = true;
+                u->reset = errno == ECONNRESET;
+        } else if (errno != EAGAIN && errno != EINTR) {
+                return err_sys(errno, "send");
+        }
+        if (!u->closed && !client__upload_is_sent(u))
+                *events |= POLLOUT;
+        return NULL;
+}
+
 static bool is_crawling(const struct client_patience *w)
 {
         return w->crawl_ns && w->waited_ns > w->crawl_ns && w->got < (uint64_t)((w->waited_ns - w->crawl_ns) / NS_PER_SEC) * 1024;
@@ -298,6 +332,8 @@ struct err *client__conn_recv(struct client_conn *c, void *p, size_t n, struct c
                 } else {
                         ssize_t r = recv(c->fd, p, n, 0);
 
+                        if (r == 0 && w->upload.reset) /* the kernel reports a reset only once */
+                                return err_static(ERR_CLOSED);
                         if (r >= 0) {
                                 *ret_n = (size_t)r;
                                 w->got += *ret_n;
@@ -307,6 +343,7 @@ struct err *client__conn_recv(struct client_conn *c, void *p, size_t n, struct c
                                 return err_static(ERR_CLOSED);
                         if (errno != EAGAIN && errno != EINTR)
                                 return err_sys(errno, "receive");
+                        TRY(upload_some(c, &w->upload, &events));
                 }
                 if (w->got > 0 && w->got < CLIENT_PIECE)
                         sock_ack(c->fd);

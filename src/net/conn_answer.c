@@ -101,6 +101,7 @@ static void worker_handle(struct pool_task *t)
                 app->handle(app->ctx, &c->x->rq, &c->x->rs);
         if (is_unwanted(c->x)) {
                 c->x->body.answered = true;
+                c->x->body.lend = NULL;
                 http_req_receive(&c->x->rq, &unwanted, c->x);
         }
         answer_or_park(c);

@@ -17,10 +17,13 @@
 
 #include "net/chars.h"
 #include "net/http_client_priv.h"
+#include "net/http_duplex.h"
+#include "net/http_forward.h"
 #include "net/spans.h"
+#include "net/http_retire.h"
 #include "os/clock.h"
 #include "os/sock.h"
-#include "os/tls.h"
+#include "os/tls_plain.h"
 
 #define CONTINUE_WAIT_NS (1 * NS_PER_SEC)
 #define FIRST_ATTEMPT_NS (200 * NS_PER_MS) /* to connect, with gives_up */
@@ -46,6 +49,11 @@ struct err *http_client_new(const struct http_client_options *o, struct http_cli
                 c->o.user_agent = "orlop";
         *ret = c;
         return NULL;
+}
+
+void http_client_set_duplex(struct http_client *c)
+{
+        c->duplex = true;
 }
 
 void http_client_free(struct http_client *c)
@@ -88,6 +96,7 @@ void client__pool_put(struct http_client *c, struct client_conn *conn)
 
         if (conn->tls)
                 tls_take_clear(conn->tls, false);
+        conn->sends_plain = false;
         conn->reused = true;
         conn->idle_since_ns = clock_mono_ns();
         mutex_lock(&c->lock);
@@ -132,7 +141,8 @@ static struct client_conn *pool_take(struct http_client *c, const struct http_en
         struct client_conn *conn;
 
         while ((conn = pool_take_any(c, at, peer_id))) {
-                if (clock_mono_ns() - conn->idle_since_ns < IDLE_MAX_NS && client__conn_alive(conn))
+                if (conn->generation == c->generation &&
+                    clock_mono_ns() - conn->idle_since_ns < IDLE_MAX_NS && client__conn_alive(conn))
                         return conn;
                 client__conn_close(conn);
         }
@@ -173,6 +183,7 @@ static struct err *connect_fresh(struct http_client *c, const struct http_client
         const struct http_endpoint *at = &rq->endpoint;
         int64_t deadline = clock_mono_ns() + (rq->connect_timeout_ns ? rq->connect_timeout_ns : c->o.connect_timeout_ns);
         int64_t tls_deadline = deadline + c->o.busy_timeout_ns;
+        const unsigned generation = c->generation;
         struct tls_ctx *tls = NULL;
         struct client_conn *conn;
 
@@ -192,6 +203,7 @@ static struct err *connect_fresh(struct http_client *c, const struct http_client
         }
         mutex_lock(&c->lock);
         conn->client = c;
+        conn->generation = generation;
         list_prepend(&c->busy, &conn->link);
         mutex_unlock(&c->lock);
         *ret = conn;
@@ -208,6 +220,11 @@ static void cut(const struct list *conns, const char *peer_id)
                 atomic_store(&conn->cut, true);
                 (void)shutdown(conn->fd, SHUT_RDWR); /* whoever uses it sees the end, and closes it */
         }
+}
+
+void http_client_retire_connections(struct http_client *c)
+{
+        c->generation++;
 }
 
 void http_client_cut(struct http_client *c, const char *peer_id)
@@ -299,6 +316,8 @@ static void build_head(const struct http_reply *r, const struct http_client_requ
                            rq->body_read ? (unsigned long long)rq->body_length : (unsigned long long)rq->body.n);
         if (rq->clear)
                 buf_adds(b, STR("Orlop-Clear: yes\r\n"));
+        if (r->offers_plain)
+                buf_adds(b, STR("Orlop-Clear-Body: yes\r\n"));
         if (rq->at_most_once)
                 buf_adds(b, STR("Orlop-Once: yes\r\n"));
         if (upgrade)
@@ -433,6 +452,25 @@ static struct err *read_head(struct http_reply *r)
         return NULL;
 }
 
+/* Sends until the response begins. Reading the response sends the rest. */
+static struct err *send_duplex(struct http_reply *r, const struct http_client_request *rq)
+{
+        struct client_upload *u = &r->patience.upload;
+
+        ASSERT(!rq->endpoint.tls && !rq->expect_continue && rq->body_length >= 0);
+        build_head(r, rq, NULL, &u->piece);
+        u->read = rq->body_read;
+        u->arg = rq->body_arg;
+        if (rq->body_read)
+                u->unread = (uint64_t)rq->body_length;
+        else
+                buf_adds(&u->piece, rq->body);
+        TRY(buf_err(&u->piece));
+        TRY(read_head(r));
+        r->all_sent = client__upload_is_sent(u); /* otherwise the peer may leave input unread */
+        return NULL;
+}
+
 /* Takes over the connection, also on error. */
 static struct err *reply_new(struct http_client *c, const struct http_client_request *rq, struct client_conn *conn,
                              int64_t total_deadline_ns, struct http_reply **ret)
@@ -478,7 +516,7 @@ static struct err *attempt(struct http_client *c, const struct http_client_reque
         set_fence(r, rq->fence);
         e = rq->fence ? rq->fence(true) : NULL;
         if (!e)
-                e = send_request(r, rq, upgrade);
+                e = c->duplex && has_body(rq) ? send_duplex(r, rq) : send_request(r, rq, upgrade);
         if (!e || err_code(e) == ERR_CLOSED) {
                 struct err *later = read_head(r); /* after CLOSED: a refusal may have been sent before */
 
@@ -574,26 +612,31 @@ static struct err *push_out(struct http_reply *r, bool more)
 
 struct err *http_client_begin(struct http_client *c, const struct http_client_request *rq, struct http_reply **ret)
 {
-        struct http_client_request chunked = *rq;
+        struct http_client_request pushed = *rq;
         int64_t deadline = deadline_of(c, rq);
         struct client_conn *conn;
 
-        chunked.body_read = never_read;
-        chunked.body_length = -1;
-        chunked.clear = false;
-        TRY(check_request(&chunked));
+        pushed.body_read = never_read;
+        pushed.body_length = rq->body_length > 0 ? rq->body_length : -1;
+        pushed.clear = false;
+        TRY(check_request(&pushed));
         conn = pool_take(c, &rq->endpoint, rq->peer_id);
         if (!conn)
                 TRY(connect_fresh(c, rq, deadline, &conn));
         TRY(reply_new(c, rq, conn, deadline, ret));
-        build_head(*ret, &chunked, NULL, &(*ret)->out);
+        (*ret)->out_sized = rq->body_length > 0;
+        (*ret)->out_left = (uint64_t)rq->body_length;
+        (*ret)->offers_plain = rq->clear && rq->expect_continue && rq->body_length > 0 &&
+                               tls_may_be_plain(conn->tls);
+        pushed.needs_continue |= (*ret)->offers_plain;
+        build_head(*ret, &pushed, NULL, &(*ret)->out);
         if (!rq->expect_continue)
                 return NULL;
         struct err *e = push_out(*ret, true);
         bool answered = (*ret)->have_head;
 
         if (!e && !answered)
-                e = await_continue(*ret, rq, &answered);
+                e = await_continue(*ret, &pushed, &answered);
         if (e) {
                 (*ret)->failed = true;
                 http_reply_close(*ret);
@@ -614,13 +657,28 @@ static struct err *push_uncopied(struct http_reply *r, const void *p, size_t n)
 
         TRY(buf_err(&r->out));
         buf_clear(&r->out);
-        return send_pieces(r, iov, ARRAY_LEN(iov), true, &stop);
+        return send_pieces(r, iov, r->out_sized ? 2 : 3, true, &stop);
+}
+
+/* The last byte waits for http_client_end(). As with chunks, the peer has no complete request before that. */
+static struct err *push_sized(struct http_reply *r, const char *p, size_t n)
+{
+        if (n > r->out_left)
+                return err_new(ERR_INVALID, "body is not of the announced length");
+        r->out_left -= n;
+        size_t now = r->out.n + n < CLIENT_PIECE ? 0 : n - (r->out_left == 0);
+        if (now > 0)
+                TRY(push_uncopied(r, p, now));
+        buf_add(&r->out, p + now, n - now);
+        return buf_err(&r->out);
 }
 
 struct err *http_client_push(struct http_reply *r, const void *p, size_t n)
 {
         if (n == 0 || r->have_head)
                 return NULL;
+        if (r->out_sized)
+                return push_sized(r, p, n);
         buf_printf(&r->out, "%zx\r\n", n);
         if (n >= CLIENT_PIECE)
                 return push_uncopied(r, p, n);
@@ -645,7 +703,10 @@ struct err *http_client_end(struct http_reply *r)
         /* A peer that has closed since its "100 Continue" certainly never gets the end, although sending would succeed. */
         if (r->got_bytes && !r->have_head && has_hung_up(r->conn))
                 TRY(answered_early(r, &(bool){ false }));
-        buf_add(&r->out, "0\r\n\r\n", 5);
+        if (!r->out_sized)
+                buf_add(&r->out, "0\r\n\r\n", 5);
+        else if (r->out_left > 0 && !r->have_head)
+                return err_new(ERR_INVALID, "body is not of the announced length");
         return push_out(r, false);
 }
 
@@ -664,6 +725,60 @@ struct err *http_client_finish(struct http_reply *r)
         }
         r->failed = true;
         return e;
+}
+
+/* A request that is forwarded (http_forward.h). */
+
+struct err *http_forward_begin(struct http_client *c, const struct http_client_request *rq, struct http_reply **ret)
+{
+        struct client_conn *conn;
+
+        if (!has_class(rq->target, CHAR_TARGET))
+                return err_new(ERR_INVALID, "bad request target");
+        conn = pool_take(c, &rq->endpoint, NULL);
+        if (!conn)
+                TRY(connect_fresh(c, rq, INT64_MAX, &conn));
+        TRY(reply_new(c, rq, conn, INT64_MAX, ret));
+        struct http_reply *r = *ret;
+
+        buf_printf(&r->out, "%s " STR_FMT " HTTP/1.1\r\n", rq->method, STR_ARG(rq->target));
+        buf_adds(&r->out, rq->head);
+        buf_adds(&r->out, STR("\r\n"));
+        if (!rq->expect_continue)
+                return NULL;
+        TRY(http_forward_send(r, STR(""), false));
+        return await_continue(r, rq, &(bool){ false });
+}
+
+struct err *http_forward_send(struct http_reply *r, struct str piece, bool as_chunk)
+{
+        bool stop = r->have_head;
+
+        if (as_chunk)
+                buf_printf(&r->out, "%zx\r\n", piece.n);
+        TRY(buf_err(&r->out));
+        struct iovec iov[] = { client__iov(r->out.p, r->out.n), client__iov(piece.p, piece.n), client__iov("\r\n", 2) };
+
+        buf_clear(&r->out);
+        return send_pieces(r, iov, as_chunk ? 3 : piece.n > 0 ? 2 : 1, false, &stop);
+}
+
+struct err *http_forward_end(struct http_reply *r, struct str piece, bool as_chunk, bool *ret_sent)
+{
+        if (r->out.n == 0 && has_hung_up(r->conn)) /* since the head was sent */
+                return err_static(ERR_CLOSED);
+        TRY(http_forward_send(r, piece, as_chunk));
+        *ret_sent = true;
+        r->all_sent = !r->have_head;
+        return NULL;
+}
+
+struct err *http_forward_finish(struct http_reply *r, struct err *sending)
+{
+        if (sending && err_code(sending) != ERR_CLOSED)
+                return sending;
+        err_free(sending);
+        return read_head(r);
 }
 
 struct err *http_client_upgrade(struct http_client *c, const struct http_client_request *rq, const char *protocol,

@@ -97,7 +97,7 @@ struct http_client_request {
          * resets the connection, so the kernel does not go on sending it. */
         struct err *(*fence)(bool may_wait);
         bool own_agent;                 /* `head` says who asks */
-        bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */
+        bool clear;                     /* between nodes: the response's body, or a pushed one, may be plain (tls_take_clear()) */
         bool *ret_unsent;               /* may be null; set if http_client_send() fails to connect, and has sent nothing before */
         int64_t connect_timeout_ns;     /* 0: the client's */
         int64_t total_timeout_ns;       /* 0: the client's */
@@ -116,7 +116,7 @@ MUST_CHECK struct err *http_client_send(struct http_client *c, const struct http
                                         struct http_reply **ret);
 
 /* The same for a body that is handed over piece by piece, to several peers in turn for instance: begin, push as often as
- * needed, then finish, which reads the head of the answer. It is sent chunked; rq has no body. A peer that answers
+ * needed, then finish, which reads the head of the answer. It is chunked unless body_length is above 0; rq has no body. A peer that answers
  * before the end is not sent the rest. With expect_continue it is asked before begin returns. After an error http_reply_close() alone; nothing is sent
  * twice. */
 MUST_CHECK struct err *http_client_begin(struct http_client *c, const struct http_client_request *rq,

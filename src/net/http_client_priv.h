@@ -25,10 +25,26 @@ struct client_conn {
         uint16_t port;
         bool is_tls;
         char peer_id[64]; /* what its certificate says; "" without */
+        bool sends_plain; /* until the end of this request's body */
         bool reused;      /* has served a request before this one */
         int64_t idle_since_ns;
+        unsigned generation; /* its client's, before the handshake */
         _Atomic bool cut; /* by http_client_cut() */
 };
+
+/* The part of a duplex request that is not sent yet (http_duplex.h). */
+struct client_upload {
+        struct buf piece;
+        size_t sent; /* of the piece */
+        source_fn *read;
+        void *arg;
+        uint64_t unread;
+        bool closed, reset; /* the peer takes no more; it has not ended its response either */
+};
+static inline bool client__upload_is_sent(const struct client_upload *u)
+{
+        return u->sent == u->piece.n && u->unread == 0;
+}
 
 /* How long calls may take: never past `total_ns`, never longer than `idle_ns` without a byte. */
 struct client_patience {
@@ -40,6 +56,7 @@ struct client_patience {
         bool (*times_out)(void *arg, int64_t waited_ns); /* of http_client_request */
         void *times_out_arg;
         struct err *(*fence)(bool may_wait); /* of http_client_request, until the response begins */
+        struct client_upload upload;         /* is sent while client__conn_recv() waits */
 };
 
 /* Connects as the options say, with TLS when tls is not null, which a proxy passes on unread. */
@@ -77,6 +94,8 @@ struct http_client {
         unsigned idle_count;          /* guarded by lock */
         unsigned max_idle;            /* guarded by lock; at first that of the options */
         struct list busy;             /* in use; guarded by lock */
+        _Atomic unsigned generation;  /* connections of an earlier one are not used again */
+        bool duplex;                  /* immutable after the first request */
 };
 
 enum reply_body { REPLY_NONE, REPLY_LENGTH, REPLY_CHUNKED, REPLY_UNTIL_CLOSE };
@@ -101,6 +120,9 @@ struct http_reply {
         struct str rest;   /* the unparsed part of `in` or `raw` */
         struct buf out;    /* of a body that is pushed: not yet sent */
         bool out_ended;
+        bool out_sized;           /* that body has a length instead of chunks, */
+        uint64_t out_left;        /* of which so much was not pushed yet */
+        bool offers_plain;        /* its "100 Continue" decides whether it is encrypted */
         struct client_span *span; /* null: not traced (net/spans.h) */
 };
 

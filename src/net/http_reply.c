@@ -7,9 +7,11 @@
  * Body length by RFC 9112 §6.3: none for HEAD, 1xx, 204, 304; chunked; Content-Length; else until the connection
  * ends. A connection serves again only if the request went out whole, the body came whole, nothing came after it,
  * and both sides want that. */
+#include <fcntl.h>
 #include <stdlib.h>
 
 #include "net/http_client_priv.h"
+#include "net/http_forward.h"
 #include "net/spans.h"
 #include "os/clock.h"
 
@@ -64,6 +66,8 @@ struct err *client__reply_advance(struct http_reply *r, bool *ret_continue)
                         return err_new(ERR_MALFORMED, "the response is an upgrade that was not requested");
                 if (r->head.status == 100 && ret_continue)
                         *ret_continue = true;
+                if (r->head.status == 100 && r->offers_plain)
+                        r->conn->sends_plain = http_reply_header(r, STR("Orlop-Clear-Body")).n > 0;
                 memmove(r->in.p, r->in.p + len, r->in.n - len);
                 r->in.n -= len;
                 r->resume = 0;
@@ -202,6 +206,20 @@ struct err *http_reply_read(struct http_reply *r, void *p, size_t n, size_t *ret
         return NULL;
 }
 
+size_t http_reply_splice(struct http_reply *r, int pipe_fd, size_t n)
+{
+        if (r->failed || r->ended || r->body != REPLY_LENGTH || r->rest.n > 0 || r->conn->tls)
+                return 0;
+        ssize_t moved = splice(r->conn->fd, NULL, pipe_fd, NULL, (size_t)MIN((uint64_t)n, r->left),
+                               SPLICE_F_NONBLOCK);
+        if (moved <= 0)
+                return 0;
+        r->patience.got += (uint64_t)moved;
+        r->left -= (uint64_t)moved;
+        r->ended = r->left == 0;
+        return (size_t)moved;
+}
+
 struct err *http_reply_read_all(struct http_reply *r, size_t max, struct buf *b)
 {
         size_t total = 0;
@@ -255,5 +273,6 @@ void http_reply_close(struct http_reply *r)
         buf_fini(&r->in);
         buf_fini(&r->raw);
         buf_fini(&r->out);
+        buf_fini(&r->patience.upload.piece);
         free(r);
 }

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <sys/socket.h>
 
+#include "base/lend.h"
 #include "base/list.h"
 #include "net/http.h"
 #include "net/server.h"
@@ -68,6 +69,8 @@ enum net_sent {
 struct net_body {
         bool chunked, ended, failed;
         bool no_wait;   /* the reader takes what is here */
+        lend_fn *lend;  /* see http_req_borrow(); may be null */
+        void *lender;
         bool expect;    /* "100 Continue" was asked for and not sent */
         uint64_t left;  /* announced and not read */
         size_t mem_off; /* read from body_mem */
@@ -94,6 +97,7 @@ struct net_out {
         struct buf piece; /* of a generated body, or of a file on a TLS connection */
         bool piece_is_bulk; /* its memory is of os/bulk.h */
         size_t piece_off, piece_content;
+        body_more_fn *raw; /* of the body that http_req_send_raw() was called for */
         bool gen_end, gen_chunked;
         bool begun; /* by http_req_keep_alive(): `head` has all bytes of the response, with their framing */
         bool is_long; /* counted by net_load() */
@@ -178,6 +182,7 @@ struct net_listener {
         struct loop_fd w;
         struct net_loop *lp;
         unsigned index;
+        bool inherited; /* its socket stays open, so the next process gets the waiting clients */
         void *app_ctx; /* what loop_init of this listener's app returned */
 };
 

@@ -22,6 +22,7 @@
 #include <sys/ioctl.h>
 
 #include "net/priv.h"
+#include "net/receive.h"
 #include "os/sock.h"
 
 #define PIECE ((size_t)256 * 1024)      /* handed to the sink at a time, at most */
@@ -38,6 +39,15 @@ void http_req_receive(struct http_req *rq, const struct http_sink *sink, void *a
         ASSERT(!x->sink.end && sink->take && sink->end);
         x->sink = *sink;
         x->sink_arg = arg;
+}
+
+void http_req_borrow(struct http_req *rq, lend_fn *lend, void *lender)
+{
+        if (!rq->connected)
+                return;
+        struct net_body *b = &CONTAINER_OF(rq, struct exchange, rq)->body;
+        b->lend = lend;
+        b->lender = lender;
 }
 
 bool http_req_is_abandoned(const struct http_req *rq)
@@ -94,26 +104,37 @@ static struct err *take(struct exchange *x, const char *piece, size_t *n)
         return k ? x->sink.take(x->sink_arg, piece, k) : NULL;
 }
 
+static struct lent next_piece(const struct net_body *b, char *own)
+{
+        struct lent lent =
+                b->lend != NULL && !b->ended ? b->lend(b->lender) : (struct lent){ NULL, 0 };
+        return lent.n > 0 ? (struct lent){ lent.p, MIN(lent.n, PIECE) }
+                          : (struct lent){ own, PIECE };
+}
+
 /* Reads and hands over until the end, or until it has to be waited for: *ret_dry. */
-static struct err *take_all(struct conn *c, char *piece, bool *ret_dry)
+static struct err *take_all(struct conn *c, char *own, bool *ret_dry)
 {
         struct exchange *x = c->x;
+        struct lent piece = next_piece(&x->body, own);
         size_t n = 0, brought = 0;
         *ret_dry = false;
         for (;;) {
                 size_t got;
                 bool dry;
-                TRY(net__read_some(&x->rq, piece + n, PIECE - n, &got, &dry));
+                TRY(net__read_some(&x->rq, piece.p + n, piece.n - n, &got, &dry));
                 n += got;
                 brought += got;
                 if (dry && !wait_for_more(c, brought)) {
                         *ret_dry = true;
-                        return take(x, piece, &n);
+                        return take(x, piece.p, &n);
                 }
                 if (!dry && got == 0)
-                        return take(x, piece, &n);
-                if (n == PIECE)
-                        TRY(take(x, piece, &n));
+                        return take(x, piece.p, &n);
+                if (n == piece.n) {
+                        TRY(take(x, piece.p, &n));
+                        piece = next_piece(&x->body, own);
+                }
         }
 }
 
@@ -156,6 +177,7 @@ bool net__receive(struct conn *c)
         set_low_water(c, 1);
         struct http_sink sink = x->sink;
         x->sink = (struct http_sink){ NULL, NULL };
+        x->body.lend = NULL;
         sink.end(x->sink_arg, e);
         return true;
 }

@@ -137,11 +137,11 @@ struct rpc_request {
         source_fn *body_read;   /* see http_client.h */
         struct err *(*body_rewind)(void *arg);
         void *body_arg;
-        int64_t body_length;            /* of body_read; -1: unknown */
+        int64_t body_length;            /* of body_read; -1: unknown. For rpc_begin(), 0 is unknown too */
         bool expect_continue;           /* the peer may refuse before the body is sent */
         bool needs_continue;            /* see http_client.h, also for the next member */
         int64_t ask_after_idle_ns;
-        bool contents;                  /* the answer is contents of objects: in clear, where both nodes trust the network */
+        bool contents;                  /* the response, or rpc_begin()'s body, is object data: plain if both nodes trust the network */
         bool replay_any;                /* may be sent twice: GET, HEAD, PUT and DELETE always may, on a kept connection
                                            that was closed */
         bool at_most_once;              /* never sent twice, because the peer could make the change twice */

@@ -14,13 +14,13 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "net/receive.h"
 #include "net/rpc_priv.h"
 #include "os/lane.h"
 #include "os/thread.h"
 #include "os/tls.h"
 
-#define WHOLE_MAX ((size_t)1024 * 1024)     /* a message up to this is received before a worker is taken */
-#define HELD_MAX ((size_t)32 * 1024 * 1024) /* of such messages together */
+#define HELD_MAX ((size_t)32 * 1024 * 1024) /* of all bodies that are being collected */
 
 struct entry {
         const struct rpc_route *route;
@@ -160,7 +160,7 @@ static bool before_body(void *ctx, struct http_req *rq, struct http_resp *rs)
 static void receive_whole(struct rpc_server *s, struct rpc_req *call)
 {
         struct http_req *rq = call->http;
-        if (rq->body_mem.p || rq->body_length <= 0 || (uint64_t)rq->body_length > WHOLE_MAX)
+        if (rq->body_mem.p || rq->body_length <= 0 || (uint64_t)rq->body_length > RPC_COLLECTED_MAX)
                 return;
         size_t n = (size_t)rq->body_length;
         if (atomic_fetch_add(&s->held, n) + n <= HELD_MAX)

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "net/priv.h"
 #include "os/date.h"
+#include "os/tls_plain.h"
 
 #define CHUNK_HEAD 10u               /* "0001f3a0\r\n": room kept before a generated piece */
 #define TLS_JOIN ((size_t)16 * 1024) /* head and body up to this leave as one record */
@@ -520,10 +521,21 @@ enum net_sent net__send(struct conn *c, bool on_worker)
         }
 }
 
+/* Whether another node has offered to send its body in plain records, and this node agrees. */
+static bool takes_plain_body(const struct conn *c)
+{
+        return tls_may_be_plain(c->tls) && c->x->rq.body_length > 0 && !tls_pending(c->tls) &&
+               http_req_header(&c->x->rq, STR("Orlop-Clear-Body")).n > 0;
+}
+
 bool net__send_continue(struct conn *c)
 {
-        static char text[] = "HTTP/1.1 100 Continue\r\n\r\n";
-        struct iovec iov = { text, sizeof(text) - 1 };
+        static char usual[] = "HTTP/1.1 100 Continue\r\n\r\n",
+                    plain[] = "HTTP/1.1 100 Continue\r\nOrlop-Clear-Body: yes\r\n\r\n";
+        char *text = takes_plain_body(c) ? plain : usual;
+        struct iovec iov = { text, strlen(text) };
         size_t n = 0;
-        return net__write_some(c, &iov, 1, 0, &n) == NET_SENT_ALL && n == sizeof(text) - 1;
+        if (text == plain)
+                tls_expect_plain(c->tls, (uint64_t)c->x->rq.body_length);
+        return net__write_some(c, &iov, 1, 0, &n) == NET_SENT_ALL && n == strlen(text);
 }

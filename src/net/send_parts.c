@@ -8,15 +8,19 @@
  * Bytes that the file's guard does not trust are read and verified by that guard (os/guard.h). */
 #define LOG_FOLDER "net"
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/sendfile.h>
 #include <sys/uio.h>
 
 #include "base/log.h"
+#include "net/http_forward.h"
 #include "net/priv.h"
+#include "net/raw.h"
 #include "os/bulk.h"
 #include "os/file.h"
 #include "os/guard.h"
 #include "os/missing.h"
+#include "os/tls_raw.h"
 
 #define PARTS_IOV 512u                /* pieces of memory in one call */
 #define TLS_ALONE ((int64_t)4 * 1024) /* a part of so many bytes is worth records of its own */
@@ -91,10 +95,61 @@ static enum net_sent send_file(struct conn *c, const struct body_part *part, boo
         return count_sent(c, (size_t)k, budget);
 }
 
+static enum net_sent send_pipe(struct conn *c, const struct body_part *part, size_t *budget)
+{
+        size_t n = MIN((size_t)(part->length - c->x->out.part_off), *budget);
+        ssize_t k;
+        ASSERT(!c->tls);
+        do
+                k = splice(part->fd, NULL, c->w.fd, NULL, n, SPLICE_F_NONBLOCK);
+        while (k < 0 && errno == EINTR);
+        if (k <= 0)
+                return k < 0 && errno == EAGAIN ? NET_SENT_FULL : NET_SENT_LOST;
+        c->x->out.wire += (uint64_t)k;
+        return count_sent(c, (size_t)k, budget);
+}
+
+bool http_req_takes_raw(const struct http_req *rq)
+{
+        return rq->connected && tls_network_trusted() &&
+               http_req_header(rq, STR("Orlop-Clear")).n > 0;
+}
+
+void http_req_send_raw(struct http_req *rq)
+{
+        struct exchange *x = CONTAINER_OF(rq, struct exchange, rq);
+        ASSERT(rq->connected && x->rs.more != NULL);
+        x->out.raw = x->rs.more;
+}
+
+static bool is_raw(const struct conn *c, const struct body_part *part)
+{
+        const struct exchange *x = c->x;
+        return !part->mem && x->out.raw && x->out.raw == x->rs.more && x->rs.clear && c->tls &&
+               tls_can_send_file(c->tls);
+}
+
+static enum net_sent send_raw(struct conn *c, const struct body_part *part, bool on_worker,
+                              size_t *budget)
+{
+        struct exchange *x = c->x;
+        ASSERT(part->length <= UINT32_MAX);
+        uint32_t left = (uint32_t)(part->length - x->out.part_off);
+        size_t n = MIN((size_t)left, *budget);
+        if (!on_worker && !c->cold_ok && !slice_is_warm(x, part, n))
+                return NET_SENT_WORKER;
+        enum tls_result r =
+                tls_send_file(c->tls, part->fd, part->offset + x->out.part_off, left, n, &n);
+        if (r != TLS_OK)
+                return r == TLS_WANT_WRITE ? NET_SENT_FULL : NET_SENT_LOST;
+        x->out.wire += n;
+        return count_sent(c, n, budget);
+}
+
 /* Whether a part leaves from where it lies. Never depends on how much of it is out: a TLS write that the socket did not take must be made again. */
 static bool leaves_as_it_lies(const struct conn *c, const struct body_part *part)
 {
-        return !c->tls || (c->who && part->mem && part->length >= TLS_ALONE);
+        return !c->tls || is_raw(c, part) || (c->who && part->mem && part->length >= TLS_ALONE);
 }
 
 /* The pieces of memory from the current part on, up to the next part that leaves in another way. */
@@ -188,7 +243,11 @@ enum net_sent net__send_parts(struct conn *c, bool on_worker, size_t *budget)
 {
         const struct body_part *part = net__part(c->x);
         ASSERT(part); /* who calls has looked */
+        if (!part->mem && part->offset == BODY_PART_PIPE)
+                return send_pipe(c, part, budget);
         if (!leaves_as_it_lies(c, part))
                 return fill_piece(c, on_worker);
+        if (is_raw(c, part))
+                return send_raw(c, part, on_worker, budget);
         return part->mem ? send_memory_run(c, budget) : send_file(c, part, on_worker, budget);
 }

@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "net/priv.h"
+#include "os/inherited.h"
 #include "os/sock.h"
 #include "os/sysinfo.h"
 
@@ -126,6 +127,21 @@ static struct err *loop_setup(struct http_server *s, unsigned index)
         return NULL;
 }
 
+/* All loops share a socket of the service manager. */
+static bool adopt_listener(struct http_server *s, unsigned i, unsigned loops)
+{
+        for (unsigned l = 0; l < loops; l++) {
+                int fd = inherited_listener(str_of(s->listeners[i].address)), one = 1;
+                if (fd < 0)
+                        return false;
+                s->loops[l].listeners[i].w.fd = fd;
+                s->loops[l].listeners[i].inherited = true;
+                (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+                (void)sock_local_text(fd, s->bound[i]);
+        }
+        return true;
+}
+
 /* The first loop's socket decides the port; the others join it. TCP_NODELAY is inherited by what is accepted. */
 static struct err *bind_listener(struct http_server *s, unsigned i)
 {
@@ -133,6 +149,8 @@ static struct err *bind_listener(struct http_server *s, unsigned i)
         uint16_t port;
         TRY(sock_split_address(address, &host, &port));
         unsigned accepting = s->nloops - (s->reserved != NULL);
+        if (adopt_listener(s, i, accepting))
+                return NULL;
         if (accepting > 1 && port != 0) {
                 /* With SO_REUSEPORT two servers of one user would share an address without notice: first see whether it
                  * is free. */

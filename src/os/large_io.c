@@ -53,7 +53,7 @@ struct err *large_io_allocate(int fd, int64_t offset, int64_t n)
 
 /* POSIX_FADV_WILLNEED always allocates single pages. A fault in a mapping with MADV_HUGEPAGE reads
  * one huge page (Linux 5.18), and with MADV_RANDOM no second one. */
-void large_io_load(int fd, int64_t offset)
+void large_io_load(int fd, int64_t offset, int64_t n)
 {
         void *map = (size_t)getpagesize() == FILE_ALIGN
                             ? mmap(NULL, LARGE_IO_SIZE, PROT_READ, MAP_SHARED, fd, offset)
@@ -65,6 +65,6 @@ void large_io_load(int fd, int64_t offset)
                         (void)madvise(map, FILE_ALIGN, MADV_POPULATE_READ);
                 (void)munmap(map, LARGE_IO_SIZE);
         }
-        if (!file_is_cached(fd, offset, (int64_t)LARGE_IO_SIZE))
-                file_will_need(fd, offset, (int64_t)LARGE_IO_SIZE);
+        if (!file_is_cached(fd, offset, n))
+                file_will_need(fd, offset, n);
 }

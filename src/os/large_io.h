@@ -20,7 +20,8 @@ int large_io_reopen(int fd);
 /* As file_allocate(), for a range. */
 MUST_CHECK struct err *large_io_allocate(int fd, int64_t offset, int64_t n);
 /* As file_will_need() for LARGE_IO_SIZE bytes at a multiple of that size, but it asks for one huge
- * page, and waits for the disk. The kernel may later read ahead from there, up to the file's end. */
-void large_io_load(int fd, int64_t offset);
+ * page, and waits for the disk. The kernel may later read ahead from there, up to the file's end.
+ * n is smaller only at that end, where the kernel uses the largest pages that fit. */
+void large_io_load(int fd, int64_t offset, int64_t n);
 
 #endif

@@ -17,6 +17,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/fork_guard.h"
 #include "os/clock.h"
 #include "os/egress.h"
 #include "os/file.h"
@@ -26,6 +27,7 @@ enum { HOST_MAX = 256, CONNECT_ATTEMPTS = 6 };
 
 static struct err *resolve(struct str host, uint16_t port, int flags, struct addrinfo **ret)
 {
+        NO_FORK_SCOPE();
         struct addrinfo hints = { .ai_family = AF_UNSPEC,
                                   .ai_socktype = SOCK_STREAM,
                                   .ai_flags = flags | AI_NUMERICSERV };

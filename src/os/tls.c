@@ -20,9 +20,13 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include "base/fork_guard.h"
 #include "base/str.h"
 #include "os/clock.h"
+#include "os/tls_plain.h"
 #include "os/tls_priv.h"
+#include "os/tls_raw.h"
+#include "os/tls_reload.h"
 
 /* The socket BIO: its data is the descriptor. */
 
@@ -293,6 +297,7 @@ bool tls_server_stale(struct tls_ctx *c)
 
 struct err *tls_client_trust_only(struct tls_ctx *c, const char *pem)
 {
+        NO_FORK_SCOPE();
         X509_STORE *store = X509_STORE_new();
         unsigned n = 0;
 
@@ -327,6 +332,7 @@ int64_t tls_ctx_ends_s(struct tls_ctx *c)
 
 struct err *tls_client_new(const char *ca_file, bool insecure, struct tls_ctx **ret)
 {
+        NO_FORK_SCOPE();
         struct tls_ctx *c;
         struct err *e;
 
@@ -343,16 +349,40 @@ struct err *tls_client_new(const char *ca_file, bool insecure, struct tls_ctx **
 
 struct err *tls_client_trust(struct tls_ctx *c, const char *ca_file)
 {
+        NO_FORK_SCOPE();
         return SSL_CTX_load_verify_locations(c->ssl, ca_file, NULL) == 1 ? NULL : os__ssl_err(ERR_INVALID, ca_file);
 }
 
 struct err *tls_client_show(struct tls_ctx *c, const char *cert_file, const char *key_file)
 {
+        NO_FORK_SCOPE();
         return use_pair(c->ssl, cert_file, key_file);
+}
+
+struct err *tls_client_reload(struct tls_ctx *c, const char *ca_file, const char *cert_file,
+                              const char *key_file)
+{
+        NO_FORK_SCOPE();
+        SSL_CTX *fresh = NULL;
+
+        TRY(load_client(c, ca_file, &fresh));
+        struct err *e = cert_file ? use_pair(fresh, cert_file, key_file) : NULL;
+        if (e)
+                SSL_CTX_free(fresh);
+        else
+                os__tls_ctx_swap(c, fresh);
+        return e;
+}
+
+const char *tls_system_ca_file(void)
+{
+        const char *file = getenv(X509_get_default_cert_file_env());
+        return file ? file : X509_get_default_cert_file();
 }
 
 void tls_ctx_free(struct tls_ctx *c)
 {
+        NO_FORK_SCOPE();
         if (!c)
                 return;
         SSL_CTX_free(c->ssl);
@@ -434,6 +464,7 @@ static bool expect_host(SSL *ssl, const char *host, bool insecure)
 
 struct err *tls_conn_new(struct tls_ctx *ctx, int fd, const char *host, struct tls_conn **ret)
 {
+        NO_FORK_SCOPE();
         struct tls_conn *c = calloc(1, sizeof(*c));
         BIO *bio = NULL;
 
@@ -471,6 +502,7 @@ struct err *tls_conn_new(struct tls_ctx *ctx, int fd, const char *host, struct t
 
 void tls_conn_free(struct tls_conn *c)
 {
+        NO_FORK_SCOPE();
         if (!c)
                 return;
         SSL_free(c->ssl);
@@ -523,6 +555,7 @@ static enum tls_result result_of_records(struct tls_conn *c, enum tls_result r)
 
 enum tls_result tls_handshake(struct tls_conn *c)
 {
+        NO_FORK_SCOPE();
         int r;
 
         if (c->failed)
@@ -540,6 +573,7 @@ enum tls_result tls_handshake(struct tls_conn *c)
 
 enum tls_result tls_read(struct tls_conn *c, void *p, size_t n, size_t *ret_n)
 {
+        NO_FORK_SCOPE();
         int r;
 
         if (c->failed)
@@ -558,6 +592,30 @@ enum tls_result tls_writev(struct tls_conn *c, const struct iovec *iov, unsigned
         return result_of_records(c, os__records_writev(c->records, iov, n, clear, ret_n));
 }
 
+bool tls_may_be_plain(const struct tls_conn *c)
+{
+        return c != NULL && c->records != NULL && tls_network_trusted();
+}
+
+void tls_expect_plain(struct tls_conn *c, uint64_t n)
+{
+        ASSERT(c->records->plain_left == 0 && c->records->text_n == 0);
+        c->records->plain_left = n;
+}
+
+bool tls_can_send_file(const struct tls_conn *c)
+{
+        return c->records != NULL;
+}
+
+enum tls_result tls_send_file(struct tls_conn *c, int fd, int64_t offset, uint32_t n, size_t most,
+                              size_t *ret_n)
+{
+        return c->failed ? TLS_FAILED
+                         : result_of_records(c, os__records_send_file(c->records, fd, offset, n,
+                                                                      most, ret_n));
+}
+
 void tls_take_clear(struct tls_conn *c, bool yes)
 {
         if (c->records)
@@ -566,6 +624,7 @@ void tls_take_clear(struct tls_conn *c, bool yes)
 
 enum tls_result tls_write(struct tls_conn *c, const void *p, size_t n, size_t *ret_n)
 {
+        NO_FORK_SCOPE();
         int r;
 
         if (c->failed)
@@ -584,6 +643,7 @@ bool tls_pending(const struct tls_conn *c)
 
 void tls_shutdown(struct tls_conn *c)
 {
+        NO_FORK_SCOPE();
         if (c->records)
                 os__records_shutdown(c->records);
         if (c->records || c->failed || !SSL_is_init_finished(c->ssl))

@@ -97,6 +97,29 @@ static void test_only_where_expected(void **state)
         }
 }
 
+/* A plain request body ends exactly where its encrypted head says. */
+static void test_body_of_a_request(void **state)
+{
+        struct ends e;
+
+        (void)state;
+        for (size_t announced = 199; announced <= 201; announced++) {
+                setup_ends(&e, false);
+                e.to.ours->plain_left = announced;
+                test_wire_raw(&e.to, raw, written(&e, true, 200));
+                if (announced >= 200) {
+                        expect(&e, 200);
+                        test_wire_raw(&e.to, raw, written(&e, false, 100));
+                }
+                if (announced == 200) {
+                        expect(&e, 100);
+                        test_wire_raw(&e.to, raw, written(&e, true, 1));
+                }
+                expect_end(&e);
+                close_ends(&e);
+        }
+}
+
 static void test_damage(void **state)
 {
         struct ends e;
@@ -223,6 +246,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_in_turns),
                 cmocka_unit_test(test_only_where_expected),
+                cmocka_unit_test(test_body_of_a_request),
                 cmocka_unit_test(test_damage),
                 cmocka_unit_test(test_order),
                 cmocka_unit_test(test_limits),

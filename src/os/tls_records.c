@@ -14,6 +14,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 
 #include <openssl/hmac.h>
@@ -31,7 +32,7 @@
 #define DIRECT_LEAST 1024u                           /* a record that may be longer is opened into the caller's memory */
 #define WITHOUT_DATA_MAX 32u                         /* records in a row: who sends more keeps us busy for nothing */
 
-enum { TYPE_ALERT = 21, TYPE_HANDSHAKE = 22, TYPE_DATA = 23, TYPE_CLEAR = 0xC1 };
+enum { TYPE_ALERT = 21, TYPE_HANDSHAKE = 22, TYPE_DATA = 23, TYPE_CLEAR = 0xC1, TYPE_RAW = 0xC2 };
 enum { MESSAGE_TICKET = 4, MESSAGE_KEY_UPDATE = 24 };
 enum { ALERT_CLOSE = 0, ALERT_UNEXPECTED = 10, ALERT_BAD_RECORD = 20, ALERT_OVERFLOW = 22, ALERT_DECODE = 50, ALERT_CANCELED = 90 };
 
@@ -306,11 +307,43 @@ enum tls_result os__records_write(struct tls_records *r, const char *p, size_t n
         return os__records_writev(r, &(struct iovec){ (void *)(uintptr_t)p, n }, 1, false, ret_n);
 }
 
+enum tls_result os__records_send_file(struct tls_records *r, int fd, int64_t offset, uint32_t n,
+                                      size_t most, size_t *ret_n)
+{
+        if (r->failure)
+                return TLS_FAILED;
+        if (r->raw_out == 0) {
+                if (r->sealed || !has_room(r))
+                        return fail(r, "cannot begin a raw run");
+                r->sealed[0] = (char)TYPE_RAW;
+                memcpy(r->sealed + 1, &(uint32_t){ htobe32(n) }, 4);
+                r->sealed_end = HEAD;
+                r->raw_out = n;
+                r->out.seq++;
+        }
+        ASSERT(r->raw_out == n && n > 0);
+        enum tls_result result = send_sealed(r, true);
+        if (result != TLS_OK)
+                return result == TLS_FAILED ? fail(r, "connection lost") : result;
+        ssize_t k;
+        do
+                k = sendfile(r->fd, fd, &(off_t){ offset }, MIN(most, (size_t)n));
+        while (k < 0 && errno == EINTR);
+        if (k < 0 && errno == EAGAIN)
+                return TLS_WANT_WRITE;
+        if (k <= 0)
+                return fail(r, "cannot send a file");
+        r->raw_out -= (size_t)k;
+        *ret_n = (size_t)k;
+        return TLS_OK;
+}
+
 /* The last word, if it can be said without waiting. */
 static void send_alert(struct tls_records *r, unsigned char what)
 {
         const char alert[] = { what == ALERT_CLOSE ? 1 : 2, (char)what };
-        if (!r->sealed && has_room(r) && seal(r, TYPE_ALERT, alert, sizeof(alert)))
+        if (r->raw_out == 0 && !r->sealed && has_room(r) &&
+            seal(r, TYPE_ALERT, alert, sizeof(alert)))
                 (void)send_sealed(r, false);
 }
 
@@ -329,6 +362,11 @@ static enum tls_result give_up(struct tls_records *r, unsigned char alert, const
         return fail(r, why);
 }
 
+static bool takes_clear(const struct tls_records *r)
+{
+        return r->take_clear || r->plain_left > 0;
+}
+
 /* Makes sure that a whole record lies at got_at; *ret_body: its length behind the header. */
 static enum tls_result receive(struct tls_records *r, size_t *ret_body)
 {
@@ -337,7 +375,9 @@ static enum tls_result receive(struct tls_records *r, size_t *ret_body)
                 if (have >= HEAD) {
                         const unsigned char *head = (const unsigned char *)r->got + r->got_at;
                         *ret_body = (size_t)head[3] << 8 | head[4];
-                        if (head[0] != TYPE_DATA && !(head[0] == TYPE_CLEAR && r->take_clear))
+                        if (head[0] == TYPE_RAW && r->take_clear)
+                                return TLS_OK;
+                        if (head[0] != TYPE_DATA && !(head[0] == TYPE_CLEAR && takes_clear(r)))
                                 return give_up(r, ALERT_UNEXPECTED, "a record that is not encrypted");
                         if (*ret_body > BODY_MAX)
                                 return give_up(r, ALERT_OVERFLOW, "a record is too long");
@@ -386,6 +426,12 @@ static enum tls_result open_record(struct tls_records *r, size_t body, char *to,
 static enum tls_result open_clear(struct tls_records *r, size_t body)
 {
         uint32_t sum;
+        if (r->plain_left > 0) {
+                if (body - TAG - 1 > r->plain_left)
+                        return give_up(r, ALERT_UNEXPECTED,
+                                       "a plain record is longer than its body");
+                r->plain_left -= body - TAG - 1;
+        }
         r->text = r->got + r->got_at + HEAD;
         r->text_n = body - TAG - 1;
         r->got_at += HEAD + body;
@@ -395,6 +441,39 @@ static enum tls_result open_clear(struct tls_records *r, size_t body)
                 return TLS_OK;
         r->text_n = 0;
         return give_up(r, ALERT_BAD_RECORD, "a TLS record was damaged in transit");
+}
+
+static enum tls_result begin_raw(struct tls_records *r)
+{
+        uint32_t length;
+        memcpy(&length, r->got + r->got_at + 1, 4);
+        r->got_at += HEAD;
+        r->raw_in = be32toh(length);
+        r->in.seq++;
+        return r->raw_in > 0 ? TLS_OK : give_up(r, ALERT_BAD_RECORD, "a raw run is empty");
+}
+
+/* What is not in the buffer yet goes straight to the caller. */
+static enum tls_result read_raw(struct tls_records *r, char *p, size_t room, size_t *ret_n)
+{
+        size_t n = MIN(room, r->raw_in), have = r->got_end - r->got_at;
+        if (!r->take_clear)
+                return give_up(r, ALERT_UNEXPECTED, "a raw run is longer than its body");
+        if (have > 0) {
+                n = MIN(n, have);
+                memcpy(p, r->got + r->got_at, n);
+                r->got_at += n;
+        } else {
+                ssize_t k = recv(r->fd, p, n, MSG_DONTWAIT);
+                if (k < 0 && errno == EAGAIN)
+                        return TLS_WANT_READ;
+                if (k == 0 || (k < 0 && errno != EINTR))
+                        return fail(r, "connection lost");
+                n = k > 0 ? (size_t)k : 0;
+        }
+        r->raw_in -= n;
+        *ret_n = n;
+        return TLS_OK;
 }
 
 static enum tls_result take_alert(struct tls_records *r, const char *p, size_t n)
@@ -435,9 +514,13 @@ static enum tls_result next_record(struct tls_records *r, char *p, size_t room, 
         size_t body, n;
         unsigned char type;
         *ret_n = 0;
+        if (r->raw_in > 0)
+                return read_raw(r, p, room, ret_n);
         enum tls_result result = receive(r, &body);
         if (result != TLS_OK)
                 return result;
+        if ((unsigned char)r->got[r->got_at] == TYPE_RAW)
+                return begin_raw(r);
         if ((unsigned char)r->got[r->got_at] == TYPE_CLEAR)
                 return open_clear(r, body);
         bool direct = body >= DIRECT_LEAST && body - TAG - 1 <= room;
@@ -450,6 +533,9 @@ static enum tls_result next_record(struct tls_records *r, char *p, size_t room, 
                 return give_up(r, ALERT_UNEXPECTED, "too many records without data");
         switch (type) {
         case TYPE_DATA:
+                if (r->plain_left > 0)
+                        return give_up(r, ALERT_UNEXPECTED,
+                                       "a plain body is shorter than announced");
                 if (direct) {
                         *ret_n = n;
                 } else {
@@ -479,10 +565,15 @@ static size_t take_text(struct tls_records *r, char *p, size_t n)
 static bool has_record(const struct tls_records *r)
 {
         size_t have = r->got_end - r->got_at;
+        if (r->raw_in > 0)
+                return have > 0;
         if (have < HEAD)
                 return false;
         const unsigned char *head = (const unsigned char *)r->got + r->got_at;
-        return have - HEAD >= ((size_t)head[3] << 8 | head[4]) && (head[0] != TYPE_CLEAR || r->take_clear);
+        if (head[0] == TYPE_RAW)
+                return r->take_clear && have > HEAD;
+        return have - HEAD >= ((size_t)head[3] << 8 | head[4]) &&
+               (head[0] != TYPE_CLEAR || takes_clear(r));
 }
 
 enum tls_result os__records_read(struct tls_records *r, char *p, size_t n, size_t *ret_n)

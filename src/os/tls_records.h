@@ -33,7 +33,9 @@ struct tls_records {
         size_t taken;          /* bytes of the caller's in it */
         uint64_t rekey_after;  /* records under one key */
         bool rekey_owed;       /* the peer asked for a new one */
+        size_t raw_in, raw_out; /* what is left of the current raw runs */
         bool take_clear;       /* records in clear are expected; else they are refused */
+        uint64_t plain_left;   /* see tls_expect_plain() */
         unsigned without_data; /* records in a row */
         bool closed;           /* by the peer */
         const char *failure;   /* why it ended */
@@ -42,10 +44,12 @@ struct tls_records {
 struct tls_records *os__records_new(const SSL_CIPHER *suite, bool server, int fd, const struct tls_secrets *s);
 /* Wipes keys. Null is fine. */
 void os__records_free(struct tls_records *r);
-/* See tls_read(), tls_write(), tls_writev(), tls_pending(), tls_shutdown(). */
+/* See tls_read(), tls_write(), tls_writev(), tls_send_file(), tls_pending(), tls_shutdown(). */
 enum tls_result os__records_read(struct tls_records *r, char *p, size_t n, size_t *ret_n);
 enum tls_result os__records_write(struct tls_records *r, const char *p, size_t n, size_t *ret_n);
 enum tls_result os__records_writev(struct tls_records *r, const struct iovec *iov, unsigned n, bool clear, size_t *ret_n);
+enum tls_result os__records_send_file(struct tls_records *r, int fd, int64_t offset, uint32_t n,
+                                      size_t most, size_t *ret_n);
 bool os__records_pending(const struct tls_records *r);
 void os__records_shutdown(struct tls_records *r);
 

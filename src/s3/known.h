@@ -1,5 +1,6 @@
 /* s3/known.h: the words of S3 that stand in no operation's row (target.h), and what becomes of them. What is neither
- * here nor there S3 does not know either, and it is passed over as S3 does. tests/s3/test_model.py holds these lists
+ * here nor there S3 does not know either, and it is passed over as S3 does, unless it looks like a new
+ * operation (target.c). tests/s3/test_model.py holds these lists
  * against botocore's model of the service. */
 #ifndef ORLOP_S3_KNOWN_H
 #define ORLOP_S3_KNOWN_H

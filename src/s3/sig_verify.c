@@ -427,6 +427,15 @@ static enum s3_code take_bearer(const struct s3_sig_request *rq, struct str toke
         return verify_anonymous(rq, ret, f);
 }
 
+/* A JSON Web Token has three parts, and the session token of a temporary key has two. */
+static bool is_web_token(struct str token)
+{
+        unsigned dots = 0;
+        for (size_t i = 0; i < token.n; i++)
+                dots += token.p[i] == '.';
+        return dots == 2;
+}
+
 static enum s3_code verify_any(const struct s3_sig_rules *rules, const struct s3_sig_request *rq, struct arena *a,
                                struct s3_sig *ret, struct s3_fault *f)
 {
@@ -443,6 +452,16 @@ static enum s3_code verify_any(const struct s3_sig_rules *rules, const struct s3
                 return take_bearer(rq, token, ret, f);
         if (token.p != NULL && q[Q_TOKEN].p != NULL)
                 return s3_fault_set(f, S3_INVALID_TOKEN, "The session token is given twice");
+        if (is_web_token(q[Q_TOKEN]))
+                return s3_fault_set(f, S3_INVALID_TOKEN,
+                                    "A JWT cannot sign a URL, whose reader would get all of its "
+                                    "rights: use an access key");
+        if (is_web_token(token) && str_starts(auth, STR("AWS"))) {
+                /* AIStore's login: the keys are arbitrary, so no signature can be checked. */
+                ret->auth = S3_AUTH_BEARER;
+                ret->bearer = token;
+                return parse_payload(header(rq, STR("x-amz-content-sha256")), ret, f);
+        }
         if (token.p != NULL || q[Q_TOKEN].p != NULL) {
                 if (rules->session == NULL || (auth.p == NULL && !in_query))
                         return s3_fault_set(f, S3_INVALID_TOKEN, "There are no session tokens here");

@@ -71,6 +71,8 @@ struct parsing {
         struct s3_target *t;
         struct s3_fault *f;
         struct str sub; /* the sub-resource, static; p null: none */
+        struct str
+                unknown; /* a word without a value, which may be a sub-resource that is newer than our tables */
         struct http_header *headers;
         unsigned max_headers;
 };
@@ -338,7 +340,24 @@ static enum s3_code take_query(struct parsing *p, struct str name, struct str va
         }
         if (is_refused_sub(p, name))
                 return not_implemented(p, name);
+        if (value.n == 0 && name.n > 0 && name.p[0] >= 'a' && name.p[0] <= 'z' &&
+            !str_starts(name, STR("x-")))
+                p->unknown = name;
         return str_starts_nocase(name, STR("x-amz-")) && !is_signature_param(name) ? take_query_header(p, name, value) : S3_OK;
+}
+
+/* Such a request must not be taken for a listing, an overwrite or a deletion. Only reads of objects,
+ * and listings with their parameters, pass: readers add words to URLs, as to get past a cache. */
+static bool is_unknown_operation(const struct parsing *p)
+{
+        if (p->unknown.n == 0 || p->sub.p != NULL)
+                return false;
+        if (p->head->method != HTTP_GET && p->head->method != HTTP_HEAD)
+                return true;
+        for (unsigned i = 0; i < S3_P_COUNT; i++)
+                if (p->t->params[i].p != NULL)
+                        return false;
+        return p->t->level == S3_BUCKET;
 }
 
 static enum s3_code parse_query(struct parsing *p)
@@ -352,7 +371,7 @@ static enum s3_code parse_query(struct parsing *p)
                         c = from_text(p->a, &text) ? take_query(p, name, text)
                                                    : s3_fault_set(p->f, S3_SLOW_DOWN, NULL);
         }
-        return c;
+        return c == S3_OK && is_unknown_operation(p) ? not_implemented(p, p->unknown) : c;
 }
 
 /* Whether the query is signed: then it may stand for headers. Looked at before anything else of it. */

@@ -1,8 +1,7 @@
 /* store/between_nodes.c: what a node of a cluster says to its store beyond reading and writing: the cluster's clock and
- * epoch, tombstones, copies that went to another node, confirmations, and the purge of what is settled.
+ * epoch, tombstones, copies that went to another node, and confirmations.
  *
- * All decisions are the commit thread's (commit/decide_given.c). A purge walks the records as a resilver does; it removes a
- * tombstone only where no older copy can be left on a mountpath, else the next resilver would find that one alive. */
+ * All decisions are the commit thread's (commit/decide_given.c). */
 #include "os/date.h"
 #include "store/change.h"
 #include "store/commit/commit.h"
@@ -164,99 +163,4 @@ struct err *store_confirm(struct store *s, const struct obj_key *key, struct sta
         struct obj_cond cond = { .kind = COND_STAMP, .stamp = stamp };
         struct commit_op op = { .kind = COMMIT_CONFIRM, .fast = true, .key = *key, .cond = &cond, .epoch = epoch };
         return commit_in_set(s, &op);
-}
-
-/* ---- purge ---- */
-
-#define LOST_DISK_GRACE_NS (NS_PER_SEC * 7 * 24 * 3600)
-
-struct purge {
-        struct store *store;
-        uint64_t before, n, seen;
-        bool replicated; /* only in buckets that are, and among their slices */
-        bool (*go_on)(void *arg);
-        void *arg;
-};
-
-/* A replaced disk is absent for ever, so tombstones cannot wait for it. */
-static struct err *purge_despite_absence(struct store *s, struct mountpath *mp, struct commit_op *op)
-{
-        LOCK_SCOPE(&s->lock);
-        const struct mp_set *set = atomic_load(&s->set);
-        if (set->mixed || set->nunopened > 0 || set->losses != 0 || s->returning > 0)
-                return err_static(ERR_NOT_FOUND);
-        TRY(outdated__mark(s));
-        return store__commit(mp, op);
-}
-
-static struct err *purge_one(struct purge *p, struct mountpath *mp, struct str k, struct str v)
-{
-        struct obj_key key;
-        struct record r;
-        TRY(record_key_parse(k, &key));
-        TRY(record_decode_brief(k, v, &r));
-        if (record_kept(&r) || r.stamp.hlc >= p->before || store__dropped(p->store, key.bid) ||
-            (p->replicated && !(key.bid & BID_LAYOUTS) && !store__is_replicated(p->store, key.bid)))
-                return NULL;
-        struct obj_cond cond = { .kind = COND_STAMP, .stamp = r.stamp };
-        struct commit_op op = { .kind = COMMIT_PURGE, .fast = true, .key = key, .cond = &cond };
-        struct mp_set *set = store__set_enter(p->store);
-        bool absent = set->tombstones;
-        struct err *e = set->mixed || absent ? err_static(ERR_NOT_FOUND) : store__commit(mp, &op);
-        store__set_leave(set);
-        if (absent && p->replicated && p->before - r.stamp.hlc > LOST_DISK_GRACE_NS)
-                e = purge_despite_absence(p->store, mp, &op);
-        if (err_code(e) == ERR_NOT_FOUND) /* replaced meanwhile, or not to be removed now */
-                return NULL;
-        TRY(e);
-        p->n += !r.copy;
-        return NULL;
-}
-
-static struct err *purge_mountpath(struct purge *p, struct mountpath *mp)
-{
-        struct records_iter *it;
-        TRY(records_iter_new(mp->records, RECORDS_OBJECTS, STR_NONE, STR_NONE, true, &it));
-        struct err *e = NULL;
-        for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
-                e = purge_one(p, mp, records_iter_key(it), records_iter_value(it));
-                if (err_code(e) == ERR_CORRUPT) { /* stays for fsck, and for whoever asks for that object */
-                        err_free(e);
-                        e = NULL;
-                }
-                if (!e && p->seen++ % 256 == 0 &&
-                    (atomic_load(&p->store->stopping) || (p->go_on && !p->go_on(p->arg))))
-                        e = err_static(ERR_CANCELLED);
-        }
-        e = err_first(e, records_iter_error(it));
-        records_iter_free(it);
-        return e;
-}
-
-static struct err *purge_all(struct purge p, uint64_t *ret_n)
-{
-        ASSERT_MAY_BLOCK();
-        struct store *s = p.store;
-        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
-                struct mountpath *mp = s->mp[i];
-                if (!mountpath_enter(mp))
-                        continue;
-                struct err *e = atomic_load(&mp->state) == MOUNTPATH_FAILED ? NULL : purge_mountpath(&p, mp);
-                mountpath_leave(mp);
-                TRY(e);
-        }
-        *ret_n = p.n;
-        return NULL;
-}
-
-struct err *store_purge(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg), void *arg, uint64_t *ret_n)
-{
-        return purge_all((struct purge){ .store = s, .before = hlc_before, .go_on = go_on, .arg = arg }, ret_n);
-}
-
-struct err *store_purge_names(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg), void *arg, uint64_t *ret_n)
-{
-        struct purge p = { .store = s, .before = hlc_before, .replicated = true, .go_on = go_on, .arg = arg };
-        *ret_n = 0;
-        return atomic_load(&s->nreplicated) ? purge_all(p, ret_n) : NULL;
 }

@@ -14,6 +14,9 @@
 #define LOOKUPS_MIN 4096u
 #define RESIZE_STEP 1024u
 #define AHEAD_PART 16u /* of the bytes of a shard: for what is read ahead */
+#define AHEAD_BYTES                                                                                \
+        ((size_t)1                                                                                 \
+         << 20) /* a small shard lends so much to it, but at most half, so that a few batches fit */
 
 struct slot {
         uint32_t generation; /* grows when a change begins and when it ends */
@@ -169,7 +172,9 @@ static size_t room(const struct cache *c)
 
 static bool has_room(const struct cache *c, const struct shard *sh, size_t bytes, unsigned files)
 {
-        return sh->bytes + bytes <= room(c) && sh->files + files <= c->max_files;
+        return sh->bytes + bytes <= room(c) &&
+               sh->bytes + sh->ahead_bytes + bytes <= c->max_bytes &&
+               sh->files + files <= c->max_files;
 }
 
 /* The cache remembers what was verified, so a miss costs a large object far more than a small one. */
@@ -201,7 +206,7 @@ static bool is_welcome_locked(const struct cache *c, struct shard *sh, const str
 static void evict_locked(struct cache *c, struct shard *sh, size_t looks, struct content **dropped)
 {
         /* Each content is looked at no more than twice: the first look takes its mark. */
-        for (; looks && !has_room(c, sh, 0, 0); looks--) {
+        for (; looks && !list_empty(&sh->clock) && !has_room(c, sh, 0, 0); looks--) {
                 struct content *x = LIST_ENTRY(sh->clock.next, struct content, clock);
                 if (atomic_exchange_explicit(&x->hot, false, memory_order_relaxed)) {
                         list_remove(&x->clock);
@@ -214,7 +219,8 @@ static void evict_locked(struct cache *c, struct shard *sh, size_t looks, struct
 /* They are many only if their readers do not come. */
 static void bound_ahead_locked(const struct cache *c, struct shard *sh, struct content **dropped)
 {
-        while (sh->ahead_bytes > c->max_bytes / AHEAD_PART) {
+        size_t all = c->max_bytes, least = MIN(all / 2, AHEAD_BYTES);
+        while (sh->ahead_bytes > MAX(all / AHEAD_PART, least)) {
                 struct content *x = LIST_ENTRY(sh->ahead.next, struct content, clock);
                 remove_locked(sh, find_locked(sh, &x->key, x->digest), dropped);
         }
@@ -296,8 +302,8 @@ static void insert_locked(struct cache *c, struct shard *sh, struct content *x, 
         atomic_fetch_add_explicit(&x->refs, 1, memory_order_relaxed);
         sh->files += x->nslots;
         sh->entries++;
-        evict_locked(c, sh, 2 * sh->entries, dropped);
         bound_ahead_locked(c, sh, dropped);
+        evict_locked(c, sh, 2 * sh->entries, dropped);
 }
 
 /* Its place among those that stay, or among those that wait for their reader. False: neither. */

@@ -50,8 +50,6 @@ struct content {
         _Atomic bool continued;  /* other nodes have sent some of its bytes, so its readers wait for no further repair */
         bool may_pass;           /* its bucket is larger than memory: see content_passing() */
         bool watched_whole;      /* it counts in store.watched_bytes; under lock */
-        _Atomic uint64_t direct_bytes;   /* large_read.c: what readers have asked for, */
-        _Atomic int64_t direct_until_ns; /* and when that count begins again; monotonic */
         uint64_t nblocks;
         _Atomic uint64_t *verified;       /* a bit per block */
         _Atomic uint64_t verified_blocks; /* how many are set */
@@ -70,7 +68,7 @@ struct content {
 };
 
 /* A range is passing when the page cache would only be a detour for it: it is not cached, its bucket
- * is larger than memory, and it fills more than half of its blocks. Returns the memory that
+ * is larger than memory or this is its first read (recent.h), and it fills more than half of its blocks. Returns the memory that
  * content_pass() takes, a multiple of FILE_ALIGN; 0: it is not passing, or too long for one read. */
 size_t content_passing(const struct content *c, uint64_t offset, uint64_t length);
 /* Reads and verifies a passing range by one read of the disk; `to` is a multiple of FILE_ALIGN. Returns its

@@ -14,6 +14,7 @@
 #include "store/cache.h"
 #include "store/chunk/disks.h"
 #include "store/commit/commit.h"
+#include "store/disks/reads.h"
 #include "store/disks/health.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
@@ -21,6 +22,7 @@
 #include "store/mirror/mirror.h"
 #include "store/read_ahead.h"
 #include "store/readers.h"
+#include "store/recent.h"
 #include "store/upload/upload.h"
 #include "store/unstored.h"
 
@@ -676,6 +678,24 @@ static bool skips_repair(const struct content *c, const struct err *e)
                (e->code == ERR_UNAVAILABLE || chunks_are_lacking(c->mp, c->record.chunks));
 }
 
+/* Other nodes drop a version that was replaced or deleted, so its absence there is no loss. */
+static bool was_replaced(const struct content *c)
+{
+        AUTO_MOUNTPATH struct mountpath *home = mountpath_enter(c->mp) ? c->mp : NULL;
+        if (!home)
+                return false;
+        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+        char memory[RECORD_KEY_MAX];
+        struct str k;
+        struct record now;
+        AUTO_ERR struct err *e = record_key(&c->key, memory, &k);
+        if (!e)
+                e = disk_get(home, RECORDS_OBJECTS, k, &v);
+        if (!e)
+                e = record_decode(k, v.data, &now);
+        return e ? e->code == ERR_NOT_FOUND : stamp_cmp(now.stamp, c->record.stamp) != 0;
+}
+
 /* Takes e, the error of reading it here. */
 static struct err *fetch(struct content *c, struct err *e, uint64_t offset, char *p, size_t n)
 {
@@ -687,7 +707,14 @@ static struct err *fetch(struct content *c, struct err *e, uint64_t offset, char
                 if (!local || read_elsewhere(c, offset + done, p + done, part))
                         continue;
                 e = read_blocks(c, e, offset + done, p + done, n - done);
-                return err_code(e) == ERR_CORRUPT && atomic_load(&c->store->may_return) ? store_vanished(e) : e;
+                if (err_code(e) != ERR_CORRUPT)
+                        return e;
+                if (atomic_load(&c->store->may_return))
+                        return store_vanished(e);
+                return was_replaced(c)
+                               ? err_recode(e, ERR_UNAVAILABLE,
+                                            "the object was replaced while it was being read")
+                               : e;
         }
         err_free(e);
         return NULL;
@@ -752,18 +779,18 @@ struct err *content_check_chunks(struct content *c)
 
 /* ---- past the page cache ---- */
 
-/* One of so many goes through it after all: what is asked for again and again gets in, and an epoch
- * hardly displaces anything. */
-#define KEEP_EACH 32u
-
-static bool is_kept(const struct content *c)
+static bool is_first_read(const struct content *c, uint64_t offset, uint64_t length)
 {
-        return hash_mix(c->digest ^ (uint64_t)clock_mono_ns()) % KEEP_EACH == 0;
+        return c->nslots > 0 && !c->record.layout && length >= RECENT_UNIT &&
+               !recent_has(c->store->recent, c->slots[0].id.lo, offset);
 }
 
 size_t content_passing(const struct content *c, uint64_t offset, uint64_t length)
 {
-        if (!c->may_pass || length == 0 || length > READ_LARGE_MAX || offset >= c->record.size || content_is_streamed(c))
+        if (!c->may_pass && !is_first_read(c, offset, length))
+                return 0;
+        if (length == 0 || length > READ_LARGE_MAX || offset >= c->record.size ||
+            content_is_streamed(c))
                 return 0;
         const struct content_slot *s = &c->slots[slot_at(c, offset)];
         const struct content_file *f = atomic_load(&s->file);
@@ -774,7 +801,10 @@ size_t content_passing(const struct content *c, uint64_t offset, uint64_t length
 char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to)
 {
         const struct content_slot *s = &c->slots[slot_at(c, offset)];
-        AUTO_ERR struct err *e = content_file_pass(atomic_load(&s->file), offset - s->offset, length, is_kept(c), to);
+        bool keep = c->may_pass ? recent_keeps(c->digest)
+                                : !recent_note(c->store->recent, c->slots[0].id.lo, offset, length);
+        AUTO_ERR struct err *e =
+                content_file_pass(atomic_load(&s->file), offset - s->offset, length, keep, to);
         if (e)
                 return NULL;
         atomic_fetch_add(&c->store->stat_verify_bytes, length);
@@ -812,7 +842,8 @@ size_t content_request_summed(struct content *c, uint64_t offset, uint64_t lengt
         const struct content_slot *s = content__slot_at(c, offset);
         const struct content_file *f = atomic_load(&s->file);
         uint64_t inside = offset - s->offset;
-        if (!f || inside + length > s->size || is_kept(c) || file_is_cached(content_file_fd(f), (int64_t)inside, (int64_t)length))
+        if (!f || inside + length > s->size || recent_keeps(c->digest) ||
+            file_is_cached(content_file_fd(f), (int64_t)inside, (int64_t)length))
                 return 0;
         return file_direct_room((size_t)(inside % FILE_ALIGN + length));
 }

@@ -15,23 +15,6 @@
 
 #include <stdio.h>
 
-static struct err *remember(struct store *s, uint64_t bid)
-{
-        if (store__dropped(s, bid))
-                return NULL;
-        LOCK_SCOPE(&s->drop_lock);
-        uint64_t *d = realloc(s->dropped, (s->ndropped + 1) * sizeof *d);
-        if (!d)
-                return err_static(ERR_NO_MEMORY);
-        s->dropped = d;
-        d[s->ndropped++] = bid;
-        atomic_store(&s->dropped_any, s->ndropped);
-        uint64_t bit;
-        _Atomic uint64_t *word = store__dropped_bit(s, bid, &bit);
-        atomic_fetch_or(word, bit);
-        return NULL;
-}
-
 static struct str marker_key(uint64_t bid, char out[32])
 {
         int n = snprintf(out, 32, "drop/%016llx", (unsigned long long)bid);
@@ -47,7 +30,7 @@ static struct err *drop_id(struct store *s, uint64_t bid)
 {
         char kb[32];
         struct commit_row row = { RECORDS_META, marker_key(bid, kb), STR(""), false };
-        TRY(remember(s, bid));
+        TRY(store__note_dropped(s, bid));
         cache_drop(s->cache, in_bucket, &bid);
         struct mp_set *set = store__set_enter(s);
         struct err *e = NULL;
@@ -73,20 +56,31 @@ struct err *store_slices_drop(struct store *s, uint64_t bid)
         return drop_id(s, bid | BID_SLICES);
 }
 
-struct err *store__drop_load(struct store *s, struct mountpath *mp)
+/* Appends the IDs of the buckets that this mountpath has not removed yet. */
+static struct err *read_markers(struct mountpath *mp, struct buf *ret)
 {
         struct records_iter *it;
         TRY(records_iter_new(mp->records, RECORDS_META, STR("drop/"), STR("drop0"), false, &it));
         struct err *e = NULL;
         for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
                 uint64_t bid;
-                e = str_hex64(str_skip(records_iter_key(it), 5), &bid)
-                            ? remember(s, bid)
-                            : err_new(ERR_CORRUPT, "marker of a dropped bucket");
+                if (str_hex64(str_skip(records_iter_key(it), 5), &bid))
+                        buf_add_u64(ret, bid);
+                else
+                        e = err_new(ERR_CORRUPT, "marker of a dropped bucket");
         }
         e = err_first(e, records_iter_error(it));
         records_iter_free(it);
-        return e;
+        return err_first(e, buf_err(ret));
+}
+
+struct err *store__drop_load(struct store *s, struct mountpath *mp)
+{
+        AUTO_BUF struct buf bids = BUF_INIT;
+        TRY(read_markers(mp, &bids));
+        for (struct buf_reader in = buf_reader_of(buf_str(&bids)); in.p != in.end;)
+                TRY(store__note_dropped(s, buf_get_u64(&in)));
+        return NULL;
 }
 
 /* Discards the content files of a bucket. A record that can not be read keeps its files: cleanup finds them. */
@@ -147,15 +141,10 @@ static struct err *remove_ranges(struct mountpath *mp, uint64_t bid, struct str 
 static struct err *drop_on(struct store *s, struct mountpath *mp, uint64_t bid)
 {
         char kb[32], from_b[RECORD_KEY_MAX], to_b[RECORD_KEY_MAX];
-        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
         struct str marker = marker_key(bid, kb), from = record_key_bound(bid, STR_NONE, from_b),
                    to = record_key_bound(bid + 1, STR_NONE, to_b);
         if (bid == UINT64_MAX) /* no id after it: a key longer than all of its names */
                 to = (struct str){ memset(to_b, 0xff, sizeof to_b), sizeof to_b };
-        struct err *e = records_get(mp->records, RECORDS_META, marker, &v);
-        if (err_code(e) == ERR_NOT_FOUND)
-                return NULL; /* done before */
-        TRY(e);
         TRY(discard_contents(s, mp, from, to));
         if (atomic_load(&s->stopping))
                 return NULL;
@@ -172,13 +161,14 @@ void store__drop_run(struct mountpath *mp)
         struct store *s = mp->store;
         if (!mountpath_enter(mp))
                 return;
-        for (unsigned j = 0; j < atomic_load(&s->dropped_any) && !atomic_load(&s->stopping) &&
-                             atomic_load(&mp->state) != MOUNTPATH_FAILED;
-             j++) {
-                mutex_lock(&s->drop_lock);
-                uint64_t bid = s->dropped[j];
-                mutex_unlock(&s->drop_lock);
-                struct err *e = drop_on(s, mp, bid);
+        AUTO_BUF struct buf bids = BUF_INIT;
+        if (atomic_load(&s->ndropped) > 0 && atomic_load(&mp->state) != MOUNTPATH_FAILED)
+                log_err(LOG_ERROR, LOG_FOLDER, read_markers(mp, &bids),
+                        "%s: find the dropped buckets", mp->path);
+        struct buf_reader in = buf_reader_of(buf_str(&bids));
+        while (in.p != in.end && !atomic_load(&s->stopping) &&
+               atomic_load(&mp->state) != MOUNTPATH_FAILED) {
+                struct err *e = drop_on(s, mp, buf_get_u64(&in));
                 if (e)
                         log_err(LOG_ERROR, LOG_FOLDER, e, "%s: a dropped bucket was not removed", mp->path);
         }

@@ -6,19 +6,6 @@
 #include "store/names.h"
 #include "store/slices.h"
 
-bool store__dropped(struct store *s, uint64_t bid)
-{
-        uint64_t bit;
-        _Atomic uint64_t *word = store__dropped_bit(s, bid, &bit);
-        if (!(atomic_load(word) & bit))
-                return false;
-        LOCK_SCOPE(&s->drop_lock);
-        for (unsigned i = 0; i < s->ndropped; i++)
-                if (s->dropped[i] == bid)
-                        return true;
-        return false;
-}
-
 static int by_id(const void *a, const void *b)
 {
         uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
@@ -96,6 +83,22 @@ static bool is_listed(struct store *s, uint64_t *const *list, _Atomic unsigned *
                 return false;
         LOCK_SCOPE(&s->drop_lock);
         return bsearch(&bid, *list, atomic_load(count), sizeof bid, by_id) != NULL;
+}
+
+struct err *store__note_dropped(struct store *s, uint64_t bid)
+{
+        uint64_t bit;
+        _Atomic uint64_t *word = store__dropped_bit(s, bid, &bit);
+        TRY(set_listed(s, &s->dropped, &s->ndropped, bid, true));
+        atomic_fetch_or(word, bit);
+        return NULL;
+}
+
+bool store__dropped(struct store *s, uint64_t bid)
+{
+        uint64_t bit;
+        _Atomic uint64_t *word = store__dropped_bit(s, bid, &bit);
+        return (atomic_load(word) & bit) && is_listed(s, &s->dropped, &s->ndropped, bid);
 }
 
 bool store__verifies(struct store *s, uint64_t bid)

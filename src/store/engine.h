@@ -34,7 +34,7 @@ struct content;
 struct committer;
 struct cache;
 struct background;
-struct buffers; /* content/buffers.h */
+struct buffers; /* os/buffers.h */
 struct pool;
 struct space;   /* disks/space.c: watermarks and samples */
 struct uploads; /* upload/upload.c, upload/append.c: what is open in memory */
@@ -76,6 +76,8 @@ struct mountpath {
         struct read_queue read_queue;
         _Atomic uint64_t unrepaired; /* see mountpath_info */
         _Atomic uint64_t postponed;  /* store_scrub_postponed() */
+        /* lost.c: a count of added notes, and its value when the disk was last seen to have none. */
+        _Atomic uint64_t lost_changes, lost_none_at;
         _Atomic int64_t scrubbed_ns; /* the date of the last whole scrub; 0: not read yet */
         _Atomic bool closing;   /* disabled: closed when the last user leaves */
         _Atomic bool open;
@@ -144,9 +146,13 @@ struct store {
         _Atomic uint64_t epoch;       /* what changes record */
         _Atomic bool tombstones;      /* deletes leave one */
         struct cache *cache;
+        size_t (*resize_other)(void *arg, size_t limit); /* memory.c: see memory_share.h */
+        void *other_cache;
+        size_t other_bytes;
         uint64_t let_go; /* memory.c: of the cache's bytes, those that were given back */
         _Atomic size_t window_bytes; /* memory.c */
         char *_Atomic spare_windows[WINDOW_CLASSES][WINDOWS_SPARE]; /* memory.c */
+        struct recent *recent;                                      /* recent.h */
         struct buffers *buffers;
         _Atomic uint64_t watched_bytes; /* of the contents with watched_whole; large_read.c */
         struct readers readers;
@@ -160,8 +166,7 @@ struct store {
         struct mirror *mirror;
         struct mutex drop_lock; /* RANK_LEAF */
         uint64_t *dropped;      /* bucket ids dropped since the start, sorted */
-        unsigned ndropped;
-        _Atomic unsigned dropped_any;
+        _Atomic unsigned ndropped;
         _Atomic uint64_t dropped_bits[4096]; /* a bit for the hash of each, so that other buckets need no lock */
         uint64_t *replicated;   /* store_set_replicated(), sorted; under drop_lock */
         _Atomic unsigned nreplicated;
@@ -178,6 +183,12 @@ struct store {
         } name_changes[256];       /* by digest */
         _Atomic unsigned nname_changes;
         _Atomic uint64_t name_tombstones;
+        struct {
+                _Atomic uint64_t made; /* name_tombstones when the last purge began */
+                _Atomic uint64_t young,
+                        stuck; /* what it has left, for its age or for another reason */
+                _Atomic uint64_t records, removed;
+        } purge;                        /* purge.c */
         _Atomic uint64_t losses, whole; /* whole: of which losses this node's own keys are here again */
         _Atomic uint64_t joined;        /* store_disks_joined() */
         unsigned returning;             /* under lock: outdated disks that are being checked */
@@ -250,6 +261,8 @@ bool store__verifies(struct store *s, uint64_t bid);
 bool store__refetches(struct store *s, uint64_t bid);
 /* See store_bucket_evicts(). */
 bool store__evicts(struct store *s, uint64_t bid);
+/* Makes store__dropped() true for a bucket. */
+MUST_CHECK struct err *store__note_dropped(struct store *s, uint64_t bid);
 /* Whether a bucket was dropped. */
 bool store__dropped(struct store *s, uint64_t bid);
 

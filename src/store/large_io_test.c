@@ -1,14 +1,15 @@
 /* Large writes and reads that bypass the page cache: their bytes, fallbacks, failures and buffers. */
 #include "base/hash.h"
+#include "os/buffers.h"
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "os/fault.h"
-#include "store/content/buffers.h"
 #include "store/content/content_priv.h"
 #include "store/disks/background.h"
 #include "store/large_read.h"
 #include "store/put_direct.h"
 #include "store/read_ahead.h"
+#include "store/recent.h"
 #include "store/test_store.h"
 
 #define SIZE (5 * LARGE_IO_SIZE + 12345)
@@ -62,13 +63,17 @@ static struct put *begin(int64_t size_hint)
         return p;
 }
 
-/* The pieces have irregular sizes. */
+/* The pieces have irregular sizes, and half of them arrive in memory that the put lends. */
 static struct err *write_range(struct put *p, size_t from, size_t to)
 {
         for (size_t n; from < to; from += n) {
                 n = MIN(to - from, (size_t)(1 + hash_mix(from) % 400000));
-                TRY(store_put_write(p, data + from, n));
+                struct lent lent = store_put_lend(p);
+                bool borrows = lent.n > 0 && n % 2 == 0;
+                n = borrows ? MIN(n, lent.n) : n;
+                TRY(store_put_write(p, borrows ? memcpy(lent.p, data + from, n) : data + from, n));
         }
+        assert_int_equal(store_put_crc32c(p), hash_crc32c(0, data, to));
         return NULL;
 }
 
@@ -104,6 +109,8 @@ static int open_file(void)
 static void evict(int fd)
 {
         cache_drop_all(t.s->cache);
+        free(t.s->recent);
+        assert_non_null(t.s->recent = recent_new(t.o.page_cache));
         background_stop(t.s->background); /* this closes the files, which may be mapped */
         assert_ok(file_sync(fd));
         assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
@@ -253,7 +260,7 @@ static void test_read_directly(void **state)
 {
         static const uint64_t ranges[][2] = { { 0, SIZE },
                                               { 70001, SIZE - 70001 },
-                                              { LARGE_IO_SIZE - 1, LARGE_IO_SIZE + 1 } };
+                                              { LARGE_IO_SIZE - RECENT_UNIT, LARGE_IO_SIZE + 1 } };
         AUTO_FD int fd = store_cold();
         (void)state;
         for (unsigned i = 0; i < ARRAY_LEN(ranges); i++) {
@@ -273,7 +280,7 @@ static void test_read_directly(void **state)
 static void test_second_read_is_cached(void **state)
 {
         AUTO_FD int fd = store_cold();
-        struct content *c = open_bypassing();
+        struct content *c = open_object();
         (void)state;
         assert_int_equal(read_range(c, 0, SIZE, true), SIZE);
         if (guard_can_watch(&c->slots[0].guard)) {
@@ -302,6 +309,59 @@ static void test_read_stops_before_damage(void **state)
                 evict(fd);
                 flip(fd, places[i]);
         }
+}
+
+/* Damage in the last piece is known before the first one is sent. */
+static void test_read_whole(void **state)
+{
+        AUTO_FD int fd = store_cold();
+        struct large_piece pieces[LARGE_WHOLE_PIECES];
+        (void)state;
+        for (unsigned damaged = 0; damaged < 2; damaged++) {
+                struct content *c = open_object();
+                struct large_read *r = large_read_new(c, 7, SIZE, false);
+                uint64_t at = 7;
+                assert_non_null(r);
+                for (unsigned i = 0, n = large_read_whole(r, pieces); i < n;
+                     at += (uint64_t)pieces[i++].file.length)
+                        assert_int_equal(
+                                memcmp(pieces[i].mem, data + at, (size_t)pieces[i].file.length), 0);
+                assert_int_equal(at, damaged ? 7 : SIZE);
+                large_read_free(r);
+                content_unref(c);
+                flip(fd, SIZE - 1);
+        }
+}
+
+static void test_verify_into_the_page_cache(void **state)
+{
+        AUTO_FD int fd = store_cold();
+        struct content *c = open_object();
+        (void)state;
+        assert_false(large_read_caches(c, 0, SIZE - 1));
+        assert_false(large_read_caches(c, SIZE - RECENT_UNIT, SIZE)); /* a first read */
+        assert_true(large_read_caches(c, 7, SIZE));
+        assert_ok(large_read_verify(c, 7, SIZE));
+        assert_true(content_range_ready(c, 0, SIZE));
+        content_unref(c);
+        flip(fd, SIZE - 1);
+        c = open_object();
+        assert_err(large_read_verify(c, 7, SIZE), ERR_CORRUPT);
+        assert_false(content_range_ready(c, SIZE - 1, 1));
+        content_unref(c);
+}
+
+/* What the page cache could not have kept counts as a first read again. */
+static void test_old_reads_are_forgotten(void **state)
+{
+        const uint64_t memory = (uint64_t)1 << 30;
+        AUTO_FREE struct recent *r = recent_new(memory);
+        (void)state;
+        assert_true(recent_note(r, 1, 0, memory / 2));
+        assert_false(recent_note(r, 1, 0, memory / 2));
+        assert_true(recent_note(r, 1, memory / 2, memory / 2));
+        assert_false(recent_has(r, 1, 0));
+        assert_true(recent_has(r, 1, memory / 2));
 }
 
 /* A stalled client must not keep a disk from being detached. */
@@ -375,6 +435,9 @@ int main(void)
                 TEST(test_read_directly),
                 TEST(test_second_read_is_cached),
                 TEST(test_read_stops_before_damage),
+                TEST(test_read_whole),
+                TEST(test_verify_into_the_page_cache),
+                TEST(test_old_reads_are_forgotten),
                 TEST(test_stalled_reader_releases_its_disk),
                 TEST(test_range_with_its_own_checksum),
                 TEST(test_large_object_is_cached_at_once),

@@ -1,10 +1,11 @@
 /* store/large_read.c: see large_read.h. */
 #include "store/large_read.h"
 
+#include "os/buffers.h"
 #include "store/cache.h"
 #include "store/chunk/disks.h"
-#include "store/content/buffers.h"
 #include "store/disks/reads.h"
+#include "store/recent.h"
 #include "store/upload/upload.h"
 
 #define PIECES_MAX 128u     /* the widest content_window() */
@@ -17,7 +18,8 @@ struct large_read {
         uint64_t at, end;
         uint64_t requested; /* the disk was asked for the bytes before this offset */
         bool direct;
-        char *buffer; /* of the piece that was returned last */
+        char *buffer;                   /* of the piece that was returned last */
+        char *held[LARGE_WHOLE_PIECES]; /* of earlier pieces, for large_read_whole() */
         unsigned first, nreads;
         struct handover *reads[PIECES_MAX]; /* a ring: the direct reads from `at` to `requested` */
 };
@@ -51,16 +53,6 @@ static bool is_cached(int fd, struct span x)
 }
 
 /* ---- choosing the way ---- */
-
-/* An object that is read more than once within the expiry deserves the page cache. */
-static bool is_first_reading(struct content *c, uint64_t length)
-{
-        int64_t now = clock_mono_coarse_ns(), until = atomic_load(&c->direct_until_ns);
-        if (now > until && atomic_compare_exchange_strong(&c->direct_until_ns, &until,
-                                                          now + c->store->o.verify_expiry_ns))
-                atomic_store(&c->direct_bytes, 0);
-        return atomic_fetch_add(&c->direct_bytes, length) + length <= c->record.size;
-}
 
 /* The page tables of a watched file stay until its content is freed, even if its pages are evicted. */
 static bool can_watch(struct content_slot *s)
@@ -96,8 +88,9 @@ struct large_read *large_read_new(struct content *c, uint64_t offset, uint64_t e
         int fd = descriptor_of(x);
         if (fd < 0)
                 return NULL;
-        r.direct = c->may_pass && buffers_for_read_ahead(c->store->buffers) >= PIECES_TO_BEGIN &&
-                   !is_cached(fd, x) && is_first_reading(c, end - offset);
+        r.direct = end - offset >= RECENT_UNIT && !is_cached(fd, x) &&
+                   buffers_for_read_ahead(c->store->buffers) >= PIECES_TO_BEGIN &&
+                   recent_note(c->store->recent, c->slots[0].id.lo, offset, end - offset);
         if (!r.direct && !(takes_files && can_watch(x.slot)))
                 return NULL;
         atomic_fetch_add(&c->store->stat_passed, r.direct);
@@ -162,13 +155,14 @@ static bool next_direct(struct large_read *r, struct span x, struct large_piece 
 static void load(struct large_read *r, struct span x, bool ahead)
 {
         struct content_slot *s = x.slot;
-        int fd = x.to - x.from == LARGE_IO_SIZE && r->end >= s->offset + s->size ? descriptor_of(x)
-                                                                                 : -1;
+        bool is_huge = x.from % LARGE_IO_SIZE == 0 && x.to - x.from >= RECENT_UNIT &&
+                       r->end >= s->offset + s->size;
+        int fd = is_huge ? descriptor_of(x) : -1;
         AUTO_MOUNTPATH struct mountpath *disk = fd >= 0 ? chunk_disk_enter(r->c->mp, s->id) : NULL;
         if (disk == NULL)
                 content_will_need(r->c, s->offset + x.from, x.to - x.from);
         else if (!is_cached(fd, x))
-                disk_load_huge(disk, s->id, fd, x.from, ahead);
+                disk_load_huge(disk, s->id, fd, x.from, (size_t)(x.to - x.from), ahead);
 }
 
 /* x is the span that is due. */
@@ -194,6 +188,26 @@ void large_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
         a->requested = r.requested;
 }
 
+bool large_read_caches(const struct content *c, uint64_t offset, uint64_t end)
+{
+        return has_open_files(c) && end == c->record.size && end - offset >= RECENT_UNIT &&
+               content_passing(c, offset, end - offset) == 0;
+}
+
+struct err *large_read_verify(struct content *c, uint64_t offset, uint64_t end)
+{
+        struct large_read r = { .c = c, .at = offset, .end = end, .requested = offset };
+        ASSERT(has_open_files(c) && end == c->record.size);
+        while (r.at < end) {
+                struct span x = span_at(&r, r.at);
+                uint64_t length = x.slot->offset + x.to - r.at;
+                load_window(&r, x);
+                TRY(content_verify(c, r.at, length));
+                r.at += length;
+        }
+        return NULL;
+}
+
 static bool next_cached(struct large_read *r, struct span x, struct large_piece *ret)
 {
         load_window(r, x);
@@ -216,12 +230,29 @@ bool large_read_next(struct large_read *r, struct large_piece *ret)
         return true;
 }
 
+unsigned large_read_whole(struct large_read *r, struct large_piece ret[static LARGE_WHOLE_PIECES])
+{
+        unsigned n = 0;
+        ASSERT(r->direct);
+        if (buffers_for_read_ahead(r->c->store->buffers) <= (r->end - r->at) / LARGE_IO_SIZE)
+                return 0;
+        for (; r->at < r->end; n++) {
+                if (n == LARGE_WHOLE_PIECES || !large_read_next(r, &ret[n]))
+                        return 0;
+                r->held[n] = r->buffer;
+                r->buffer = NULL;
+        }
+        return n;
+}
+
 void large_read_free(struct large_read *r)
 {
         if (r == NULL)
                 return;
         for (unsigned i = 0; i < r->nreads; i++)
                 disk_forget(r->reads[(r->first + i) % PIECES_MAX]);
+        for (unsigned i = 0; i < LARGE_WHOLE_PIECES; i++)
+                buffers_give(r->c->store->buffers, r->held[i]);
         buffers_give(r->c->store->buffers, r->buffer);
         free(r);
 }

@@ -23,10 +23,18 @@ struct large_read *large_read_new(struct content *c, uint64_t offset, uint64_t e
 /* The next piece, which is valid until the next call. Its length is in ret->file.
  * False: use content_read() for the rest, which reports damage or finds another copy. */
 bool large_read_next(struct large_read *r, struct large_piece *ret);
+#define LARGE_WHOLE_PIECES 24u /* 32 MiB, also in parts of 5 MiB */
+/* Instead of that, for a reader without `takes_files`: reads and verifies all pieces, and returns their number. They
+ * are in memory until the reader is freed. 0: read the range in another way. */
+unsigned large_read_whole(struct large_read *r, struct large_piece ret[static LARGE_WHOLE_PIECES]);
 /* Does not wait for running reads. Null is fine. */
 void large_read_free(struct large_read *r);
 /* As content_read_ahead(), in huge pages, for a long range that is read by content_read(). It may wait
  * for the bytes at `offset`. */
 void large_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset);
+/* Whether a range belongs in the page cache, and is worth large pages there. */
+bool large_read_caches(const struct content *c, uint64_t offset, uint64_t end);
+/* As content_verify(), for such a range. sendfile() takes less CPU time for large pages. */
+MUST_CHECK struct err *large_read_verify(struct content *c, uint64_t offset, uint64_t end);
 
 #endif

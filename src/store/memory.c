@@ -4,11 +4,12 @@
  * A quarter of it goes to the databases: with their blocks in memory a small object is found without the disk. */
 #include <malloc.h>
 
+#include "os/buffers.h"
 #include "os/bulk.h"
 #include "os/sysinfo.h"
 #include "store/cache.h"
-#include "store/content/buffers.h"
 #include "store/memory.h"
+#include "store/memory_share.h"
 #include "store/records/records.h"
 
 #define TRIM_BYTES ((uint64_t)16 << 20) /* when so much was let go of, it is given back to the machine */
@@ -28,15 +29,45 @@ unsigned store__database_files(unsigned descriptors, unsigned disks)
         return MIN(descriptors / DATABASE_FILES_PART / MAX(disks, 1u), DATABASE_FILES_MAX);
 }
 
+/* It guards resize_other and other_cache, and is held during the call. */
+static pthread_mutex_t other_lock = PTHREAD_MUTEX_INITIALIZER;
+
+/* The object cache retains a quarter of the memory, however much the other one wants. */
+static size_t resize_other(struct store *s, size_t limit)
+{
+        size_t most = limit - limit / 4;
+        (void)pthread_mutex_lock(&other_lock);
+        size_t used = s->resize_other != NULL ? s->resize_other(s->other_cache, most) : 0;
+        (void)pthread_mutex_unlock(&other_lock);
+        return MIN(used, most);
+}
+
+void store_share_memory(struct store *s, store_resize_fn *resize, void *arg)
+{
+        (void)pthread_mutex_lock(&other_lock);
+        s->resize_other = resize;
+        s->other_cache = arg;
+        (void)pthread_mutex_unlock(&other_lock);
+        (void)resize_other(s, s->o.cache_bytes);
+}
+
+/* Returns what cache_resize() does. */
+static uint64_t resize_both(struct store *s, size_t limit)
+{
+        s->other_bytes = resize_other(s, limit);
+        return cache_resize(s->cache, limit - s->other_bytes);
+}
+
 /* Of a fixed size, the databases get a quarter too, if that is more than they always have. Contents keep what the databases
  * do not use. */
 static void share_fixed(struct store *s)
 {
-        size_t quarter = s->o.cache_bytes / 4;
-        if (quarter <= RECORDS_CACHE_LEAST)
-                return;
-        records_env_resize(s->env, quarter);
-        (void)cache_resize(s->cache, s->o.cache_bytes - MIN(records_env_used(s->env), quarter));
+        size_t quarter = s->o.cache_bytes / 4, databases = 0;
+        if (quarter > RECORDS_CACHE_LEAST) {
+                records_env_resize(s->env, quarter);
+                databases = MIN(records_env_used(s->env), quarter);
+        }
+        (void)resize_both(s, s->o.cache_bytes - databases);
 }
 
 void store__memory_tick(struct store *s)
@@ -47,12 +78,15 @@ void store__memory_tick(struct store *s)
         }
         struct store_stats st = { .cache_bytes = 0 };
         cache_stats(s->cache, &st);
-        size_t taken = st.cache_bytes + records_env_used(s->env);
-        if (taken < MIN(s->o.cache_bytes / 4, IDLE_BYTES))
-                return; /* nothing to give back, and no need of more */
+        size_t taken = st.cache_bytes + s->other_bytes + records_env_used(s->env);
+        if (taken <
+            MIN(s->o.cache_bytes / 4, IDLE_BYTES)) { /* nothing to give back, and no need of more */
+                (void)resize_both(s, s->o.cache_bytes);
+                return;
+        }
         size_t share = store__memory_share(s->o.cache_bytes, sysinfo_memory_free(), taken);
         records_env_resize(s->env, share / 4);
-        uint64_t let_go = cache_resize(s->cache, MAX(s->o.cache_bytes, share - share / 4));
+        uint64_t let_go = resize_both(s, MAX(s->o.cache_bytes, share - share / 4));
         if (let_go - s->let_go < TRIM_BYTES)
                 return;
         s->let_go = let_go;

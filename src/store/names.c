@@ -7,6 +7,7 @@
 #include "store/describe.h"
 #include "store/disks/calls.h"
 #include "store/disks/room.h"
+#include "store/lost.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 #include "store/upload/upload.h"
@@ -85,6 +86,7 @@ struct err *store_stage_lost(struct store *s, const struct obj_key *key, const s
         struct staged *d;
         TRY(store_put_begin(s, key, 0, &put));
         TRY(store_put_stage(put, meta, true, &d));
+        d->lost = true;
         struct err *e = disk_remove(d->mp, d->id);
         if (e)
                 store_staged_free(d);
@@ -171,5 +173,8 @@ struct err *store_name_replace(struct store *s, uint64_t bid, struct revision ex
                 if (rows[i].data && rows[i].data->joined.n > 0)
                         upload_describe(s, &(struct obj_key){ bid, rows[i].key }, rows[i].meta.stamp,
                                         joined_first(&rows[i].data->joined), false);
+        for (size_t i = 0; !e && i < n; i++)
+                if (rows[i].data && rows[i].data->lost)
+                        store__note_if_corrupt(s, &(struct obj_key){ bid, rows[i].key });
         return e;
 }

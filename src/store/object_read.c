@@ -10,6 +10,7 @@
 #include "store/disks/background.h"
 #include "store/engine.h"
 #include "store/find.h"
+#include "store/lost.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 #include "store/mirror/read.h"
@@ -116,7 +117,12 @@ struct err *store_open_object(struct store *s, const struct obj_key *key, struct
         }
         if (!c) {
                 struct err *e = load_in_set(s, key, digest, false, &c);
-                if (mirror__is_bad(e) && !(key->bid & BID_SLICES) && mirror__made_anew(s, key)) {
+                if (mirror__is_bad(e) && !(key->bid & BID_SLICES)) {
+                        enum err_code failure = mirror__make_anew(s, key);
+                        if (e->code == ERR_CORRUPT && store__is_beyond_repair(failure))
+                                store__note_if_corrupt(s, key);
+                        if (failure != ERR_NONE)
+                                return e;
                         err_free(e);
                         e = load_in_set(s, key, digest, false, &c);
                 }

@@ -7,6 +7,7 @@
  * Close: the background stops, the cache gives its contents back (their times of access become changes), the commit
  * threads end their queues, what they discarded is removed, and the mountpaths are closed. Callers have given all
  * contents, puts and scans back before. */
+#include "os/buffers.h"
 #include "os/sysinfo.h"
 #include "os/pool.h"
 #include "store/cache.h"
@@ -14,7 +15,6 @@
 #include "store/chunk/hints.h"
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
-#include "store/content/buffers.h"
 #include "store/disks/background.h"
 #include "store/disks/handover.h"
 #include "store/disks/health.h"
@@ -28,6 +28,7 @@
 #include "store/memory.h"
 #include "store/mirror/mirror.h"
 #include "store/readers.h"
+#include "store/recent.h"
 #include "store/upload/unfinished.h"
 
 #include <limits.h>
@@ -164,7 +165,7 @@ static const struct background_task store_tasks[] = {
         { 3, store__space_tick },
         { 1, store__memory_tick },
         { 1, store__windows_release },
-        { 3, store__buffers_trim },
+        { 30, store__buffers_trim }, /* the next burst of requests reuses them */
         { 60, hints_tick },
         { 0, NULL },
 };
@@ -195,7 +196,9 @@ static struct err *open_store(struct store *s, const struct store_options *o)
         records_env_set_files(s->env, store__database_files(max_files(), o->npaths));
         TRY(cache_new(s->o.cache_bytes, s->o.cache_files, &s->cache));
         TRY(disk_helpers_new(&s->helpers));
-        if (!(s->hints = hints_new(s->o.page_cache)) || !(s->buffers = buffers_new(s->o.page_cache)))
+        if (!(s->hints = hints_new(s->o.page_cache)) ||
+            !(s->recent = recent_new(s->o.page_cache)) ||
+            !(s->buffers = buffers_new(s->o.page_cache / STORE_BUFFERS_PART)))
                 return err_static(ERR_NO_MEMORY);
         TRY(background_new(s, &work, &s->background));
         TRY(store__space_new(s, &s->space));
@@ -266,6 +269,7 @@ void store_close(struct store *s)
         }
         store__space_free(s->space);
         hints_free(s->hints);
+        free(s->recent);
         buffers_free(s->buffers);
         records_env_free(s->env);
         for (struct mp_set *set = s->sets, *older; set; set = older) {

@@ -125,7 +125,11 @@ static void test_which_pass(void **state)
         cache_drop_all(t.s->cache);
         assert_false(passes(open_it())); /* the page cache has it */
         assert_true(passes(open_cold(fd)));
-        t.s->o.page_cache = LARGEST;
+        t.s->o.page_cache = LARGEST; /* the bucket fits, so only the first read passes */
+        struct content *c = open_it();
+        cool(fd);
+        assert_true(room_of(c) > 0 && pass_all(c));
+        assert_false(passes(c));
         assert_false(passes(open_cold(fd)));
 }
 

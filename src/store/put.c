@@ -7,10 +7,12 @@
  *
  * The set of mountpaths may change while bytes arrive. The mountpath is chosen again at commit, since all writes of a
  * key must pass one commit thread at a time; if it is another one, the file is copied. */
+#include "base/hash.h"
 #include "os/date.h"
 #include "store/chunk/relink.h"
 #include "store/commit/commit.h"
 #include "store/commit/staged.h"
+#include "store/content/direct_writer.h"
 #include "store/describe.h"
 #include "store/disks/calls.h"
 #include "store/disks/health.h"
@@ -275,6 +277,28 @@ struct err *store_put_write(struct put *p, const void *data, size_t n)
         return e;
 }
 
+/* A write of lent bytes must not be split between two files, as can happen where chunks begin. */
+struct lent store_put_lend(struct put *p)
+{
+        struct lent lent = { NULL, 0 };
+        if (p->size_hint <= (int64_t)p->size || p->under_lock)
+                return lent;
+        if (p->chunks)
+                lent = chunk_writer_lend(p->chunks);
+        else if (p->writer && p->plan.from == 0)
+                lent = content_writer_lend(p->writer);
+        lent.n = (size_t)MIN((uint64_t)lent.n, (uint64_t)p->size_hint - p->size);
+        return lent;
+}
+
+uint32_t store_put_crc32c(const struct put *p)
+{
+        if (p->chunks)
+                return chunk_writer_crc32c(p->chunks);
+        return p->writer ? content_writer_crc32c(p->writer, 0)
+                         : hash_crc32c(0, p->small.p, p->small.n);
+}
+
 static struct err *read_content(void *content, uint64_t offset, void *p, size_t n)
 {
         return content_read(content, offset, p, n);
@@ -432,6 +456,16 @@ static struct err *finish_file(struct put *p, const struct put_attrs *a, struct 
         return NULL;
 }
 
+/* The disk may have vanished and left the set since the put began, so that no disk counts as failing. */
+static struct err *store_file(struct put *p, const struct put_attrs *a, struct buf *self,
+                              struct content_id *ret_id)
+{
+        struct err *e = is_buffered(p) ? begin_file(p, (int64_t)p->size) : NULL;
+        if (e == NULL)
+                e = finish_file(p, a, self, ret_id);
+        return err_code(e) == ERR_UNAVAILABLE ? before_commit(p->mp, &p->key, e) : e;
+}
+
 /* The content must lie where the record will: copies it if the set changed meanwhile. */
 static struct err *follow(struct put *p, struct mountpath *mp, struct str self, bool fast, struct content_id *id)
 {
@@ -554,10 +588,8 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
         if (p->kind == PUT_ADOPTION && !a->layout)
                 return upload_commit_adoption(p, a, ret);
         p->under_lock = true;
-        if (file && is_buffered(p))
-                TRY(begin_file(p, (int64_t)p->size));
         if (file)
-                TRY(finish_file(p, a, &self, &id));
+                TRY(store_file(p, a, &self, &id));
         struct mp_set *set = store__set_enter(p->store);
         struct err *e = commit_in(p, set, a, buf_str(&self), file, &id, &mp, &result);
         if (file)

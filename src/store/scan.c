@@ -10,6 +10,7 @@
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/records/gaps.h"
+#include "store/upkeep.h"
 
 #define SKIP_MAX 8 /* older versions of a name that are walked over; beyond them it seeks */
 
@@ -25,6 +26,8 @@ struct scan {
         bool versions; /* older versions too, and delete markers */
         unsigned skipped; /* older versions in a row */
         uint64_t tombstones; /* that were left out */
+        unsigned progress_every,
+                hidden; /* store_scan_show_progress(); records in a row that were left out */
         bool node; /* goes on to the next bucket */
         bool mixed;      /* a lone copy counts as the object; else lone copies are ignored */
         unsigned copies; /* of the record that comes next */
@@ -305,6 +308,16 @@ static bool is_asked_for(const struct scan *sc, const struct record *r)
         return sc->all || (sc->versions ? record_kept(r) : record_alive(r));
 }
 
+void store_scan_show_progress(struct scan *sc, unsigned n)
+{
+        sc->progress_every = n;
+}
+
+static bool shows_progress(const struct scan *sc, const struct record *r)
+{
+        return sc->progress_every != 0 && sc->hidden >= sc->progress_every && !r->moved;
+}
+
 bool store_scan_next(struct scan *sc, bool full, struct str *ret_name, struct obj_meta *ret_meta)
 {
         if (!sc->started)
@@ -329,7 +342,8 @@ bool store_scan_next(struct scan *sc, bool full, struct str *ret_name, struct ob
                 if (!decode(sc, src, full, &sc->record))
                         return false;
                 bool left = sc->record.copy && !sc->mixed; /* what a delete did not reach yet */
-                if (!left && is_asked_for(sc, &sc->record)) {
+                if (!left && (is_asked_for(sc, &sc->record) || shows_progress(sc, &sc->record))) {
+                        sc->hidden = 0;
                         *ret_name = str_skip(src->key, 8);
                         store__meta_of(&sc->record, src->mp, ret_meta);
                         ret_meta->copies = sc->copies;
@@ -340,6 +354,7 @@ bool store_scan_next(struct scan *sc, bool full, struct str *ret_name, struct ob
                         sc->handed = src;
                         return true;
                 }
+                sc->hidden++;
                 sc->tombstones += !record_kept(&sc->record);
                 advance(sc, src);
         }

@@ -11,6 +11,7 @@
 #include "store/commit/commit.h"
 #include "store/describe.h"
 #include "store/engine.h"
+#include "store/lost.h"
 #include "store/mirror/mirror.h"
 
 #include "store/mirror/move.h"
@@ -97,6 +98,8 @@ static void make_anew(struct scrub *w, const struct mountpath *mp, const struct 
                 return;
         }
         w->unrepaired++;
+        if (store__is_beyond_repair(failure))
+                store__note_if_corrupt(w->store, key);
         log_err(LOG_ERROR, LOG_FOLDER, e, "%s: %s is corrupt, and no intact copy exists", mp->path,
                 store__object_text(w->store, key, &text));
 }
@@ -118,6 +121,8 @@ static struct err *visit(struct scrub *w, struct mountpath *mp, struct str k, st
                 e = mirror__arrange(set, &key); /* copies that are missing */
         if (!e && !bad && !left && (r.born || r.where == RECORD_CHUNKS))
                 store__refresh_description(mp, &key);
+        if (!e && !bad && !left)
+                store__note_intact(mp, &key);
         bool disk_away = !bad && set->unopened;
         store__set_leave(set);
         if (left)

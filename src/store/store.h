@@ -265,12 +265,9 @@ MUST_CHECK struct err *store_upload_custom(struct store *s, const struct obj_key
 /* Drops an upload. UPLOAD_NOT_FOUND. */
 MUST_CHECK struct err *store_upload_abort(struct store *s, const struct obj_key *key, struct str id);
 struct upload_info {
-        struct str id, name, custom; /* arena; custom: the packed pairs that it was started with */
+        struct str id, name, custom; /* custom: the packed pairs that it was started with */
         int64_t created_ns;
 };
-/* Uploads of a bucket, by name. */
-MUST_CHECK struct err *store_uploads(struct store *s, uint64_t bid, struct arena *a, struct upload_info **ret,
-                                     unsigned *ret_n);
 
 /* Opens an append: with an empty id a new, empty one; else the
  * one that exists. Adds n bytes of data through put_write; the put is ended by store_append_end. Appends to one id are

@@ -330,7 +330,6 @@ static struct err *put(struct api_req *r)
                 { "set-placement-weights", api__weights_set },
                 { "weigh-by-size", api__weigh_by_size },
                 { "start", api__job_start },
-                { "stop", api__job_stop },
         };
 
         for (size_t i = 0; r->nitems == 1 && i < ARRAY_LEN(rows); i++)
@@ -421,7 +420,9 @@ static struct err *refuse_delete(struct api_req *r)
 
 const struct api_route api_routes_cluster[] = {
         { HTTP_GET, "cluster", NULL, NEED_TOKEN, 0, get, DOES_NO_DATA },
-        { HTTP_PUT, "cluster", NULL, NEED_ENVELOPE | NEED_ANY_ACTION | NEED_PRIMARY, 0, put, DOES_NO_DATA },
+        { HTTP_PUT, "cluster", NULL, NEED_ENVELOPE | NEED_ANY_ACTION | NEED_PRIMARY, 0, put,
+          DOES_NO_DATA },
+        { HTTP_PUT, "cluster", "stop", NEED_TOKEN | NEED_PRIMARY, 0, api__job_stop, DOES_NO_DATA },
         { HTTP_POST, "cluster", NULL, NEED_NONE, 0, post, DOES_NO_DATA },
         { HTTP_DELETE, "cluster", NULL, NEED_NONE, 0, refuse_delete, DOES_NO_DATA },
         { .fn = NULL },

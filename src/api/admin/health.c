@@ -6,6 +6,7 @@
  * while it rests, leaves, or has just come back and objects are still on their way. */
 #include "api/admin/admin.h"
 #include "api/admin/wire_json.h"
+#include "api/request/address.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "net/http_client.h"
@@ -32,10 +33,13 @@ bool api__is_ready(const struct api_req *r)
 static bool is_in_map(const struct snapshot *s, struct str host, uint64_t port)
 {
         for (unsigned i = 0; i < s->node_count; i++) {
-                struct http_endpoint at;
-                AUTO_ERR struct err *e = http_endpoint_parse(str_of(s->nodes[i].addr[CLUSTER_NET_PUBLIC].url), &at);
-                if (e == NULL && at.port == port && str_eq(at.host, host))
-                        return true;
+                struct node_urls urls = api__node_urls(&s->nodes[i]);
+                for (unsigned k = 0; k < urls.n; k++) {
+                        struct http_endpoint at;
+                        AUTO_ERR struct err *e = http_endpoint_parse(urls.at[k], &at);
+                        if (e == NULL && at.port == port && str_eq(at.host, host))
+                                return true;
+                }
         }
         return false;
 }

@@ -20,6 +20,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/file.h"
+#include "store/upload/list.h"
 
 #define LOOK_NS (500 * NS_PER_MS)
 #define TELL_NS (3 * NS_PER_SEC)
@@ -140,26 +141,35 @@ static struct err *is_active(struct store *store, const struct bucket *b, const 
         return NULL;
 }
 
+struct active_uploads {
+        struct store *store;
+        const struct bucket *bucket;
+        unsigned count;
+};
+
+static struct err *count_if_active(void *arg, const struct upload_info *u)
+{
+        struct active_uploads *all = arg;
+        bool active;
+        TRY(is_active(all->store, all->bucket, u, &active));
+        all->count += active;
+        return NULL;
+}
+
 struct err *api__leave_uploads(struct api *a, const struct snapshot *s, unsigned *ret)
 {
-        unsigned count = 0;
+        struct active_uploads all = { .store = a->node->store };
         for (size_t i = 0; i < s->bucket_count; i++) {
-                AUTO_ARENA struct arena arena;
-                struct upload_info *uploads;
-                unsigned n, appends;
-                arena_init(&arena, 0, 0);
-                if (bck_is_removed(&snapshot_bucket_at(s, i)->bck))
+                unsigned appends;
+                all.bucket = snapshot_bucket_at(s, i);
+                if (bck_is_removed(&all.bucket->bck))
                         continue;
-                TRY(store_count_appends(a->node->store, snapshot_bucket_at(s, i)->bid, date_earliest_ns() - UPLOAD_IDLE_NS, &appends));
-                count += appends;
-                TRY(store_uploads(a->node->store, snapshot_bucket_at(s, i)->bid, &arena, &uploads, &n));
-                for (unsigned k = 0; k < n; k++) {
-                        bool active;
-                        TRY(is_active(a->node->store, snapshot_bucket_at(s, i), &uploads[k], &active));
-                        count += active;
-                }
+                TRY(store_count_appends(all.store, all.bucket->bid,
+                                        date_earliest_ns() - UPLOAD_IDLE_NS, &appends));
+                all.count += appends;
+                TRY(store_uploads_each(all.store, all.bucket->bid, count_if_active, &all));
         }
-        *ret = count;
+        *ret = all.count;
         return NULL;
 }
 

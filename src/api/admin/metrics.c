@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/admin/admin.h"
+#include "api/admin/gateway_list.h"
 #include "api/admin/metrics_help.h"
 #include "api/admin/report.h"
 #include "api/admin/wire_json.h"
@@ -18,7 +19,6 @@
 #include "api/state.h"
 #include "cluster/date.h"
 #include "cluster/gateway.h"
-#include "flow/host/cache.h"
 #include "flow/own/limits.h"
 #include "flow/site/sites.h"
 #include "jobs/kinds/lifecycle.h"
@@ -27,6 +27,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/trace.h"
+#include "store/purge.h"
 #include "store/upkeep.h"
 
 /* Counters of one bucket, and its name. */
@@ -401,24 +402,6 @@ static void write_transfers(struct flow_stats *stats, const struct store_stats *
             (uint64_t)stat_get(stats, STAT_READ_CONTINUED) + store->continued);
 }
 
-static void host_cache(struct host_cache *cache, struct buf *b)
-{
-        const struct host_cache_stats s = flow_host_cache_stats(cache);
-        const struct {
-                const char *source;
-                uint64_t bytes;
-        } reads[] = { { "memory", s.from_memory }, { "disk", s.from_disk }, { "cluster", s.from_cluster } };
-        own_head(b, "host_cache_read_bytes_total", "counter",
-                 "Bytes that a gateway or proxy read through its cache, by their source: memory, disk or cluster");
-        for (size_t i = 0; i < ARRAY_LEN(reads); i++)
-                buf_printf(b, "orlop_host_cache_read_bytes_total{source=\"%s\"} %llu\n", reads[i].source, (unsigned long long)reads[i].bytes);
-        own(b, "host_cache_memory_bytes", "gauge", "Memory used by the cache of a gateway or proxy", s.memory_bytes);
-        own(b, "host_cache_disk_bytes", "gauge", "Disk space used by a gateway's cache", s.disk.bytes);
-        own(b, "host_cache_disk_limit_bytes", "gauge", "Disk space that a gateway's cache may use; it drops while the disk is full", s.disk.limit);
-        own(b, "host_cache_damaged_total", "counter", "Files in a gateway's cache that failed their checksums and were discarded", s.disk.damaged);
-        own(b, "host_cache_errors_total", "counter", "Reads and writes of a gateway's cache disk that failed or hung", s.disk.errors);
-}
-
 static void own_metrics(struct api_req *r, struct buf *b)
 {
         struct http_server_stats hs = { 0 };
@@ -454,7 +437,7 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "worker_tasks_total", "counter", "Requests handled by workers", ps.done);
         own(b, "worker_refused_total", "counter", "Requests refused because no worker was free", ps.refused);
         if (r->node->host != NULL)
-                host_cache(r->node->host, b);
+                gateway_cache_metrics(r->node->host, b);
         if (!r->node->store)
                 return;
         own(b, "store_cache_bytes", "gauge", "Memory used by the object cache", ss.cache_bytes);
@@ -465,6 +448,13 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "store_commits_total", "counter", "Changes committed to the metadata database", ss.commits);
         own(b, "store_commit_batches_total", "counter", "Commit batches; the changes in a batch share one sync", ss.batches);
         own(b, "store_skipped_records_total", "counter", "Deleted records that listings and other scans have stepped over", store_skipped_records());
+        struct purge_figures purge = store_purge_figures(r->node->store);
+        own(b, "store_tombstones", "gauge",
+            "Tombstones of deleted objects that wait for their purge; each purge corrects this "
+            "estimate",
+            purge.backlog);
+        own(b, "store_purged_tombstones_total", "counter",
+            "Tombstones and markers of moved objects that were purged", purge.purged);
         own(b, "lifecycle_age_seconds", "gauge", "Time since this target applied all lifecycle rules, at most since its start; 0 without rules",
             (uint64_t)(jobs_lifecycle_age_ns() / NS_PER_SEC));
         own(b, "store_io_errors_total", "counter", "Disk I/O errors", ss.io_errors);
@@ -622,7 +612,9 @@ static void cluster_metrics(struct api_req *r, struct buf *b)
 
         own(b, "cluster_members", "gauge", "Nodes in the cluster, including those that are down", s->member_count);
         own(b, "cluster_gateways", "gauge", "Approximate number of gateways that follow this node; the sum over all nodes counts them all",
-            cluster_gateways_seen(r->node->cluster));
+            cluster_gateways_seen(r->node->cluster) + gateway_list_count_untrusted(r->api->gateways));
+        if (r->may == ACCESS_ALL || (r->grant && api_may(r, NULL, STR_NONE, ACCESS_SHOW_CLUSTER)))
+                gateway_list_metrics(r->api->gateways, b);
         own(b, "cluster_state_index", "counter", "Index of the newest change of cluster metadata that this node knows", s->index);
         own(b, "cluster_map_version", "counter", "Version of the cluster map", s->smap_version);
         own(b, "cluster_epoch", "counter", "Newest placement epoch that this node knows", s->placement.epoch);

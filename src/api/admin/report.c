@@ -161,6 +161,10 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (unrepaired > 0)
                 say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "
                                  "delete them, and run \"orlop job start scrub\"", unrepaired, m->id);
+        else if (json_is_true(json_object_get(share, "lost")))
+                say(r->problems,
+                    "node %s has objects without an intact copy: restore, overwrite or delete them",
+                    m->id);
         long long postponed = json_integer_value(json_object_get(share, "postponed"));
         if (postponed > 0)
                 say(r->problems, "%lld corrupt objects on node %s wait for their repair, and other nodes may have intact copies: run "
@@ -428,7 +432,10 @@ static void add_buckets(struct report *r)
                 say(r->blockers, "copies are replaced in %lld s unless the node returns (redundancy.repair_delay)",
                     (long long)((r->delay_ns + NS_PER_SEC - 1) / NS_PER_SEC));
         if (r->totals[CENSUS_UNCHECKED] > 0)
-                say(r->notes, "%llu objects were not checked; a longer --scan-time checks more", (unsigned long long)r->totals[CENSUS_UNCHECKED]);
+                say(r->notes,
+                    "%llu objects were not checked; the next report begins with them, and a longer "
+                    "--scan-time checks more",
+                    (unsigned long long)r->totals[CENSUS_UNCHECKED]);
 }
 
 static void add_refusals(const json_t *row, json_t *warnings)
@@ -452,6 +459,13 @@ static struct err *add_replication(struct report *r, json_t *warnings, json_t **
                 if (text(row, "error")[0] != '\0')
                         say(lasting ? r->problems : r->notes, "the replication of %s to %s is failing: %s", text(row, "bucket"),
                             text(row, "destination"), text(row, "error"));
+                if (number(row, "held_objects") > 0)
+                        say(warnings,
+                            "%s: %lld object(s) with %s are held back from expiry or eviction "
+                            "until they have reached %s",
+                            text(row, "bucket"), (long long)number(row, "held_objects"),
+                            str_size_text((uint64_t)number(row, "held_bytes"), (char[32]){ 0 }),
+                            text(row, "destination"));
                 add_refusals(row, warnings);
         }
         return NULL;

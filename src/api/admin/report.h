@@ -54,6 +54,10 @@ void report_counts_free(struct report_counts *m);
 void report_remember(struct report_counts *m, const struct snapshot *s, const json_t *shares);
 /* {BUCKET-ID: N} as a target last reported it; null if that is not known. The caller json_decref()s. */
 json_t *report_recall(struct report_counts *m, const char *target);
+/* Where this target's last scan has stopped: {BUCKET-ID: NAME, next_bucket: INDEX}, or null. The caller
+ * json_decref()s. Both functions copy the value, because threads cannot share the reference counts of Jansson. */
+json_t *report_positions(struct report_counts *m);
+void report_set_positions(struct report_counts *m, const json_t *positions);
 /* At the primary: saves the counts of the targets that are down in the cluster metadata, and drops those of the others. */
 MUST_CHECK struct err *report_counts_save(struct report_counts *m, const struct snapshot *s);
 

@@ -16,6 +16,7 @@ struct report_counts {
         struct cluster *cluster;
         struct mutex lock;
         json_t *held; /* {TARGET: {BUCKET-ID: N}}; guarded by lock */
+        json_t *positions; /* guarded by lock */
 };
 
 struct err *report_counts_new(struct cluster *c, struct report_counts **ret)
@@ -34,6 +35,7 @@ void report_counts_free(struct report_counts *m)
         if (m == NULL)
                 return;
         json_decref(m->held);
+        json_decref(m->positions);
         mutex_fini(&m->lock);
         free(m);
 }
@@ -49,6 +51,19 @@ void report_remember(struct report_counts *m, const struct snapshot *s, const js
         }
         json_decref(m->held);
         m->held = next;
+}
+
+json_t *report_positions(struct report_counts *m)
+{
+        LOCK_SCOPE(&m->lock);
+        return json_deep_copy(m->positions);
+}
+
+void report_set_positions(struct report_counts *m, const json_t *positions)
+{
+        LOCK_SCOPE(&m->lock);
+        json_decref(m->positions);
+        m->positions = json_deep_copy(positions);
 }
 
 static json_t *remembered(struct report_counts *m, const char *target)

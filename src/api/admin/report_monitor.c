@@ -58,11 +58,11 @@ static void by_bucket(struct buf *b, const json_t *buckets, bool (*may_name)(voi
         bucket_samples(b, "", unnamed);
 }
 
-/* The caller json_decref()s. A published report does not change. */
+/* Returns a copy, because threads cannot share the reference counts of Jansson. The caller json_decref()s. */
 static json_t *newest_report(struct report_monitor *m)
 {
         LOCK_SCOPE(&m->lock);
-        return json_incref(m->report);
+        return json_deep_copy(m->report);
 }
 
 void report_metrics(struct report_monitor *m, bool (*may_name)(void *arg, uint64_t bid), void *arg, struct buf *b)

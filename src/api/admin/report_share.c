@@ -14,6 +14,7 @@
 #include "orlop_version.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "store/lost.h"
 #include "store/upkeep.h"
 #include "store/chunks.h"
 #include "store/faults.h"
@@ -131,15 +132,21 @@ static const char *id_text(const struct bucket *b, char text[static 20])
 }
 
 /* Each bucket that needs a scan gets an equal part of the time that is left. Among many buckets even the shortest scans
- * take too long: when the time is up, the rest are reported as unchecked. */
-static void add_buckets(struct node *n, const struct snapshot *s, const struct report_options *o, json_t *share)
+ * take too long: when the time is up, the rest are reported as unchecked. The next scan begins with what this one left. */
+static void add_buckets(struct api *a, const struct snapshot *s, const struct report_options *o,
+                        json_t *share)
 {
+        struct node *n = a->node;
+        AUTO_JSON json_t *positions = report_positions(a->counts), *next = json_object();
+        size_t first = (size_t)json_integer_value(json_object_get(positions, "next_bucket")),
+               reached = 0;
         json_t *held = json_object(), *buckets = json_object();
         int64_t end = clock_mono_ns() + o->scan_ns, scans = 0;
         for (size_t i = 0; o->scan_ns > 0 && i < s->bucket_count; i++)
                 scans += !flow_census_is_unprotected(snapshot_bucket_at(s, i));
         for (size_t i = 0; i < s->bucket_count; i++) {
-                const struct bucket *b = snapshot_bucket_at(s, i);
+                const struct bucket *b = snapshot_bucket_at(s, (first + i) % s->bucket_count);
+                AUTO_BUF struct buf position = BUF_INIT;
                 struct store_held here;
                 char id[20];
                 store_held(n->store, b->bid, &here);
@@ -148,21 +155,49 @@ static void add_buckets(struct node *n, const struct snapshot *s, const struct r
                 if (o->scan_ns == 0)
                         continue;
                 int64_t now = clock_mono_ns();
-                const struct census_options options = { o->without, now + (end - now) / MAX(scans, 1) };
+                const struct census_options options = { o->without,
+                                                        now + (end - now) / MAX(scans, 1),
+                                                        &position };
+                buf_adds(&position, json_str(json_object_get(positions, id_text(b, id))));
+                bool in_time = i < SCANS_LEAST || now < end;
+                reached += in_time;
                 bool scan = !flow_census_is_unprotected(b);
                 scans -= scan;
                 if (bck_is_removed(&b->bck))
                         continue;
                 json_t *counts = NULL;
-                if (!scan || i < SCANS_LEAST || now < end)
+                if (!scan || in_time)
                         counts = count_bucket(n, s, b, &options);
                 else if (here.objects > 0)
                         counts = json_pack("{s:I}", report_class_names[CENSUS_UNCHECKED], (json_int_t)here.objects);
                 if (counts != NULL)
                         json_object_set_new(buckets, id_text(b, id), counts);
+                if (position.n > 0)
+                        json_object_set_new(next, id_text(b, id),
+                                            json_stringn_nocheck(position.p, position.n));
+        }
+        if (reached > 0) {
+                json_object_set_new(
+                        next, "next_bucket",
+                        json_integer((json_int_t)((first + reached) % s->bucket_count)));
+                report_set_positions(a->counts, next);
         }
         json_object_set_new(share, "held", held);
         json_object_set_new(share, "buckets", buckets);
+}
+
+static bool note_lost(void *share, struct str name)
+{
+        (void)name;
+        json_object_set_new(share, "lost", json_true());
+        return false;
+}
+
+/* This does not depend on how far a scan gets. */
+static void add_lost(struct store *store, json_t *share)
+{
+        err_free(store_each_lost(store, 0, note_lost,
+                                 share)); /* add_disks() reports a failing disk */
 }
 
 struct err *report_share(struct api *a, const struct report_options *o, json_t **ret)
@@ -179,7 +214,8 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
                 TRY(add_disks(a->node->store, share));
                 add_links(a->node, s, share);
                 TRY(add_rebalance(a, s, o, share));
-                add_buckets(a->node, s, o, share);
+                add_buckets(a, s, o, share);
+                add_lost(a->node->store, share);
                 if (s->target->flags & NODE_DECOMMISSION)
                         TRY(api__leave_uploads(a, s, &uploads));
                 json_object_set_new(share, "uploads", json_integer(uploads));

@@ -5,8 +5,18 @@
 
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
+#include "api/request/address.h"
 #include "api/state.h"
 #include "os/clock.h"
+
+static void write_address(struct json_w *w, const char *key, struct cluster_addr a)
+{
+        jw_object(w, key);
+        jw_cstr(w, "node_ip_addr", a.host);
+        jw_cstr(w, "daemon_port", a.port);
+        jw_cstr(w, "direct_url", a.url);
+        jw_object_end(w);
+}
 
 void api__view_snode(struct json_w *w, const char *key, const struct cluster_node *n)
 {
@@ -15,12 +25,14 @@ void api__view_snode(struct json_w *w, const char *key, const struct cluster_nod
                                                         [CLUSTER_NET_CONTROL] = "intra_control_net" };
 
         jw_object(w, key);
-        for (unsigned i = 0; i < CLUSTER_NETS; i++) {
-                jw_object(w, nets[i]);
-                jw_cstr(w, "node_ip_addr", n->addr[i].host);
-                jw_cstr(w, "daemon_port", n->addr[i].port);
-                jw_cstr(w, "direct_url", n->addr[i].url);
-                jw_object_end(w);
+        for (unsigned i = 0; i < CLUSTER_NETS; i++)
+                write_address(w, nets[i], n->addr[i]);
+        struct node_urls urls = api__node_urls(n);
+        if (urls.n > 1) {
+                jw_array(w, "pub_extra");
+                for (unsigned i = 1; i < urls.n; i++)
+                        write_address(w, NULL, api__url_parts(urls.at[i]));
+                jw_array_end(w);
         }
         jw_cstr(w, "daemon_type", n->target ? "target" : "proxy");
         jw_cstr(w, "daemon_id", n->id);

@@ -115,6 +115,21 @@ static struct err *choose_listing(struct api_req *r, const json_t *old, json_t *
         return NULL;
 }
 
+/* "etl" is the right to define ETLs. A message without that member leaves it as it is. */
+static struct err *choose_etl(struct api_req *r, const json_t *old, json_t *role)
+{
+        const json_t *wish = json_object_get(r->env.doc, "etl");
+        if (wish != NULL && !json_is_boolean(wish))
+                return err_new(ERR_MALFORMED, "\"etl\": expecting true or false");
+        if (json_is_true(wish) && r->snap->feature_level < FEATURE_LEVEL_10)
+                return err_new(ERR_CONFLICT, "a role can have the right to define ETLs after "
+                                             "\"orlop cluster upgrade finish\"");
+        json_object_del(role, "etl");
+        if (json_is_true(wish != NULL ? wish : json_object_get(old, "etl")))
+                json_object_set(role, "etl", json_true());
+        return NULL;
+}
+
 struct err *authn_role_add(struct api_req *r)
 {
         AUTO_JSON json_t *known = NULL, *role = NULL;
@@ -127,6 +142,7 @@ struct err *authn_role_add(struct api_req *r)
                 return err_new(ERR_EXISTS, "role " STR_FMT " already exists", STR_ARG(name));
         TRY(read_role(r, NULL, &role));
         TRY(choose_listing(r, NULL, role));
+        TRY(choose_etl(r, NULL, role));
         TRY(flow_names_hold(r->node->cluster, NULL, STR_NONE, role));
         TRY(users_swap(r->node->cluster, USERS_ROLE, name, NULL, role));
         api_reply_empty(r, 200);
@@ -158,6 +174,7 @@ struct err *authn_role_set(struct api_req *r)
         json_object_set(more, "desc", json_object_get(role, "desc"));
         json_object_set(more, "policy", json_object_get(role, "policy"));
         TRY(choose_listing(r, old, whole ? more : role));
+        TRY(choose_etl(r, old, whole ? more : role));
         TRY(flow_names_hold(r->node->cluster, NULL, STR_NONE, whole ? more : role));
         TRY(users_swap(r->node->cluster, USERS_ROLE, r->items[2], old, whole ? more : role));
         api_reply_empty(r, 200);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "api/authn/authn.h"
+#include "api/request/access.h"
 #include "api/request/effects.h"
 #include "api/request/policies.h"
 #include "api/request/reply.h"
@@ -222,6 +223,8 @@ struct err *authn_whoami(struct api_req *r)
                 jw_cstr(&w, "login", people_name(r->node->cluster, r->arena, str_of(g->user)));
         jw_bool(&w, "asked", g != NULL);
         jw_bool(&w, "admin", g == NULL || g->admin);
+        jw_bool(&w, "etl", api_may(r, NULL, STR_NONE, ACCESS_ADMIN) || api_role_defines_etls(r));
+        jw_uint(&w, "feature_level", r->snap->feature_level);
         jw_int(&w, "expires", g != NULL ? g->expires_s : 0);
         jw_bool(&w, "narrowed", g != NULL && g->limit != NULL);
         g = g != NULL && g->whole != NULL ? g->whole : g;

@@ -86,7 +86,7 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
         char text[256], buf[64];
         const char *key;
         json_t *doc;
-        TRY(flow_removals_get(c, &removals));
+        TRY(flow_removals_among(c, saved, &removals));
         TRY(find_revived(saved, revive, revived));
         json_object_foreach (saved, key, doc) {
                 const char *issuer = issuer_of(key, doc, buf);
@@ -126,6 +126,7 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
 
 struct err *backup_accounts_test(struct cluster *c, json_t *saved, json_t *broken)
 {
+        AUTO_JSON json_t *working = json_object(); /* the last description that worked, by user */
         char name[256], why[256];
         const char *key;
         json_t *doc;
@@ -135,11 +136,15 @@ struct err *backup_accounts_test(struct cluster *c, json_t *saved, json_t *broke
                 bool disabled;
                 if (!str_starts(str_of(key), STR(USERS_S3KEY_DOC)) || users_key_unusable(doc))
                         continue;
-                TRY(users_has(c, USERS_DISABLED, user, &disabled));
                 AUTO_JSON json_t *description = credentials_of_key(user, doc);
+                if (json_equal(description, json_object_getn(working, user.p, user.n)))
+                        continue;
+                TRY(users_has(c, USERS_DISABLED, user, &disabled));
                 AUTO_ERR struct err *e = disabled ? NULL : credentials_grant(c, description, &g);
                 auth_grant_unref(g);
-                if (e != NULL)
+                if (e == NULL)
+                        json_object_setn(working, user.p, user.n, description);
+                else
                         json_array_append_new(broken, json_sprintf("%s of " STR_FMT " (%s)",
                                                                    flow_account_text(key, name),
                                                                    STR_ARG(user),

@@ -11,6 +11,7 @@
 #include "flow/accounts/issuers.h"
 #include "flow/accounts/names.h"
 #include "flow/accounts/removals.h"
+#include "flow/own/teams.h"
 
 struct err *api__backup_state_get(struct api_req *r)
 {
@@ -127,6 +128,35 @@ static struct err *check_groups(struct cluster *c, json_t *saved, const json_t *
         return NULL;
 }
 
+/* New accounts share their commits. Roles, issuers and policies decide what names mean, so each of
+ * them is stored after all earlier accounts and before all later ones. */
+static struct err *store_accounts(struct node *n, json_t *saved, const json_t *have, json_t *names)
+{
+        AUTO_JSON json_t *batch = json_object();
+        const char *key;
+        json_t *doc;
+        json_object_foreach (saved, key, doc) {
+                if (json_object_get(have, key) != NULL) {
+                        if (flow_account_is_person(key) && json_is_object(doc))
+                                TRY(flow_account_put(n, key, doc));
+                        continue;
+                }
+                bool alone = str_starts(str_of(key), STR(ROLE_DOC)) || flow_is_issuer(key) ||
+                             json_object_get(doc, "policy") != NULL;
+                if (alone) {
+                        TRY(flow_accounts_add(n, batch));
+                        json_object_clear(batch);
+                }
+                if (names != NULL)
+                        TRY(flow_names_hold(n->cluster, names, STR_NONE, doc));
+                if (alone)
+                        TRY(flow_account_put(n, key, doc));
+                else if (json_object_set(batch, key, doc) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return flow_accounts_add(n, batch);
+}
+
 struct err *api__backup_state_put(struct api_req *r)
 {
         struct wanted {
@@ -166,12 +196,10 @@ struct err *api__backup_state_put(struct api_req *r)
                         TRY(flow_account_check(r->node, ACCOUNTS_STORED, key, doc));
         if (in.config != NULL && !in.dry_run)
                 TRY(cluster_config_edit(r->node->cluster, load, in.config, false));
+        if (!in.dry_run)
+                TRY(store_accounts(r->node, in.documents, have, in.names));
         json_object_foreach (in.documents, key, doc) {
                 bool is_new = json_object_get(have, key) == NULL;
-                if (is_new && !in.dry_run && in.names != NULL)
-                        TRY(flow_names_hold(r->node->cluster, in.names, STR_NONE, doc));
-                if ((is_new || (flow_account_is_person(key) && json_is_object(doc))) && !in.dry_run)
-                        TRY(flow_account_put(r->node, key, doc));
                 made += is_new;
                 kept += !is_new;
         }

@@ -52,6 +52,8 @@ static struct err *post_download(struct api_req *r)
         const struct bucket *known = snapshot_bucket(r->snap, &r->bck);
         if (from_cloud && (known == NULL || known->props.backend_bck.name[0] == '\0'))
                 TRY(api__check_remote(r, "download from a backend"));
+        TRY(api_permit(r, &r->bck, ACCESS_PUT));
+        TRY(etl_permit(r->node->etl, json_str(json_object_get(request, "etl_name")), STR_NONE));
         TRY(api__destination(r, &r->bck, &snap, &to));
         TRY(api_check_access(r, to, ACCESS_PUT));
         TRY(add_hub_buckets(r));

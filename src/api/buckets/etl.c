@@ -4,10 +4,13 @@
  * starts one is answered when it is ready on every target, which may take minutes. */
 #include "api/buckets/etl_jobs.h"
 #include "api/buckets/jobs.h"
+#include "api/request/access.h"
+#include "api/request/author.h"
 #include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
+#include "api/users/people.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -15,6 +18,7 @@
 #define STOP_NS (15 * NS_PER_SEC)
 #define SPARE_NS (30 * NS_PER_SEC) /* beyond the transformer's own time */
 #define RUNNING_MAX 16u            /* each has a worker of jobs for itself */
+#define OWNED_MAX 4u               /* ETLs of one user, so that others can still start theirs */
 
 struct err *api__no_etl(struct api_req *r)
 {
@@ -27,6 +31,41 @@ struct err *api__etl_is_on(struct api_req *r)
 {
         /* A process that is no target runs none, and does not know. */
         return etl_is_on(r->node->etl) || r->snap->target == NULL ? NULL : api__no_etl(r);
+}
+
+/* ---- permissions ---- */
+
+static bool is_admin(struct api_req *r)
+{
+        return api_may(r, NULL, STR_NONE, ACCESS_ADMIN);
+}
+
+static struct err *permit_defining(struct api_req *r)
+{
+        struct err *e = api_role_defines_etls(r) ? NULL : api_permit(r, NULL, ACCESS_ADMIN);
+        return err_wrap(
+                e,
+                "defining and managing ETLs requires a role that an administrator has given --etl");
+}
+
+/* The ETL that the path names, for its owner or an administrator. Its definition and its log can hold secrets. */
+static struct err *find_own(struct api_req *r, struct etl_record *ret)
+{
+        TRY(permit_defining(r));
+        TRY(api__etl_is_on(r));
+        if (r->nitems < 2)
+                return api__bad_uri(r);
+        TRY(etl_record_get(r->node->etl, r->items[1], r->arena, ret));
+        if (r->grant != NULL && str_eq(ret->owner, str_of(r->grant->user)))
+                return NULL;
+        struct err *e = api_permit(r, NULL, ACCESS_ADMIN);
+        return err_wrap(e, "ETL \"" STR_FMT "\" belongs to another user", STR_ARG(ret->name));
+}
+
+/* Targets retain the errors of an earlier ETL of the same name, which can quote another user's data. */
+static bool may_see_error(struct api_req *r, const json_t *error)
+{
+        return is_admin(r) || str_eq(json_str(json_object_get(error, "owner")), api__asker(r));
 }
 
 /* ---- what targets tell ---- */
@@ -123,13 +162,20 @@ static struct err *stop(struct api_req *r, struct etl_record *record, const char
         return NULL;
 }
 
-static struct err *check_count(struct api_req *r)
+static struct err *check_count(struct api_req *r, const struct etl_record *record)
 {
         struct etl_record *list;
-        unsigned n, running = 0;
+        unsigned n, running = 0, owned = 0;
         TRY(etl_record_list(r->node->etl, r->arena, &list, &n));
-        for (unsigned i = 0; i < n; i++)
+        for (unsigned i = 0; i < n; i++) {
                 running += !list[i].stopped;
+                owned +=
+                        str_eq(list[i].owner, record->owner) && !str_eq(list[i].name, record->name);
+        }
+        if (record->owner.n > 0 && owned >= OWNED_MAX)
+                return err_new(ERR_INVALID,
+                               "a user can have at most %u ETLs: remove one with \"orlop etl rm\"",
+                               OWNED_MAX);
         return running < RUNNING_MAX ? NULL : err_new(ERR_INVALID, "%u ETLs are running: stop one first", running);
 }
 
@@ -137,11 +183,12 @@ static struct err *check_count(struct api_req *r)
 static struct err *start(struct api_req *r, struct etl_record *record, int64_t patience_ns)
 {
         char id[40] = "etl-";
+        bool is_new = record->job.n == 0;
         random_id(id + 4, 10);
         record->job = str_of(id);
         record->stopped = false;
-        TRY(check_count(r));
-        TRY(etl_record_put(r->node->etl, record));
+        TRY(check_count(r, record));
+        TRY((is_new ? etl_record_add : etl_record_put)(r->node->etl, record));
         struct err *e = job_start_etl(r->api->jobs, record);
         if (e == NULL)
                 e = wait_ready(r, record, patience_ns);
@@ -157,20 +204,17 @@ static struct err *start(struct api_req *r, struct etl_record *record, int64_t p
 
 static struct err *put_etl(struct api_req *r)
 {
-        struct etl_record record = { .stopped = false }, known;
+        struct etl_record record = { .stopped = false };
         int64_t patience_ns;
+        TRY(permit_defining(r));
         TRY(api__etl_is_on(r));
+        if (r->grant != NULL && !is_admin(r))
+                record.owner = str_of(r->grant->user);
         if (r->body.p == NULL)
                 TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &r->body));
         TRY(api_reserve(r, api__json_cost(r->body)));
         record.message = str_trim(r->body);
         TRY(etl_check(r->node->etl, &record, r->arena, &patience_ns));
-        struct err *e = etl_record_get(r->node->etl, record.name, r->arena, &known);
-        if (e == NULL)
-                return err_new(ERR_EXISTS, "etl job \"" STR_FMT "\" already exists", STR_ARG(record.name));
-        if (err_code(e) != ERR_JOB_NOT_FOUND)
-                return e;
-        err_free(e);
         return start(r, &record, patience_ns);
 }
 
@@ -178,10 +222,9 @@ static struct err *post_etl(struct api_req *r)
 {
         struct etl_record record;
         int64_t patience_ns;
-        TRY(api__etl_is_on(r));
+        TRY(find_own(r, &record));
         if (r->nitems != 3)
                 return api__bad_uri(r);
-        TRY(etl_record_get(r->node->etl, r->items[1], r->arena, &record));
         if (str_eq(r->items[2], STR("stop"))) {
                 TRY(stop(r, &record, "stopped by a client"));
                 api_reply_empty(r, 200);
@@ -198,10 +241,9 @@ static struct err *post_etl(struct api_req *r)
 static struct err *delete_etl(struct api_req *r)
 {
         struct etl_record record;
-        TRY(api__etl_is_on(r));
+        TRY(find_own(r, &record));
         if (r->nitems != 2)
                 return api__bad_uri(r);
-        TRY(etl_record_get(r->node->etl, r->items[1], r->arena, &record));
         TRY(stop(r, &record, "removed by a client"));
         TRY(etl_record_remove(r->node->etl, record.name));
         api_reply_empty(r, 200);
@@ -219,6 +261,8 @@ static struct err *write_entry(struct api_req *r, const struct etl_record *recor
         jw_str(w, "id", record->name);
         jw_cstr(w, "stage", record->stopped ? "Aborted" : is_ready(&t) ? "Running" : "Initializing");
         jw_str(w, "xaction_id", record->job);
+        if (record->owner.n > 0)
+                jw_cstr(w, "owner", people_name(r->node->cluster, r->arena, record->owner));
         for (size_t c = 0; c < ARRAY_LEN(counts); c++) {
                 int64_t sum = 0;
                 for (unsigned i = 0; i < t.n; i++)
@@ -235,11 +279,13 @@ static struct err *get_list(struct api_req *r)
         struct etl_record *list;
         struct json_w w;
         unsigned n;
+        TRY(api__etl_is_on(r));
         TRY(etl_record_list(r->node->etl, r->arena, &list, &n));
         api__json(r, &w, &b);
         jw_array(&w, NULL);
         for (unsigned i = 0; i < n; i++)
-                TRY(write_entry(r, &list[i], &w));
+                if (list[i].owner.n == 0 || str_eq(list[i].owner, api__asker(r)) || is_admin(r))
+                        TRY(write_entry(r, &list[i], &w));
         jw_array_end(&w);
         return api_reply_json(r, &b);
 }
@@ -264,7 +310,8 @@ static struct err *get_details(struct api_req *r, const struct etl_record *recor
                 jw_array(&w, "obj_errors");
                 for (unsigned i = 0; i < t.n; i++)
                         json_array_foreach(json_object_get(t.doc[i], "errors"), k, one)
-                                jw_json(&w, NULL, one);
+                                if (may_see_error(r, one))
+                                        jw_json(&w, NULL, one);
                 jw_array_end(&w);
         }
         jw_object_end(&w);
@@ -316,10 +363,9 @@ static struct err *get_etl(struct api_req *r)
         struct etl_record record;
         if (api__etl_asks_for_job(r))
                 return api__etl_job(r);
-        TRY(api__etl_is_on(r));
         if (r->nitems == 1)
                 return get_list(r);
-        TRY(etl_record_get(r->node->etl, r->items[1], r->arena, &record));
+        TRY(find_own(r, &record));
         if (r->nitems == 2)
                 return get_details(r, &record);
         for (unsigned i = 0; i < ARRAY_LEN(views); i++)
@@ -341,6 +387,7 @@ struct err *api__etl_names(struct api_req *r, struct str first, const json_t *mo
                 buf_printf(&b, "," STR_FMT, STR_ARG(json_str(item)));
         TRY(buf_err(&b));
         *ret = str_arena(r->arena, buf_str(&b));
+        TRY(etl_permit(r->node->etl, *ret, api__asker(r)));
         for (struct str rest = *ret; rest.n > 0;) {
                 struct etl_record record;
                 TRY(etl_record_get(r->node->etl, str_cut(&rest, ','), r->arena, &record));
@@ -351,9 +398,9 @@ struct err *api__etl_names(struct api_req *r, struct str first, const json_t *mo
 }
 
 const struct api_route api_routes_etl[] = {
-        { HTTP_GET, "etl", NULL, NEED_NONE, 0, get_etl, DOES_NO_DATA },
-        { HTTP_PUT, "etl", NULL, NEED_PRIMARY, 0, put_etl, DOES_NO_DATA },
-        { HTTP_POST, "etl", NULL, NEED_PRIMARY, 0, post_etl, DOES_NO_DATA },
-        { HTTP_DELETE, "etl", NULL, NEED_PRIMARY, 0, delete_etl, DOES_NO_DATA },
+        { HTTP_GET, "etl", NULL, NEED_TOKEN, 0, get_etl, DOES_NO_DATA },
+        { HTTP_PUT, "etl", NULL, NEED_TOKEN | NEED_PRIMARY, 0, put_etl, DOES_NO_DATA },
+        { HTTP_POST, "etl", NULL, NEED_TOKEN | NEED_PRIMARY, 0, post_etl, DOES_NO_DATA },
+        { HTTP_DELETE, "etl", NULL, NEED_TOKEN | NEED_PRIMARY, 0, delete_etl, DOES_NO_DATA },
         { .fn = NULL },
 };

@@ -88,13 +88,31 @@ static void write_failures(struct api_req *r, json_t *reports, struct json_w *w)
                 jw_strf(w, "next", "%s:%lld", target, (long long)json_integer_value(next));
 }
 
+/* Those of the same page as write_failures(). */
+static void write_changes(json_t *reports, struct json_w *w)
+{
+        const char *target;
+        json_t *report, *one;
+        size_t i;
+        jw_array(w, "changes");
+        json_object_foreach (reports, target, report) {
+                json_array_foreach (json_object_get(report, "changes"), i, one)
+                        jw_json(w, NULL, one);
+                if (json_object_get(report, "next") != NULL)
+                        break;
+        }
+        jw_array_end(w);
+}
+
 static void write_summary(json_t *reports, struct json_w *w)
 {
-        static const char *const counts[] = { "transformed", "unchanged", "dropped", "skipped",
-                                              "failed" };
+        static const char *const counts[] = {
+                "transformed", "unchanged", "dropped", "skipped",
+                "failed",      "stale",     "deleted", "stale_other"
+        };
         const char *target;
         json_t *report;
-        bool running = false, aborted = false;
+        bool running = false, aborted = false, resumed = false;
         jw_object(w, "job");
         for (size_t i = 0; i < ARRAY_LEN(counts); i++) {
                 int64_t sum = 0;
@@ -106,12 +124,14 @@ static void write_summary(json_t *reports, struct json_w *w)
         json_object_foreach (reports, target, report) {
                 running = running || json_is_true(json_object_get(report, "running"));
                 aborted = aborted || json_is_true(json_object_get(report, "aborted"));
+                resumed = resumed || json_is_true(json_object_get(report, "resumed"));
                 if (!json_is_object(report))
                         jw_cstr(w, NULL, target);
         }
         jw_array_end(w);
         jw_bool(w, "running", running);
         jw_bool(w, "aborted", aborted);
+        jw_bool(w, "resumed", resumed);
         jw_object_end(w);
 }
 
@@ -126,10 +146,11 @@ struct err *api__etl_job_write(struct api_req *r, struct str job, struct json_w 
         if (one == NULL)
                 return NULL;
         TRY(uname_parse(json_str(json_object_get(one, "source")), &source, NULL));
-        if (api__etl_asks_for_job(r))
+        if (api__etl_asks_for_job(r) || !api_may(r, NULL, STR_NONE, ACCESS_ADMIN))
                 TRY(api_permit_prefix(r, &source, json_str(json_object_get(one, "prefix")),
                                       ACCESS_GET | ACCESS_LIST));
         write_failures(r, reports, w);
+        write_changes(reports, w);
         write_summary(reports, w);
         return NULL;
 }
@@ -145,7 +166,6 @@ struct err *api__etl_job(struct api_req *r)
         jw_object_end(&w);
         if (known)
                 return api_reply_json(r, &b);
-        TRY(api_permit(r, NULL, ACCESS_ADMIN));
         return err_new(ERR_JOB_NOT_FOUND,
                        "no target has a report of ETL job \"" STR_FMT
                        "\"; targets forget them when they restart, and have none during an upgrade",

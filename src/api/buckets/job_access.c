@@ -17,6 +17,18 @@ struct message {
         struct str prefix;
 };
 
+struct err *job_access_prefix_of(const struct selection *s, struct str text, struct str *ret)
+{
+        *ret = STR_NONE;
+        /* A cloud might resolve "..", and so leave the prefix. */
+        if (s->kind == SELECT_TEMPLATE && s->ranges > 0 && str_find_str(text, STR("/..")) < 0)
+                *ret = s->range[0].before;
+        if (s->kind != SELECT_PREFIX)
+                return NULL;
+        *ret = s->prefix;
+        return object_prefix_check(ret);
+}
+
 /* Jobs called "…-bck" take a prefix and no list. The others ignore a prefix. */
 static struct err *read_scope(struct api_req *r, struct scope *ret)
 {
@@ -36,13 +48,7 @@ static struct err *read_scope(struct api_req *r, struct scope *ret)
                 s = (struct selection){ .kind = SELECT_PREFIX, .prefix = m.sel.template_text };
         else
                 TRY(selection_parse(m.sel.template_text, &s));
-        /* A cloud might resolve "..", and so leave the prefix. */
-        if (s.kind == SELECT_TEMPLATE && s.ranges > 0 && str_find_str(m.sel.template_text, STR("/..")) < 0)
-                ret->prefix = s.range[0].before;
-        if (s.kind != SELECT_PREFIX)
-                return NULL;
-        ret->prefix = s.prefix;
-        return object_prefix_check(&ret->prefix);
+        return job_access_prefix_of(&s, m.sel.template_text, &ret->prefix);
 }
 
 static struct err *name_at(struct arena *a, const struct scope *s, size_t i, struct str *ret)
@@ -100,17 +106,6 @@ struct err *job_access_source(struct api_req *r, uint64_t bits)
         return permit_scope(r, &s, b, bits);
 }
 
-/* A new extension replaces what follows a name's last dot, and that dot may be part of the prefix. */
-static struct str prefix_of_copies(struct arena *a, const struct job_copy_options *o, struct str prefix)
-{
-        prefix = str_skip(prefix, MIN((size_t)o->transform.strip, prefix.n));
-        const char *dot = o->nextensions > 0 && prefix.n > 0 ? memrchr(prefix.p, '.', prefix.n) : NULL;
-
-        if (dot != NULL)
-                prefix.n = (size_t)(dot - prefix.p) + 1;
-        return job_copy_name(&(struct job_copy_options){ .prepend = o->prepend }, prefix, a);
-}
-
 static struct err *permit_copies_under(struct api_req *r, const struct bck *to, const struct job_copy_options *o, struct str prefix,
                                        uint64_t bits)
 {
@@ -138,7 +133,8 @@ static struct err *permit_copy_of(struct api_req *r, const struct bck *to, const
 
 struct err *job_access_copies(struct api_req *r, const struct bck *to, const struct job_copy_options *o)
 {
-        uint64_t bits = ACCESS_PUT | (o->synchronize ? ACCESS_DELETE_OBJ : 0);
+        uint64_t bits =
+                ACCESS_PUT | (o->synchronize || o->transform.deletes_stale ? ACCESS_DELETE_OBJ : 0);
         struct scope s;
 
         if (r->may == ACCESS_ALL)
@@ -147,7 +143,7 @@ struct err *job_access_copies(struct api_req *r, const struct bck *to, const str
                 TRY(api_describe_copy(r, &(struct api_copy){ .from = &r->bucket->bck, .to = to }));
         TRY(read_scope(r, &s));
         if (json_array_size(s.names) == 0)
-                return permit_copies_under(r, to, o, prefix_of_copies(r->arena, o, s.prefix), bits);
+                return permit_copies_under(r, to, o, job_copy_prefix(o, s.prefix, r->arena), bits);
         for (size_t i = 0; i < json_array_size(s.names); i++) {
                 AUTO_ARENA struct arena a;
                 struct str name;

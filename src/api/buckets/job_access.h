@@ -7,9 +7,13 @@
 
 #include "api/buckets/jobs.h"
 
+struct selection;
+/* The prefix by which a selection that was parsed from `text` is judged. INVALID_NAME. */
+MUST_CHECK struct err *job_access_prefix_of(const struct selection *s, struct str text,
+                                            struct str *ret);
 /* These rights on the selected objects of the request's bucket. FORBIDDEN, or what is wrong with the selection. */
 MUST_CHECK struct err *job_access_source(struct api_req *r, uint64_t bits);
-/* The right to write their copies to this bucket, and with o->synchronize to delete there. FORBIDDEN. */
+/* The right to write their copies to this bucket, and to delete there if the options ask for that. FORBIDDEN. */
 MUST_CHECK struct err *job_access_copies(struct api_req *r, const struct bck *to, const struct job_copy_options *o);
 
 #endif

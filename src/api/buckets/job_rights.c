@@ -156,6 +156,60 @@ void job_rights_record(struct api_req *r, const char *id)
                 log_err(LOG_WARN, LOG_FOLDER, record(r, id), "job %s will not stop if its user loses a permission", id);
 }
 
+/* ---- owners ---- */
+
+static struct err *could_start(struct api_req *r, const char *id)
+{
+        AUTO_JSON json_t *doc = NULL;
+        struct str found = STR_NONE, body;
+        char key[64];
+        snprintf(key, sizeof(key), DOC "%s", id);
+        TRY(cluster_doc_first(r->node->cluster, str_of(key), r->arena, &found, &body));
+        if (!str_eq(found, str_of(key)))
+                return err_static(ERR_NOT_FOUND);
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        const json_t *questions = json_object_get(doc, "questions");
+        for (size_t i = 0; i < json_array_size(questions); i++)
+                TRY(ask_again(r, doc, json_array_get(questions, i)));
+        return NULL;
+}
+
+bool job_rights_is_own(struct api_req *r, const struct job_snap *job)
+{
+        const struct auth_grant *g = r->grant;
+        if (g == NULL || strcmp(g->user, job->user) != 0)
+                return false;
+        AUTO_ERR struct err *e =
+                g->limit != NULL || g->assumed.n > 0 ? could_start(r, job->id) : NULL;
+        return e == NULL;
+}
+
+struct err *job_rights_narrow(struct api_req *r, struct job_query *q)
+{
+        AUTO_BUF struct buf ids = BUF_INIT;
+        AUTO_JSON json_t *seen = json_object();
+        struct job_target_snaps *all;
+        unsigned n;
+        if (api_may(r, NULL, STR_NONE, ACCESS_ADMIN))
+                return api_permit(r, NULL, ACCESS_ADMIN);
+        TRY(jobs_query_all(r->api->jobs, q, r->arena, &all, &n));
+        for (unsigned i = 0; i < n; i++)
+                for (unsigned k = 0; k < all[i].n; k++) {
+                        const struct job_snap *job = &all[i].snaps[k];
+                        if (json_object_get(seen, job->id) != NULL || !job_rights_is_own(r, job))
+                                continue;
+                        json_object_set(seen, job->id, json_true());
+                        buf_printf(&ids, "%s%s", ids.n > 0 ? "," : "", job->id);
+                }
+        TRY(buf_err(&ids));
+        if (ids.n == 0) {
+                struct err *e = api_permit(r, NULL, ACCESS_ADMIN);
+                return err_wrap(e, "a job belongs to the user who started it");
+        }
+        q->id = str_arena(r->arena, buf_str(&ids));
+        return q->id.n > 0 ? NULL : err_static(ERR_NO_MEMORY);
+}
+
 /* ---- the task ---- */
 
 static struct err *collect(void *all, struct str key, struct str body)

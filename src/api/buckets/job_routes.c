@@ -2,6 +2,7 @@
  * status, status_all, qryxstats, running_all). */
 #include <stdio.h>
 
+#include "api/buckets/job_rights.h"
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
 #include "api/request/message.h"
@@ -113,6 +114,7 @@ struct err *api__job_stop(struct api_req *r)
         TRY(bck_from_json(a.bck, &q.bck));
         q.id = a.id;
         q.kind = a.kind;
+        TRY(job_rights_narrow(r, &q));
         if (job_query_means_rebalance(&q) && !a.force)
                 TRY(check_leaving(r));
         TRY(jobs_stop(r->api->jobs, &q, "user abort"));
@@ -156,12 +158,13 @@ static struct err *decode_query(struct api_req *r, struct job_query *ret)
                                    .has_active = q.has_active };
         if (!ret->id.p || !ret->kind.p)
                 return err_static(ERR_NO_MEMORY);
-        if (ret->id.n == 0)
+        if (ret->id.n == 0 &&
+            !auth_has_policies(r->grant)) /* a policy can allow jobs, but cannot give this right */
                 TRY(api_permit(r, NULL, ACCESS_SHOW_CLUSTER));
         return bck_from_json(q.bck, &ret->bck);
 }
 
-/* Drops the jobs of buckets that the requester has no business with. A job of the whole cluster stays, without the texts
+/* Drops other users' jobs on buckets that the requester has no business with. A job of the whole cluster stays, without the texts
  * that may name objects. Whoever knows a job's id has started it or was shown it. */
 static void keep_visible(struct api_req *r, const struct job_query *q, struct job_snap *snaps, unsigned *n)
 {
@@ -169,6 +172,7 @@ static void keep_visible(struct api_req *r, const struct job_query *q, struct jo
 
         if (q->id.n > 0 || api_may(r, NULL, STR_NONE, ACCESS_ADMIN))
                 return;
+        bool sees_others = api_may(r, NULL, STR_NONE, ACCESS_SHOW_CLUSTER);
         for (unsigned i = 0; i < *n; i++) {
                 struct job_snap *s = &snaps[i];
                 const struct bck *const buckets[] = { &s->bck, &s->src, &s->dst };
@@ -183,7 +187,7 @@ static void keep_visible(struct api_req *r, const struct job_query *q, struct jo
                         if (s->err[0])
                                 str_copy(s->err, sizeof(s->err), STR("failed (administrators see why)"));
                 }
-                if (!foreign)
+                if ((sees_others && !foreign) || job_rights_is_own(r, s))
                         snaps[kept++] = *s;
         }
         *n = kept;
@@ -282,6 +286,8 @@ void api__job_snap(struct json_w *w, const char *key, const struct job_snap *s, 
         jw_cstr(w, "kind", s->kind->name);
         if (s->ctlmsg[0])
                 jw_cstr(w, "ctlmsg", s->ctlmsg);
+        if (s->user[0])
+                jw_cstr(w, "user", s->user);
         jw_cstr(w, "abort-err", s->abort_err);
         jw_cstr(w, "err", s->err);
         jw_u64s(w, "glob.id", (s->workers & 1023) << 10); /* wire: workers in the second ten bits */

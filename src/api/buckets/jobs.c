@@ -13,8 +13,12 @@
 #include "api/request/bucket_find.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "base/pattern.h"
 #include "flow/object/chunks.h"
+#include "meta/evictable.h"
 #include "meta/hub.h"
+
+#define PATTERNS_MAX ((size_t)64 << 10) /* bytes; they are stored in the cluster metadata */
 
 /* Takes s, also on error. */
 static struct err *one_level(struct job_names *s, struct job_names **ret)
@@ -68,26 +72,30 @@ struct err *api__reply_id(struct api_req *r, const char *id)
 
 struct copy_msg {
         struct selection_msg sel;
-        json_t *ext, *to, *pipeline, *members;
+        json_t *ext, *to, *pipeline, *members, *include, *exclude;
         struct str prepend, prefix, id, transaction, args;
-        bool dry_run, force, latest, synchronize, incremental, samples, relative;
+        bool dry_run, force, latest, synchronize, incremental, samples, relative, deletes, compares;
         int64_t timeout_ns;
 };
-#define COPY_FIELDS                                                                                                    \
-        JSON_FIELD(struct copy_msg, "ext", JSON_F_OBJECT, ext),                                                        \
-                JSON_FIELD(struct copy_msg, "prepend", JSON_F_STR, prepend),                                           \
-                JSON_FIELD(struct copy_msg, "prefix", JSON_F_STR, prefix),                                             \
-                JSON_FIELD(struct copy_msg, "dry_run", JSON_F_BOOL, dry_run),                                          \
-                JSON_FIELD(struct copy_msg, "force", JSON_F_BOOL, force),                                              \
-                JSON_FIELD(struct copy_msg, "latest-ver", JSON_F_BOOL, latest),                                        \
-                JSON_FIELD(struct copy_msg, "synchronize", JSON_F_BOOL, synchronize),                                  \
-                JSON_FIELD(struct copy_msg, "id", JSON_F_STR, id),                                                     \
-                JSON_FIELD(struct copy_msg, "pipeline", JSON_F_ARRAY, pipeline),                                       \
-                JSON_FIELD(struct copy_msg, "args", JSON_F_STR, args),                                                 \
-                JSON_FIELD(struct copy_msg, "members", JSON_F_ARRAY, members),                                         \
-                JSON_FIELD(struct copy_msg, "samples", JSON_F_BOOL, samples),                                          \
-                JSON_FIELD(struct copy_msg, "incremental", JSON_F_BOOL, incremental),                                  \
-                JSON_FIELD(struct copy_msg, "relative", JSON_F_BOOL, relative),                                        \
+#define COPY_FIELDS                                                                                \
+        JSON_FIELD(struct copy_msg, "ext", JSON_F_OBJECT, ext),                                    \
+                JSON_FIELD(struct copy_msg, "prepend", JSON_F_STR, prepend),                       \
+                JSON_FIELD(struct copy_msg, "prefix", JSON_F_STR, prefix),                         \
+                JSON_FIELD(struct copy_msg, "dry_run", JSON_F_BOOL, dry_run),                      \
+                JSON_FIELD(struct copy_msg, "force", JSON_F_BOOL, force),                          \
+                JSON_FIELD(struct copy_msg, "latest-ver", JSON_F_BOOL, latest),                    \
+                JSON_FIELD(struct copy_msg, "synchronize", JSON_F_BOOL, synchronize),              \
+                JSON_FIELD(struct copy_msg, "id", JSON_F_STR, id),                                 \
+                JSON_FIELD(struct copy_msg, "pipeline", JSON_F_ARRAY, pipeline),                   \
+                JSON_FIELD(struct copy_msg, "args", JSON_F_STR, args),                             \
+                JSON_FIELD(struct copy_msg, "members", JSON_F_ARRAY, members),                     \
+                JSON_FIELD(struct copy_msg, "samples", JSON_F_BOOL, samples),                      \
+                JSON_FIELD(struct copy_msg, "incremental", JSON_F_BOOL, incremental),              \
+                JSON_FIELD(struct copy_msg, "relative", JSON_F_BOOL, relative),                    \
+                JSON_FIELD(struct copy_msg, "delete", JSON_F_BOOL, deletes),                       \
+                JSON_FIELD(struct copy_msg, "compare", JSON_F_BOOL, compares),                     \
+                JSON_FIELD(struct copy_msg, "include", JSON_F_ARRAY, include),                     \
+                JSON_FIELD(struct copy_msg, "exclude", JSON_F_ARRAY, exclude),                     \
                 JSON_FIELD(struct copy_msg, "request_timeout", JSON_F_DURATION, timeout_ns)
 #define LIMIT_FIELDS                                                                                                   \
         JSON_FIELD(struct copy_msg, "num-workers", JSON_F_INT, sel.limits.workers),                                    \
@@ -130,6 +138,51 @@ static struct err *transform_options(struct api_req *r, const struct copy_msg *m
         return join_members(r, m->members, &ret->members);
 }
 
+static struct err *check_patterns(const char *option, const json_t *patterns)
+{
+        size_t bytes = 0;
+
+        for (size_t i = 0; i < json_array_size(patterns); i++) {
+                struct str one = json_str(json_array_get(patterns, i));
+
+                if (one.n == 0 || pattern_is_unclosed(one))
+                        return err_new(ERR_INVALID,
+                                       "%s: expecting a list of patterns, such as [\"*.jpg\"]",
+                                       option);
+                bytes += one.n;
+        }
+        return bytes <= PATTERNS_MAX
+                       ? NULL
+                       : err_new(ERR_INVALID, "%s: the patterns of a job can have at most 64 KiB",
+                                 option);
+}
+
+/* The options by which a destination follows its source. */
+static struct err *sync_options(struct api_req *r, const struct copy_msg *m,
+                                struct job_transform_options *o)
+{
+        bool any = m->deletes || m->compares ||
+                   json_array_size(m->include) + json_array_size(m->exclude) > 0;
+
+        if (any && (!m->relative || m->synchronize))
+                return err_new(ERR_INVALID, "delete, compare, include and exclude require "
+                                            "relative, and cannot be combined with synchronize");
+        if (m->compares && !m->dry_run)
+                return err_new(ERR_INVALID, "compare requires dry_run");
+        if (any && r->snap->feature_level < FEATURE_LEVEL_10)
+                return err_new(ERR_CONFLICT, "delete, compare, include and exclude are available "
+                                             "when the cluster's upgrade is finished");
+        TRY(check_patterns("include", m->include));
+        TRY(check_patterns("exclude", m->exclude));
+        o->finds_stale =
+                m->relative && !m->synchronize && r->snap->feature_level >= FEATURE_LEVEL_10;
+        o->deletes_stale = m->deletes;
+        o->compares = m->compares || (m->dry_run && m->deletes);
+        o->include = m->include;
+        o->exclude = m->exclude;
+        return NULL;
+}
+
 /* Whether the results of an ETL can go to the bucket of its sources, because none of them would be a source. */
 static bool has_separate_results(const struct copy_msg *m)
 {
@@ -155,16 +208,18 @@ static struct err *copy_options(struct api_req *r, const struct copy_msg *m, str
                                           .nextensions = n,
                                           .dry_run = m->dry_run,
                                           .synchronize = m->synchronize,
-                                          .latest = m->latest || m->synchronize,
+                                          .latest = m->latest || m->synchronize ||
+                                                    bucket_is_cache(r->bucket),
                                           .limits = m->sel.limits };
         if (str_starts(r->env.action, STR("etl-")) && m->id.n == 0)
                 return err_new(ERR_INVALID, STR_FMT ": \"id\" names no ETL", STR_ARG(r->env.action));
         TRY(transform_options(r, m, &ret->transform));
+        TRY(sync_options(r, m, &ret->transform));
         return m->id.n ? api__etl_names(r, m->id, m->pipeline, &ret->etl) : NULL;
 }
 
-static struct err *find_or_create(struct api_req *r, const struct bck *to, const struct snapshot **ret_snap,
-                                  const struct bucket **ret)
+struct err *api__destination(struct api_req *r, const struct bck *to,
+                             const struct snapshot **ret_snap, const struct bucket **ret)
 {
         struct bucket_props props;
         const struct bucket *known;
@@ -205,11 +260,13 @@ static struct err *find_or_create(struct api_req *r, const struct bck *to, const
         }
 }
 
-struct err *api__destination(struct api_req *r, const struct bck *to, const struct snapshot **ret_snap,
-                             const struct bucket **ret)
+/* A dry run that looks at its destination is checked like the job itself. Users who may only read can still try an ETL. */
+static bool can_compare(struct api_req *r, const struct copy_msg *m, const struct bck *to,
+                        const struct job_copy_options *o)
 {
-        TRY(api_permit(r, to, ACCESS_PUT));
-        return find_or_create(r, to, ret_snap, ret);
+        return o->transform.compares && snapshot_bucket(r->snap, to) &&
+               (m->deletes || (api_may_prefix(r, to, m->prepend, ACCESS_PUT) &&
+                               (!bck_eq(to, &r->bck) || has_separate_results(m))));
 }
 
 static struct err *start_copy(struct api_req *r, bool list, const struct copy_msg *m, const struct bck *to_bck,
@@ -224,18 +281,23 @@ static struct err *start_copy(struct api_req *r, bool list, const struct copy_ms
 
         if (!e && !snapshot_bucket(r->snap, to_bck))
                 e = job_check_copy(r->api->jobs, list, &r->bucket->bck, to_bck, &o);
-        if (!e && m->dry_run) { /* counts only: the destination need not exist */
+        if (!e && m->dry_run &&
+            !can_compare(r, m, to_bck, &o)) { /* counts only: the destination need not exist */
                 imagined = *r->bucket;
                 imagined.bck = *to_bck;
+                imagined.bid = o.transform.compares ? 0 : imagined.bid;
                 to = &imagined;
         } else if (!e) {
                 e = job_access_copies(r, to_bck, &o);
                 if (!e)
-                        e = find_or_create(r, to_bck, &snap, &to);
+                        e = api__destination(r, to_bck, &snap, &to);
                 if (!e && !list && to->bid == r->bucket->bid && !has_separate_results(m))
                         e = err_new(ERR_INVALID, "cannot copy-bck onto itself: \"%s\" has the same backend bucket", to_bck->name);
                 if (!e)
-                        e = api__bucket_allows(r, to, ACCESS_PUT | (m->synchronize ? ACCESS_DELETE_OBJ : 0));
+                        e = api__bucket_allows(
+                                r, to,
+                                ACCESS_PUT |
+                                        (m->synchronize || m->deletes ? ACCESS_DELETE_OBJ : 0));
                 o.transform.may_delete = !e && o.etl.n > 0 && (to->props.access & ACCESS_DELETE_OBJ) &&
                                          api_may_prefix(r, to_bck, m->prepend, ACCESS_DELETE_OBJ);
         }
@@ -279,7 +341,8 @@ struct err *api__bucket_copy(struct api_req *r)
         TRY(api_value(r, fields, ARRAY_LEN(fields), "copy-bck", &m));
         if (bck_eq(&to, &r->bck) && bck_is_remote(&to) && (m.latest || m.synchronize) && !m.dry_run && m.id.n == 0)
                 return renew(r, &m);
-        if (bck_eq(&to, &r->bck) && !m.dry_run && m.relative && !has_separate_results(&m))
+        if (bck_eq(&to, &r->bck) && (!m.dry_run || m.deletes) && m.relative &&
+            !has_separate_results(&m))
                 return err_new(ERR_INVALID, "the sources and the results in \"%s\" overlap: give two separate prefixes", bck_text(&to, text));
         if (bck_eq(&to, &r->bck) && !m.dry_run && !m.relative)
                 return err_new(ERR_INVALID, "cannot copy-bck bucket \"%s\" onto itself", bck_text(&to, text));

@@ -33,7 +33,7 @@ api_handler_fn api__job_start, api__job_stop, api__job_status, api__job_status_a
 void api__job_snap(struct json_w *w, const char *key, const struct job_snap *s, const json_t *ext);
 
 /* Where a job writes to: made with the properties of r->bucket (null: the defaults) if it does not
- * exist. The caller unpins *ret_snap. */
+ * exist. The caller has checked the right to write there, and unpins *ret_snap. */
 MUST_CHECK struct err *api__destination(struct api_req *r, const struct bck *to,
                                         const struct snapshot **ret_snap,
                                         const struct bucket **ret);

@@ -213,6 +213,14 @@ static bool has(struct str csv, const char *word)
         return str_find_str(csv, str_of(word)) >= 0; /* wire: matched as a substring */
 }
 
+/* An uncached object has the cloud's MD5, and gets the bucket's checksum when it is cached. Orlop's own
+ * clients, which alone ask for "modified", would take that for a change of the object. */
+static bool shows_checksum(const struct want *w, const struct obj_meta *m)
+{
+        bool of_cloud = m->copies == 0 && m->cksum_type == CKSUM_MD5;
+        return w->checksum && m->cksum.n > 0 && !(of_cloud && w->modified);
+}
+
 static void choose_props(const struct list_msg *m, struct want *w)
 {
         struct str p = m->props;
@@ -335,7 +343,8 @@ static uint32_t rich_members(const struct page *p, const struct flow_list_entry 
         const struct want *w = &p->want;
         const struct obj_meta *m = e->meta;
 
-        return (uint32_t)((w->checksum && m->cksum.n) + (w->atime && m->atime_ns) + (w->version && (m->version || version_there(m).n)) +
+        return (uint32_t)(shows_checksum(w, m) + (w->atime && m->atime_ns) +
+                          (w->version && (m->version || version_there(m).n)) +
                           (w->location && e->target) + (w->custom && m->custom.n) + w->copies +
                           (w->modified && m->mtime_ns));
 }
@@ -345,7 +354,7 @@ static void add_rich(struct page *p, const struct flow_list_entry *e)
         const struct obj_meta *m = e->meta;
         const struct want *w = &p->want;
 
-        if (w->checksum && m->cksum.n)
+        if (shows_checksum(w, m))
                 add_text(p, "checksum", "cs", m->cksum);
         if (w->atime && m->atime_ns) {
                 api__time_layout(&p->scratch, p->time_format, m->atime_ns);

@@ -1,5 +1,7 @@
 /* api/buckets/sort.c: /v1/sort: starting a sort of shards (dsort), reports about it, stopping and
  * forgetting it. */
+#include "api/buckets/job_access.h"
+#include "api/buckets/job_rights.h"
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
 #include "api/request/ask.h"
@@ -8,6 +10,7 @@
 #include "api/request/request.h"
 #include "api/route.h"
 #include "base/regex.h"
+#include "meta/selection.h"
 
 /* ---- start ---- */
 
@@ -57,9 +60,39 @@ static struct err *read_map(struct api_req *r, struct str url, struct str *ret)
                 return NULL;
         }
         one = (struct api_ask){ .node = owner };
-        TRY_WRAP(api__ask(r, "GET", str_skip(url, (size_t)at), STR_NONE, &one, 1), "ekm_file");
+        path = str_skip(url, (size_t)at); /* without its query, which could name another bucket */
+        TRY_WRAP(api__ask(r, "GET", str_cut(&path, '?'), STR_NONE, &one, 1), "ekm_file");
         *ret = one.answer;
         return NULL;
+}
+
+/* A listed name counts as a prefix, because a sort may add an extension to it. */
+static struct err *permit_input(struct api_req *r, const struct dsort_buckets *b)
+{
+        struct selection s;
+        struct str prefix;
+
+        for (size_t i = 0; i < json_array_size(b->names); i++) {
+                TRY(str_from_text(r->arena, json_str(json_array_get(b->names, i)), &prefix));
+                TRY(api_permit_prefix(r, &b->in, prefix, ACCESS_GET | ACCESS_LIST));
+        }
+        if (b->names)
+                return NULL;
+        TRY(selection_parse(b->in_template, &s));
+        TRY(job_access_prefix_of(&s, b->in_template, &prefix));
+        return api_permit_prefix(r, &b->in, prefix, ACCESS_GET | ACCESS_LIST);
+}
+
+/* A key map can give the new shards any names. */
+static struct err *permit_output(struct api_req *r, const struct dsort_buckets *b)
+{
+        struct selection s = { .kind = SELECT_ALL };
+        struct str prefix;
+
+        if (b->map.n == 0)
+                TRY(selection_parse_new(b->out_template, &s));
+        TRY(job_access_prefix_of(&s, b->out_template, &prefix));
+        return api_permit_prefix(r, &b->out, prefix, ACCESS_PUT);
 }
 
 static struct err *post_sort(struct api_req *r)
@@ -78,13 +111,15 @@ static struct err *post_sort(struct api_req *r)
         TRY_WRAP(json_parse_file(body, CONTROL_BODY_MAX, &doc),
                  "failed to unmarshal dsort request");
         TRY_WRAP(job_dsort_check(doc, &b), "dsort");
+        TRY(permit_input(r, &b));
         TRY(api_find_bucket(r, &b.in, &r->bucket));
-        TRY(api_check_access(r, r->bucket, ACCESS_GET | ACCESS_LIST));
+        TRY(api__bucket_allows(r, r->bucket, ACCESS_GET | ACCESS_LIST));
         if (b.map.n > 0)
                 TRY(read_map(r, b.map, &map));
         if (!b.dry_run) {
+                TRY(permit_output(r, &b));
                 TRY(api__destination(r, &b.out, &snap, &out));
-                TRY(api_check_access(r, out, ACCESS_PUT));
+                TRY(api__bucket_allows(r, out, ACCESS_PUT));
         }
         TRY(job_start_dsort(r->api->jobs, r->bucket, out, doc, map, id));
         return api__reply_id(r, id);
@@ -150,8 +185,8 @@ static struct err *wanted(const json_t *report, const struct regex *re, bool onl
         return active || !only_active ? regex_find(re, str_of(text ? text : ""), ret) : NULL;
 }
 
-/* All jobs whose description matches. */
-static struct err *list(struct api_req *r)
+/* The jobs whose description matches, among those with these IDs (empty: all). */
+static struct err *list(struct api_req *r, struct str ids)
 {
         bool only_active = str_eq(api_param(r, "only_active"), STR("true")), yes;
         AUTO_JSON json_t *all = NULL;
@@ -170,7 +205,7 @@ static struct err *list(struct api_req *r)
         jw_array(&w, NULL);
         json_object_foreach(all, id, one) {
                 TRY(wanted(one, re, only_active, &yes));
-                if (yes)
+                if (yes && (ids.n == 0 || str_find_str(ids, str_of(id)) >= 0))
                         jw_json(&w, NULL, one);
         }
         jw_array_end(&w);
@@ -180,8 +215,10 @@ static struct err *list(struct api_req *r)
 static struct err *get_sort(struct api_req *r)
 {
         struct str id = api_param(r, "uuid");
+        struct job_query q = { .id = id, .kind = STR("dsort") };
 
-        return id.n > 0 ? one_report(r, id) : list(r);
+        TRY(job_rights_narrow(r, &q));
+        return id.n > 0 ? one_report(r, q.id) : list(r, q.id);
 }
 
 /* ---- end ---- */
@@ -209,6 +246,7 @@ static struct err *delete_sort(struct api_req *r)
         struct job_query q = { .id = id, .kind = STR("dsort") };
         bool running = false;
 
+        TRY(job_rights_narrow(r, &q));
         TRY(find(r, id, &running));
         if (r->nitems > 1 && str_eq(r->items[1], STR("abort")))
                 TRY(jobs_stop(r->api->jobs, &q, "user abort"));
@@ -217,14 +255,15 @@ static struct err *delete_sort(struct api_req *r)
         else if (running)
                 return err_new(ERR_INVALID, "dsort job " STR_FMT " still in progress and cannot be removed", STR_ARG(id));
         else
-                TRY(job_dsort_forget(r->api->jobs, id));
+                TRY(job_dsort_forget(r->api->jobs, q.id));
         api_reply_empty(r, 200);
         return NULL;
 }
 
 const struct api_route api_routes_sort[] = {
-        { HTTP_GET, "sort", NULL, NEED_NONE, 0, get_sort, DOES_NO_DATA },
-        { HTTP_POST, "sort", NULL, NEED_PRIMARY, 0, post_sort, DOES_READ | DOES_WRITE | DOES_LIST },
-        { HTTP_DELETE, "sort", NULL, NEED_PRIMARY, 0, delete_sort, DOES_NO_DATA },
+        { HTTP_GET, "sort", NULL, NEED_TOKEN, 0, get_sort, DOES_NO_DATA },
+        { HTTP_POST, "sort", NULL, NEED_TOKEN | NEED_PRIMARY, 0, post_sort,
+          DOES_READ | DOES_WRITE | DOES_LIST },
+        { HTTP_DELETE, "sort", NULL, NEED_TOKEN | NEED_PRIMARY, 0, delete_sort, DOES_NO_DATA },
         { .fn = NULL },
 };

@@ -149,7 +149,9 @@ struct err *api__summary_get(struct api_req *r)
                 TRY(api_permit(r, NULL, ACCESS_LIST_BUCKETS));
         }
         if (m.uuid.n == 0) {
-                TRY(job_start_summary(r->api->jobs, r->bucket, m.prefix, !m.cached && !m.present, id));
+                /* "present" is about buckets. It only spares a summary of all buckets their clouds. */
+                bool in_cloud = !m.cached && (r->bucket != NULL || !m.present);
+                TRY(job_start_summary(r->api->jobs, r->bucket, m.prefix, in_cloud, id));
                 api_reply_text(r, 202, str_of(id));
                 return NULL;
         }

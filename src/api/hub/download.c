@@ -8,9 +8,11 @@
 #include "api/objects/objects.h"
 #include "api/request/author.h"
 #include "api/request/count.h"
+#include "api/request/omit.h"
 #include "api/request/redirect.h"
 #include "api/request/relay.h"
-#include "flow/object/heat.h"
+#include "flow/read/heat.h"
+#include "flow/read/route.h"
 
 static struct str range_of(const struct api_req *r)
 {
@@ -31,7 +33,8 @@ static void add_file_headers(struct api_req *r, struct str hash)
 }
 
 /* suspect: the part that a client already has may be wrong. It starts again if it gets the whole file. */
-static struct err *send_range(struct api_req *r, struct flow_object *o, bool suspect)
+static struct err *send_range(struct api_req *r, struct str name, struct flow_object *o,
+                              bool suspect)
 {
         uint64_t size = o->meta.size, offset = 0, length = size;
         bool ranged = range_of(r).n > 0 && !(suspect && resumes(r));
@@ -47,30 +50,37 @@ static struct err *send_range(struct api_req *r, struct flow_object *o, bool sus
                 length = size;
         }
         add_file_headers(r, store_custom_get(o->meta.custom, STR("ETag")));
-        TRY(flow_object_select(o, offset, length));
         http_resp_status(r->rs, kind == RANGE_ONE ? 206 : 200);
         if (kind == RANGE_ONE)
                 http_resp_headerf(r->rs, "Content-Range", "bytes %llu-%llu/%llu", (unsigned long long)offset,
                                   (unsigned long long)(offset + length - 1), (unsigned long long)size);
-        TRY(api__object_send(r, o, offset, length));
+        TRY(api__select(r, o, &offset, &length));
+        TRY(api__object_respond(r, name, o, offset, length));
         api__count_done(r, API_OP_GET, length);
         return NULL;
 }
 
 /* Closes the object. */
-static struct err *send_object(struct api_req *r, struct flow_object *o, bool suspect)
+static struct err *send_object(struct api_req *r, struct str name, struct flow_object *o,
+                               bool suspect)
 {
-        struct err *e = send_range(r, o, suspect);
+        struct err *e = send_range(r, name, o, suspect);
         flow_object_close(o);
         return e;
 }
 
 static struct err *redirect_to(struct api_req *r, const struct cluster_node *target, struct str name, const char *parameter)
 {
-        struct redirect d = { .base = str_of(target->addr[CLUSTER_NET_PUBLIC].url),
-                              .path = str_printf(r->arena, HUB_PLACES "%s/" STR_FMT, r->bucket->bck.name, STR_ARG(name)),
-                              .target = target->id, .hops = 1, .may = ACCESS_GET, .user = api__asker(r), .parameter = parameter };
-        if (d.base.n == 0 || d.path.p == NULL || !api__redirect(r->api, r->snap, r->rq, r->rs, &d))
+        struct redirect d = { .node = target,
+                              .path = str_printf(r->arena, HUB_PLACES "%s/" STR_FMT,
+                                                 r->bucket->bck.name, STR_ARG(name)),
+                              .target = target->id,
+                              .hops = 1,
+                              .may = ACCESS_GET,
+                              .user = api__asker(r),
+                              .parameter = parameter };
+        if (target->addr[CLUSTER_NET_PUBLIC].url[0] == '\0' || d.path.p == NULL ||
+            !api__redirect(r->api, r->snap, r->rq, r->rs, &d))
                 return err_new(ERR_UNAVAILABLE, "the download cannot be redirected to target %s", d.target);
         http_resp_status(r->rs, 302);
         return NULL;
@@ -83,7 +93,13 @@ static const struct cluster_node *next_target(struct api_req *r, struct str name
         if (range_of(r).n == 0 || http_range(range_of(r), size, &offset, &length) != RANGE_ONE)
                 length = size;
         api__count_heat(r->api, r->snap, r->rq, r->bucket, name, length, size);
-        if (!flow_can_spread(r->snap) || !flow_heat_of(r->node, digest, r->rq->start_ns).hot)
+        const struct read_facts facts = {
+                .hops_left = SIGN_HOPS_MAX,
+                .length = length,
+                .is_hot = flow_can_spread(r->snap) &&
+                          flow_heat_of(r->node, digest, r->rq->start_ns).hot
+        };
+        if (flow_read_route(&facts) != READ_TO_NEXT_TARGET)
                 return NULL;
         const struct cluster_node *next = flow_heat_next_target(r->node, r->snap, digest);
         return next != NULL && strcmp(next->member, r->snap->member_id) != 0 ? next : NULL;
@@ -98,7 +114,9 @@ struct err *hub__serve_place(struct api_req *r, struct str name)
         bool hot = api__sign_number(r->rq->query, ROUTE_HOT_KEY) != 0;
         const struct flow_fetch_options how = { .partial = range_of(r).n > 0 };
         struct err *e = flow_open(r->node, r->bucket, name,
-                                  FLOW_OPEN(.stored = true, .unaliased = true, .anywhere = true, .hot = hot, .download = true, .arriving = &how),
+                                  FLOW_OPEN(.stored = true, .unaliased = true, .anywhere = true,
+                                            .place = hot ? FLOW_HOT : FLOW_AT_OWNER,
+                                            .download = true, .arriving = &how),
                                   r->arena, &o);
         if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_CONFLICT)
                 return err_recode(e, ERR_UNAVAILABLE, "the file has been evicted; repeat the download");
@@ -109,7 +127,7 @@ struct err *hub__serve_place(struct api_req *r, struct str name)
                 flow_object_close(&o);
                 return redirect_to(r, next, name, ROUTE_HOT);
         }
-        return send_object(r, &o, suspect);
+        return send_object(r, name, &o, suspect);
 }
 
 static struct err *redirect(struct api_req *r, const struct cluster_node *target, struct str name, const struct hub_entry *file)
@@ -125,9 +143,10 @@ static struct err *get(struct hub_req *q, const struct hub_entry *file)
         struct api_req *r = q->r;
         struct flow_object o;
         bool suspect = false;
-        if (file->size >= HUB_LARGE && r->snap->key_count > 0 && config_bool_at(r->snap->config, CONFIG_O_HUB_REDIRECT)) {
+        if (file->size >= HUB_LARGE && r->snap->key_count > 0 && config_bool_at(r->snap->config, CONFIG_O_HUB_REDIRECT) &&
+            api__relay_wanted(r->snap, r->rq) != RELAY_ALWAYS) {
                 struct hub_place place;
-                TRY(flow_hub_locate(&q->repo, file, resumes(r) ? HUB_OWNER : HUB_ANY, r->arena, &place));
+                TRY(flow_hub_locate(&q->repo, file, resumes(r) || api__omits(r->rq) ? HUB_OWNER : HUB_ANY, r->arena, &place));
                 const struct cluster_node *target = snapshot_node(r->snap, place.target);
                 if (place.here)
                         return hub__serve_place(r, place.name);
@@ -144,7 +163,7 @@ static struct err *get(struct hub_req *q, const struct hub_entry *file)
         /* A small file is verified before any of it is sent. */
         struct flow_fetch_options how = { .partial = range_of(r).n > 0 };
         TRY(flow_hub_open_file(&q->repo, file, file->size >= HUB_LARGE ? &how : NULL, r->arena, &o, &suspect));
-        return send_object(r, &o, suspect);
+        return send_object(r, file->path, &o, suspect);
 }
 
 struct err *hub__serve_download(struct hub_req *q)

@@ -155,7 +155,7 @@ static struct err *redirect(struct api_req *r, const struct cluster_node *to, un
                 buf_printf(&query, "&sum=%s", sum);
         }
         TRY(buf_err(&query));
-        struct redirect d = { .base = str_of(to->addr[CLUSTER_NET_PUBLIC].url),
+        struct redirect d = { .node = to,
                               .target = to->id,
                               .path = r->rq->path,
                               .query = buf_str(&query),
@@ -231,6 +231,8 @@ static struct err *answer(struct api_req *r, struct batch_msg *m)
         struct flow_batch_options o = { .wait_ns = config_int_at(c, CONFIG_O_GET_BATCH_MAX_WAIT),
                                         .again = (unsigned)MAX(config_int_at(c, CONFIG_O_GET_BATCH_MAX_GFN), 0) };
         struct flow_batch *b;
+        m->form = api__batch_form(r, m);
+        o.describe = m->form == BATCH_DESCRIPTION;
         TRY(flow_batch_open(r->node, m->items, m->n, &o, &b));
         struct err *e = api__batch_transform(r, m, b);
         if (!e)

@@ -11,7 +11,10 @@ struct batch_in {
         struct str objname, bucket, provider, uname, archpath, opaque;
         int64_t start, length;
 };
+/* What the response is. A gateway without secrets asks for the last two. */
+enum batch_form { BATCH_ARCHIVE, BATCH_DESCRIPTION, BATCH_DATA };
 struct batch_msg {
+        enum batch_form form;
         json_t *doc;
         struct batch_in *in;
         struct flow_batch_item *items; /* the same, with their buckets */
@@ -23,15 +26,25 @@ struct batch_msg {
         bool streaming;         /* the archive alone, else multipart with metadata before it */
         int64_t colocation;
         struct str etl, etl_args, etl_pipeline; /* what contents pass through, as in the query of a read */
+        unsigned dropped;                       /* items that an ETL has dropped */
 };
 /* Takes the message into r->body, if there is memory for it and for what is made of it. */
 MUST_CHECK struct err *api__batch_receive(struct api_req *r);
 /* Understands it; items have no buckets yet. The caller json_decref()s doc, also after an error. */
 MUST_CHECK struct err *api__batch_read(struct api_req *r, struct batch_msg *ret);
 /* Has the contents pass through the ETLs that the message names, if it does. */
-MUST_CHECK struct err *api__batch_transform(struct api_req *r, const struct batch_msg *m, struct flow_batch *b);
+MUST_CHECK struct err *api__batch_transform(struct api_req *r, struct batch_msg *m,
+                                            struct flow_batch *b);
 /* Makes the answer of the items, which have been found or not. Takes b, also on error, and m->doc
  * on success. */
 MUST_CHECK struct err *api__batch_reply(struct api_req *r, struct batch_msg *m, struct flow_batch *b);
+
+/* The form that a permitted request asks for. With BATCH_DATA, it removes the unwanted items from m. */
+enum batch_form api__batch_form(const struct api_req *r, struct batch_msg *m);
+/* A number that differs if the item's object has changed. */
+uint64_t api__batch_stamp(const struct batch_msg *m, const struct flow_batch *b, unsigned i);
+/* Appends the description of an item, whose member has this name. */
+void api__batch_describe(const struct api_req *r, const struct batch_msg *m, const struct flow_batch *b,
+                         unsigned i, struct str name, struct buf *out);
 
 #endif

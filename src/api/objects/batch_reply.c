@@ -11,8 +11,10 @@
 #include <unistd.h>
 
 #include "api/objects/batch.h"
+#include "api/request/gateway.h"
 #include "api/request/request.h"
 #include "archive/archive.h"
+#include "gateway/wire.h"
 #include "os/random.h"
 
 #define MISSING "__404__/"
@@ -134,7 +136,7 @@ static struct err *tar_next(void *arg, const struct body_part **ret, unsigned *r
         b->told = true;
         while (b->next < b->m.n && !flow_parts_full(p)) {
                 bool end = true;
-                if (!b->begun) {
+                if (!b->begun && b->m.form == BATCH_ARCHIVE) {
                         TRY(begin_member(b));
                         continue; /* the header may have taken the last room */
                 }
@@ -143,7 +145,7 @@ static struct err *tar_next(void *arg, const struct body_part **ret, unsigned *r
                 b->begun = !end;
                 b->next += end;
         }
-        if (b->next == b->m.n && !flow_parts_full(p))
+        if (b->next == b->m.n && !flow_parts_full(p) && b->m.form == BATCH_ARCHIVE)
                 TRY(end_tar(b));
         *ret = p->list;
         *ret_n = p->n;
@@ -289,6 +291,8 @@ static struct err *judge(const struct batch_reply *b, unsigned *ret_missing)
                         return err_new(err_code(e), "%s", err_text(e, text, sizeof(text)));
                 missing++;
         }
+        ASSERT(missing >= b->m.dropped);
+        missing -= b->m.dropped; /* a filter may drop any number */
         *ret_missing = missing;
         if (missing > most)
                 return err_new(ERR_NOT_FOUND, "%u entries of the batch do not exist (get_batch.max_soft_errs is %ld)",
@@ -321,6 +325,9 @@ static struct err *count(struct api_req *r, struct batch_reply *b, unsigned miss
                 n[member] += !flow_batch_err(b->content, i);
                 bytes[member] += flow_batch_size(b->content, i);
         }
+        b->jobs = r->api->jobs;
+        if (b->m.form == BATCH_DESCRIPTION) /* only data that is sent counts */
+                return jobs_demand(b->jobs, "get-batch", "gbt-", &r->bck, 0, 0, b->id);
         stat_add(s, STAT_GETBATCH_N, 1);
         stat_add(s, STAT_GETBATCH_OBJ_N, (int64_t)n[0]);
         stat_add(s, STAT_GETBATCH_FILE_N, (int64_t)n[1]);
@@ -328,8 +335,37 @@ static struct err *count(struct api_req *r, struct batch_reply *b, unsigned miss
         stat_add(s, STAT_GETBATCH_RXWAIT_NS, work.waited_ns);
         stat_add(s, STAT_GETBATCH_GFN_N, work.again);
         stat_add(s, STAT_ERR_SOFT_GETBATCH_N, missing);
-        b->jobs = r->api->jobs;
-        return jobs_demand(b->jobs, "get-batch", "gbt-", &r->bck, n[0] + n[1], bytes[0] + bytes[1], b->id);
+        TRY(jobs_demand(b->jobs, "get-batch", "gbt-", &r->bck, n[0] + n[1], bytes[0] + bytes[1], b->id));
+        if (r->api->is_gateway && !b->m.streaming) /* only a multipart response has the ID */
+                api__gateway_batch_job(r, n[0] + n[1], bytes[0] + bytes[1], b->id);
+        return NULL;
+}
+
+/* For these two, see batch_omit.c. */
+static struct err *send_description(struct api_req *r, struct batch_reply *b)
+{
+        buf_add_lstr(&b->head, buf_str(&b->before));
+        buf_add_lstr(&b->head, buf_str(&b->after));
+        buf_add_u32(&b->head, b->m.n);
+        for (unsigned i = 0; i < b->m.n; i++)
+                api__batch_describe(r, &b->m, b->content, i, member_name(b, i), &b->head);
+        TRY(err_first(buf_err(&b->head), buf_err(&b->name)));
+        TRY(api__reserve_response(r, b->head.n));
+        http_resp_mem(r->rs, buf_str(&b->head), reply_free, b);
+        return NULL;
+}
+
+static struct err *send_data(struct api_req *r, struct batch_reply *b)
+{
+        uint64_t length = 0;
+        buf_clear(&b->before);
+        for (unsigned i = 0; i < b->m.n; i++) {
+                buf_add_u64(&b->before, api__batch_stamp(&b->m, b->content, i));
+                length += flow_batch_size(b->content, i);
+        }
+        TRY(buf_err(&b->before));
+        http_resp_parts(r->rs, tar_next, (int64_t)(b->before.n + length), reply_free, b);
+        return NULL;
 }
 
 static struct err *send(struct api_req *r, struct batch_reply *b, enum archive_format f)
@@ -351,6 +387,10 @@ static struct err *send(struct api_req *r, struct batch_reply *b, enum archive_f
         TRY(buf_err(&b->before));
         TRY(buf_err(&b->after));
         http_resp_status(r->rs, 200);
+        if (b->m.form != BATCH_ARCHIVE) {
+                http_resp_head_raw(r->rs, STR(GATEWAY_BATCH_HEADER ": yes\r\nVary: " GATEWAY_BATCH_HEADER "\r\n"));
+                return b->m.form == BATCH_DATA ? send_data(r, b) : send_description(r, b);
+        }
         if (f == ARCHIVE_TAR) {
                 uint64_t length = b->before.n + tar_length(b) + b->after.n;
                 http_resp_parts(r->rs, tar_next, (int64_t)length, reply_free, b);

@@ -11,12 +11,13 @@
 #include "api/objects/slices.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/omit.h"
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "base/log.h"
 #include "flow/crypt/plaintext.h"
-#include "flow/object/heat.h"
+#include "flow/read/heat.h"
 #include "flow/object/protection.h"
 #include "flow/site/sites.h"
 #include "jobs/kinds/kinds.h"
@@ -136,19 +137,20 @@ static struct err *get(struct api_req *r, struct flow_object *o)
         bool partial;
         uint64_t offset, length, size = o->meta.size;
         TRY(judge_range(r, size, &partial, &offset, &length));
-        bool any_holder = o->meta.layout == 0 && !(partial && r->bucket->props.checksum.enable_read_range);
-        if (any_holder && api__pass_on(r, length))
+        bool any_holder = !(partial && r->bucket->props.checksum.enable_read_range);
+        if (any_holder && api__pass_on(r, &o->meta, length))
                 return NULL;
         bool planned = api__reply_plan(r, o, offset, length);
+        uint64_t from = offset, sent = length;
         if (!planned) {
-                TRY(flow_object_select(o, offset, length));
+                TRY(api__select(r, o, &from, &sent));
                 api__object_status(r->rs, partial, offset, length, size);
         }
         TRY(add_headers(r, o, partial, offset, length));
         if (!planned)
-                TRY(api__object_send(r, o, offset, length));
-        api__count_done(r, API_OP_GET, length);
-        api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object, length, size);
+                TRY(api__object_respond(r, r->object, o, from, sent));
+        api__count_done(r, API_OP_GET, sent);
+        api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object, sent, size);
         return NULL;
 }
 
@@ -175,22 +177,29 @@ struct err *api__object_get(struct api_req *r)
         TRY(api__archive_query(r, &query, &from_archive));
         if (from_archive)
                 return api__archive_send(r, &query);
-        struct flow_open_options options = { .holder = true, .download = true, .arriving = &how };
+        struct flow_open_options options = { .place = FLOW_AT_HOLDER,
+                                             .download = true,
+                                             .arriving = &how };
         struct flow_object o;
         TRY(api_param_bool(r, "range-only", &options.range_only));
         /* Only the owner computes the checksums of ranges. */
-        options.hot = flow_can_spread(r->snap) && !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object));
-        if (options.hot && how.partial && r->bucket->props.checksum.enable_read_range)
+        bool away = flow_can_spread(r->snap) &&
+                    !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object));
+        if (away && how.partial && r->bucket->props.checksum.enable_read_range)
                 return err_static(ERR_NOT_OWNER);
         /* The node that has relayed the request can ask the owner itself. */
-        struct err *e = flow_open(r->node, r->bucket, r->object, options.hot && r->relayed ? FLOW_OPEN(.alone = true, .download = true) : &options, r->arena, &o);
+        if (away)
+                options.place = r->relayed ? FLOW_ALONE : FLOW_HOT;
+        struct err *e = flow_open(r->node, r->bucket, r->object, &options, r->arena, &o);
         if (e == NULL) {
-                if (how.above > 0 && !options.hot)
+                if (how.above > 0 && !away)
                         log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
                 e = get(r, &o);
                 flow_object_close(&o);
         }
-        return e != NULL && options.hot ? err_recode(e, ERR_NOT_OWNER, "only the owner can serve this object") : e;
+        return e != NULL && away
+                       ? err_recode(e, ERR_NOT_OWNER, "only the owner can serve this object")
+                       : e;
 }
 
 /* Whether the request asks for nothing but the data, of which only the owner computes the checksums of ranges. */
@@ -211,8 +220,10 @@ static bool is_plain(const struct api_req *r)
 struct err *api__object_get_nearby(struct api_req *r)
 {
         struct flow_object o;
-        AUTO_ERR struct err *e = is_plain(r) ? flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.nearby = true), r->arena, &o)
-                                             : err_static(ERR_NOT_OWNER);
+        AUTO_ERR struct err *e = is_plain(r)
+                                         ? flow_open(r->node, r->bucket, r->object,
+                                                     FLOW_OPEN(.place = FLOW_NEARBY), r->arena, &o)
+                                         : err_static(ERR_NOT_OWNER);
         if (e == NULL) {
                 e = get(r, &o);
                 flow_object_close(&o);
@@ -242,7 +253,11 @@ static const char *mirror_paths(struct api_req *r, const struct obj_meta *m, con
         const struct cluster_node *owner = snapshot_owner_of(r->snap, snapshot_digest(r->bucket, r->object));
         for (unsigned i = 0; i < p.nothers && text != NULL; i++) {
                 bool is_self = strcmp(p.others[i], r->snap->target->id) == 0; /* another holder answers for the owner */
-                text = str_printf(r->arena, "%s%st[%s]", text, separator, is_self ? owner->id : p.others[i]).p;
+                const char *id = is_self ? owner->id : p.others[i];
+                text = str_printf(r->arena, "%s%st[%s]", text, separator, id).p;
+                for (unsigned k = 2;
+                     r->bucket->props.mirror.enabled && k <= m->copies && text != NULL; k++)
+                        text = str_printf(r->arena, "%s%st[%s]#%u", text, separator, id, k).p;
         }
         return text;
 }

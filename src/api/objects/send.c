@@ -3,10 +3,16 @@
  * The body source is given away: bytes in memory, descriptors when all of the range is verified,
  * else a generator that verifies as it reads. */
 #include "api/objects/objects.h"
+#include "api/request/ask.h"
+#include "api/request/forwarded.h"
 #include "api/request/loop.h"
 #include "api/request/request.h"
+#include "flow/read/cached.h"
+#include "flow/read/frames.h"
+#include "meta/hub.h"
 #include "os/bulk.h"
 #include "os/file.h"
+#include "os/large_io.h"
 #include "store/large_read.h"
 #include "store/read_ahead.h"
 
@@ -119,6 +125,8 @@ static void read_release(void *arg)
 static struct err *send_pieces(struct api_req *r, const struct flow_object *o, uint64_t offset,
                                uint64_t length)
 {
+        if (flow_object_lends(o) && length > 0)
+                return api__remote_body(r, o, offset, length);
         TRY(api__reserve_held(r, OBJECT_STEP + (flow_object_decrypts(o) ? BULK_SIZE : 0))); /* a reader who stops keeps a piece */
         struct reading *v = arena_new(r->arena, struct reading);
         if (v == NULL)
@@ -137,6 +145,41 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
 static void release_bulk(void *p)
 {
         bulk_give(p);
+}
+
+struct whole_range {
+        struct content *content;
+        struct large_read *reader;
+        struct body_part parts[LARGE_WHOLE_PIECES];
+};
+
+static void release_whole(void *arg)
+{
+        struct whole_range *w = arg;
+        large_read_free(w->reader);
+        content_unref(w->content);
+}
+
+/* Makes the store's buffers the response's body, if this is the first read of the range and it is intact. */
+static bool send_whole(struct api_req *r, struct content *c, uint64_t offset, uint64_t length)
+{
+        struct large_piece pieces[LARGE_WHOLE_PIECES];
+        struct whole_range *w = arena_new(r->arena, struct whole_range);
+        struct large_read *reader =
+                w != NULL ? large_read_new(c, offset, offset + length, false) : NULL;
+        unsigned n = reader != NULL ? large_read_whole(reader, pieces) : 0;
+        if (n == 0) {
+                large_read_free(reader);
+                return false;
+        }
+        w->content = content_ref(c);
+        w->reader = reader;
+        for (unsigned i = 0; i < n; i++)
+                w->parts[i] = (struct body_part){ .fd = -1,
+                                                  .length = pieces[i].file.length,
+                                                  .mem = pieces[i].mem };
+        http_resp_files(r->rs, w->parts, n, release_whole, w);
+        return true;
 }
 
 /* Reads and verifies a range. *ret_sent: it arrived in a buffer, which is now the response's body. */
@@ -177,6 +220,10 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
                              uint64_t length)
 {
         struct content *c = o->content;
+        if (c == NULL && length == 0 && o->meta.size > 0) { /* see request/omit.h */
+                flow_object_close(o);
+                return NULL;
+        }
         if (flow_object_decrypts(o) && length <= OBJECT_STEP)
                 return send_decrypted(r, o, offset, (size_t)length);
         bool ready = c != NULL && (content_mem(c).p != NULL || length == 0 ||
@@ -184,8 +231,11 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
         if (!ready)
                 TRY(api__needs_worker());
         if (c != NULL && !ready && length <= OBJECT_VERIFY_AT_ONCE) {
-                bool sent;
-                TRY(read_range(r, c, offset, length, &sent));
+                bool sent = length > LARGE_IO_SIZE && send_whole(r, c, offset, length);
+                if (!sent && large_read_caches(c, offset, offset + length))
+                        TRY(large_read_verify(c, offset, offset + length));
+                else if (!sent)
+                        TRY(read_range(r, c, offset, length, &sent));
                 if (sent) {
                         content_touch(c);
                         flow_object_close(o);
@@ -201,4 +251,28 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
                 content_touch(c);
         *o = (struct flow_object){ .content = NULL };
         return NULL;
+}
+
+/* ---- for a node that has forwarded the request ---- */
+
+struct err *api__object_respond(struct api_req *r, struct str name, struct flow_object *o,
+                                uint64_t offset, uint64_t length)
+{
+        enum forwarded_wish wish = api__forwarded_wish(r);
+        /* The path of a hub's file is not its stored name. */
+        bool can_name =
+                r->internal && (!bck_is_hub(&r->bucket->bck) || str_starts(name, STR(HUB_FILES)));
+        if (can_name && wish == FORWARDED_NO_DATA &&
+            flow_forwarded_omit(r->node, r->rq, r->rs, r->bucket, name, o, offset, length))
+                return NULL;
+        if (api__defers_selection(r, o))
+                TRY(flow_object_select(o, offset, length));
+        bool is_named = can_name && length > API_RELAY_WHOLE_MAX &&
+                        flow_forwarded_describe(r->rq, r->rs, r->bucket, name, o, offset);
+        if (!is_named || wish == FORWARDED_PLAIN || o->content == NULL ||
+            !flow_frames_suit(r->rq, o->content, offset, length))
+                return api__object_send(r, o, offset, length);
+        TRY(api__reserve_held(r, FRAMES_STEP));
+        content_touch(o->content);
+        return flow_frames_send(r->rq, r->rs, o->content, offset, length);
 }

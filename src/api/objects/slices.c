@@ -5,7 +5,7 @@
 #include "api/request/author.h"
 #include "api/request/redirect.h"
 #include "flow/layout/direct.h"
-#include "flow/object/heat.h"
+#include "flow/read/heat.h"
 #include "flow/own/limits.h"
 #include "meta/hub.h"
 

@@ -3,6 +3,7 @@
 #include "api/buckets/jobs.h"
 #include "api/objects/batch.h"
 #include "api/objects/objects.h"
+#include "api/request/author.h"
 #include "api/request/count.h"
 #include "api/request/reply.h"
 #include "api/state.h"
@@ -10,6 +11,7 @@
 #include "etl/result.h"
 #include "etl/samples.h"
 #include "flow/crypt/data_key.h"
+#include "flow/object/input.h"
 #include "flow/shard/shard.h"
 #include "os/clock.h"
 
@@ -44,15 +46,21 @@ static struct err *join_names(struct api_req *r, struct str first, struct str mo
         if (first.n == 0)
                 return err_new(ERR_INVALID, "etl_pipeline and etl_args require etl_name, the first ETL");
         *ret = more.n > 0 ? str_printf(r->arena, STR_FMT "," STR_FMT, STR_ARG(first), STR_ARG(more)) : first;
-        return NULL;
+        return etl_permit(r->node->etl, *ret, api__asker(r));
 }
 
 static struct err *transform_object(struct api_req *r, struct str names, struct etl_result *ret)
 {
         struct flow_object o;
         struct encryption encryption;
-        TRY(flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.anywhere = true), r->arena, &o));
+        if (r->rq->method == HTTP_PUT)
+                TRY(flow_open_input(r->node, r->bucket, r->object,
+                                    (struct flow_input){ .at_once = true }, r->arena, &o));
+        else
+                TRY(flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.anywhere = true), r->arena,
+                              &o));
         struct etl_input in = etl_input_of(r->bucket, r->object, &o, &encryption);
+        in.user = api__asker(r);
         in.ret_type = ret->type;
         ret->source_pairs = str_arena(r->arena, o.meta.custom);
         struct err *e = ret->source_pairs.n != o.meta.custom.n ? err_static(ERR_NO_MEMORY) : NULL;
@@ -89,6 +97,7 @@ static struct err *transform_member(struct api_req *r, struct str names, const s
         struct encryption encryption = flow_object_encryption(shard->object.meta.custom);
         struct range range = { &shard->source, m.offset };
         struct etl_input in = { .bck = &r->bucket->bck, .size = m.size, .encryption = &encryption, .read = range_read, .arg = &range };
+        in.user = api__asker(r);
         in.object = str_printf(r->arena, STR_FMT "/" STR_FMT, STR_ARG(r->object), STR_ARG(q->path));
         if (in.object.p == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -155,9 +164,10 @@ struct err *api__object_copy_transformed(struct api_req *r, const struct bucket 
 struct changing {
         struct etls *etls;
         struct flow_stats *stats;
-        struct str names, args;
+        struct str names, args, user;
         struct node *node;
         struct encryption unknown; /* for objects of buckets without default encryption */
+        atomic_uint dropped;
 };
 
 /* Of a member the transformer is told OBJECT/MEMBER. */
@@ -171,7 +181,7 @@ static struct err *name_of(const struct flow_batch_item *it, struct arena *a, st
 
 static void change(void *arg, struct flow_batch_changed *list, unsigned n)
 {
-        const struct changing *c = arg;
+        struct changing *c = arg;
         struct etl_object objects[FLOW_BATCH_AT_ONCE];
         AUTO_ARENA struct arena a;
         struct encryption by[FLOW_BATCH_AT_ONCE];
@@ -179,6 +189,7 @@ static void change(void *arg, struct flow_batch_changed *list, unsigned n)
         for (unsigned i = 0; i < n; i++) {
                 const struct flow_batch_changed *x = &list[i];
                 objects[i] = (struct etl_object){ .in = { .bck = &x->it->bucket->bck, .size = x->size, .read = etl_spool_read, .arg = x->in } };
+                objects[i].in.user = c->user;
                 by[i] = flow_bucket_encryption(c->node, x->it->bucket);
                 objects[i].in.encryption = by[i].kind != ENCRYPTION_NONE ? &by[i] : &c->unknown;
                 objects[i].err = name_of(x->it, &a, &objects[i].in.object);
@@ -189,13 +200,14 @@ static void change(void *arg, struct flow_batch_changed *list, unsigned n)
         for (unsigned i = 0; i < n; i++) {
                 if (objects[i].err == NULL)
                         stat_transfer(c->stats, stat_series(c->stats, list[i].it->bucket->bid, NULL), STAT_ETL_INLINE_N, objects[i].size, each_ns);
+                atomic_fetch_add(&c->dropped, err_code(objects[i].err) == ERR_NOT_FOUND);
                 list[i].out = objects[i].out;
                 list[i].out_size = objects[i].size;
                 list[i].err = err_wrap(objects[i].err, "transform \"" STR_FMT "\"", STR_ARG(objects[i].in.object));
         }
 }
 
-struct err *api__batch_transform(struct api_req *r, const struct batch_msg *m, struct flow_batch *b)
+struct err *api__batch_transform(struct api_req *r, struct batch_msg *m, struct flow_batch *b)
 {
         struct changing c = { .etls = r->node->etl, .stats = &r->node->stats, .args = m->etl_args, .node = r->node };
         /* A batch does not tell which of its objects were encrypted, so all results that are cached are. */
@@ -203,10 +215,15 @@ struct err *api__batch_transform(struct api_req *r, const struct batch_msg *m, s
                 c.unknown.kind = ENCRYPTION_MASTER;
         if (m->etl.n == 0 && m->etl_pipeline.n == 0 && m->etl_args.n == 0)
                 return NULL;
+        c.user = api__asker(r);
         TRY(join_names(r, m->etl, m->etl_pipeline, &c.names));
         for (unsigned i = 0; i < m->n; i++)
                 if (flow_batch_err(b, i) && !m->continue_on_error)
                         return NULL; /* the answer will be this error */
         TRY(api__reserve_held(r, FLOW_BATCH_CHANGES * 4 * FLOW_SPOOL_MEMORY + FLOW_BATCH_CHANGED_MEMORY));
-        return flow_batch_change(b, &(struct flow_batch_change){ change, &c, etl_at_once(c.etls, c.names), m->continue_on_error });
+        TRY(flow_batch_change(b,
+                              &(struct flow_batch_change){ change, &c, etl_at_once(c.etls, c.names),
+                                                           m->continue_on_error }));
+        m->dropped = c.dropped;
+        return NULL;
 }

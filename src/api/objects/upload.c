@@ -11,6 +11,8 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "flow/crypt/data_key.h"
+#include "flow/object/writer.h"
+#include "net/receive.h"
 
 #define PART_MAX 10000
 
@@ -138,6 +140,7 @@ static struct err *take_part(struct api_req *r, struct err *(*begin)(struct api_
         s->with_crc = stored == CKSUM_XXHASH || stored == CKSUM_XXHASH2 || stored == CKSUM_CRC32C;
         if (s->sum == NULL || (has && s->verify == NULL))
                 return part_end(r, s, err_static(ERR_NO_MEMORY));
+        http_req_borrow(r->rq, flow_part_lend, &s->part);
         return api__body_take(r, take, part_end, s);
 }
 

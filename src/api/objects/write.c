@@ -14,6 +14,8 @@
 #include "api/state.h"
 #include "flow/object/copy.h"
 #include "flow/object/writer.h"
+#include "meta/evictable.h"
+#include "net/receive.h"
 
 static struct err *take(void *put, const void *p, size_t n)
 {
@@ -49,7 +51,19 @@ static struct err *put_object(struct api_req *r)
                 TRY(api__replace_condition(r, &o.cond));
         struct flow_put *put;
         TRY(flow_put_begin(r->node, r->bucket, r->object, &o, &put));
+        http_req_borrow(r->rq, flow_put_lend, put);
         return api__body_take(r, take, put_end, put);
+}
+
+/* AIStore's clients expect that an object which the cloud has deleted can still be copied. */
+static struct err *refresh_if_replaced(struct api_req *r)
+{
+        enum flow_there there = FLOW_THERE_SAME;
+        struct err *e = flow_compare(r->node, r->bucket, r->object, &there);
+        if (err_code(e) != ERR_NOT_FOUND)
+                TRY(e);
+        err_free(e);
+        return there == FLOW_THERE_CHANGED ? flow_refresh(r->node, r->bucket, r->object) : NULL;
 }
 
 /* PUT with object_to: the path names the source. */
@@ -69,8 +83,12 @@ static struct err *copy_object(struct api_req *r, struct str uname)
         TRY(api_param_bool(r, "what-fits", &what_fits));
         TRY(api_param_bool(r, "latest-ver", &latest));
         TRY(api_param_bool(r, "synchronize", &synchronize));
+        if (api_param(r, "latest-ver").p == NULL)
+                latest = bucket_is_cache(r->bucket);
         if (latest || synchronize)
                 TRY(flow_refresh(r->node, r->bucket, r->object));
+        else if (bucket_is_cache(r->bucket))
+                TRY(refresh_if_replaced(r));
         uint64_t bytes = 0;
         struct flow_copy_loss lost = { .tags = false };
         if (api__object_is_transformed(r))

@@ -495,6 +495,20 @@ bool api_lists_own_buckets(const struct api_req *r, enum auth_reason why)
                (auth_has_policies(g) || g->external != NULL || (g->is_user && g->nroles == 0));
 }
 
+/* The right is no permission bit, because existing roles with "su" have all bits. A narrowed grant has no roles. */
+bool api_role_defines_etls(const struct api_req *r)
+{
+        const struct auth_grant *g = r->grant;
+        for (unsigned i = 0; g != NULL && i < g->nroles; i++) {
+                AUTO_JSON json_t *role = NULL;
+                if (g->assumed.n == 0 || str_eq(g->assumed, g->roles[i]))
+                        err_free(users_get(r->node->cluster, USERS_ROLE, g->roles[i], &role));
+                if (json_is_true(json_object_get(role, "etl")))
+                        return r->snap->feature_level >= FEATURE_LEVEL_10;
+        }
+        return false;
+}
+
 bool api_sees_bucket(struct api_req *r, const struct bck *b)
 {
         return !bck_is_system(b) &&

@@ -52,6 +52,8 @@ bool api_may(struct api_req *r, const struct bck *b, struct str object, uint64_t
 bool api_has_business(struct api_req *r, const struct bck *b);
 /* Whether a requester who may not list all buckets, for this reason, gets a list of those that they can use. */
 bool api_lists_own_buckets(const struct api_req *r, enum auth_reason why);
+/* Whether a role of the requester has the right to define ETLs. */
+bool api_role_defines_etls(const struct api_req *r);
 /* Whether this bucket is on that list. */
 bool api_sees_bucket(struct api_req *r, const struct bck *b);
 /* FORBIDDEN unless the requester may list buckets. *ret_all false: only those of api_sees_bucket(). */

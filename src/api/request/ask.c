@@ -49,7 +49,7 @@ static bool comes_back(struct str name)
 {
         static const char *const own[] = { "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Date" };
         static const char *const for_clients[] = { "Orlop-Copied-Bytes", "Orlop-Copy-Lost", "Orlop-Data-Id", "Orlop-Edit",
-                                                   "Orlop-Replication-Status" };
+                                                   "Orlop-Replication-Status", "Orlop-Cached" };
         for (size_t i = 0; i < ARRAY_LEN(for_clients); i++)
                 if (str_eq_nocase(name, str_of(for_clients[i])))
                         return true;
@@ -170,8 +170,10 @@ static struct err *pass_on(struct api_req *r, const struct cluster_member *m, st
         if (r->api->is_gateway)
                 buf_adds(&head, STR("Orlop-Client: yes\r\n"));
         struct str path = str_printf(r->arena, "/api" STR_FMT, STR_ARG(target));
-        /* A transformer may take minutes to start. */
-        int64_t patience_ns = r->nitems > 0 && str_eq(r->items[0], STR("etl")) ? 30 * API_CALL_NS : API_CALL_NS;
+        /* A transformer may take minutes to start, and so may the restore of many accounts. */
+        bool slow = (r->nitems > 0 && str_eq(r->items[0], STR("etl"))) ||
+                    str_eq(r->env.action, STR("restore-state"));
+        int64_t patience_ns = slow ? 30 * API_CALL_NS : API_CALL_NS;
         struct rpc_request rq = { .method = http_method_name(r->rq->method),
                                   .target = path,
                                   .at_most_once = r->rq->method != HTTP_GET && r->rq->method != HTTP_HEAD,

@@ -85,8 +85,8 @@ static size_t message_length(const struct http_req *rq)
         bool own = str_starts(rq->path, STR("/v1/"));
         if (rq->method == HTTP_PUT && (!own || str_starts(rq->path, STR("/v1/objects/"))))
                 return 0;
-        bool names =
-                str_starts(rq->path, STR("/v1/buckets")) || str_starts(rq->path, STR("/v1/ml/"));
+        bool names = str_starts(rq->path, STR("/v1/buckets")) ||
+                     str_starts(rq->path, STR("/v1/ml/")) || str_starts(rq->path, STR("/v1/orlop"));
         uint64_t max = names ? LIST_BODY_MAX : CONTROL_BODY_MAX;
         uint64_t n = rq->body_length < 0 ? CONTROL_BODY_MAX : (uint64_t)rq->body_length;
         return n <= max ? (size_t)n : 0;

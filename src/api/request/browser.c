@@ -1,5 +1,6 @@
 /* api/request/browser.c: see browser.h. */
 #include "api/request/browser.h"
+#include "api/request/placement.h"
 
 #include <arpa/inet.h>
 
@@ -114,7 +115,7 @@ struct err *browser_check_host(const struct api_req *r)
 {
         struct str host = host_of(r->rq->head->host);
         /* With TLS the browser has already matched the name with this node's certificate. */
-        if (r->internal || r->rq->tls || !browser_sent(r->rq->head) || is_own(r->api, host))
+        if (r->internal || (r->rq->tls && !api__is_forwarded(r->rq)) || !browser_sent(r->rq->head) || is_own(r->api, host))
                 return NULL;
         return err_new(ERR_FORBIDDEN, "a node without credentials does not serve web browsers under the host name \"" STR_FMT
                                       "\". If the name is yours, add it to --allowed-hosts", STR_ARG(host));

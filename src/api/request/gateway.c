@@ -2,8 +2,12 @@
 #include "api/request/gateway.h"
 
 #include "api/request/author.h"
+#include "api/request/redirect_sign.h"
 #include "api/request/tokens.h"
 #include "cluster/gateway.h"
+#include "meta/placement.h"
+#include "net/rpc.h"
+#include "os/clock.h"
 #include "os/sock.h"
 
 /* Otherwise the clients on all hosts would have the same address, in policies, logs and the nodes' shares of memory. */
@@ -47,7 +51,13 @@ static bool is_among(struct str word, const char *const *list)
 bool api__gateway_passes(const struct api_req *r, struct str resource)
 {
         static const char *const own[] = { "objects", "ml", "health", "metrics", NULL };
-        return r->api->is_gateway && !is_among(resource, own);
+        if (!r->api->is_gateway || is_among(resource, own))
+                return false;
+        bool reads_version = r->rq->method == HTTP_GET && str_eq(resource, STR("versions")) &&
+                             api__query_has(r->rq->query, "version");
+        bool is_about_itself =
+                str_eq(resource, STR("gateways")) && (r->nitems > 1 || r->rq->method != HTTP_GET);
+        return !reads_version && !is_about_itself;
 }
 
 static bool administers(const struct api_req *r, struct str resource)
@@ -77,4 +87,26 @@ struct err *api__check_from_gateway(const struct api_req *r, struct str resource
                 return NULL;
         return err_new(ERR_FORBIDDEN, "the cluster cannot be administered through a gateway: send "
                                       "this request to a proxy");
+}
+
+void api__gateway_batch_job(const struct api_req *r, uint64_t objects, uint64_t bytes,
+                            char id[static 40])
+{
+        const struct snapshot *s = r->snap;
+        int target = placement_owner(&s->placement, placement_digest(str_of(s->member_id)));
+        const struct cluster_member *m =
+                target >= 0 ? snapshot_member(s, str_of(s->placement.ids[target])) : NULL;
+        char name[192];
+        if (m == NULL || s->feature_level < FEATURE_LEVEL_10)
+                return;
+        const struct rpc_peer peer = cluster_peer_of(m);
+        AUTO_JSON json_t *response = NULL;
+        AUTO_JSON json_t *work = json_pack(
+                "{s:s, s:I, s:I}", "bucket", r->bck.name[0] != '\0' ? bck_uname(&r->bck, name) : "",
+                "objects", (json_int_t)objects, "bytes", (json_int_t)bytes);
+        AUTO_ERR struct err *e =
+                rpc_call_json(cluster_rpc(r->node->cluster), &peer, "POST", GATEWAY_BATCH_CALL,
+                              work, clock_mono_ns() + NS_PER_SEC, &response);
+        if (e == NULL)
+                (void)str_copy(id, 40, json_str(json_object_get(response, "id")));
 }

@@ -14,4 +14,10 @@ bool api__gateway_passes(const struct api_req *r, struct str resource);
 /* FORBIDDEN if the request comes from a gateway, and administers the cluster. After its message has been read. */
 MUST_CHECK struct err *api__check_from_gateway(const struct api_req *r, struct str resource);
 
+#define GATEWAY_BATCH_CALL "/cluster/gateway/batch"
+/* At a gateway: counts a batch for a target's job, and replaces `id` by that job's, which clients can
+ * wait for. A batch does not fail for that, so `id` stays if the target does not respond. */
+void api__gateway_batch_job(const struct api_req *r, uint64_t objects, uint64_t bytes,
+                            char id[static 40]);
+
 #endif

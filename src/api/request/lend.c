@@ -37,6 +37,15 @@ static double missing(struct rates *rates, const struct rate_share *s)
         return s->burst - slot->tokens.left;
 }
 
+/* A gateway passes its debt on only with its next request. The limit that went unused until then pays for it. */
+static void forgive(struct rates *rates, const struct rate_share *s)
+{
+        LOCK_SCOPE(&rates->lock);
+        struct rate_tokens *t = &rates_slot_locked(rates, s->key)->tokens;
+        if (t->left < 0)
+                rate_refill(t, s->per_s, 0, clock_mono_ns());
+}
+
 /* Some others who are up, beginning anywhere. */
 static unsigned choose(const struct snapshot *s, bool targets, struct rpc_fan *ret)
 {
@@ -66,6 +75,8 @@ void api__rate_borrow(struct api_req *r, const struct rate_share *s)
         struct rpc_fan calls[ASKED_MOST] = { 0 };
         char body[240];
         double wanted, got = 0;
+        if (r->api->is_gateway)
+                forgive(rates, s);
         if (rpc == NULL || (r->snap->member_count < 2 && !r->api->is_gateway) || (wanted = missing(rates, &own)) <= 0)
                 return;
         double owed = r->api->is_gateway ? MAX(wanted - own.burst, 0.0) : 0;

@@ -76,8 +76,8 @@ static bool has_traffic(struct api_req *r, const struct rate_share *s, double *r
         LOCK_SCOPE(&r->api->rates->lock);
         struct rate_tokens *t = &rates_slot_locked(r->api->rates, s->key)->tokens;
         rate_refill(t, own.per_s, own.burst, clock_mono_ns());
-        *ret_wait_s = -t->left / s->per_s;
-        return t->left > 0;
+        *ret_wait_s = MAX(-t->left, 0.0) / s->per_s;
+        return t->left >= MIN(own.burst / 2, 1.0); /* a debt that was passed on leaves a rounding error */
 }
 
 /* Of one of the two; key: of bucket or user. */

@@ -8,13 +8,15 @@
 
 #include <stdio.h>
 
+#include "api/request/address.h"
 #include "api/request/author.h"
 #include "api/request/redirect_sign.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
 #include "api/state.h"
 #include "flow/flow.h"
-#include "flow/object/heat.h"
+#include "flow/read/heat.h"
+#include "flow/read/route.h"
 #include "flow/replica/alone.h"
 #include "flow/replica/choice.h"
 #include "net/load.h"
@@ -166,7 +168,7 @@ static struct str link_page(struct arena *a, struct str url)
 
 static bool add_url(struct api *a, const struct snapshot *s, const struct http_req *rq, const struct redirect *d, struct buf *h)
 {
-        buf_adds(h, d->base);
+        buf_adds(h, d->node != NULL ? api__node_url(a, s, rq, d->node) : d->base);
         buf_adds(h, d->path);
         buf_addc(h, '?');
         size_t query_at = h->n;
@@ -211,20 +213,31 @@ static bool is_plain_get(const struct http_req *rq)
         return rq->body_length == 0 && http_req_header(rq, STR("Origin")).p == NULL;
 }
 
+static unsigned hops_left(unsigned hops)
+{
+        return hops < SIGN_HOPS_MAX ? SIGN_HOPS_MAX - hops : 0;
+}
+
 void api__route_hot(struct api *a, const struct snapshot *s, const struct http_req *rq, uint64_t digest, struct route *w)
 {
         if (rq->method != HTTP_GET || !flow_can_spread(s) || (w->kind != ROUTE_HERE && w->kind != ROUTE_AWAY))
                 return;
-        if (api__query_has(rq->query, ROUTE_HOT_KEY)) {
-                if (s->target != NULL && api__sign_number(rq->query, ROUTE_HOT_KEY) != 0 && is_plain_get(rq))
-                        w->kind = ROUTE_HERE;
-                return;
-        }
+        bool has_mark = api__query_has(rq->query, ROUTE_HOT_KEY);
         struct heat heat = flow_heat_of(a->node, digest, rq->start_ns);
-        if (!heat.hot || (w->kind == ROUTE_HERE && heat.length <= HEAT_SHORT) || !is_plain_get(rq))
-                return;
-        bool can_return = w->hops + 2 <= SIGN_HOPS_MAX; /* a target that fails redirects to the owner */
-        const struct cluster_node *next = can_return ? flow_heat_next_target(a->node, s, digest) : NULL;
+        const struct read_facts facts = { .is_elsewhere = w->kind == ROUTE_AWAY,
+                                          .needs_owner =
+                                                  (has_mark || heat.hot) && !is_plain_get(rq),
+                                          .was_spread =
+                                                  has_mark && s->target != NULL &&
+                                                  api__sign_number(rq->query, ROUTE_HOT_KEY) != 0,
+                                          .hops_left = hops_left(w->hops),
+                                          .length = heat.length,
+                                          .is_hot = heat.hot && !has_mark };
+        enum read_route route = flow_read_route(&facts);
+        if (route == READ_HERE)
+                w->kind = ROUTE_HERE;
+        const struct cluster_node *next =
+                route == READ_TO_NEXT_TARGET ? flow_heat_next_target(a->node, s, digest) : NULL;
         if (next == NULL)
                 return;
         w->kind = ROUTE_AWAY;
@@ -309,7 +322,7 @@ static struct err *rewrite(struct api_req *r, struct redirect *d)
 static struct err *describe(struct api_req *r, const struct cluster_node *owner, unsigned hops, const char *parameter,
                             struct redirect *ret)
 {
-        struct redirect d = { .base = str_of(owner->addr[CLUSTER_NET_PUBLIC].url),
+        struct redirect d = { .node = owner,
                               .target = owner->id,
                               .parameter = parameter,
                               .path = r->rq->path,
@@ -392,15 +405,21 @@ bool api__may_pass_on(struct api *a, const struct http_req *rq, uint64_t length)
                !api__query_has(rq->query, ROUTE_HOT_KEY);
 }
 
-bool api__pass_on(struct api_req *r, uint64_t length)
+bool api__pass_on(struct api_req *r, const struct obj_meta *version, uint64_t length)
 {
         struct sign_claims c = { .hops = 0 };
-        if (!api__may_pass_on(r->api, r->rq, length) || r->relay != RELAY_NEVER || r->relayed || r->internal ||
-            !is_plain_get(r->rq) || !api__any_holder_answers(r))
+        if (!api__may_pass_on(r->api, r->rq, length) || r->relay != RELAY_NEVER || r->relayed ||
+            r->internal)
                 return false;
         (void)api__sign_of(r->api, r->snap, r->rq, &c); /* it was checked by the route */
-        /* A holder that fails redirects to the owner. During a rebalance, it may not have the object yet. */
-        if (c.hops + 2 > SIGN_HOPS_MAX || r->snap->earlier_count > 0)
+        const struct read_facts facts = { .needs_owner = !is_plain_get(r->rq) ||
+                                                         !api__any_holder_answers(r),
+                                          .hops_left = hops_left(c.hops),
+                                          .length = length,
+                                          .is_busy = true,
+                                          .is_rebalancing = r->snap->earlier_count > 0,
+                                          .is_sliced = version->layout != 0 };
+        if (flow_read_route(&facts) != READ_TO_IDLE_HOLDER)
                 return false;
         const struct cluster_member *m = flow_less_busy_holder(r->node, r->snap, r->bucket, snapshot_digest(r->bucket, r->object));
         const struct cluster_node *holder = m != NULL ? snapshot_node(r->snap, str_of(m->target)) : NULL;

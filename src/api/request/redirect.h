@@ -37,7 +37,7 @@ static inline bool route_is_ahead(const struct route *w, const struct snapshot *
 /* A GET with this parameter is served by the target at which it arrives, if that is possible. */
 #define ROUTE_HOT_KEY "orlop-hot"
 #define ROUTE_HOT ROUTE_HOT_KEY "=1"
-/* Changes the route of a plain GET, so that all targets serve a hot object in turn (flow/object/heat.h). */
+/* Changes the route of a plain GET, so that all targets serve a hot object in turn (flow/read/heat.h). */
 void api__route_hot(struct api *a, const struct snapshot *s, const struct http_req *rq, uint64_t digest, struct route *w);
 /* Counts a GET for that purpose. `length` is that of its response; it and `size` are 0 if they are unknown. */
 void api__count_heat(struct api *a, const struct snapshot *s, const struct http_req *rq, const struct bucket *b,
@@ -48,6 +48,7 @@ const char *api__own_id(const struct snapshot *s);
 
 /* Where a redirect leads. Strings are borrowed. */
 struct redirect {
+        const struct cluster_node *node; /* to one of its addresses (address.h); null: to `base` */
         struct str base;        /* "http://host:port" */
         const char *target;     /* id of the node there */
         struct str path, query; /* raw */
@@ -79,7 +80,7 @@ bool api__any_holder_answers(const struct api_req *r);
 /* Whether this node is busy, and the request is liborlop's first one for a long response. */
 bool api__may_pass_on(struct api *a, const struct http_req *rq, uint64_t length);
 /* At the owner, redirects such a request to a holder that is much less busy. False: the response is untouched. Worker. */
-bool api__pass_on(struct api_req *r, uint64_t length);
+bool api__pass_on(struct api_req *r, const struct obj_meta *version, uint64_t length);
 /* A GET with this parameter reads a slice. It is never redirected, so only api__signed_url() signs it. */
 #define ROUTE_SLICE_KEY "orlop-slice"
 /* Appends the URL to which r would be redirected at this target, with one more "key=value". Worker. */

@@ -124,7 +124,7 @@ static const char *redirected(struct world *w, const struct snapshot *s, enum ht
                 ask_fini(&a);
                 return "";
         }
-        struct redirect d = { .base = str_of(r.owner->addr[CLUSTER_NET_PUBLIC].url),
+        struct redirect d = { .node = r.owner,
                               .target = r.owner->id,
                               .path = a.rq.path,
                               .query = a.rq.query,

@@ -6,11 +6,12 @@
 
 #include "api/request/ask.h"
 #include "api/request/author.h"
+#include "api/request/forwarded.h"
 #include "api/request/redirect.h"
 #include "api/request/redirect_sign.h"
 #include "cluster/gateway.h"
 #include "flow/own/gate.h"
-#include "flow/replica/choice.h"
+#include "flow/read/holders.h"
 #include "net/http_client.h"
 #include "net/rpc.h"
 #include "os/clock.h"
@@ -40,7 +41,7 @@ static bool is_read(const struct api_req *r)
 
 static bool goes_along(struct str name)
 {
-        static const char *const own[] = { "Orlop-Continues", "Orlop-Parallel" };
+        static const char *const own[] = { "Orlop-Cached", "Orlop-Continues", "Orlop-Parallel" };
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 if (str_eq_nocase(name, str_of(own[i])))
                         return true;
@@ -57,6 +58,8 @@ static void write_head(const struct api_req *r, struct buf *b)
                         buf_printf(b, STR_FMT ": " STR_FMT "\r\n", STR_ARG(h->headers[i].name),
                                    STR_ARG(h->headers[i].value));
         api__add_client(r, b);
+        if (r->rq->method == HTTP_GET)
+                api__forwarded_ask(r, b);
         buf_printf(b, "Orlop-Epoch: %llu\r\n", (unsigned long long)r->snap->placement.epoch);
 }
 
@@ -84,16 +87,34 @@ static struct err *receive_short_body(struct api_req *r)
         return http_req_read_all(r->rq, (size_t)length, &r->body);
 }
 
+static struct err *open_key(void *node, struct str custom, struct data_key *ret)
+{
+        return flow_key_open(node, custom, NULL, ret);
+}
+
+static struct err *take_response(struct api_req *r, const struct cluster_member *m,
+                                 struct http_reply *reply, bool *ret_again)
+{
+        size_t headers = r->rs->head.n;
+        uint64_t index;
+        if (r->rq->method != HTTP_GET)
+                return api__take_answer(r, reply, &index);
+        struct err *e = api__forwarded_take(r, m, reply, open_key, r->node);
+        *ret_again = err_code(e) == ERR_UNAVAILABLE && r->taken_bytes == 0;
+        if (*ret_again)
+                r->rs->head.n = headers;
+        return e;
+}
+
 /* `choice` is null, or has chosen m. *ret_again: nothing was done, and the request can be sent elsewhere. */
 static struct err *call(struct api_req *r, const struct cluster_member *m, struct str path,
-                        struct flow_choice *choice, bool *ret_again)
+                        struct host_choice *choice, bool *ret_again)
 {
         AUTO_BUF struct buf head = BUF_INIT, target = BUF_INIT;
         struct rpc_peer peer = cluster_peer_of(m);
         struct passing passing = { .r = r };
         struct http_reply *reply = NULL;
         bool answered = false;
-        uint64_t index;
         TRY(receive_short_body(r));
         write_head(r, &head);
         buf_printf(&target, RELAY_MOUNT STR_FMT, STR_ARG(path));
@@ -113,11 +134,10 @@ static struct err *call(struct api_req *r, const struct cluster_member *m, struc
                 rq.body_length = r->rq->body_length;
                 rq.expect_continue = rq.needs_continue = true;
         }
-        if (choice != NULL)
-                flow_choice_watch(choice, &rq);
+        flow_choice_watch(choice, &rq);
         struct err *e = rpc_send(cluster_rpc(r->node->cluster), &peer, &rq, &reply);
         if (e == NULL && http_reply_header(reply, STR("Orlop-Not-Owner")).p == NULL)
-                return api__take_answer(r, reply, &index);
+                return take_response(r, m, reply, ret_again);
         if (e == NULL) {
                 http_reply_close(reply);
                 answered = true;
@@ -144,6 +164,10 @@ struct err *api__relay_to(struct api_req *r, const struct cluster_node *target, 
         if (m == NULL || path.p == NULL)
                 return err_new(ERR_UNAVAILABLE, "the cluster's targets are changing");
         struct err *e = call(r, m, path, NULL, &again);
+        if (again && r->bypasses_cache) {
+                err_free(e);
+                e = call(r, m, path, NULL, &again);
+        }
         return again ? err_recode(e, ERR_UNAVAILABLE, "target %s is not available", target->id) : e;
 }
 
@@ -162,29 +186,30 @@ static struct err *serve_here(struct api_req *r, api_handler_fn *fn)
         return e;
 }
 
-/* A HEAD describes the owner's copy, so it goes to another holder only if the owner fails. */
-static struct err *call_holders(struct api_req *r, const struct cluster_member *owner,
-                                struct str path, bool *ret_again)
+struct forwarding {
+        struct api_req *r;
+        struct str path;
+        bool *again;
+};
+
+static struct err *call_holder(void *forwarding, struct holder_call *c)
 {
-        struct flow_choice c;
-        enum flow_preference preference = r->relay == RELAY_IF_REACHED ? PREFER_OTHERS
-                                          : r->rq->method == HTTP_GET  ? PREFER_NEAR
-                                                                       : PREFER_OWNER;
-        flow_choice_begin(r->node, r->snap, r->bucket, snapshot_digest(r->bucket, r->object),
-                          preference, &c);
-        for (const struct cluster_member *m; (m = flow_choice_next(&c)) != NULL;) {
-                bool again = false;
-                struct err *e = call(r, m, path, &c, &again);
-                bool responded = !again || e->code == ERR_NOT_OWNER;
-                flow_choice_done(&c, responded);
-                if (e == NULL || (m == owner && responded)) {
-                        *ret_again = again;
-                        return e;
-                }
-                err_free(e);
-                http_resp_reset(r->rs);
-        }
-        return call(r, owner, path, NULL, ret_again);
+        const struct forwarding *x = forwarding;
+        *x->again = false;
+        struct err *e = call(x->r, c->member, x->path, c->choice, x->again);
+        c->responded = !*x->again || err_code(e) == ERR_NOT_OWNER;
+        c->is_final = c->is_owner && c->responded;
+        if (e != NULL && !c->is_final)
+                http_resp_reset(x->r->rs);
+        return e;
+}
+
+/* A HEAD describes the owner's copy, so it goes to another holder only if the owner fails. */
+static enum flow_preference preference_of(const struct api_req *r)
+{
+        if (r->relay == RELAY_IF_REACHED)
+                return PREFER_OTHERS;
+        return r->rq->method == HTTP_GET ? PREFER_NEAR : PREFER_OWNER;
 }
 
 static struct err *call_target(struct api_req *r, const struct cluster_node *target,
@@ -195,13 +220,14 @@ static struct err *call_target(struct api_req *r, const struct cluster_node *tar
                                      STR_ARG(r->rq->query));
         if (m == NULL || path.p == NULL)
                 return err_static(m == NULL ? ERR_UNAVAILABLE : ERR_NO_MEMORY);
-        TRY(api__any_holder_answers(r) ? call_holders(r, m, path, ret_again)
-                                       : call(r, m, path, NULL, ret_again));
-        if (r->op == API_OP_GET && r->rs->status < 300 && r->rs->length > 0) {
-                stat_add(&r->node->stats, STAT_READ_RELAYED, 1);
+        struct host_choice c = { .n = 0 };
+        if (api__any_holder_answers(r))
+                flow_choice_begin(r->node, r->snap, r->bucket,
+                                  snapshot_digest(r->bucket, r->object), preference_of(r), &c);
+        TRY(flow_call_holders(&c, m, call_holder, &(struct forwarding){ r, path, ret_again }));
+        if (r->op == API_OP_GET && r->rs->status < 300 && r->rs->length > 0)
                 api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object,
                                 (uint64_t)r->rs->length, 0);
-        }
         return NULL;
 }
 

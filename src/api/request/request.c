@@ -12,6 +12,7 @@
 #include "api/request/count.h"
 #include "api/request/effects.h"
 #include "api/request/message.h"
+#include "api/request/placement.h"
 #include "api/request/rates.h"
 #include "api/request/reply.h"
 #include "api/request/traffic.h"
@@ -343,6 +344,7 @@ static void describe(struct api_req *r)
 void api__request_end(struct api_req *r)
 {
         describe(r);
+        api__tell_placement(r);
         json_decref(r->env.doc);
         r->env.doc = NULL;
         auth_grant_unref(r->grant);

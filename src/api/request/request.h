@@ -74,6 +74,7 @@ struct api_req {
         enum api_op op;              /* what it counts as */
         bool internal;               /* a member passed it on (answer.c, s3/answer.c) */
         bool by_gateway;             /* a gateway passed it on; unless it is `internal`, it counts as its client's */
+        bool bypasses_cache;         /* forwarded.c: reading through the cache has failed */
         bool relayed;                /* it is internal, and has come through RELAY_MOUNT */
         enum api_relay relay;
         bool by_authn;               /* it came by the port of the AuthN wire (authn_port.c) */

@@ -188,9 +188,16 @@ const char *traffic_refusal(const struct http_req *rq)
         return "the audit log cannot be written, and --audit-required is set";
 }
 
+/* Each gateway sends one every few seconds, for no user. */
+static bool is_gateway_report(const struct http_req *rq)
+{
+        return rq->method == HTTP_POST && str_eq(rq->path, STR("/v1/gateways")) && rq->about.bucket.n == 0;
+}
+
 static void count_failure(struct traffic *t, const struct http_req *rq, int status)
 {
-        if (status == 501 || status == 505 || str_starts(rq->path, STR("/v1/health")) || str_starts(rq->path, STR("/minio/health/")))
+        if (status == 501 || status == 505 || str_starts(rq->path, STR("/v1/health")) || str_starts(rq->path, STR("/minio/health/")) ||
+            is_gateway_report(rq))
                 return;
         enum traffic_failure why = status == 503 ? TRAFFIC_UNAVAILABLE : status == 507 ? TRAFFIC_NO_SPACE : TRAFFIC_ERROR;
         atomic_fetch_add_explicit(&t->failed[rq->method == HTTP_GET || rq->method == HTTP_HEAD][why], 1, memory_order_relaxed);
@@ -219,7 +226,7 @@ void traffic_count(struct traffic_loop *l, const struct http_req *rq, int status
         if (UNLIKELY(status >= 500))
                 count_failure(l->t, rq, status);
         struct str client = api__bare_address(str_of(rq->peer));
-        if (UNLIKELY(l->t->audit != NULL))
+        if (UNLIKELY(l->t->audit != NULL) && !is_gateway_report(rq))
                 audit_note(&l->audit, rq, client, status);
         if (status == 301 || status == 307) /* it is counted where it is answered */
                 return;

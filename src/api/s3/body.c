@@ -10,6 +10,7 @@
 #include "api/request/message.h"
 #include "api/request/request.h"
 #include "api/s3/request.h"
+#include "net/receive.h"
 #include "s3/post.h"
 
 /* ---- read by who waits ---- */
@@ -146,14 +147,28 @@ static struct err *on_end(struct api_req *r, void *arg, struct err *e)
         return NULL;
 }
 
-struct err *s3_take_body(struct s3_req *q, sink_fn *take, s3_taken_fn *taken, void *arg)
+static bool is_read_at_once(const struct s3_req *q)
 {
         const struct http_req *rq = q->r->rq;
+        return rq->body_mem.p != NULL || rq->body_length == 0 || q->form != NULL || q->held != NULL;
+}
+
+void s3_body_into(struct s3_req *q, lend_fn *lend, void *lender)
+{
+        const struct s3_body_rules *rules = &q->body.rules;
+        bool plain = rules->payload == S3_PAYLOAD_UNSIGNED || rules->payload == S3_PAYLOAD_SHA256;
+        if (plain && rules->length > 0 && rules->length == q->r->rq->body_length &&
+            !is_read_at_once(q))
+                http_req_borrow(q->r->rq, lend, lender);
+}
+
+struct err *s3_take_body(struct s3_req *q, sink_fn *take, s3_taken_fn *taken, void *arg)
+{
         struct taking *t = arena_new(q->r->arena, struct taking);
         if (t == NULL)
                 return taken(q, arg, err_static(ERR_NO_MEMORY));
         *t = (struct taking){ .q = q, .take = take, .taken = taken, .arg = arg };
-        if (rq->body_mem.p != NULL || rq->body_length == 0 || q->form != NULL || q->held != NULL)
+        if (is_read_at_once(q))
                 return taken(q, arg, hand_over(t));
         q->body.source = read_piece;
         q->body.arg = t;

@@ -3,6 +3,7 @@
 #define ORLOP_API_S3_BODY_H
 
 #include "api/s3/request.h"
+#include "base/lend.h"
 #include "base/stream.h"
 #include "s3/seal.h"
 
@@ -23,5 +24,7 @@ typedef struct err *s3_taken_fn(struct s3_req *q, void *arg, struct err *e);
  * arg outlives the handler. */
 MUST_CHECK struct err *s3_take_body(struct s3_req *q, sink_fn *take, s3_taken_fn *taken,
                                     void *arg);
+/* Directly before s3_take_body(): calls http_req_borrow(), if the body needs no decoding. */
+void s3_body_into(struct s3_req *q, lend_fn *lend, void *lender);
 
 #endif

@@ -16,6 +16,7 @@
 #include "api/s3/request.h"
 #include "api/s3/write.h"
 #include "flow/object/decrypt.h"
+#include "flow/object/input.h"
 #include "flow/object/retention.h"
 #include "flow/object/reuse.h"
 #include "flow/cloud/tags.h"
@@ -53,6 +54,17 @@ static struct err *open_version(struct s3_req *q, struct str version, struct s3_
         return s3_refuse(q, S3_NO_SUCH_VERSION, NULL);
 }
 
+static struct err *refuse_outdated(struct s3_req *q, const struct s3_source *s)
+{
+        bool outdated;
+        TRY(flow_input_is_outdated(q->r->node, s->bucket, s->key, s->meta, q->r->arena, &outdated));
+        if (!outdated)
+                return NULL;
+        return s3_refuse(q, S3_PRECONDITION_FAILED,
+                         "The cached copy of the source is outdated: drop it with "
+                         "\"orlop evict\", and copy again");
+}
+
 struct err *s3__source_open(struct s3_req *q, struct s3_source *ret)
 {
         struct api_req *r = q->r;
@@ -62,14 +74,19 @@ struct err *s3__source_open(struct s3_req *q, struct s3_source *ret)
                                   &version))
                 return s3_refuse(q, S3_INVALID_ARGUMENT, "Invalid copy source object key");
         TRY(s3_find_other_bucket(q, bucket, &ret->bucket));
-        struct err *e = version.p != NULL
-                                ? open_version(q, version, ret)
-                                : flow_open(r->node, ret->bucket, ret->key, FLOW_OPEN(.stored = true, .anywhere = true),
+        /* The client has planned its ranges with the size of the cached copy, if there is one.
+         * They could truncate a newer object, so an outdated copy is refused, not replaced. */
+        bool ranged = s3_header(q, "x-amz-copy-source-range").n > 0;
+        const struct flow_input how = { .stored = true, .latest = !ranged, .seeks = ranged };
+        struct err *e = version.p != NULL ? open_version(q, version, ret)
+                                          : flow_open_input(r->node, ret->bucket, ret->key, how,
                                                             r->arena, &ret->object);
         TRY(e);
         ret->meta = &ret->object.meta;
         ret->size = s3_size(ret->meta);
         e = s3_judge_conditions(q, "x-amz-copy-source-", ret->meta);
+        if (e == NULL && ranged && version.p == NULL)
+                e = refuse_outdated(q, ret);
         if (e == NULL)
                 e = decrypt(q, ret);
         if (e != NULL) {

@@ -199,7 +199,10 @@ struct err *s3_open(struct s3_req *q, struct flow_object *ret)
                 return NULL;
         }
         if (s3_param(q, S3_P_VERSION_ID).p == NULL)
-                return not_found(q, flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .holder = true, .download = true, .arriving = &how), r->arena, ret));
+                return not_found(q, flow_open(r->node, r->bucket, r->object,
+                                              FLOW_OPEN(.stored = true, .place = FLOW_AT_HOLDER,
+                                                        .download = true, .arriving = &how),
+                                              r->arena, ret));
         TRY(s3_version_parse(q, q->r->bucket, q->r->object, s3_param(q, S3_P_VERSION_ID), &id));
         struct err *e = flow_open_version(r->node, r->bucket, r->object, id, r->arena, &key, ret);
         if (err_code(e) != ERR_NOT_FOUND)

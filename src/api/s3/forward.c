@@ -184,10 +184,9 @@ static struct s3_forward *forward_new(struct s3_req *q)
 {
         struct s3_forward *f = arena_new(q->r->arena, struct s3_forward);
         if (f != NULL)
-                flow_held_body_init(
-                        &f->copy, q->r->node->store, &q->r->node->memory, q->r->api->state_dir,
-                        (uint64_t)q->body.rules.length,
-                        atomic_load_explicit(&q->r->api->s3_passes, memory_order_relaxed));
+                flow_held_body_init(&f->copy, q->r->node->store, &q->r->node->memory,
+                                    q->r->api->state_dir, (uint64_t)q->body.rules.length,
+                                    flow_held_buffers());
         return f;
 }
 
@@ -195,6 +194,7 @@ static struct err *take_body(struct s3_req *q, struct s3_forward *f, s3_route_fn
 {
         f->route = route;
         atomic_fetch_add_explicit(&q->r->api->s3_passes, 1, memory_order_relaxed);
+        s3_body_into(q, flow_held_body_lend, &f->copy);
         return s3_take_body(q, forward_piece, forwarded, f);
 }
 

@@ -37,6 +37,7 @@
 #include "api/users/last_use.h"
 #include "api/users/sessions.h"
 #include "base/log.h"
+#include "cluster/gateway.h"
 #include "meta/features.h"
 #include "net/server.h"
 #include "os/clock.h"
@@ -144,6 +145,8 @@ static struct err *take_key(struct s3_req *q, struct finding *f, struct err *e)
                 err_free(e);
                 return s3_refuse(q, temporary ? S3_INVALID_TOKEN : S3_ACCESS_DENIED, "%s", err_text(f->refused, text, sizeof(text)));
         }
+        if (q->fault.code == S3_INVALID_ACCESS_KEY_ID && q->r->api->is_gateway && cluster_gateway_lacks_s3_keys(q->r->node->cluster))
+                return err_first(s3_refuse(q, S3_INVALID_ACCESS_KEY_ID, "The access key is unknown, and " GATEWAY_LACKS_S3_KEYS), e);
         TRY(e);
         if (f->key.user.n > 0 && q->r->grant == NULL && q->r->api->s3_require_user)
                 return s3_refuse(q, S3_ACCESS_DENIED, "This access key has neither a user nor a policy, and the node runs with --s3-require-user");
@@ -316,7 +319,7 @@ static struct err *run(struct s3_req *q, const struct s3_target_rules *rules)
         unsigned nh;
         TRY(headers_of_body(q, &h, &nh));
         TRY(s3_judge(q, s3_body_rules_of(&sig, h, nh, q->form != NULL ? -1 : rq->body_length, &body, &q->fault)));
-        body.unproven = unproven;
+        body.unproven = unproven || sig.auth == S3_AUTH_BEARER;
         if (q->form != NULL)
                 s3_body_init(&q->body, &body, s3_form_read, q->form);
         else

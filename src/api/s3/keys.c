@@ -133,6 +133,14 @@ struct s3_sig_keys *api__s3_keys_cache(struct s3_keys *k)
         return k->cache;
 }
 
+uint64_t api_s3_keys_fingerprint(const struct api *a)
+{
+        uint64_t sum = 0;
+        for (size_t i = 0; i < a->s3_keys->n; i++)
+                sum += hash_xxh3(a->s3_keys->list[i].access, strlen(a->s3_keys->list[i].access));
+        return sum;
+}
+
 /* ---- the state ---- */
 
 /* The document of this key, parsed; null: there is none. */

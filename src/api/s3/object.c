@@ -2,6 +2,7 @@
 #include "api/objects/objects.h"
 #include "api/request/count.h"
 #include "api/request/loop.h"
+#include "api/request/omit.h"
 #include "api/request/redirect.h"
 #include "api/request/request.h"
 #include "api/s3/body.h"
@@ -10,7 +11,6 @@
 #include "api/s3/headers.h"
 #include "api/s3/ops.h"
 #include "api/s3/redirect.h"
-#include "api/s3/relay.h"
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "flow/object/decrypt.h"
@@ -100,10 +100,9 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
         TRY(s3_seal_of(q, "", m->custom, &key));
         if (s3_redirect_accept(q, m, w.length))
                 return NULL;
-        if (q->r->rq->method == HTTP_GET)
-                s3_relay_describe(q, m, w.offset, w.length);
         TRY(flow_object_decrypt_with(o, &key));
-        TRY(flow_object_select(o, w.offset, w.length));
+        uint64_t from = w.offset, sent = w.length;
+        TRY(api__select(q->r, o, &from, &sent));
         http_resp_status(rs, w.partial ? 206 : 200);
         if (w.partial)
                 http_resp_content_range(rs, w.offset, w.length, s3_size(m));
@@ -117,9 +116,9 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
                 return NULL;
         }
         uint64_t size = m->size;
-        TRY(api__object_send(q->r, o, w.offset, w.length));
-        api__count_done(q->r, API_OP_GET, w.length);
-        api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, w.length, size);
+        TRY(api__object_respond(q->r, q->r->object, o, from, sent));
+        api__count_done(q->r, API_OP_GET, sent);
+        api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, sent, size);
         return NULL;
 }
 
@@ -135,6 +134,8 @@ struct err *s3__get_object(struct s3_req *q)
         TRY(s3__etl_query(q, &etl));
         if (from_archive && etl.n > 0)
                 return s3_refuse(q, S3_INVALID_REQUEST, "x-orlop-etl cannot be applied to members of archives");
+        if (etl.n > 0 && q->passed_on)
+                r->user = q->user;
         if (etl.n > 0)
                 return api__object_get_transformed(r, etl);
         if (from_archive)

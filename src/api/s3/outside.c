@@ -4,11 +4,18 @@
 
 #include "api/request/author.h"
 #include "api/s3/request.h"
+#include "gateway/wire.h"
 
 struct str s3_asker(const struct s3_req *q)
 {
         struct str told = q->passed_on ? http_req_header(q->r->rq, STR("Orlop-S3-From")) : STR_NONE;
         return told.p != NULL ? told : api__asker_address(q->r);
+}
+
+static bool uses_https(const struct http_req *rq)
+{
+        struct gateway_mark mark;
+        return gateway_mark_parse(http_req_header(rq, STR(GATEWAY_HEADER)), &mark) ? mark.tls : rq->secure;
 }
 
 struct str s3_bucket_url(const struct s3_req *q)
@@ -19,7 +26,7 @@ struct str s3_bucket_url(const struct s3_req *q)
                 return http_req_header(q->r->rq, STR("Orlop-S3-Bucket-Url"));
         if (host.n == 0 || q->where == NULL)
                 return STR_NONE;
-        const char *scheme = q->r->rq->secure ? "https" : "http";
+        const char *scheme = uses_https(q->r->rq) ? "https" : "http";
         if (s3_bucket_of_host(q->where, host).p != NULL)
                 return str_printf(a, "%s://" STR_FMT, scheme, STR_ARG(host));
         return str_printf(a, "%s://" STR_FMT STR_FMT "/" STR_FMT, scheme, STR_ARG(host), STR_ARG(q->where->mount), STR_ARG(name));

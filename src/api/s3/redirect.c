@@ -7,8 +7,10 @@
 #include "api/request/access.h"
 #include "api/request/redirect.h"
 #include "api/request/redirect_sign.h"
+#include "api/request/relay.h"
 #include "api/s3/authorize.h"
 #include "flow/own/limits.h"
+#include "flow/read/route.h"
 #include "net/http_client.h"
 
 #include <stdio.h>
@@ -33,7 +35,8 @@ static bool may_redirect(struct s3_req *q, const struct cluster_node *target)
 {
         struct api_req *r = q->r;
         if (target == NULL || r->snap->feature_level < FEATURE_LEVEL_9 || r->snap->key_count == 0 ||
-            cluster_time_ns(r->node->cluster) == 0)
+            cluster_time_ns(r->node->cluster) == 0 ||
+            api__relay_wanted(r->snap, r->rq) == RELAY_ALWAYS)
                 return false;
         if (r->rq->secure &&
             !str_starts(str_of(target->addr[CLUSTER_NET_PUBLIC].url), STR("https:")))
@@ -53,13 +56,12 @@ void s3_redirect_offer(struct s3_req *q, const struct cluster_member *owner, str
                 buf_printf(head, HEADER ": %llu\r\n", (unsigned long long)q->r->api->s3_redirect);
 }
 
-/* The owner of slices would have to gather them, as the edge can. */
 bool s3_redirect_accept(struct s3_req *q, const struct obj_meta *m, uint64_t length)
 {
         char memory[VERSION_SIZE];
-        uint64_t least;
-        if (!q->passed_on || m->layout != 0 ||
-            !str_u64(http_req_header(q->r->rq, STR(HEADER)), &least) || length < least)
+        struct read_facts facts = { .length = length, .is_sliced = m->layout != 0 };
+        if (!q->passed_on || !str_u64(http_req_header(q->r->rq, STR(HEADER)), &facts.s3_least) ||
+            flow_read_route(&facts) != READ_TO_THIS_HOLDER)
                 return false;
         http_resp_headerf(q->r->rs, HEADER, "%llu %s", (unsigned long long)length,
                           version_of(q, m, memory).p);
@@ -100,7 +102,7 @@ struct err *s3_redirect(struct s3_req *q, const struct cluster_member *owner,
         copy_parameters(r->rq->query, &query);
         buf_printf(&query, S3_GRANT_KEY "=" STR_FMT, STR_ARG(version));
         TRY(err_first(buf_err(&path), buf_err(&query)));
-        const struct redirect d = { .base = str_of(target->addr[CLUSTER_NET_PUBLIC].url),
+        const struct redirect d = { .node = target,
                                     .target = target->id,
                                     .path = buf_str(&path),
                                     .query = buf_str(&query),

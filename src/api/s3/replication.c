@@ -7,8 +7,9 @@
  *   PUT    /v1/replication/BUCKET            {"action": "set-replication", "value": {…}}
  *   DELETE /v1/replication/BUCKET
  *   POST   /v1/replication/BUCKET            {"action": "verify" | "resync" | "confirm" | "promote" | "demote" | "survey" | "failback"}
+ *   GET    /v1/replicated/BUCKET             whether earlier writes have arrived
  *
- * The native routes are for administrators. */
+ * The native routes are for administrators, except the last. */
 #include "s3/replication.h"
 
 #include "api/request/access.h"
@@ -22,6 +23,7 @@
 #include "cluster/replication.h"
 #include "flow/site/failback.h"
 #include "flow/site/message.h"
+#include "flow/site/pending.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/sync.h"
@@ -186,9 +188,30 @@ static struct err *show(struct api_req *r)
         return reply_state(r, only);
 }
 
+/* The response can name an object below the prefix, so this requires the right to list it. */
+static struct err *arrived(struct api_req *r)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct str prefix = api_param(r, "prefix"), text = api_param(r, "until");
+        uint64_t until = 0;
+        struct json_w w;
+        prefix = prefix.n > 0 ? prefix : STR("");
+        TRY(api_permit_list(r, &r->bck, prefix));
+        TRY(api__bucket_allows(r, r->bucket, ACCESS_LIST));
+        TRY(check_bucket(r));
+        if (prefix.n > OBJECT_NAME_MAX)
+                return err_new(ERR_INVALID, "prefix: a name has at most %d bytes",
+                               (int)OBJECT_NAME_MAX);
+        if (text.n > 0 && !str_u64(text, &until))
+                return err_new(ERR_INVALID, "until: expected the value from an earlier response");
+        api__json(r, &w, &b);
+        TRY(flow_site_arrived(r->node, r->bucket, prefix, until, &w));
+        return api_reply_json(r, &b);
+}
+
 struct wish {
         struct str profile, bucket;
-        json_t *prefixes, *tags, *state;
+        json_t *prefixes, *tags, *last, *state;
         bool deletes, existing, settings, users, allow_loss;
         uint64_t bandwidth;
         int64_t max_backlog;
@@ -232,6 +255,7 @@ static struct err *read_wish(struct api_req *r, struct wish *ret_wish, struct si
                 JSON_FIELD(struct wish, "bucket", JSON_F_STR, bucket),
                 JSON_FIELD(struct wish, "prefixes", JSON_F_ARRAY, prefixes),
                 JSON_FIELD(struct wish, "tags", JSON_F_OBJECT, tags),
+                JSON_FIELD(struct wish, "last", JSON_F_ARRAY, last),
                 JSON_FIELD(struct wish, "deletes", JSON_F_BOOL, deletes),
                 JSON_FIELD(struct wish, "existing", JSON_F_BOOL, existing),
                 JSON_FIELD(struct wish, "bandwidth", JSON_F_SIZE, bandwidth),
@@ -267,6 +291,7 @@ static struct err *read_wish(struct api_req *r, struct wish *ret_wish, struct si
                                  .max_backlog = (uint64_t)wish.max_backlog };
         if (s3_replication_read(r->arena, c.xml, &c.rules, &fault) != S3_OK)
                 return err_new(ERR_INVALID, "%s", fault.text);
+        TRY(flow_site_read_last(wish.last, r->arena, &c));
         *ret_wish = wish;
         *ret = c;
         return NULL;
@@ -359,18 +384,21 @@ const struct api_route api_routes_replication[] = {
         { HTTP_PUT, "replication", "set-replication", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
           set, DOES_ADMINISTER },
         { HTTP_DELETE, "replication", NULL, NEED_BUCKET | NEED_PRIMARY, 0, unset, DOES_ADMINISTER },
-        { HTTP_POST, "replication", "verify", NEED_ENVELOPE | NEED_BUCKET, 0, verify, DOES_ADMINISTER },
-        { HTTP_POST, "replication", "resync", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
-          resync, DOES_ADMINISTER },
+        { HTTP_POST, "replication", "verify", NEED_ENVELOPE | NEED_BUCKET, 0, verify,
+          DOES_ADMINISTER },
+        { HTTP_POST, "replication", "resync", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0, resync,
+          DOES_ADMINISTER },
         { HTTP_POST, "replication", "promote", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
           promote, DOES_ADMINISTER },
-        { HTTP_POST, "replication", "demote", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
-          demote, DOES_ADMINISTER },
-        { HTTP_POST, "replication", "confirm", NEED_ENVELOPE | NEED_BUCKET, 0, confirm, DOES_ADMINISTER },
-        { HTTP_POST, "replication", "survey", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
-          survey, DOES_ADMINISTER },
+        { HTTP_POST, "replication", "demote", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0, demote,
+          DOES_ADMINISTER },
+        { HTTP_POST, "replication", "confirm", NEED_ENVELOPE | NEED_BUCKET, 0, confirm,
+          DOES_ADMINISTER },
+        { HTTP_POST, "replication", "survey", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0, survey,
+          DOES_ADMINISTER },
         { HTTP_POST, "replication", "failback", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
           failback, DOES_ADMINISTER },
+        { HTTP_GET, "replicated", NULL, NEED_BUCKET | NEED_TOKEN, 0, arrived, DOES_LIST },
         { HTTP_PUT, "versions", NULL, NEED_BUCKET, 0, put_versions, DOES_ADMINISTER },
         { .fn = NULL },
 };

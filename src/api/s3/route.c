@@ -16,22 +16,24 @@
 #include "api/s3/route.h"
 
 #include "api/request/ask.h"
+#include "api/request/forwarded.h"
 #include "api/request/redirect.h"
 #include "api/s3/ask.h"
 #include "api/s3/body.h"
+#include "api/s3/encrypt.h"
 #include "api/s3/forward.h"
 #include "api/s3/ops.h"
 #include "api/s3/outside.h"
 #include "api/s3/redirect.h"
-#include "api/s3/relay.h"
 #include "api/s3/request.h"
 #include "api/state.h"
 #include "base/log.h"
 #include "cluster/gateway.h"
 #include "flow/object/writer.h"
 #include "flow/own/gate.h"
+#include "flow/read/holders.h"
 #include "flow/replica/alone.h"
-#include "flow/replica/choice.h"
+#include "net/receive.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 #include "s3/read.h"
@@ -55,7 +57,7 @@ static bool goes_along(const struct s3_req *q, struct str name)
                         return false;
         if (s3_cksum_from_header(name, &k))
                 return q->t.op == S3_OP_COMPLETE_UPLOAD;
-        return name.n < 6 || !str_eq_nocase((struct str){ name.p, 6 }, STR("Orlop-"));
+        return !str_starts_nocase(name, STR("Orlop-")) || str_eq_nocase(name, STR("Orlop-Cached"));
 }
 
 static void call_head(struct s3_req *q, struct buf *b)
@@ -147,7 +149,9 @@ static struct err *judge_call(const struct s3_req *q, struct err *e, const struc
 static struct err *pass_content(struct s3_req *q, struct rpc_client *c, const struct rpc_peer *peer, struct rpc_request *rq)
 {
         struct http_reply *call;
-        rq->expect_continue = true;
+        rq->expect_continue = rq->contents = true;
+        if (q->body.rules.length > (int64_t)RPC_COLLECTED_MAX)
+                rq->body_length = q->body.rules.length;
         TRY(judge_call(q, rpc_begin(c, peer, rq, &call), peer, q->body.got));
         *rq->ret_answered = true;
         return s3_forward_body(q, peer, call, s3_do);
@@ -201,8 +205,19 @@ static bool any_holder_answers(struct s3_req *q)
         return is_plain_read(q) && flow_holders_answer(q->r->snap, q->r->bucket);
 }
 
+/* The client's key is part of the request. The holder's response has the headers for it. */
+static struct err *open_key(void *request, struct str custom, struct data_key *ret)
+{
+        struct s3_req *q = request;
+        size_t headers = q->r->rs->head.n;
+        struct err *e = s3_seal_of(q, "", custom, ret);
+        q->r->rs->head.n = headers;
+        q->fault = (struct s3_fault){ .code = S3_OK };
+        return e;
+}
+
 /* `choice` is null, or has chosen m. */
-static struct err *call(struct s3_req *q, const struct cluster_member *m, struct flow_choice *choice, bool *ret_answered,
+static struct err *call(struct s3_req *q, const struct cluster_member *m, struct host_choice *choice, bool *ret_answered,
                         uint64_t *ret_index)
 {
         AUTO_BUF struct buf head = BUF_INIT, target = BUF_INIT;
@@ -218,14 +233,15 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, struct
         call_head(q, &head);
         if (is_plain_get(q))
                 s3_redirect_offer(q, m, &head);
+        if (q->t.op == S3_OP_GET_OBJECT)
+                api__forwarded_ask(q->r, &head);
         call_target(q, &target);
         TRY(buf_err(&head));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = q->form != NULL ? "PUT" : http_method_name(q->r->rq->method), .target = buf_str(&target), .head = buf_str(&head),
                                   .contents = q->r->rq->method == HTTP_GET && q->t.key.n > 0, .ret_answered = ret_answered,
                                   .needs_continue = true, .at_most_once = !is_read(q) };
-        if (choice != NULL)
-                flow_choice_watch(choice, &rq);
+        flow_choice_watch(choice, &rq);
         if (takes_long(q))
                 rq.idle_timeout_ns = LONG_CALL_NS;
         if (is_to_come(q) && may_hold_connection(q->r->api))
@@ -252,30 +268,44 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, struct
         }
         if (is_plain_get(q) && s3_redirect_is_accepted(reply))
                 return s3_redirect(q, m, reply);
-        if (is_plain_get(q) && http_reply_length(reply) > 0 && str_starts(http_reply_header(reply, STR("Orlop-Status")), STR("2")))
-                api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, (uint64_t)http_reply_length(reply), 0);
         if (q->t.op != S3_OP_GET_OBJECT)
                 return api__take_answer(q->r, reply, ret_index);
-        e = s3_relay(q, m, reply);
+        e = api__forwarded_take(q->r, m, reply, open_key, q);
+        if (e == NULL && is_plain_get(q) && q->r->rs->status < 300 && q->r->rs->length > 0)
+                api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object,
+                                (uint64_t)q->r->rs->length, 0);
         *ret_answered = err_code(e) != ERR_UNAVAILABLE;
         return *ret_answered ? e : err_recode(e, ERR_IO, "%s has disconnected", peer.id);
 }
 
+struct forwarding {
+        struct s3_req *q;
+        bool *answered;
+        uint64_t *index;
+};
+
 /* What the owner responds is final. Any other holder only serves an object that it has, or declines. */
-static struct err *call_holders(struct s3_req *q, const struct cluster_member *owner, bool *ret_answered, uint64_t *ret_index)
+static struct err *call_holder(void *forwarding, struct holder_call *c)
 {
-        struct api_req *r = q->r;
-        struct flow_choice c;
-        flow_choice_begin(r->node, r->snap, r->bucket, snapshot_digest(r->bucket, r->object), PREFER_NEAR, &c);
-        for (const struct cluster_member *m; (m = flow_choice_next(&c)) != NULL;) {
-                struct err *e = call(q, m, &c, ret_answered, ret_index);
-                flow_choice_done(&c, e == NULL || *ret_answered);
-                if (e == NULL || q->fault.code != S3_OK || (m == owner && *ret_answered))
-                        return e;
-                err_free(e);
-                http_resp_reset(r->rs);
-        }
-        return call(q, owner, NULL, ret_answered, ret_index);
+        const struct forwarding *x = forwarding;
+        struct err *e = call(x->q, c->member, c->choice, x->answered, x->index);
+        if (e == NULL || c->choice == NULL)
+                return e;
+        c->responded = *x->answered;
+        c->is_final = x->q->fault.code != S3_OK || (c->is_owner && c->responded);
+        if (!c->is_final)
+                http_resp_reset(x->q->r->rs);
+        return e;
+}
+
+static struct err *forward(struct forwarding x, const struct cluster_member *owner)
+{
+        struct api_req *r = x.q->r;
+        struct host_choice c = { .n = 0 };
+        if (any_holder_answers(x.q))
+                flow_choice_begin(r->node, r->snap, r->bucket,
+                                  snapshot_digest(r->bucket, r->object), PREFER_NEAR, &c);
+        return flow_call_holders(&c, owner, call_holder, &x);
 }
 
 /* Finds the node that serves the request: the primary, an upload's target, or the owner of the key. For a
@@ -309,7 +339,9 @@ static struct err *get_nearby(struct s3_req *q)
         bool gets = is_plain_get(q);
         if (!gets && !any_holder_answers(q))
                 return err_static(ERR_NOT_OWNER);
-        TRY(flow_open(q->r->node, q->r->bucket, q->r->object, FLOW_OPEN(.stored = true, .nearby = gets, .alone = !gets), q->r->arena, &o));
+        TRY(flow_open(q->r->node, q->r->bucket, q->r->object,
+                      FLOW_OPEN(.stored = true, .place = gets ? FLOW_NEARBY : FLOW_ALONE),
+                      q->r->arena, &o));
         size_t head = q->r->rs->head.n;
         q->opened = &o;
         struct err *e = s3_handle(q);
@@ -357,7 +389,7 @@ static struct err *attempt(void *arg, bool *ret_again)
                 e = is_to_come(q) ? write_from_here(q) : get_nearby(q);
                 if (err_code(e) == ERR_NOT_OWNER) {
                         err_free(e);
-                        e = any_holder_answers(q) ? call_holders(q, m, &answered, &index) : call(q, m, NULL, &answered, &index);
+                        e = forward((struct forwarding){ q, &answered, &index }, m);
                 }
         }
         if (e == NULL && at_leader)

@@ -85,7 +85,9 @@ struct err *s3_token_identify(struct s3_req *q, struct str *ret_user)
         if (e != NULL) {
                 err_text(e, text, sizeof(text));
                 err_free(e);
-                return s3_refuse(q, S3_ACCESS_DENIED, "%s", text);
+                bool is_session =
+                        str_starts(http_req_header(q->r->rq, STR("Authorization")), STR("AWS"));
+                return s3_refuse(q, is_session ? S3_INVALID_TOKEN : S3_ACCESS_DENIED, "%s", text);
         }
         *ret_user = str_of(q->r->grant->user);
         return NULL;

@@ -19,6 +19,7 @@
 #include "api/s3/rules.h"
 #include "api/s3/write.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/object/writer.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "s3/write.h"
@@ -166,6 +167,7 @@ struct err *s3__upload_part(struct s3_req *q)
                 return s3_refuse(q, S3_INVALID_ARGUMENT, "Part number must be an integer between 1 and 10000, inclusive");
         TRY(seal_of_upload(q, &p->in.key));
         TRY(begin_part(q, &q->body.rules, p));
+        s3_body_into(q, flow_part_lend, &p->part);
         return s3_take_body(q, s3_intake_write, part_taken, p);
 }
 

@@ -1,6 +1,5 @@
-/* api/s3/uploads.c: the uploads in progress of a bucket. Each target has its own; the node that is
- * asked gathers and sorts them. Their number is what clients left behind: they are held in memory
- * while they are sorted, as far as the request's arena goes. */
+/* api/s3/uploads.c: the uploads in progress of a bucket. With one copy, each target sends its part of
+ * the page. Uploads are not stored by name, so all are read, and only the candidates for the page are kept. */
 #include "api/request/ask.h"
 #include "api/request/request.h"
 #include "api/s3/headers.h"
@@ -9,6 +8,7 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "base/json.h"
+#include "flow/object/upload_list.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 #include "s3/page.h"
@@ -19,68 +19,132 @@
 struct one {
         struct str key, id, by;
         int64_t created_ns;
+        char *memory; /* of the three strings */
 };
 struct all {
         struct s3_req *q;
+        const struct s3_list_head *page; /* null: all uploads are wanted */
         struct one *list;
         size_t n, cap;
 };
 
-static struct err *add(struct all *l, struct one one)
+static void all_fini(struct all *l)
 {
-        struct arena *a = l->q->r->arena;
-        if (l->n == l->cap) {
-                size_t cap = MAX(2 * l->cap, (size_t)64);
-                struct one *more = arena_alloc(a, cap * sizeof(*more));
-                if (more == NULL)
-                        return err_static(ERR_NO_MEMORY);
-                if (l->n > 0)
-                        memcpy(more, l->list, l->n * sizeof(*more));
-                l->list = more;
-                l->cap = cap;
-        }
-        l->list[l->n++] = one;
-        return one.key.p != NULL && one.id.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i < l->n; i++)
+                free(l->list[i].memory);
+        free(l->list);
+}
+#define AUTO_ALL __attribute__((cleanup(all_fini)))
+
+static int by_key(const void *a, const void *b)
+{
+        const struct one *x = a, *y = b;
+        int c = str_cmp(x->key, y->key);
+        return c != 0 ? c : str_cmp(x->id, y->id);
 }
 
-static struct err *add_listed(struct all *l, const struct upload_info *u, unsigned n)
+/* Whether the page may have it: those of the marker's key are told apart by their ids. */
+static bool is_behind(const struct s3_list_head *h, const struct one *u)
 {
-        for (unsigned i = 0; i < n; i++)
-                TRY(add(l, (struct one){ u[i].name, u[i].id, store_custom_get(u[i].custom, STR(S3_PAIR_BY)), u[i].created_ns }));
+        int c = str_cmp(u->key, h->marker);
+        return c > 0 || h->marker.n == 0 ||
+               (c == 0 && h->id_marker.n > 0 && str_cmp(u->id, h->id_marker) > 0);
+}
+
+/* Sorts the uploads, and keeps one for each entry of the page, and the first that does not fit. */
+static void keep_page(struct all *l)
+{
+        const struct s3_list_head *h = l->page;
+        if (h == NULL || l->n == 0)
+                return;
+        struct s3_page p = { .prefix = h->prefix, .delimiter = h->delimiter, .max = h->max_keys };
+        size_t kept = 0;
+        qsort(l->list, l->n, sizeof(*l->list), by_key);
+        s3_page_begin(&p, h->marker);
+        for (size_t i = 0; i < l->n; i++) {
+                if (kept <= h->max_keys && s3_page_take(&p, l->list[i].key) != S3_PAGE_PASS)
+                        l->list[kept++] = l->list[i];
+                else
+                        free(l->list[i].memory);
+        }
+        l->n = kept;
+}
+
+static struct err *make_room(struct all *l)
+{
+        keep_page(l);
+        if (l->n < l->cap / 2)
+                return NULL;
+        size_t cap = MAX(2 * l->cap, (size_t)64);
+        struct one *more = realloc(l->list, cap * sizeof(*more));
+        if (more == NULL)
+                return err_static(ERR_NO_MEMORY);
+        l->list = more;
+        l->cap = cap;
         return NULL;
 }
 
-static struct err *add_own(struct all *l)
+/* Makes *s a copy at `to`, and returns its end. */
+static char *copy_to(char *to, struct str *s)
 {
-        struct api_req *r = l->q->r;
-        struct upload_info *u;
-        unsigned n;
-        if (r->node->store == NULL)
+        if (s->n > 0)
+                memcpy(to, s->p, s->n);
+        s->p = to;
+        return to + s->n;
+}
+
+static struct err *add(struct all *l, struct one one)
+{
+        if (l->page != NULL && !(str_starts(one.key, l->page->prefix) && is_behind(l->page, &one)))
                 return NULL;
-        TRY(flow_uploads_local(r->node, r->bucket, r->arena, &u, &n));
-        return add_listed(l, u, n);
+        if (l->n == l->cap)
+                TRY(make_room(l));
+        one.memory = malloc(one.key.n + one.id.n + one.by.n + 1);
+        if (one.memory == NULL)
+                return err_static(ERR_NO_MEMORY);
+        copy_to(copy_to(copy_to(one.memory, &one.key), &one.id), &one.by);
+        l->list[l->n++] = one;
+        return NULL;
 }
 
-static struct err *add_replicated(struct all *l)
+static struct err *add_listed(void *all, const struct upload_info *u)
 {
-        struct api_req *r = l->q->r;
-        struct upload_info *u;
-        unsigned n;
-        TRY(flow_uploads_replicated(r->node, r->bucket, r->arena, &u, &n));
-        return add_listed(l, u, n);
+        return add(all, (struct one){ .key = u->name,
+                                      .id = u->id,
+                                      .by = store_custom_get(u->custom, STR(S3_PAIR_BY)),
+                                      .created_ns = u->created_ns });
 }
 
-/* Those of another member. */
-static struct err *add_from(struct all *l, const struct cluster_member *m)
+static struct err *add_scope(struct all *l, enum upload_scope scope)
 {
-        struct arena *a = l->q->r->arena;
+        return flow_uploads_each(l->q->r->node, l->q->r->bucket, scope, add_listed, l);
+}
+
+static void add_param(struct buf *b, const char *name, struct str value)
+{
+        if (value.n == 0)
+                return;
+        buf_printf(b, "&%s=", name);
+        buf_add_percent(b, value, false);
+}
+
+/* Those of another member. An earlier release ignores the page, and sends all. */
+static struct err *add_from(struct all *l, const struct s3_list_head *h,
+                            const struct cluster_member *m)
+{
         struct rpc_client *c = cluster_rpc(l->q->r->node->cluster);
         const struct rpc_peer peer = cluster_peer_of(m);
         json_t *doc;
-        struct str target = str_printf(a, "/s3/" STR_FMT "?uploads", STR_ARG(l->q->t.bucket));
+        AUTO_BUF struct buf target = BUF_INIT;
+        buf_printf(&target, "/s3/" STR_FMT "?uploads&max-uploads=%u", STR_ARG(l->q->t.bucket),
+                   h->max_keys);
+        add_param(&target, "prefix", h->prefix);
+        add_param(&target, "delimiter", h->delimiter);
+        add_param(&target, "key-marker", h->marker);
+        add_param(&target, "upload-id-marker", h->id_marker);
         if (c == NULL)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
-        if (target.p == NULL)
+        if (buf_cstr(&target) == NULL)
                 return err_static(ERR_NO_MEMORY);
         if (!m->up)
                 return err_new(ERR_UNAVAILABLE, "cannot list uploads: target %s is down", m->target);
@@ -90,19 +154,14 @@ static struct err *add_from(struct all *l, const struct cluster_member *m)
         e = json_is_array(doc) ? NULL : err_new(ERR_UNAVAILABLE, "node %s did not report its uploads", m->id);
         for (size_t i = 0; e == NULL && i < json_array_size(doc); i++) {
                 const json_t *j = json_array_get(doc, i);
-                e = add(l, (struct one){ str_arena(a, json_str(json_object_get(j, "key"))), str_arena(a, json_str(json_object_get(j, "id"))),
-                                         str_arena(a, json_str(json_object_get(j, "by"))),
-                                         json_integer_value(json_object_get(j, "created")) });
+                e = add(l, (struct one){ .key = json_str(json_object_get(j, "key")),
+                                         .id = json_str(json_object_get(j, "id")),
+                                         .by = json_str(json_object_get(j, "by")),
+                                         .created_ns = json_integer_value(
+                                                 json_object_get(j, "created")) });
         }
         json_decref(doc);
         return e;
-}
-
-static int by_key(const void *a, const void *b)
-{
-        const struct one *x = a, *y = b;
-        int c = str_cmp(x->key, y->key);
-        return c != 0 ? c : str_cmp(x->id, y->id);
 }
 
 /* What a member tells another. */
@@ -124,14 +183,6 @@ static struct err *tell(struct s3_req *q, const struct all *l)
         return s3_reply_xml(q, &b);
 }
 
-/* Whether the page may have it: those of the marker's key are told apart by their ids. */
-static bool is_behind(const struct s3_list_head *h, const struct one *u)
-{
-        int c = str_cmp(u->key, h->marker);
-        return c > 0 || h->marker.n == 0 ||
-               (c == 0 && h->id_marker.n > 0 && str_cmp(u->id, h->id_marker) > 0);
-}
-
 static void write_page(struct s3_req *q, const struct all *l, const struct s3_list_head *h,
                        const struct s3_owner *owner, struct buf *b)
 {
@@ -141,8 +192,6 @@ static void write_page(struct s3_req *q, const struct all *l, const struct s3_li
         s3_write_list_begin(b, h);
         for (size_t i = 0; i < l->n && !p.full; i++) {
                 const struct one *u = &l->list[i];
-                if (!str_starts(u->key, h->prefix) || !is_behind(h, u))
-                        continue;
                 enum s3_page_step step = s3_page_take(&p, u->key);
                 const struct s3_owner by = u->by.n > 0 ? s3_named(q, u->by) : *owner;
                 const struct s3_list_entry e = { .key = u->key,
@@ -173,7 +222,7 @@ static struct err *unless_unavailable(struct err *e, bool tolerated)
 
 struct err *s3__list_uploads(struct s3_req *q)
 {
-        struct all l = { .q = q };
+        AUTO_ALL struct all l = { .q = q };
         const struct snapshot *s = q->r->snap;
         AUTO_BUF struct buf b = BUF_INIT;
         struct str prefix = s3_param(q, S3_P_PREFIX), encoding = s3_param(q, S3_P_ENCODING_TYPE);
@@ -183,16 +232,21 @@ struct err *s3__list_uploads(struct s3_req *q)
         struct s3_owner owner;
         /* A replicated bucket has local uploads only from before it was replicated, so a lost target or disk fails no listing. */
         bool replicated = flow_uploads_are_replicated(s, q->r->bucket);
-        TRY(unless_unavailable(add_own(&l), replicated));
-        if (q->passed_on)
+        TRY(s3_judge(q, s3_target_count(&q->t, S3_P_MAX_UPLOADS, UPLOADS_MAX, UPLOADS_MAX,
+                                        &h.max_keys, &q->fault)));
+        /* A node of an earlier release expects all uploads. */
+        l.page = q->passed_on && s3_param(q, S3_P_MAX_UPLOADS).p == NULL ? NULL : &h;
+        if (q->r->node->store != NULL)
+                TRY(unless_unavailable(add_scope(&l, UPLOADS_LOCAL), replicated));
+        if (q->passed_on) {
+                keep_page(&l);
                 return tell(q, &l);
-        TRY(add_replicated(&l));
-        TRY(s3_judge(q, s3_target_count(&q->t, S3_P_MAX_UPLOADS, UPLOADS_MAX, UPLOADS_MAX, &h.max_keys, &q->fault)));
+        }
+        TRY(add_scope(&l, UPLOADS_REPLICATED));
         for (unsigned i = 0; i < s->member_count; i++)
                 if (s->members[i].target[0] != '\0' && strcmp(s->members[i].id, s->member_id) != 0)
-                        TRY(unless_unavailable(add_from(&l, &s->members[i]), replicated));
-        if (l.n > 0)
-                qsort(l.list, l.n, sizeof(*l.list), by_key);
+                        TRY(unless_unavailable(add_from(&l, &h, &s->members[i]), replicated));
+        keep_page(&l);
         TRY(s3_rules_owner(q, &owner));
         write_page(q, &l, &h, &owner, &b);
         return s3_reply_xml(q, &b);

@@ -60,6 +60,7 @@ static json_t *wire_role(const char *name, const json_t *doc, const json_t *clus
                 json_object_set(role, "groups", json_object_get(doc, "groups"));
         if (json_object_get(doc, "policy") != NULL)
                 json_object_set(role, "policy", json_object_get(doc, "policy"));
+        json_object_set(role, "etl", json_object_get(doc, "etl"));
         return role;
 }
 

@@ -40,6 +40,8 @@ static struct err *read_entry(const struct xml_node *x, bool encoded, struct are
 {
         bool dir = str_eq(x->name, STR("CommonPrefixes"));
         struct backend_entry e = { .dir = dir, .etag = backend__unquote(xml_child_text(x, "ETag")) };
+        if (str_from_hex(e.etag, (unsigned char[16]){ 0 }, 16)) /* not that of a multipart upload */
+                e.cksum = e.etag;
         e.name = xml_child_text(x, dir ? "Prefix" : "Key");
         if (encoded)
                 TRY(str_percent_decode(a, e.name, true, &e.name));

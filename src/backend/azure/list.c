@@ -86,6 +86,7 @@ static struct err *read_entry(const struct xml_node *x, struct arena *a, struct 
                 if (props == NULL || !str_u64(xml_child_text(props, "Content-Length"), &e.size))
                         return err_new(ERR_MALFORMED, "an entry without a size");
                 e.version = e.etag = backend__unquote(xml_child_text(props, "Etag"));
+                e.cksum = cloud_hex(xml_child_text(props, "Content-MD5"), 16, a);
                 if (s3_when_http(xml_child_text(props, "Last-Modified"), &seconds))
                         e.mtime_ns = seconds * INT64_C(1000000000);
         }

@@ -50,6 +50,7 @@ static struct err *read_entry(const json_t *item, struct arena *a, struct backen
         struct str generation = json_str(json_object_get(item, "generation"));
         e.version = str_arena(a, generation.p != NULL ? generation : STR(""));
         e.etag = tag.n > 0 ? tag : e.version;
+        e.cksum = tag;
         *ret = e;
         return NULL;
 }

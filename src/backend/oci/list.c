@@ -49,6 +49,7 @@ static struct err *read_entry(const json_t *item, struct arena *a, struct backen
         e.size = (uint64_t)json_integer_value(size);
         (void)s3_when_iso(json_str(json_object_get(item, "timeModified")), &e.mtime_ns); /* 0 then */
         e.etag = str_arena(a, etag.p != NULL ? etag : STR(""));
+        e.cksum = cloud_hex(json_str(json_object_get(item, "md5")), 16, a);
         *ret = e;
         return NULL;
 }
@@ -65,9 +66,15 @@ static struct err *query_of(const struct backend_list *l, struct str start, stru
         struct str from = str_percent_encode(a, start.n > 0 ? start : after, false);
         if (from.p == NULL || prefix.p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *ret = str_printf(a, "fields=name%%2Csize%%2Cetag%%2CtimeModified&limit=%u%s%s" STR_FMT "%s" STR_FMT,
-                          MIN(l->max, PAGE_MAX), l->one_level ? "&delimiter=%2F" : "", prefix.n > 0 ? "&prefix=" : "",
-                          STR_ARG(prefix), from.n == 0 ? "" : start.n > 0 ? "&start=" : "&startAfter=", STR_ARG(from));
+        *ret = str_printf(a,
+                          "fields=name%%2Csize%%2Cetag%%2Cmd5%%2CtimeModified&limit=%u%s%s" STR_FMT
+                          "%s" STR_FMT,
+                          MIN(l->max, PAGE_MAX), l->one_level ? "&delimiter=%2F" : "",
+                          prefix.n > 0 ? "&prefix=" : "", STR_ARG(prefix),
+                          from.n == 0   ? ""
+                          : start.n > 0 ? "&start="
+                                        : "&startAfter=",
+                          STR_ARG(from));
         return ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 

@@ -1,4 +1,5 @@
 /* cli/backup/calls.c: see calls.h. */
+#include "base/json_large.h"
 #include "cli/backup/calls.h"
 
 #include <stdlib.h>
@@ -34,7 +35,7 @@ static enum orlop_code send(struct orlop *h, struct orlop_call *call, const json
         if (code)
                 return code;
         const char *body = orlop_reply_body(r, &n);
-        struct err *e = ret ? json_parse((struct str){ body, n }, SIZE_MAX, ret) : NULL;
+        struct err *e = ret ? json_parse_large((struct str){ body, n }, ret) : NULL;
         orlop_reply_free(r);
         if (e)
                 code = fail(ret_error, ORLOP_FAILED, "the server's response is not JSON");

@@ -5,6 +5,7 @@
 
 #include "cli/backup/keep.h"
 #include "cli/backup/pack.h"
+#include "cli/backup/state.h"
 #include "os/thread.h"
 
 struct checking {
@@ -192,7 +193,7 @@ static struct err *check_backup(struct checking *k, const char *id)
                                                                .to = (char *)(uintptr_t)b->uri.p }))
                                 return NULL; /* interrupted */
                 }
-        return NULL;
+        return state_check_size(m.state);
 }
 
 /* One pass over the wanted backups; *ret counts them. */
@@ -208,7 +209,7 @@ static int check_ids(struct checking *k, const struct ids *ids, const char *cons
                         continue;
                 ++*ret;
                 struct err *e = check_backup(k, ids->id[i]);
-                if (e && !is_damage(e))
+                if (e && !is_damage(e) && e->code != ERR_TOO_LARGE)
                         return fatal(k, e);
                 if (e && !k->naming) {
                         (void)cli__fail_err(e);

@@ -1,4 +1,5 @@
 /* cli/backup/manifest.c: see manifest.h. The text is one JSON document. */
+#include "base/json_large.h"
 #include "cli/backup/manifest.h"
 
 #include <stdlib.h>
@@ -180,7 +181,7 @@ struct err *manifest_parse(struct str text, struct manifest *ret)
         };
         struct manifest_row row = { .id = STR_NONE };
         AUTO_JSON json_t *doc = NULL;
-        TRY(json_parse(text, SIZE_MAX, &doc));
+        TRY(json_parse_large(text, &doc));
         TRY(json_decode(doc, fields, ARRAY_LEN(fields), false, "backup", &row));
         if (row.id.n == 0 || !str_copy(ret->id, sizeof(ret->id), row.id) || !row.buckets)
                 return err_new(ERR_MALFORMED, "a backup without its id or buckets");

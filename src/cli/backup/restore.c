@@ -5,8 +5,10 @@
 #include <stdlib.h>
 
 #include "cli/backup/calls.h"
+#include "cli/backup/state.h"
 
-#define LEVEL_MIN 8 /* the feature level of the previous release */
+#define LEVEL_LARGE_PAGES 10
+#define LEVEL_MIN 8 /* the lowest feature level at which nodes serve */
 
 /* ---- which backup ---- */
 
@@ -235,11 +237,41 @@ static size_t report_each(const json_t *names, const char *text)
         return json_array_size(names);
 }
 
+/* Sends `value` with the page of removals at the iterator. */
+static int send_state(struct restoring *r, json_t *value, json_t *removals, size_t max, void **at,
+                      json_t **ret)
+{
+        AUTO_JSON json_t *page = NULL;
+        struct orlop_error error;
+        struct err *e = state_next_removals(removals, max, at, &page);
+        if (!e && json_object_set(value, "removals", page) != 0)
+                e = err_static(ERR_NO_MEMORY);
+        if (e)
+                return cli__fail_err(e);
+        return call_state(r->cli->h, NULL, value, ret, &error)
+                       ? cli__fail(&error, "the configuration, users and keys")
+                       : CLI_OK;
+}
+
+/* Sends the remaining pages, and appends the accounts that they delete to `deleted`. */
+static int send_removals(struct restoring *r, json_t *removals, void *at, json_t *deleted)
+{
+        AUTO_JSON json_t *value = json_pack("{s:{}, s:b}", "documents", "dry_run", r->dry_run);
+        int code = CLI_OK;
+        while (!code && at != NULL) {
+                AUTO_JSON json_t *response = NULL;
+                code = cli__interrupted()
+                               ? CLI_INTERRUPTED
+                               : send_state(r, value, removals, r->page_size, &at, &response);
+                json_array_extend(deleted, json_object_get(response, "deleted"));
+        }
+        return code;
+}
+
 /* It runs before the objects without the users' quotas, which could refuse them, and then again. */
 static int restore_state(struct restoring *r, const struct manifest *m, bool last,
                          struct restore_result *ret)
 {
-        struct orlop_error error;
         AUTO_JSON json_t *answer = NULL, *documents = json_object();
         const char *key;
         json_t *doc;
@@ -254,12 +286,16 @@ static int restore_state(struct restoring *r, const struct manifest *m, bool las
                 "{s:O*, s:O, s:O*}", "config", last ? NULL : json_object_get(m->state, "config"),
                 "documents", documents, "dry_run", r->dry_run ? json_true() : NULL);
         json_object_set(value, "revive", r->revive);
-        json_object_set(value, "removals", json_object_get(m->state, "removals"));
-        if (json_object_get(m->state, "removals") == NULL)
+        json_t *removals = json_object_get(m->state, "removals");
+        if (removals == NULL)
                 json_object_set(value, "cluster", json_object_get(m->state, "cluster"));
         json_object_set(value, "names", json_object_get(m->state, "names"));
-        if (call_state(r->cli->h, NULL, value, &answer, &error))
-                return cli__fail(&error, "the configuration, users and keys");
+        void *at = json_object_iter(removals);
+        int code = send_state(r, value, removals, STATE_PAGE_SMALL, &at, &answer);
+        if (!code && !last)
+                code = send_removals(r, removals, at, json_object_get(answer, "deleted"));
+        if (code)
+                return code;
         ret->state_made = (r->dry_run ? 0 : ret->state_made) + cli__number(answer, "made");
         ret->state_kept =
                 cli__number(answer, "made") + cli__number(answer, "kept") - ret->state_made;
@@ -307,10 +343,12 @@ static void add_issuers(const struct manifest *m)
 }
 
 /* An older cluster would give the saved rights to whoever has their names there. */
-static int check_level(struct cli *c)
+static int check_level(struct cli *c, struct restoring *r)
 {
         AUTO_JSON json_t *status = NULL;
         int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
+        r->page_size = cli__number(status, "feature_level") >= LEVEL_LARGE_PAGES ? STATE_PAGE_LARGE
+                                                                                 : STATE_PAGE_SMALL;
         if (code || cli__number(status, "feature_level") >= LEVEL_MIN)
                 return code;
         return cli__fail_err(err_new(ERR_UNSUPPORTED,
@@ -323,7 +361,7 @@ static int restore_backup(struct cli *c, struct restoring *r, const struct manif
                           const struct pair *pairs, const struct restore_wanted *w,
                           struct restore_result *ret)
 {
-        int code = check_level(c);
+        int code = check_level(c, r);
         if (!code && w->state)
                 code = restore_state(r, m, false, ret);
         if (code)

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "cli/backup/calls.h"
+#include "cli/backup/state.h"
 
 #define UNIT_NAMES 4096u                /* a unit ends behind so many versions, */
 #define UNIT_BYTES ((uint64_t)64 << 20) /* behind so many bytes, */
@@ -367,6 +368,9 @@ static int save_state(struct run *r, const struct save_wanted *w, struct save_re
         if (call_state(r->s.cli->h, w->secrets ? "secrets=true" : "secrets=false", NULL,
                        &r->manifest.state, &error))
                 return save__fatal(&r->s, cli__fail(&error, "the configuration, users and keys"));
+        struct err *e = state_check_size(r->manifest.state);
+        if (e)
+                return save__fatal(&r->s, cli__fail_err(e));
         ret->keys_left =
                 (unsigned)json_integer_value(json_object_get(r->manifest.state, "left_out"));
         return CLI_OK;

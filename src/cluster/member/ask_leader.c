@@ -6,6 +6,7 @@
 #include "cluster/disk_losses.h"
 #include "cluster/document.h"
 #include "cluster/gateway.h"
+#include "cluster/member/doc_batch.h"
 #include "cluster/member/member.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
@@ -323,21 +324,30 @@ static struct err *handle_index(struct rpc_req *rq)
 
 /* ---- documents ---- */
 
-/* `old` null: unconditionally. A leader of an earlier release ignores the condition. */
-static struct err *relay_doc(struct cluster *c, const struct rpc_peer *leader, struct str key, const struct str *old, struct str body)
+static struct err *relay_change(struct cluster *c, const struct rpc_peer *leader,
+                                const char *method, const json_t *in)
 {
         int64_t deadline = clock_mono_ns() + RELAY_WAIT_NS;
-        AUTO_JSON json_t *in = json_pack("{s:s%, s:s%}", "key", key.p, key.n, "body", body.p ? body.p : "", body.n);
         AUTO_JSON json_t *out = NULL;
-        if (!in || (old && json_object_set_new(in, "old", old->p ? json_stringn(old->p, old->n) : json_null()) != 0))
-                return err_new(ERR_INVALID, "document \"" STR_FMT "\" is not text", STR_ARG(key));
-        const char *method = body.p ? "PUT" : "DELETE";
         struct err *e = rpc_call_json(c->many->client, leader, method, "/cluster/doc", in, deadline, &out);
         if (err_code(e) == ERR_IO || err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT || err_code(e) == ERR_CANCELLED)
                 return err_recode(e, ERR_UNAVAILABLE, "the primary did not respond: the change may or may not have taken effect");
         TRY(e);
         uint64_t index = (uint64_t)json_integer_value(json_object_get(out, "index"));
         return c->many->await != NULL ? c->many->await(c->many, index, deadline) : cluster__wait_index(c, index, deadline);
+}
+
+/* `old` null: unconditionally. A leader of an earlier release ignores the condition. */
+static struct err *relay_doc(struct cluster *c, const struct rpc_peer *leader, struct str key,
+                             const struct str *old, struct str body)
+{
+        AUTO_JSON json_t *in = json_pack("{s:s%, s:s%}", "key", key.p, key.n, "body",
+                                         body.p ? body.p : "", body.n);
+        if (!in ||
+            (old && json_object_set_new(in, "old",
+                                        old->p ? json_stringn(old->p, old->n) : json_null()) != 0))
+                return err_new(ERR_INVALID, "document \"" STR_FMT "\" is not text", STR_ARG(key));
+        return relay_change(c, leader, body.p ? "PUT" : "DELETE", in);
 }
 
 struct err *cluster_doc_put(struct cluster *c, struct str key, struct str body)
@@ -374,6 +384,13 @@ bool cluster_doc_retry(struct cluster *c, unsigned *tries, struct err **e)
         return *e == NULL;
 }
 
+static struct err *check_sender(const struct rpc_req *rq, struct str key)
+{
+        if (cluster_id_is_gateway(rq->peer_id) && str_starts(key, STR("leave/")))
+                return err_new(ERR_FORBIDDEN, "a gateway cannot change the cluster's membership");
+        return NULL;
+}
+
 static struct err *handle_doc(struct rpc_req *rq)
 {
         struct many *m = rq->ctx;
@@ -384,9 +401,55 @@ static struct err *handle_doc(struct rpc_req *rq)
         TRY(rpc_read_json(rq, &j));
         const json_t *old = json_object_get(j, "old");
         struct str key = json_str(json_object_get(j, "key")), body = removes ? STR_NONE : json_str(json_object_get(j, "body"));
-        if (cluster_id_is_gateway(rq->peer_id) && str_starts(key, STR("leave/")))
-                return err_new(ERR_FORBIDDEN, "a gateway cannot change the cluster's membership");
+        TRY(check_sender(rq, key));
         TRY(old ? cluster_doc_replace(m->c, key, json_is_string(old) ? json_str(old) : STR_NONE, body) : cluster__doc_put(m->c, key, body));
+        return rpc_reply_json(rq, json_pack("{s:I}", "index", (json_int_t)cluster__fed_index(m)));
+}
+
+static struct err *unless_exists(struct err *e)
+{
+        return e == err_static(ERR_CONFLICT) ? NULL : e;
+}
+
+static struct err *add_batch(struct cluster *c, json_t *texts)
+{
+        AUTO_CHANGE struct change ch = { .c = NULL };
+        const char *key;
+        json_t *text;
+        TRY(cluster__change_begin(c, &ch));
+        json_object_foreach (texts, key, text)
+                TRY(unless_exists(
+                        cluster__doc_swap_in(&ch.next, str_of(key), STR_NONE, json_str(text))));
+        return cluster__change_commit(&ch);
+}
+
+struct err *cluster__doc_batch_add(struct cluster *c, json_t *texts)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        struct rpc_peer p;
+        const char *key;
+        json_t *text;
+        if (!c->many || cluster__many_leads(c->many) || !cluster__leader_peer(c, &p))
+                return add_batch(c, texts);
+        if (s->feature_level >= FEATURE_LEVEL_10)
+                return relay_change(c, &p, "POST", texts);
+        json_object_foreach (texts, key, text)
+                TRY(unless_exists(cluster_doc_swap(c, str_of(key), STR_NONE, json_str(text))));
+        return NULL;
+}
+
+static struct err *handle_doc_batch(struct rpc_req *rq)
+{
+        struct many *m = rq->ctx;
+        AUTO_JSON json_t *texts = NULL;
+        const char *key;
+        json_t *text;
+        if (!cluster__many_leads(m))
+                return cluster__not_leader(m, rq);
+        TRY(rpc_read_json(rq, &texts));
+        json_object_foreach (texts, key, text)
+                TRY(check_sender(rq, str_of(key)));
+        TRY(add_batch(m->c, texts));
         return rpc_reply_json(rq, json_pack("{s:I}", "index", (json_int_t)cluster__fed_index(m)));
 }
 
@@ -426,13 +489,26 @@ static struct err *handle_seen(struct rpc_req *rq)
 
 const struct rpc_route cluster__relay_routes[] = {
         { .method = "POST", .path = "/cluster/clean", .cls = POOL_CONTROL, .handle = handle_clean },
-        { .method = "POST", .path = "/cluster/new-epoch", .cls = POOL_CONTROL, .handle = handle_new_epoch },
-        { .method = "POST", .path = "/cluster/unreachable", .cls = POOL_CONTROL, .handle = handle_unreachable },
-        { .method = "POST", .path = "/cluster/disk-lost", .cls = POOL_CONTROL, .handle = handle_disk_lost },
+        { .method = "POST",
+          .path = "/cluster/new-epoch",
+          .cls = POOL_CONTROL,
+          .handle = handle_new_epoch },
+        { .method = "POST",
+          .path = "/cluster/unreachable",
+          .cls = POOL_CONTROL,
+          .handle = handle_unreachable },
+        { .method = "POST",
+          .path = "/cluster/disk-lost",
+          .cls = POOL_CONTROL,
+          .handle = handle_disk_lost },
         { .method = "POST", .path = "/cluster/size", .cls = POOL_CONTROL, .handle = handle_size },
         { .method = "GET", .path = "/cluster/index", .cls = POOL_CONTROL, .handle = handle_index },
         { .method = "PUT", .path = "/cluster/doc", .cls = POOL_CONTROL, .handle = handle_doc },
         { .method = "DELETE", .path = "/cluster/doc", .cls = POOL_CONTROL, .handle = handle_doc },
+        { .method = "POST",
+          .path = "/cluster/doc",
+          .cls = POOL_CONTROL,
+          .handle = handle_doc_batch },
         { .method = "GET", .path = "/cluster/seen", .cls = POOL_PEER, .handle = handle_seen },
         { .method = NULL },
 };

@@ -290,7 +290,10 @@ bool cluster__said_before(const struct member *have, const struct member *self)
         return have->m.incarnation == self->m.incarnation && have->voter_id == self->voter_id &&
                have->m.port == self->m.port && (self->crash == 0 || self->crash == have->crash) &&
                have->m.voter == self->m.voter && have->feature_level == self->feature_level &&
-               strcmp(have->m.host, self->m.host) == 0 && strcmp(have->m.label, self->m.label) == 0 && memcmp(have->addr, self->addr, sizeof(self->addr)) == 0;
+               strcmp(have->more_urls, self->more_urls) == 0 &&
+               strcmp(have->m.host, self->m.host) == 0 &&
+               strcmp(have->m.label, self->m.label) == 0 &&
+               memcmp(have->addr, self->addr, sizeof(self->addr)) == 0;
 }
 
 /* What a member says of itself, if the state has it otherwise: to be written down by the duties. */

@@ -8,6 +8,7 @@
 #include "cluster/member/member.h"
 
 #define GATEWAY_TOKEN_ID_CHARS 12u
+#define GATEWAY_SEEN_NS (5 * NS_PER_SEC) /* a running gateway polls ten times within this */
 
 /* Derives the key for a gateway's join from a token's key. Its proofs count for nothing in other calls. */
 static inline void cluster__gateway_key(const unsigned char token_key[static TOKEN_KEY_BYTES],
@@ -25,6 +26,7 @@ struct gateway {
         struct rpc_peer addresses[TOKEN_ADDRESSES]; /* of the token */
         unsigned address_count;
         _Atomic unsigned rules;
+        _Atomic bool lacks_s3_keys;
         _Atomic bool needs_certificate; /* the cluster has a new CA */
         int64_t joined_ns;              /* the task's: its last attempt to join */
 
@@ -55,6 +57,13 @@ MUST_CHECK struct err *cluster__gateway_certify(struct gateway *g);
 MUST_CHECK struct err *cluster__gateway_follow_authority(struct gateway *g);
 /* Whether two thirds of the certificate's life are over. */
 bool cluster__gateway_certificate_is_old(struct gateway *g);
+
+/* gateway_level.c: remembers a poll if it comes from an earlier release. It does not block. */
+void cluster__gateway_note_level(struct many *m, const struct rpc_req *poll);
+/* CONFLICT names such a gateway. All members must be up, and support feature level 10. */
+MUST_CHECK struct err *cluster__gateways_check_level(struct cluster *c);
+/* The call of that check. */
+extern const struct rpc_route cluster__gateway_level_routes[];
 
 /* gateway_poll.c: makes `c`, which is new, a gateway. */
 MUST_CHECK struct err *cluster__gateway_open(struct cluster *c, const struct gateway_opts *o);

@@ -18,7 +18,6 @@
 #define DOC_PREFIX "join/" TOKEN_OF_GATEWAYS
 #define DOC_KEY_SIZE (sizeof(DOC_PREFIX) + GATEWAY_TOKEN_ID_CHARS)
 #define EXPIRES "\"expires\":\""
-#define SEEN_NS (5 * NS_PER_SEC)
 
 static struct str doc_key(struct str token_id, char memory[static DOC_KEY_SIZE])
 {
@@ -226,6 +225,8 @@ static struct err *handle_join(struct rpc_req *rq)
                 return cluster__not_leader(m, rq);
         TRY(find_key(m, s, token_id, key));
         TRY(cluster__find_question(rq, key, &question, &request, &nonce));
+        if (http_req_is_abandoned(rq->http)) /* signing would only delay those that still wait */
+                return err_static(ERR_CANCELLED);
         TRY(certify(m, token_id, request, response));
         cluster__date_tell(response);
         return cluster__find_answer(rq, key, nonce, json_incref(response));
@@ -248,6 +249,7 @@ static json_t *describe(struct many *m, const char *caller)
                           "rules", (int)m->gateway_terms.rules, "caller", caller, "token_key",
                           (json_int_t)keys.token[0], "old_token_key", (json_int_t)keys.token[1],
                           "master_key", (json_int_t)keys.master[0]);
+        json_object_set_new(j, "s3_keys", json_integer((json_int_t)keys.s3));
         cluster__date_tell(j);
         return j;
 }
@@ -258,6 +260,7 @@ static enum http_next poll_on_loop(struct rpc_req *rq, struct err **ret_err)
         struct many *m = rq->ctx;
         _Atomic int64_t *seen = &m->gateways_seen_ns[hash_xxh3(rq->peer_id, strlen(rq->peer_id)) %
                                                      ARRAY_LEN(m->gateways_seen_ns)];
+        cluster__gateway_note_level(m, rq);
         *ret_err = check_lease(m->c);
         if (*ret_err != NULL)
                 return HTTP_ANSWERED;
@@ -268,7 +271,7 @@ static enum http_next poll_on_loop(struct rpc_req *rq, struct err **ret_err)
 
 unsigned cluster_gateways_seen(struct cluster *c)
 {
-        int64_t since = MAX(clock_mono_ns() - SEEN_NS, (int64_t)0);
+        int64_t since = MAX(clock_mono_ns() - GATEWAY_SEEN_NS, (int64_t)0);
         unsigned count = 0;
         for (size_t i = 0; c->many != NULL && i < ARRAY_LEN(c->many->gateways_seen_ns); i++)
                 count += atomic_load_explicit(&c->many->gateways_seen_ns[i], memory_order_relaxed) >
@@ -294,5 +297,6 @@ struct err *cluster_gateway_routes(struct cluster *c, const struct gateway_terms
         struct many *m = c->many;
         m->gateway_terms = *own;
         rpc_server_set_guests(m->rpc, admit, m);
+        TRY(rpc_server_add(m->rpc, cluster__gateway_level_routes, m));
         return rpc_server_add(m->rpc, routes, m);
 }

@@ -159,6 +159,9 @@ static struct err *check_keys(struct gateway *g, const json_t *told)
         struct gateway_keys own;
         uint64_t token = number_of(told, "token_key"), master = number_of(told, "master_key");
         g->opts.own.keys(g->opts.own.arg, &own);
+        bool lacks = number_of(told, "s3_keys") != 0 && number_of(told, "s3_keys") != own.s3;
+        if (!atomic_exchange(&g->lacks_s3_keys, lacks) && lacks) /* the keys of users still work */
+                log_warn(GATEWAY_LACKS_S3_KEYS);
         if (token != 0 && !has_key(own.token, ARRAY_LEN(own.token), token) &&
             !has_key(own.token, ARRAY_LEN(own.token), number_of(told, "old_token_key")))
                 return err_new(ERR_FORBIDDEN, "the cluster's nodes have another --token-key: copy "
@@ -188,8 +191,9 @@ static struct err *poll_member(struct gateway *g, const struct rpc_peer *peer)
         AUTO_JSON json_t *j = NULL;
         struct many *m = g->many;
         int64_t sent_ns = clock_mono_ns();
-        TRY(rpc_call_json(m->beat_client, peer, "GET", "/cluster/gateway/poll", NULL,
-                          sent_ns + patience_of(g), &j));
+        char target[48];
+        snprintf(target, sizeof(target), "/cluster/gateway/poll?level=%u", (unsigned)FEATURE_LEVEL);
+        TRY(rpc_call_json(m->beat_client, peer, "GET", target, NULL, sent_ns + patience_of(g), &j));
         g->round_trip_ns = clock_mono_ns() - sent_ns;
         uint64_t generation = number_of(j, "generation"), index = number_of(j, "index");
         if (index == 0 || generation < g->generation)
@@ -297,6 +301,16 @@ unsigned cluster_gateway_rules(struct cluster *c)
         return atomic_load_explicit(&c->many->gateway->rules, memory_order_relaxed);
 }
 
+bool cluster_gateway_lacks_s3_keys(struct cluster *c)
+{
+        return atomic_load(&c->many->gateway->lacks_s3_keys);
+}
+
+struct str cluster_gateway_label(struct cluster *c)
+{
+        return c->many->gateway->opts.label;
+}
+
 void cluster_gateway_address(struct cluster *c, char ret[static GATEWAY_ADDRESS_SIZE])
 {
         struct gateway *g = c->many->gateway;
@@ -359,6 +373,10 @@ struct err *cluster_gateway_join(struct cluster *c)
         TRY(cluster__gateway_certify(g));
         TRY(open_clients(c->many));
         struct err *e = poll_once(g);
+        for (unsigned i = 0; i < QUICK_FAILURES && err_code(e) == ERR_TIMEOUT; i++) {
+                err_free(e); /* a new certificate would cost the busy node far more */
+                e = poll_once(g);
+        }
         if (e == NULL)
                 log_info("joined cluster %s as gateway %s", c->id.uuid, c->id.member);
         if (e == NULL || e->code == ERR_FORBIDDEN || e->code == ERR_FORMAT ||

@@ -17,6 +17,9 @@
 #define PAUSE_NS (50 * NS_PER_MS)
 #define OWN_PAUSE_NS (250 * NS_PER_MS)
 #define STEP_WAIT_NS NS_PER_SEC
+/* If all nodes stop, no epoch opens any more. A batch that waited for each of its objects in turn
+ * would then force the shutdown, which comes after 30 seconds. */
+#define LAST_WAIT_NS (20 * NS_PER_SEC)
 #define CALL_NS (LEASE_GRACE_NS + 2 * STEP_WAIT_NS)
 
 /* ---- at the primary ---- */
@@ -133,6 +136,7 @@ bool cluster_hand_over_keys(struct cluster *c)
         if (c->many == NULL)
                 return false;
         atomic_store(&c->many->stopping, true);
+        atomic_store(&c->waits_end_ns, clock_mono_ns() + LAST_WAIT_NS);
         if (!has_keys_to_hand_over(c))
                 return false;
         struct err *e = request(c->many);

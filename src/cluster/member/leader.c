@@ -172,6 +172,7 @@ static bool describe(const struct state *s, struct member *x, const struct membe
         x->feature_level = self->feature_level;
         memcpy(x->m.host, self->m.host, sizeof(x->m.host));
         memcpy(x->addr, self->addr, sizeof(x->addr));
+        memcpy(x->more_urls, self->more_urls, sizeof(x->more_urls));
         if (moved)
                 memcpy(x->m.label, self->m.label, sizeof(x->m.label));
         return moved || returns;

@@ -118,6 +118,8 @@ void cluster__many_self(const struct many *m, struct member *ret)
         LOCK_SCOPE(&m->c->pin);
         if (m->c->state.in_force && config_bool_at(m->c->state.in_force->c, CONFIG_O_PROXY_NON_ELECTABLE))
                 ret->m.voter = false;
+        if (m->c->state.feature_level >= FEATURE_LEVEL_10)
+                memcpy(ret->more_urls, m->more_urls, sizeof(ret->more_urls));
         ret->m.incarnation = atomic_load(&m->c->incarnation);
         ret->crash = atomic_load(&m->crash);
         memcpy(ret->m.label, m->label, sizeof(ret->m.label));
@@ -483,6 +485,7 @@ struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, 
                 str_copy(m->addr[i].port, sizeof(m->addr[i].port), str_of(o->addr[i].port));
                 str_copy(m->addr[i].url, sizeof(m->addr[i].url), str_of(o->addr[i].url));
         }
+        str_copy(m->more_urls, sizeof(m->more_urls), str_of(o->more_urls));
         bool v6 = strchr(o->cluster_host, ':') != NULL;
         snprintf(m->address, sizeof(m->address), "%s%s%s:%u", v6 ? "[" : "", o->cluster_host, v6 ? "]" : "", m->port);
         if (!str_copy(m->host, sizeof(m->host), str_of(o->cluster_host)) || !m->port ||

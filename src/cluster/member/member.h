@@ -58,6 +58,7 @@ struct many {
         struct str join_secret; /* lets in who has it; none: tokens alone do */
         char label[CLUSTER_LABEL_MAX + 1];
         struct cluster_addr addr[CLUSTER_NETS];
+        char more_urls[CLUSTER_MORE_URLS_SIZE];
         struct err *(*credentials)(void *arg, const char *cert, const char *key, const char *ca);
         void *credentials_arg;
         struct credentials cred;
@@ -176,6 +177,9 @@ struct many {
         /* gateway_admit.c */
         struct gateway_terms gateway_terms;
         _Atomic int64_t gateways_seen_ns[4096]; /* the last poll, by a hash of the gateway's ID */
+        /* gateway_level.c, guarded by c->pin: the last poll of an earlier release */
+        int64_t old_gateway_seen_ns;
+        char old_gateway[GATEWAY_ADDRESS_SIZE];
 
         /* Both are null in a member. A gateway uses only the credentials, the clients, the clock and the task local_state. */
         struct gateway *gateway;

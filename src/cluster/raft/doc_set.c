@@ -174,6 +174,7 @@ static void take_out(struct doc_set *s, size_t at)
         block_unref(b);
 }
 
+/* A block with a new key stays in its step, for insert_new(). */
 static void put_step(struct doc_set *s, struct step *v, struct doc_result *r)
 {
         bool found;
@@ -189,15 +190,36 @@ static void put_step(struct doc_set *s, struct step *v, struct doc_result *r)
                 s->changed[r->n++] = (struct doc){ v->doc.key, STR_NONE, r->index };
                 return;
         }
-        if (!found) {
-                memmove(s->blocks + at + 1, s->blocks + at, (s->n - at) * sizeof(*s->blocks));
-                s->n++;
-        }
-        s->blocks[at] = v->block;
         s->bytes += v->block->size;
         s->hash += v->block->hash;
         s->changed[r->n++] = v->block->doc;
-        v->block = NULL;
+        if (found) {
+                s->blocks[at] = v->block;
+                v->block = NULL;
+        }
+}
+
+/* Merges from the end, so that a command moves each block of the set at most once. */
+static void insert_new(struct doc_set *s, struct step *v, size_t n)
+{
+        size_t left = 0;
+
+        for (size_t i = 0; i < n; i++)
+                left += v[i].block != NULL;
+        size_t total = s->n + left;
+        ASSERT(total <= s->cap);
+        for (size_t i = n; i-- > 0;) {
+                if (!v[i].block)
+                        continue;
+                bool found;
+                size_t at = place_of(s, v[i].doc.key, &found);
+                ASSERT(!found);
+                memmove(s->blocks + at + left, s->blocks + at, (s->n - at) * sizeof(*s->blocks));
+                s->blocks[at + --left] = v[i].block;
+                v[i].block = NULL;
+                s->n = at; /* the blocks that have not moved */
+        }
+        s->n = total;
 }
 
 /* The documents of a command, sorted, each with the block that it would become. */
@@ -243,6 +265,8 @@ struct err *doc_set_apply(struct doc_set *s, uint64_t index, struct str command,
         r.status = check(s, v, c.n, c.large ? DOC_TOTAL_LARGE : DOC_TOTAL_MAX);
         for (unsigned i = 0; i < c.n && r.status == DOC_DONE; i++)
                 put_step(s, &v[i], &r);
+        if (r.status == DOC_DONE)
+                insert_new(s, v, c.n);
         steps_free(v, c.n);
         if (c.client)
                 client_note(s, (struct doc_client){ c.client, c.sequence, index, r.status });

@@ -89,8 +89,10 @@ static bool seen_equal(const struct member *a, const struct member *b)
         return strcmp(a->m.proxy, b->m.proxy) == 0 && strcmp(a->m.target, b->m.target) == 0 &&
                strcmp(a->m.host, b->m.host) == 0 && a->m.port == b->m.port && a->m.up == b->m.up &&
                member_is_stopping(&a->m) == member_is_stopping(&b->m) &&
-               a->m.voter == b->m.voter && a->m.weight == b->m.weight && a->m.proxy_flags == b->m.proxy_flags &&
-               a->m.target_flags == b->m.target_flags && memcmp(a->addr, b->addr, sizeof(a->addr)) == 0;
+               strcmp(a->more_urls, b->more_urls) == 0 && a->m.voter == b->m.voter &&
+               a->m.weight == b->m.weight && a->m.proxy_flags == b->m.proxy_flags &&
+               a->m.target_flags == b->m.target_flags &&
+               memcmp(a->addr, b->addr, sizeof(a->addr)) == 0;
 }
 
 /* Whether clients would see another map. */

@@ -70,6 +70,7 @@ struct cluster {
         struct gate gate;
         _Atomic int64_t last_time_ns; /* largest that cluster_time_ns has told */
         _Atomic bool ending;          /* what is waited for may never come */
+        _Atomic int64_t waits_end_ns; /* 0, or when a stopping node gives up waiting for a state */
 
         /* Null in a cluster of one. */
         struct many *many;

@@ -13,12 +13,12 @@
 
 /* ---- conversions ---- */
 
-bool cluster__runs_one_release(const struct cluster *c, const struct state *s)
+bool cluster__all_write_layouts(const struct cluster *c, const struct state *s)
 {
         for (const struct member *m = s->members; m < s->members + s->member_count; m++) {
                 uint64_t level =
                         strcmp(m->m.id, c->id.member) == 0 ? c->feature_level : m->feature_level;
-                if (MAX(level, s->feature_level) < FEATURE_LEVEL)
+                if (MAX(level, s->feature_level) < FEATURE_LEVEL_9)
                         return false;
         }
         return true;

@@ -221,6 +221,9 @@ static struct err *wait_for(struct cluster *c, bool (*here)(struct cluster *c, c
                             uint64_t n, int64_t deadline_mono_ns, const char *what)
 {
         ASSERT_MAY_BLOCK();
+        int64_t end_ns = atomic_load(&c->waits_end_ns);
+        if (end_ns != 0)
+                deadline_mono_ns = MIN(deadline_mono_ns, end_ns);
         for (;;) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
                 if (here(c, s, n))

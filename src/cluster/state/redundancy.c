@@ -64,16 +64,48 @@ static void follow_ec(const struct state *s, struct bucket *b, const struct buck
 
 /* ---- changes ---- */
 
-struct err *cluster__redundancy_of_new(const struct state *s, struct bucket *b)
+static struct str default_slices(const struct config *c)
+{
+        return str_of(config_str_at(c, CONFIG_O_REDUNDANCY_ERASURE_CODING));
+}
+
+static struct err *apply_default(const struct state *s, struct bucket *b)
 {
         unsigned copies = (unsigned)config_int(s->in_force->c, "redundancy.copies");
+        bool ordinary = b->bck.provider == PROVIDER_AIS && !bck_is_system(&b->bck) &&
+                        b->props.backend_bck.name[0] == '\0';
+        if (ordinary && bucket_slices_parse(default_slices(s->in_force->c), &b->props))
+                TRY_WRAP(check_width(s, b), "the cluster's default, redundancy.erasure_coding");
+        else if (copies > 1)
+                b->props.redundancy = copies;
+        return NULL;
+}
+
+struct err *cluster__redundancy_of_new(const struct state *s, struct bucket *b)
+{
         /* A hub's cache can be a site's only copy. Other caches get one copy unless they ask for more. */
         bool has_default = !bck_is_remote(&b->bck) || b->bck.provider == PROVIDER_HF;
         if (b->props.ec.enabled)
                 cluster__redundancy_from_ec(b);
-        else if (b->props.redundancy == 0 && copies > 1 && has_default)
-                b->props.redundancy = copies;
-        return bck_is_system(&b->bck) ? NULL : check_width(s, b); /* the bucket of uploads follows one that exists */
+        else if (b->props.redundancy == 0 && has_default)
+                TRY(apply_default(s, b));
+        return bck_is_system(&b->bck)
+                       ? NULL
+                       : check_width(s, b); /* the bucket of uploads follows one that exists */
+}
+
+struct err *cluster__redundancy_check_config(const struct state *s, const struct config *before,
+                                             const struct config *after)
+{
+        struct bucket b = { .bid = 0 };
+        if (str_eq(default_slices(before), default_slices(after)) ||
+            !bucket_slices_parse(default_slices(after), &b.props))
+                return NULL;
+        if (s->feature_level <
+            FEATURE_LEVEL_10) /* a primary of the previous release would ignore it */
+                return err_new(ERR_NOT_IMPLEMENTED, "redundancy.erasure_coding requires a finished "
+                                                    "upgrade: run `orlop cluster upgrade finish`");
+        return check_width(s, &b);
 }
 
 struct err *cluster__redundancy_begin_epoch(struct state *s)

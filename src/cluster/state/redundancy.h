@@ -7,6 +7,10 @@
 
 /* Checks the redundancy of a new bucket, or gives it the cluster's default. */
 MUST_CHECK struct err *cluster__redundancy_of_new(const struct state *s, struct bucket *b);
+/* Refuses a change of redundancy.erasure_coding that the cluster could not apply. */
+MUST_CHECK struct err *cluster__redundancy_check_config(const struct state *s,
+                                                        const struct config *before,
+                                                        const struct config *after);
 /* Gives a bucket with ec.enabled the redundancy that implements it (docs/design/erasure-coding.md). */
 void cluster__redundancy_from_ec(struct bucket *b);
 /* Whether some of the bucket's objects may not be on the holders that they have today. */

@@ -68,6 +68,7 @@ static void node_fill(struct cluster_node *n, const struct member *m, bool targe
         n->digest = placement_digest(str_of(n->id));
         n->weight = target ? m->m.weight : 0;
         memcpy(n->addr, m->addr, sizeof(n->addr));
+        memcpy(n->more_urls, m->more_urls, sizeof(n->more_urls));
         for (unsigned i = CLUSTER_NET_DATA; m->m.port && i < CLUSTER_NETS; i++) {
                 bool v6 = strchr(m->m.host, ':') != NULL;
                 str_copy(n->addr[i].host, sizeof(n->addr[i].host), str_of(m->m.host));

@@ -8,7 +8,7 @@
 #include "cluster/state/docs.h"
 
 /* What this program can do with the state: raised with each kind of document that an older one would not understand. */
-#define FEATURE_LEVEL FEATURE_LEVEL_9
+#define FEATURE_LEVEL FEATURE_LEVEL_10
 
 /* A configuration that several snapshots share. */
 struct shared_config {
@@ -31,6 +31,7 @@ struct identity {
 struct member {
         struct cluster_member m;
         struct cluster_addr addr[CLUSTER_NETS];
+        char more_urls[CLUSTER_MORE_URLS_SIZE];
         uint64_t voter_id, since, feature_level; /* since: epoch with which it came (back) */
         uint64_t crash; /* identifies its last start after a crash (member/crash.h), or 0 */
         uint64_t size;  /* of the working disks for which m.weight stands; 0: unknown */

@@ -99,6 +99,8 @@ struct err *cluster__encode_member(const struct member *m, struct buf *b)
                 jw_bool(&w, "handed_over", true);
         if (m->size)
                 jw_u64s(&w, "size", m->size);
+        if (m->more_urls[0])
+                jw_cstr(&w, "more_urls", m->more_urls);
         if (m->m.label[0])
                 jw_cstr(&w, "label", m->m.label);
         for (unsigned i = 0; i < CLUSTER_NETS; i++) {
@@ -308,7 +310,7 @@ static struct err *decode_addr(const json_t *j, struct cluster_addr *ret)
 }
 
 struct member_doc {
-        struct str proxy, target, host, label;
+        struct str proxy, target, host, label, more_urls;
         int64_t port, proxy_flags, target_flags, joined, down;
         bool up, electable, handed_over;
         uint64_t incarnation, voter, since, feature_level, crash, weight, fitted, size;
@@ -346,6 +348,7 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
                 JSON_FIELD(struct member_doc, "fitted", JSON_F_U64S, fitted),
                 JSON_FIELD(struct member_doc, "size", JSON_F_U64S, size),
                 JSON_FIELD(struct member_doc, "label", JSON_F_STR, label),
+                JSON_FIELD(struct member_doc, "more_urls", JSON_F_STR, more_urls),
                 JSON_FIELD(struct member_doc, "public", JSON_F_OBJECT, addr[CLUSTER_NET_PUBLIC]),
                 JSON_FIELD(struct member_doc, "data", JSON_F_OBJECT, addr[CLUSTER_NET_DATA]),
                 JSON_FIELD(struct member_doc, "control", JSON_F_OBJECT, addr[CLUSTER_NET_CONTROL]),
@@ -364,6 +367,8 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
                 return err_new(ERR_MALFORMED, "its host name is too long");
         if (d.label.n && (!cluster_label_check(d.label) || !str_copy(m.m.label, sizeof(m.m.label), d.label)))
                 return err_new(ERR_MALFORMED, "its label");
+        if (d.more_urls.n && !str_copy(m.more_urls, sizeof(m.more_urls), d.more_urls))
+                return err_new(ERR_MALFORMED, "its addresses are too long");
         m.m.port = (uint16_t)d.port;
         m.m.up = d.up;
         m.m.handed_over = d.handed_over;

@@ -1,6 +1,7 @@
 /* cluster/state/unused.c: who lies in a directory, before it starts; and whether it was ever given anything to keep. */
 #include <unistd.h>
 
+#include "cluster/offline.h"
 #include "cluster/state/files.h"
 #include "os/file.h"
 
@@ -51,4 +52,29 @@ bool cluster_is_unused(const char *state_dir, char ret_uuid[static CLUSTER_UUID_
         bool unused = false;
         err_free(look(state_dir, ret_uuid, &unused)); /* what is wrong there is told by the start */
         return unused;
+}
+
+bool cluster_offline_host(const char *state_dir, char ret[static 256])
+{
+        AUTO_FD int dir = -1;
+        AUTO_JSON json_t *j = NULL;
+        AUTO_BUF struct buf key = BUF_INIT;
+        struct identity id;
+        struct docs docs = { .n = 0 };
+        struct state old = { .next_bid = 0 };
+        enum state_engine engine;
+        uint64_t index;
+        bool is_old = false;
+        AUTO_ERR struct err *e = open_identity(state_dir, &dir, &id);
+        if (e)
+                return false;
+        buf_printf(&key, "member/%s", id.member);
+        e = cluster__state_read(dir, &id, &docs, &index, &engine, &old, &is_old);
+        const struct doc_ref *doc = e ? NULL : cluster__docs_get(&docs, buf_str(&key));
+        if (doc)
+                e = json_parse(doc->body, SIZE_MAX, &j);
+        cluster__docs_fini(&docs);
+        cluster__state_fini(&old);
+        struct str host = json_str(json_object_get(j, "host"));
+        return host.n > 0 && str_copy(ret, 256, host);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cluster/document.h"
+#include "cluster/many_docs.h"
 #include "flow/accounts/holders.h"
 #include "flow/accounts/mark.h"
 #include "flow/crypt/data_key.h"
@@ -164,24 +165,42 @@ static struct err *encrypt_secret(struct node *n, const char *access_key, json_t
         return replace_member(doc, "secret", "sealed", buf_str(&wrapped));
 }
 
-static struct err *collect(void *into, struct str key, struct str body)
+struct collecting {
+        account_filter_fn *omits; /* may be null */
+        void *arg;
+        json_t *into;
+};
+
+static struct err *collect(void *collecting, struct str key, struct str body)
 {
+        const struct collecting *c = collecting;
         json_t *doc;
+        if (c->omits != NULL && c->omits(c->arg, key, body))
+                return NULL;
         TRY(json_parse(body, SIZE_MAX, &doc));
-        return json_object_setn_new_nocheck(into, key.p, key.n, doc) == 0
+        return json_object_setn_new_nocheck(c->into, key.p, key.n, doc) == 0
                        ? NULL
                        : err_static(ERR_NO_MEMORY);
 }
 
 struct err *flow_accounts_get(struct node *n, enum accounts_form form, json_t *into)
 {
+        return flow_accounts_get_except(n, form, NULL, NULL, into);
+}
+
+struct err *flow_accounts_get_except(struct node *n, enum accounts_form form,
+                                     account_filter_fn *omits, void *arg, json_t *into)
+{
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         for (const struct kind *k = kinds; k < kinds + ARRAY_LEN(kinds); k++) {
                 AUTO_JSON json_t *docs = json_object();
                 const char *key;
                 json_t *doc;
+                if (form == ACCOUNTS_ACCESS && !flow_account_gives_access(k->prefix))
+                        continue;
                 if (form == ACCOUNTS_STORED || k->is != NAMED_KEY)
-                        TRY(cluster_doc_each(n->cluster, str_of(k->prefix), collect, docs));
+                        TRY(cluster_doc_each(n->cluster, str_of(k->prefix), collect,
+                                             &(struct collecting){ omits, arg, docs }));
                 json_object_foreach (docs, key, doc) {
                         rename_cluster(doc, s->uuid, HERE);
                         if (form == ACCOUNTS_PLAIN && k->is == ACCESS_KEY &&
@@ -224,9 +243,36 @@ struct err *flow_account_check(struct node *n, enum accounts_form form, const ch
                                    flow_account_text(key, text));
 }
 
-struct err *flow_account_put(struct node *n, const char *key, const json_t *doc)
+/* Turns another cluster's document into the form that this cluster stores. */
+static struct err *adopt(struct node *n, const char *key, json_t *doc)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct kind *k = kind_of(key);
+        ASSERT(k != NULL);
+        rename_cluster(doc, HERE, s->uuid);
+        bool encrypts = k->is == ACCESS_KEY && flow_master_keys_exist(n->master_keys) &&
+                        json_object_get(doc, "secret") != NULL;
+        return encrypts ? encrypt_secret(n, key + strlen(k->prefix), doc) : NULL;
+}
+
+struct err *flow_accounts_add(struct node *n, json_t *docs)
+{
+        AUTO_JSON json_t *texts = json_object();
+        const char *key;
+        json_t *doc;
+        json_object_foreach (docs, key, doc) {
+                AUTO_JSON json_t *own = json_deep_copy(doc);
+                ASSERT(!flow_is_issuer(key));
+                TRY(adopt(n, key, own));
+                AUTO_FREE char *text = json_dumps(own, JSON_COMPACT);
+                if (json_object_set_new(texts, key, json_string(text)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return cluster_docs_add(n->cluster, texts);
+}
+
+struct err *flow_account_put(struct node *n, const char *key, const json_t *doc)
+{
         AUTO_JSON json_t *own = json_deep_copy(doc);
         const struct kind *k = kind_of(key);
         ASSERT(k != NULL);
@@ -236,7 +282,7 @@ struct err *flow_account_put(struct node *n, const char *key, const json_t *doc)
                 return strcmp(k->prefix, "user/") == 0
                                ? NULL
                                : cluster_doc_put(n->cluster, str_of(key), STR_NONE);
-        rename_cluster(own, HERE, s->uuid);
+        TRY(adopt(n, key, own));
         if (flow_account_is_person(key)) {
                 unsigned tries = 0;
                 struct err *e;
@@ -245,9 +291,6 @@ struct err *flow_account_put(struct node *n, const char *key, const json_t *doc)
                 while (cluster_doc_retry(n->cluster, &tries, &e));
                 return e;
         }
-        if (k->is == ACCESS_KEY && flow_master_keys_exist(n->master_keys) &&
-            json_object_get(own, "secret") != NULL)
-                TRY(encrypt_secret(n, key + strlen(k->prefix), own));
         AUTO_FREE char *text = json_dumps(own, JSON_COMPACT);
         return text != NULL ? cluster_doc_put(n->cluster, str_of(key), str_of(text))
                             : err_static(ERR_NO_MEMORY);

@@ -131,11 +131,11 @@ static struct err *check_provider(const char *own_key, const json_t *own, const 
 /* An issuer cannot become the default later, so both must arrive from the other cluster. */
 static struct err *check_default(json_t *own, const char *own_key, json_t *incoming)
 {
+        const json_t *theirs = find(incoming, STR_NONE);
         const char *key;
         json_t *doc;
         json_object_foreach (incoming, key, doc) {
-                if (doc != find(incoming, STR_NONE) ||
-                    !flow_issuer_ends(json_object_get(own, own_key), doc))
+                if (doc != theirs || !flow_issuer_ends(json_object_get(own, own_key), doc))
                         continue;
                 bool both = strcmp(key, own_key) != 0 && json_object_get(own, key) != NULL;
                 return err_new(ERR_EXISTS,

@@ -18,6 +18,7 @@
 #include "flow/accounts/member.h"
 #include "flow/accounts/names.h"
 #include "flow/accounts/rights.h"
+#include "flow/object/upload_list.h"
 #include "flow/own/teams.h"
 #include "meta/hub.h"
 #include "meta/version.h"
@@ -180,16 +181,9 @@ static struct err *add_homes(void *homes, const struct bucket_rights *b)
 }
 
 /* An unfinished upload has the ACL of its future object. */
-static struct err *search_uploads(struct step *s, __typeof__(flow_uploads) *list)
+static struct err *search_upload(void *step, const struct upload_info *u)
 {
-        AUTO_ARENA struct arena a;
-        struct upload_info *uploads;
-        unsigned n;
-        arena_init(&a, 0, 0);
-        TRY(list(s->node, s->bucket, &a, &uploads, &n));
-        for (unsigned i = 0; i < n; i++)
-                TRY(reserve_grantees(s, store_custom_get(uploads[i].custom, STR(S3_PAIR_ACL))));
-        return NULL;
+        return reserve_grantees(step, store_custom_get(u->custom, STR(S3_PAIR_ACL)));
 }
 
 static struct err *search_object(struct step *s, const struct flow_list_entry *e)
@@ -283,7 +277,7 @@ static struct err *search_objects(struct step *s, const struct task *task, uint6
                         buf_clear(&s->after);
                 TRY(enter_bucket(s, b, snapshot_is_replica(snap, b->bid)));
                 if (s->after.n == 0)
-                        TRY(search_uploads(s, flow_uploads_replicated));
+                        TRY(flow_uploads_each(s->node, b, UPLOADS_REPLICATED, search_upload, s));
                 TRY(search_page(s, snap));
                 *bid = b->bid + (s->after.n == 0);
                 if (clock_mono_ns() > end_ns || task_is_stopping(task))
@@ -354,7 +348,7 @@ static struct err *search_local_uploads(struct node *n, const struct snapshot *s
         TRY(flow_names_of(n->cluster, false, &s.names));
         for (size_t i = 0; wanted && i < snap->bucket_count; i++) {
                 s.bucket = snapshot_bucket_at(snap, i);
-                TRY(search_uploads(&s, flow_uploads_local));
+                TRY(flow_uploads_each(n, s.bucket, UPLOADS_LOCAL, search_upload, &s));
         }
         return cluster_doc_put(n->cluster, str_of(key), STR_NONE);
 }

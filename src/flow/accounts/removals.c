@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "cluster/many_docs.h"
 #include "flow/accounts/accounts.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
@@ -11,6 +12,7 @@
 
 #define REMOVAL_DOC "authn/gone:"
 #define ID_CHARS 16
+#define KEY_SIZE (sizeof(REMOVAL_DOC) + ID_CHARS)
 
 static long long number(const json_t *doc, const char *member)
 {
@@ -29,17 +31,36 @@ static const char *id_of(const char *key, const json_t *doc, char buf[static ID_
         return buf;
 }
 
-static struct err *store(struct cluster *c, const char *id)
+static struct str key_of(const char *id, char buf[static KEY_SIZE])
 {
-        char key[sizeof(REMOVAL_DOC) + ID_CHARS];
-        snprintf(key, sizeof(key), REMOVAL_DOC "%.16s", id);
-        return cluster_doc_put(c, str_of(key), STR("{}"));
+        snprintf(buf, KEY_SIZE, REMOVAL_DOC "%.16s", id);
+        return str_of(buf);
+}
+
+static bool is_recorded(struct cluster *c, const char *id)
+{
+        char key[KEY_SIZE];
+        return cluster_doc_exists(c, key_of(id, key));
 }
 
 struct err *flow_removal_record(struct cluster *c, const char *key, const json_t *doc)
 {
-        char id[ID_CHARS + 1];
-        return doc != NULL && flow_account_gives_access(key) ? store(c, id_of(key, doc, id)) : NULL;
+        char id[ID_CHARS + 1], buf[KEY_SIZE];
+        if (doc == NULL || !flow_account_gives_access(key))
+                return NULL;
+        return cluster_doc_put(c, key_of(id_of(key, doc, id), buf), STR("{}"));
+}
+
+static struct err *store_all(struct cluster *c, json_t *removals)
+{
+        AUTO_JSON json_t *texts = json_object(), *empty = json_string("{}");
+        char key[KEY_SIZE];
+        const char *id;
+        json_t *unused;
+        json_object_foreach (removals, id, unused)
+                if (json_object_set(texts, key_of(id, key).p, empty) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        return cluster_docs_add(c, texts);
 }
 
 static struct err *collect(void *into, struct str key, struct str body)
@@ -56,6 +77,39 @@ struct err *flow_removals_get(struct cluster *c, json_t **ret)
         TRY(cluster_doc_each(c, STR(REMOVAL_DOC), collect, all));
         *ret = json_incref(all);
         return NULL;
+}
+
+struct err *flow_removals_among(struct cluster *c, json_t *accounts, json_t **ret)
+{
+        AUTO_JSON json_t *found = json_object();
+        char id[ID_CHARS + 1];
+        const char *key;
+        json_t *doc;
+        json_object_foreach (accounts, key, doc)
+                if (is_recorded(c, id_of(key, doc, id)) &&
+                    json_object_set(found, id, json_true()) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        *ret = json_incref(found);
+        return NULL;
+}
+
+static struct str range_key(unsigned range, const char *suffix, char buf[static KEY_SIZE])
+{
+        ASSERT(range < REMOVAL_RANGES);
+        snprintf(buf, KEY_SIZE, REMOVAL_DOC "%02x%s", range, suffix);
+        return str_of(buf);
+}
+
+size_t flow_removals_count(struct cluster *c, unsigned range)
+{
+        char from[KEY_SIZE], to[KEY_SIZE];
+        return cluster_docs_count(c, range_key(range, "", from), range_key(range, "~", to));
+}
+
+struct err *flow_removals_of_range(struct cluster *c, unsigned range, json_t *into)
+{
+        char prefix[KEY_SIZE];
+        return cluster_doc_each(c, range_key(range, "", prefix), collect, into);
 }
 
 bool flow_removals_have(const json_t *removals, const char *key, const json_t *doc)
@@ -93,20 +147,18 @@ static struct err *end_issuer(struct node *n, json_t *accounts, const char *issu
 /* The records are stored last, so that an interrupted call is repeated in full. */
 struct err *flow_removals_apply(struct node *n, json_t *removals)
 {
-        AUTO_JSON json_t *known = NULL, *fresh = json_object(), *accounts = json_object(),
-                         *users = json_object();
+        AUTO_JSON json_t *fresh = json_object(), *accounts = json_object(), *users = json_object();
         const char *key;
         json_t *doc;
         uint64_t unused;
-        TRY(flow_removals_get(n->cluster, &known));
         json_object_foreach (removals, key, doc) {
                 if (strlen(key) != ID_CHARS || !str_hex64(str_of(key), &unused))
                         return err_new(ERR_INVALID, "the record of a removal is malformed");
-                if (json_object_get(known, key) == NULL)
+                if (!is_recorded(n->cluster, key))
                         json_object_set(fresh, key, doc);
         }
         if (json_object_size(fresh) > 0)
-                TRY(flow_accounts_get(n, ACCOUNTS_STORED, accounts));
+                TRY(flow_accounts_get(n, ACCOUNTS_ACCESS, accounts));
         json_object_foreach (accounts, key, doc) {
                 bool orphan =
                         flow_account_gives_access(key) && flow_account_depends(key, doc, users);
@@ -119,7 +171,5 @@ struct err *flow_removals_apply(struct node *n, json_t *removals)
                 json_object_set(users, key, doc);
                 TRY(flow_account_put(n, key, json_null()));
         }
-        json_object_foreach (fresh, key, doc)
-                TRY(store(n->cluster, key));
-        return NULL;
+        return store_all(n->cluster, fresh);
 }

@@ -13,6 +13,15 @@
 MUST_CHECK struct err *flow_removal_record(struct cluster *c, const char *key, const json_t *doc);
 /* All records, as the keys of an object. The caller json_decref()s. */
 MUST_CHECK struct err *flow_removals_get(struct cluster *c, json_t **ret);
+/* The same, but only the records of these accounts, given as {KEY: DOCUMENT}. */
+MUST_CHECK struct err *flow_removals_among(struct cluster *c, json_t *accounts, json_t **ret);
+
+#define REMOVAL_RANGES 256u /* by the first byte of a record */
+/* The number of records in one range. */
+size_t flow_removals_count(struct cluster *c, unsigned range);
+/* Adds the records of one range to the keys of an object. */
+MUST_CHECK struct err *flow_removals_of_range(struct cluster *c, unsigned range, json_t *into);
+
 /* Whether the records include this account. */
 bool flow_removals_have(const json_t *removals, const char *key, const json_t *doc);
 /* The same, but false for a role, which cannot be told from a later role of its name. */

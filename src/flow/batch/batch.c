@@ -196,8 +196,9 @@ struct err *flow__batch_note(struct batch_entry *x, uint64_t size, struct stamp 
 
 const struct flow_open_options *flow__batch_how(const struct batch_entry *x)
 {
-        static const struct flow_open_options owned = { .holder = true }, alone = { .alone = true },
-                                              again = { .holder = true, .anywhere = true };
+        static const struct flow_open_options owned = { .place = FLOW_AT_HOLDER },
+                                              alone = { .place = FLOW_ALONE },
+                                              again = { .place = FLOW_AT_HOLDER, .anywhere = true };
         if (!x->alone)
                 return &owned;
         return x->state == BATCH_FOUND ? &again : &alone; /* a promised item is read also if this node cannot answer any more */

@@ -29,6 +29,7 @@ struct flow_batch_options {
         unsigned again;    /* how often a target that breaks off is asked again */
         bool here;         /* what this target owns alone: items of others are NOT_OWNER */
         bool quick;        /* with here: what would have to wait for other targets is BUSY */
+        bool describe;     /* no bytes will be taken, only flow_batch_place(); feature level 10 */
         const uint8_t *offers; /* with here: an enum batch_offer for each item, or null */
 };
 struct flow_batch;
@@ -63,6 +64,14 @@ void flow_batch_close(struct flow_batch *b);
 const struct err *flow_batch_err(const struct flow_batch *b, unsigned i);
 /* Bytes of an item; 0 with an error. */
 uint64_t flow_batch_size(const struct flow_batch *b, unsigned i);
+struct flow_batch_place {
+        struct stamp stamp;
+        uint64_t data_id; /* 0: the rest is unknown, as for a compressed member, or without `describe` */
+        uint64_t object_size, offset;
+        bool encrypted;
+};
+/* Which bytes of which version an item is. */
+struct flow_batch_place flow_batch_place(const struct flow_batch *b, unsigned i);
 /* Memory that the contents here take while they are held. */
 size_t flow_batch_held(const struct flow_batch *b);
 /* What had to be waited for and asked again so far. */

@@ -111,7 +111,7 @@ static struct err *take_over(struct changing *g, struct batch_entry *x, struct f
         c->err = NULL;
         if (!e)
                 return add(g, x, c->out, c->out_size);
-        if (!g->c->go_on || err_code(e) != ERR_INVALID)
+        if (!g->c->go_on || (err_code(e) != ERR_INVALID && err_code(e) != ERR_NOT_FOUND))
                 return e;
         flow__batch_fail(x, e);
         return NULL;

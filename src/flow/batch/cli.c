@@ -5,9 +5,9 @@
  * then with their contents in one go. So all targets find, read and send at the same time, and what the reader is not
  * ready for waits in sockets. */
 #include "flow/batch/batch_priv.h"
-#include "flow/host/cache.h"
+#include "host/cache.h"
 #include "flow/own/held.h"
-#include "flow/object/heat.h"
+#include "flow/read/heat.h"
 #include "flow/replica/choice.h"
 #include "os/clock.h"
 
@@ -147,6 +147,8 @@ static void call_all(struct beside *x, struct rpc_client *c, struct round *r, st
         unsigned n = 0;
         buf_adds(&quick, r->offers ? STR("/data/batch?offers=1") : STR("/data/batch?offers="));
         buf_adds(&unsettled, STR("/data/batch-unsettled?offers="));
+        if (r->snap->feature_level >= FEATURE_LEVEL_10)
+                buf_adds(&quick, STR("&ids=1"));
         flow__name_client(&quick);
         flow__name_client(&unsettled);
         for (unsigned i = 0; i < r->n; i++) {
@@ -199,6 +201,10 @@ static struct err *take_place(struct flow_batch *b, unsigned i, const struct bat
         struct flow_object o;
         if (x->offer == BATCH_OFFER_NONE)
                 return err_new(ERR_MALFORMED, "batch: an item has no data");
+        if (b->o.describe) {
+                x->place = t->place;
+                return flow__batch_note(x, t->size, t->stamp);
+        }
         x->offer_failed = !flow__batch_open_offered(b, i, t, &o);
         if (x->offer_failed)
                 return NULL;
@@ -223,7 +229,7 @@ static struct err *take_answer(struct flow_batch *b, unsigned i, const struct ro
         TRY(flow__batch_told(&a->told, &t));
         switch (t.code) {
         case ERR_NONE:
-                if (r->offers)
+                if (r->offers && !b->o.describe)
                         count_heat(b, i, t.size, r->now_ns);
                 flow__batch_learn(b, r->snap, i, t.stamp);
                 return t.place.object_size > 0 ? take_place(b, i, &t) : flow__batch_note(x, t.size, t.stamp);
@@ -295,7 +301,7 @@ struct err *flow__batch_ask_owners(struct flow_batch *b, const struct snapshot *
         if (!c)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
         struct round r = { s, calloc(2 * (size_t)s->placement.n, sizeof(*r.slots)), 2 * s->placement.n,
-                           flow_can_spread(s) || flow_host_has_disk(b->node), clock_mono_ns() };
+                           b->o.describe || flow_can_spread(s) || host_cache_has_disk(b->node->host), clock_mono_ns() };
         AUTO_FREE struct rpc_fan *calls = calloc(r.n, sizeof(*calls));
         if (!r.slots || !calls) {
                 free(r.slots);

@@ -6,7 +6,7 @@
 #define MEMBER_MAX 4096u
 #define WHY_MAX 4096u
 
-enum { ANSWER_SENT, ANSWER_FAILED, ANSWER_PLACE };
+enum { ANSWER_SENT, ANSWER_FAILED, ANSWER_PLACE, ANSWER_PLACE_WITH_ID };
 
 static struct err *malformed(const char *what)
 {
@@ -43,7 +43,9 @@ struct err *flow__batch_asked(struct buf_reader *r, struct batch_question *ret)
 
 void flow__batch_tell(struct buf *b, const struct batch_answer *a)
 {
-        int found = a->place.object_size > 0 ? ANSWER_PLACE : ANSWER_SENT;
+        int found = a->place.object_size == 0 ? ANSWER_SENT
+                    : a->place.data_id != 0   ? ANSWER_PLACE_WITH_ID
+                                              : ANSWER_PLACE;
         buf_addc(b, (char)(a->code != ERR_NONE ? ANSWER_FAILED : found));
         if (a->code != ERR_NONE) {
                 buf_add_lstr(b, str_of(err_code_name(a->code)));
@@ -58,13 +60,15 @@ void flow__batch_tell(struct buf *b, const struct batch_answer *a)
         buf_add_varint(b, a->place.object_size);
         buf_add_varint(b, a->place.offset);
         buf_add_u64(b, a->place.layout);
+        if (found == ANSWER_PLACE_WITH_ID)
+                buf_add_u64(b, a->place.data_id);
 }
 
 struct err *flow__batch_told(struct buf_reader *r, struct batch_answer *ret)
 {
         struct batch_answer a = { .code = ERR_NONE };
         uint8_t kind = buf_get_u8(r);
-        if (kind > ANSWER_PLACE)
+        if (kind > ANSWER_PLACE_WITH_ID)
                 return malformed("answer");
         if (kind == ANSWER_FAILED) {
                 struct str name = buf_get_lstr(r);
@@ -77,10 +81,11 @@ struct err *flow__batch_told(struct buf_reader *r, struct batch_answer *ret)
                 a.stamp.hlc = buf_get_u64(r);
                 a.stamp.node = buf_get_u32(r);
         }
-        if (kind == ANSWER_PLACE) {
+        if (kind >= ANSWER_PLACE) {
                 a.place.object_size = buf_get_varint(r);
                 a.place.offset = buf_get_varint(r);
                 a.place.layout = buf_get_u64(r);
+                a.place.data_id = kind == ANSWER_PLACE_WITH_ID ? buf_get_u64(r) : 0;
                 if (a.place.offset >= a.place.object_size || a.size > a.place.object_size - a.place.offset)
                         return malformed("an item is outside its object");
         }

@@ -10,7 +10,9 @@
 struct ahead {
         const struct flow_batch *b;
         const struct snapshot *snap;
+        struct helpers *helpers;
         _Atomic unsigned next;
+        atomic_bool *done; /* by item; null until the helpers start */
 };
 
 static bool is_here(const struct flow_batch *b, const struct snapshot *s, unsigned i)
@@ -19,33 +21,59 @@ static bool is_here(const struct flow_batch *b, const struct snapshot *s, unsign
         return b->o.here || b->entries[i].alone || snapshot_owns(s, snapshot_digest(it->bucket, it->name));
 }
 
+/* False: no item is left. */
+static bool read_next(struct ahead *a)
+{
+        unsigned i = atomic_fetch_add(&a->next, 1);
+        if (i >= a->b->count)
+                return false;
+        const struct flow_batch_item *it = &a->b->items[i];
+        const struct obj_key key = { it->bucket->bid, it->name };
+        if (it->member.n == 0 && is_here(a->b, a->snap, i))
+                store_read_ahead(a->b->node->store, &key);
+        a->done[i] = true;
+        return true;
+}
+
 static void go_ahead(void *arg)
 {
-        struct ahead *a = arg;
-        for (unsigned i; (i = atomic_fetch_add(&a->next, 1)) < a->b->count;) {
-                const struct flow_batch_item *it = &a->b->items[i];
-                const struct obj_key key = { it->bucket->bid, it->name };
-                if (it->member.n == 0 && is_here(a->b, a->snap, i))
-                        store_read_ahead(a->b->node->store, &key);
+        while (read_next(arg))
+                continue;
+}
+
+/* Helps with later items while a helper reads this one, which would otherwise be read twice. */
+static void await_item(struct ahead *a, unsigned i)
+{
+        while (a->helpers != NULL && !a->done[i]) {
+                if (read_next(a))
+                        continue;
+                helpers_join(a->helpers);
+                a->helpers = NULL;
         }
 }
 
 void flow__batch_find_here(struct flow_batch *b, const struct snapshot *s, unsigned from)
 {
         struct ahead ahead = { .b = b, .snap = s };
-        struct helpers *helpers = NULL;
         unsigned found = 0;
         long mark = 0;
         (void)sysinfo_read_disk(&mark);
         for (unsigned i = from; i < b->count; i++) {
                 if (b->entries[i].state != BATCH_UNKNOWN || !is_here(b, s, i))
                         continue;
+                await_item(&ahead, i);
                 flow__batch_find(b, s, i);
-                if (helpers != NULL || found++ % LOOK_EACH != 0 || !b->node->store || !sysinfo_read_disk(&mark))
+                if (ahead.done != NULL || found++ % LOOK_EACH != 0 || !b->node->store ||
+                    !sysinfo_read_disk(&mark))
                         continue;
                 ahead.next = i + 1;
-                helpers = helpers_start(b->node->pool, POOL_DATA, MIN(HELPERS, (b->count - i) / 2), go_ahead, &ahead); /* without them it takes longer */
+                ahead.done = calloc(b->count, sizeof(*ahead.done));
+                if (ahead.done != NULL)
+                        ahead.helpers = helpers_start(b->node->pool, POOL_DATA,
+                                                      MIN(HELPERS, (b->count - i) / 2), go_ahead,
+                                                      &ahead); /* without them it takes longer */
         }
         ahead.next = b->count;
-        helpers_join(helpers);
+        helpers_join(ahead.helpers);
+        free(ahead.done);
 }

@@ -137,11 +137,11 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
                 return;
         }
         if (x->unpacked) {
-                if (!b->o.offers || !x->gathered || !flow__batch_accept(b, i, &b->shard.open->object))
+                if (!x->gathered || !flow__batch_accept(b, i, &b->shard.open->object))
                         flow__batch_window_expect(b, x, flow__batch_gather_room(x));
                 return;
         }
-        if (b->o.offers && flow__batch_accept(b, i, &o)) {
+        if (flow__batch_accept(b, i, &o)) {
                 flow_object_close(&o);
                 return;
         }

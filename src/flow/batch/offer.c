@@ -5,8 +5,9 @@
  *
  * A gateway with a disk offers to read every item, so that the next epoch finds it in the cache. */
 #include "flow/batch/batch_priv.h"
-#include "flow/host/cache.h"
-#include "flow/object/heat.h"
+#include "flow/read/version.h"
+#include "host/cache.h"
+#include "flow/read/heat.h"
 #include "flow/own/pins.h"
 #include "flow/replica/holders.h"
 #include "meta/hub.h"
@@ -20,7 +21,7 @@ enum batch_offer flow__batch_offer(struct flow_batch *b, const struct snapshot *
         const struct batch_entry *x = &b->entries[i];
         if (x->offer_failed || x->promised || b->offers == OFFERS_MAX || bck_is_hub(&bucket->bck))
                 return BATCH_OFFER_NONE;
-        if (flow_host_has_disk(b->node))
+        if (b->o.describe || host_cache_has_disk(b->node->host))
                 return BATCH_OFFER_HOST;
         bool hot = flow_heat_of(b->node, x->digest, now_mono_ns).hot;
         /* During a rebalance, many copies are missing. */
@@ -43,13 +44,17 @@ static bool accept_host(struct flow_batch *b, struct batch_entry *x, const struc
         uint64_t offset = x->offset + (x->unpacked ? x->member_at : 0);
         x->place = (struct batch_place){ o->meta.size, offset,
                                          flow_object_decrypts(o) ? BATCH_PLACE_ENCRYPTED
-                                                                 : o->meta.layout };
+                                                                 : o->meta.layout,
+                                         flow_data_id(&stored->meta) };
         return true;
 }
 
 bool flow__batch_accept(struct flow_batch *b, unsigned i, const struct flow_object *o)
 {
         struct batch_entry *x = &b->entries[i];
+        if (b->o.offers == NULL)
+                return b->o.describe && !bck_is_hub(&b->items[i].bucket->bck) &&
+                       accept_host(b, x, o);
         if (b->o.offers[i] == BATCH_OFFER_HOST)
                 return accept_host(b, x, o);
         if (x->unpacked)
@@ -66,15 +71,37 @@ bool flow__batch_accept(struct flow_batch *b, unsigned i, const struct flow_obje
                 content_touch(o->content);
         if (o->content != NULL && hot)
                 flow__pins_retain(b->node, o->content);
-        x->place = (struct batch_place){ o->meta.size, x->offset, o->meta.layout };
+        x->place = (struct batch_place){ o->meta.size, x->offset, o->meta.layout,
+                                         flow_data_id(&o->meta) };
         return true;
+}
+
+/* The record that a recent item of the same version has got, or null. */
+static const struct obj_meta *known_record(const struct flow_batch *b,
+                                           const struct flow_batch_item *it, struct stamp stamp)
+{
+        size_t own = (size_t)(it - b->items);
+        for (size_t i = own - MIN(own, (size_t)OFFERS_MAX); i < own; i++) {
+                const struct batch_entry *x = &b->entries[i];
+                const struct flow_object o = { .reader = x->reader },
+                                         *stored = flow_object_stored(&o);
+                if (stored != &o && x->place.layout == BATCH_PLACE_ENCRYPTED &&
+                    stamp_cmp(x->stamp, stamp) == 0 && b->items[i].bucket == it->bucket &&
+                    str_eq(b->items[i].name, it->name))
+                        return &stored->meta;
+        }
+        return NULL;
 }
 
 static bool open_encrypted(struct flow_batch *b, const struct flow_batch_item *it,
                            struct stamp stamp, struct flow_object *ret)
 {
-        AUTO_ERR struct err *e =
-                flow_open(b->node, it->bucket, it->name, FLOW_OPEN(.hot = true), &b->records, ret);
+        const struct obj_meta *known = known_record(b, it, stamp);
+        const struct flow_open_options how = { .place = FLOW_HOT,
+                                               .current = known,
+                                               .current_data_id =
+                                                       known != NULL ? flow_data_id(known) : 0 };
+        AUTO_ERR struct err *e = flow_open(b->node, it->bucket, it->name, &how, &b->records, ret);
         if (e == NULL && stamp_cmp(ret->meta.stamp, stamp) == 0)
                 return true;
         if (e == NULL)
@@ -93,8 +120,19 @@ bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct bat
                 return open_encrypted(b, it, a->stamp, ret);
         bool hot = b->entries[i].offer != BATCH_OFFER_COPY;
         const struct flow_open_options how = {
-                .stored = true, .hot = hot, .nearby = !hot, .current = &current
+                .stored = true,
+                .place = hot ? FLOW_HOT : FLOW_NEARBY,
+                .current = &current,
+                .current_data_id = a->place.data_id != 0 ? a->place.data_id : flow__pin_id(a->stamp)
         };
         AUTO_ERR struct err *e = flow_open(b->node, it->bucket, it->name, &how, NULL, ret);
         return e == NULL;
+}
+
+struct flow_batch_place flow_batch_place(const struct flow_batch *b, unsigned i)
+{
+        const struct batch_entry *x = &b->entries[i];
+        return (struct flow_batch_place){ x->stamp, x->place.data_id, x->place.object_size,
+                                          x->place.offset,
+                                          x->place.layout == BATCH_PLACE_ENCRYPTED };
 }

@@ -40,7 +40,7 @@ unsigned flow__batch_source(struct flow_batch *b, const struct snapshot *s, unsi
         const struct flow_batch_item *it = &b->items[i];
         const struct batch_entry *x = &b->entries[i];
         const struct cluster_member *m = snapshot_member(s, str_of(s->placement.ids[owner]));
-        struct flow_choice c;
+        struct host_choice c;
         *ret_has_others = false;
         if (m == NULL || flow__is_self(s, m->target) || x->needs_owner || x->offer_failed ||
             x->state == BATCH_UNSETTLED || !flow_holders_answer(s, it->bucket))
@@ -49,7 +49,7 @@ unsigned flow__batch_source(struct flow_batch *b, const struct snapshot *s, unsi
                 return index_of(&s->placement, it->bucket, x->digest, s->target->id);
         flow_choice_begin(b->node, s, it->bucket, x->digest,
                           it->member.n == 0 ? PREFER_NEAR : PREFER_OWNER, &c);
-        const struct cluster_member *chosen = flow__choice_peek(&c);
+        const struct cluster_member *chosen = host_choice_peek(&c);
         *ret_has_others = !flow__is_avoided(b->node, chosen != NULL ? chosen : m);
         return chosen != NULL ? index_of(&s->placement, it->bucket, x->digest, chosen->target)
                               : owner;

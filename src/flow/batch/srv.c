@@ -20,7 +20,7 @@ struct serving {
         unsigned count, next;
         uint8_t *offers; /* null: the question has none */
         struct buf table;
-        bool told;
+        bool told, tells_ids;
         struct flow_parts parts;
 };
 
@@ -101,6 +101,8 @@ static struct err *write_table(struct serving *s, uint64_t *ret_bytes)
                         a.why = str_of(err_text(x->err, text, sizeof(text)));
                 else
                         a = (struct batch_answer){ .size = x->size, .stamp = x->stamp, .place = x->place };
+                if (!s->tells_ids)
+                        a.place.data_id = 0;
                 flow__batch_tell(b, &a);
                 bytes += a.place.object_size > 0 ? 0 : a.size;
         }
@@ -122,6 +124,7 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
         size_t most = MIN(body.n / 12 + 1, (size_t)FLOW_BATCH_MAX); /* an item has 13 bytes at least */
         struct flow_batch_item *items = arena_alloc(rq->http->arena, most * sizeof(*items));
         bool has_offers = rpc_query(rq, "offers").n > 0;
+        s->tells_ids = rpc_query(rq, "ids").n > 0;
         s->offers = has_offers ? arena_alloc(rq->http->arena, most) : NULL;
         if (!items || (has_offers && !s->offers))
                 return err_static(ERR_NO_MEMORY);

@@ -43,12 +43,15 @@ struct err *flow__gap_get(struct node *n, uint64_t bid, struct flow_gap *ret)
         TRY(flow__bucket_doc_get(n, GAP_DOC, bid, &gap));
         TRY(flow__bucket_doc_get(n, COMPARISON_DOC, bid, &comparison));
         TRY(str_from_text(&a, json_str(json_object_get(comparison, "after")), &after));
-        *ret = (struct flow_gap){ .since_ns = json_integer_value(json_object_get(gap, "since")),
-                                  .until_ns = json_integer_value(json_object_get(gap, "until")),
-                                  .approved_ns = json_integer_value(json_object_get(gap, "approved")),
-                                  .clean_ns = json_integer_value(json_object_get(comparison, "clean")),
-                                  .started_ns = json_integer_value(json_object_get(comparison, "started")),
-                                  .names = (uint64_t)json_integer_value(json_object_get(comparison, "names")) };
+        *ret = (struct flow_gap){
+                .since_ns = json_integer_value(json_object_get(gap, "since")),
+                .until_ns = json_integer_value(json_object_get(gap, "until")),
+                .approved_ns = json_integer_value(json_object_get(gap, "approved")),
+                .clean_ns = json_integer_value(json_object_get(comparison, "clean")),
+                .ended_ns = json_integer_value(json_object_get(comparison, "ended")),
+                .started_ns = json_integer_value(json_object_get(comparison, "started")),
+                .names = (uint64_t)json_integer_value(json_object_get(comparison, "names"))
+        };
         (void)str_copy(ret->after, sizeof(ret->after), after.n > 0 ? after : STR(""));
         return NULL;
 }
@@ -105,6 +108,7 @@ struct err *flow__gap_save(struct node *n, uint64_t bid, const struct flow_gap *
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
         jw_int(&w, "clean", g->clean_ns);
+        jw_int(&w, "ended", g->ended_ns);
         jw_int(&w, "started", g->started_ns);
         jw_uint(&w, "names", g->names);
         jw_cstr(&w, "after", g->after);

@@ -22,6 +22,7 @@ MUST_CHECK struct err *flow__bucket_doc_put(struct node *n, const char *prefix, 
 struct flow_gap {
         int64_t since_ns, until_ns; /* changes between these may be missing from the log */
         int64_t clean_ns;           /* when the last complete comparison began */
+        int64_t ended_ns; /* when it ended; the entries until then may stand for changes of any age */
         int64_t approved_ns;        /* the first comparison after this time may destroy what the source lacks */
         /* The comparison in progress: */
         int64_t started_ns; /* 0: none */

@@ -39,8 +39,10 @@ MUST_CHECK struct err *flow_change_log_append(struct node *n, const struct chang
 /* How far one reader is. All zero at first. */
 struct change_cursor {
         uint64_t from;   /* older entries are looked for only now and then */
-        uint64_t seq;    /* of the snapshot when they last were */
+        uint64_t view;   /* a hash of the targets and disks at the last such scan */
         int64_t full_ns; /* clock_mono of that */
+        bool postponed;  /* an entry was left for later, under the snapshot with this seq: */
+        uint64_t postponed_seq;
 };
 /* Takes one change. After an error the entry stays. Changes of different names come on up to 16 threads at once; a
  * change without a name comes alone. */

@@ -6,11 +6,15 @@
 #define LOG_FOLDER "flow"
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "base/log.h"
+#include "flow/changes/peek.h"
 #include "flow/changes/record.h"
 #include "flow/own/bulk.h"
+#include "flow/replica/local.h"
 #include "os/clock.h"
 #include "os/crew.h"
+#include "store/names.h"
 
 #define PAGE 128u
 #define TAKERS 16u   /* changes that a subscriber gets at a time */
@@ -301,12 +305,33 @@ static struct err *run_pass(struct pass *p, uint64_t from)
         return NULL;
 }
 
-/* A scan from the start passes over the tombstones of all recent entries, so it is done only if entries may have come
- * from other targets. */
-static bool needs_full_scan(const struct snapshot *s, const struct change_cursor *cursor)
+/* Differs whenever entries may have come from other targets or disks. In a settled cluster, new
+ * buckets, jobs and accounts leave it the same. */
+static uint64_t view_of(struct node *n, const struct snapshot *s, const struct bucket *log)
 {
-        int64_t age = clock_mono_ns() - cursor->full_ns;
-        return s->seq != cursor->seq || age >= (s->earlier_count > 0 ? FULL_UNSETTLED_NS : FULL_EVERY_NS);
+        bool moving = s->earlier_count > 0 || flow__is_doubtful(n);
+        const uint64_t facts[] = { log->bid, s->placement.epoch, s->smap_version,
+                                   store_disks_joined(n->store), moving ? s->seq : 0 };
+        return hash_xxh64(facts, sizeof(facts), 0);
+}
+
+/* A scan from the start passes over the tombstones of all recent entries, so it is rare. */
+static void rewind_if_due(struct node *n, const struct snapshot *s, const struct bucket *log,
+                          struct change_cursor *cursor)
+{
+        int64_t now = clock_mono_ns();
+        uint64_t view = view_of(n, s, log);
+        if (cursor->view != view || (cursor->postponed && cursor->postponed_seq != s->seq) ||
+            now - cursor->full_ns >= (s->earlier_count > 0 ? FULL_UNSETTLED_NS : FULL_EVERY_NS))
+                *cursor = (struct change_cursor){ .view = view, .full_ns = now };
+}
+
+/* Any new setting may release an entry that was left for later. */
+static void rewind_at_next_change(const struct pass *p, struct change_cursor *cursor)
+{
+        if (!cursor->postponed)
+                cursor->postponed_seq = p->snap->seq;
+        cursor->postponed = true;
 }
 
 struct err *flow_change_log_read(struct node *n, struct str queue, struct change_cursor *cursor, change_take_fn *take, void *arg)
@@ -316,8 +341,7 @@ struct err *flow_change_log_read(struct node *n, struct str queue, struct change
         char prefix[CHANGE_QUEUE_MAX + 2];
         if (log == NULL || n->store == NULL)
                 return NULL;
-        if (needs_full_scan(s, cursor))
-                *cursor = (struct change_cursor){ .seq = s->seq, .full_ns = clock_mono_ns() };
+        rewind_if_due(n, s, log, cursor);
         snprintf(prefix, sizeof(prefix), STR_FMT "/", STR_ARG(queue));
         struct pass p = { .node = n, .snap = s, .log = log, .take = take, .arg = arg, .prefix = str_of(prefix),
                           .page = PAGE, .next_from = flow__changes_horizon(n) };
@@ -378,6 +402,8 @@ static struct err *take_names(struct pass *p, struct change_pages *pages, change
                         p->taken[p->ntaken++] = p->taken[i];
                 else if (names[i].outcome == NAME_SOON)
                         p->next_from = MIN(p->next_from, names[i].made);
+                else
+                        rewind_at_next_change(p, &pages->cursor);
         TRY(delete_page(p));
         pages->next_from = p->next_from;
         (void)str_copy(pages->after, sizeof(pages->after), p->count == p->page ? p->keys[p->count - 1] : STR(""));
@@ -395,8 +421,7 @@ struct err *flow_change_log_page(struct node *n, struct str queue, struct change
                 return NULL;
         snprintf(prefix, sizeof(prefix), STR_FMT "/", STR_ARG(queue));
         if (pages->after[0] == '\0') {
-                if (needs_full_scan(s, &pages->cursor))
-                        pages->cursor = (struct change_cursor){ .seq = s->seq, .full_ns = clock_mono_ns() };
+                rewind_if_due(n, s, log, &pages->cursor);
                 pages->next_from = flow__changes_horizon(n);
                 snprintf(pages->after, sizeof(pages->after), "%s%016lx", prefix, (unsigned long)pages->cursor.from);
         }
@@ -430,8 +455,7 @@ struct err *flow_change_log_times(struct node *n, struct str queue, struct chang
         uint64_t from = *ret_horizon = flow__changes_horizon(n);
         if (log == NULL)
                 return NULL;
-        if (needs_full_scan(s, cursor))
-                *cursor = (struct change_cursor){ .seq = s->seq, .full_ns = clock_mono_ns() };
+        rewind_if_due(n, s, log, cursor);
         snprintf(prefix, sizeof(prefix), STR_FMT "/", STR_ARG(queue));
         snprintf(after, sizeof(after), "%s%016lx", prefix, (unsigned long)cursor->from);
         TRY(store_scan_open(n->store, log->bid, str_of(prefix), str_of(after), &scan));
@@ -445,6 +469,65 @@ struct err *flow_change_log_times(struct node *n, struct str queue, struct chang
         TRY(store_scan_close(scan));
         cursor->from = from;
         return NULL;
+}
+
+/* Reads this target's copy, whoever owns the entry. */
+static struct err *load_copy(struct node *n, const struct obj_key *key, struct arena *a,
+                             struct change_entry *ret)
+{
+        struct content *c;
+        TRY(store_open_object(n->store, key, &c));
+        size_t size = (size_t)MIN(content_meta(c)->size, ENTRY_MAX);
+        char *bytes = arena_alloc(a, size + 1);
+        struct err *e = bytes != NULL ? content_read(c, 0, bytes, size) : err_static(ERR_NO_MEMORY);
+        content_unref(c);
+        TRY(e);
+        return flow__entry_decode((struct str){ bytes, size }, ret);
+}
+
+struct err *flow_change_log_peek(struct node *n, struct str queue, struct change_cursor cursor,
+                                 uint64_t until, change_peek_fn *visit, void *arg)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_ARENA struct arena a;
+        const struct bucket *log = snapshot_bucket_ais(s, STR(CHANGE_LOG_BUCKET));
+        char prefix[CHANGE_QUEUE_MAX + 2], after[CHANGE_QUEUE_MAX + 20];
+        struct scan *scan;
+        struct obj_meta m;
+        struct str key;
+        struct err *e = NULL;
+        arena_init(&a, 4096, 0);
+        if (log == NULL)
+                return NULL;
+        bool settled = snapshot_bucket_is_settled(
+                s, log->bid); /* else older entries can arrive at any time */
+        snprintf(prefix, sizeof(prefix), STR_FMT "/", STR_ARG(queue));
+        snprintf(after, sizeof(after), "%s%016lx", prefix,
+                 settled && !cursor.postponed && cursor.view == view_of(n, s, log)
+                         ? (unsigned long)cursor.from
+                         : 0);
+        TRY(store_scan_open(n->store, log->bid, str_of(prefix), str_of(after), &scan));
+        for (bool enough = false; e == NULL && !enough && store_scan_next(scan, false, &key, &m);) {
+                struct changed_name c = { .made = stamp_of(str_of(prefix), key).hlc,
+                                          .name = STR("") };
+                struct change_entry entry;
+                if (c.made > until)
+                        break;
+                if (settled && !snapshot_owns(s, snapshot_digest(log, key)))
+                        continue;
+                arena_reset(&a);
+                AUTO_ERR struct err *unreadable =
+                        load_copy(n, &(struct obj_key){ log->bid, key }, &a, &entry);
+                if (unreadable == NULL) {
+                        c.name = entry.change.name;
+                        c.kind = entry.change.kind;
+                        c.time = (uint64_t)entry.change.when_ns;
+                }
+                if (err_code(unreadable) != ERR_NOT_FOUND ||
+                    !settled) /* else it has just been delivered */
+                        e = visit(arg, &c, &enough);
+        }
+        return err_first(e, store_scan_close(scan));
 }
 
 struct err *flow_change_log_next_queue(struct node *n, struct str prefix, char queue[static CHANGE_QUEUE_MAX + 1])

@@ -5,7 +5,7 @@
  * Who finds no flight begins one: he claims the key, asks the cloud, and begins a write, whose bytes the others read back
  * while they come (COMING). A small object is not followed: it is here soon. For readers of a large one the rest is done
  * by a worker of its own, so that nobody waits for a slow client. What was shown to a reader can not become another
- * object: then the flight fails, and with it all who follow. The flight leaves the list before the claim ends: nobody joins
+ * object: then the flight fails, and with it all who follow. The flight has landed before the claim ends: nobody joins
  * an old one after a write. */
 #include "flow/cloud/arrival.h"
 
@@ -22,6 +22,7 @@
 #include "flow/cloud/fill.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
+#include "flow/own/pins.h"
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -34,14 +35,18 @@
 #define LOOK_NS (200 * NS_PER_MS)        /* how often who waits is asked whether he still does */
 #define FOLLOWED ((uint64_t)256 * 1024)  /* objects from this size on */
 #define TRIES 3u
+#define RETAINED_MAX 256u /* each may have open files; half of them are for large objects */
+#define RETAINED_LARGE ((uint64_t)16 << 20)
 #define AHEAD ((uint64_t)2 << 20)        /* waiting for more bytes than this takes longer than another request */
 #define NEAR ((uint64_t)64 << 20)        /* what came so few bytes ago, or within */
 #define NEAR_PART 16u                    /* this part of the machine's memory, is still there as it came: its checksums need no look */
 
 enum state { ASKING, COMING, STORING, ENDED };
 struct flow_arrival {
-        struct list link; /* of flow_work.arrivals; its lock guards refs, too */
+        struct list link; /* of flow_work.arrivals; its lock guards the next three, too */
         unsigned refs;
+        bool landed;
+        uint64_t retained; /* its `born`, once other nodes may ask for that */
         struct node *node;
         const struct snapshot *snap;
         const struct bucket *bucket; /* of snap */
@@ -105,6 +110,8 @@ static void close_arrival(struct flow_arrival *v)
         struct flow_work *w = v->node->work;
         mutex_lock(&w->lock);
         bool last = --v->refs == 0;
+        if (last)
+                list_remove(&v->link);
         mutex_unlock(&w->lock);
         if (last)
                 free_arrival(v);
@@ -141,12 +148,20 @@ static struct err *new_arrival(struct node *n, const struct bucket *b, struct st
         return err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", b->bck.name);
 }
 
-static struct flow_arrival *find_locked(const struct list *list, uint64_t bid, struct str name)
+static struct list *list_of(struct node *n, const struct obj_key *key)
+{
+        return &n->work->arrivals[obj_key_digest(key) % FLOW_KEY_LISTS];
+}
+
+/* With `born` 0, it finds the fetch in progress. */
+static struct flow_arrival *find_locked(const struct list *list, uint64_t bid, struct str name,
+                                        uint64_t born)
 {
         LIST_FOREACH(at, list)
         {
                 struct flow_arrival *v = LIST_ENTRY(at, struct flow_arrival, link);
-                if (v->bucket->bid == bid && str_eq(v->name, name))
+                if (v->bucket->bid == bid && str_eq(v->name, name) &&
+                    (born != 0 ? v->retained == born : !v->landed))
                         return v;
         }
         return NULL;
@@ -156,12 +171,12 @@ static struct flow_arrival *find_locked(const struct list *list, uint64_t bid, s
 static struct err *join(struct node *n, const struct bucket *b, struct str name, struct flow_arrival **ret, bool *ret_mine)
 {
         struct obj_key key = { b->bid, name };
-        struct list *list = &n->work->arrivals[obj_key_digest(&key) % FLOW_KEY_LISTS];
+        struct list *list = list_of(n, &key);
         struct flow_arrival *mine;
         TRY(flow__check_owner(n, b, name));
         TRY(new_arrival(n, b, name, &mine));
         mutex_lock(&n->work->lock);
-        struct flow_arrival *v = find_locked(list, b->bid, name);
+        struct flow_arrival *v = find_locked(list, b->bid, name, 0);
         *ret_mine = v == NULL;
         if (v == NULL)
                 list_append(list, &mine->link);
@@ -232,7 +247,14 @@ static struct err *begin(struct flow_arrival *v)
         const struct backend_object *o = cloud_read_object(v->in);
         TRY(reserve(v, o->size));
         TRY(describe(v, o)); /* others read neither this nor the fill while the state is ASKING */
-        v->fill = (struct cache_fill){ v->node, b, v->name, v->meta, .seen_in = snapshot_owners_epoch(v->snap) };
+        /* Hosts cache the data under this ID. If it proves to be wrong, the next fetch has another. */
+        v->meta.born = o->size >= FOLLOWED ? store_clock_next(v->node->store).hlc : 0;
+        v->fill = (struct cache_fill){ v->node,
+                                       b,
+                                       v->name,
+                                       v->meta,
+                                       .born = v->meta.born,
+                                       .seen_in = snapshot_owners_epoch(v->snap) };
         if (!b->props.checksum.validate_cold_get && o->cksum_type != b->props.checksum.type)
                 v->fill.of.cksum = STR_NONE; /* verifying it would take a second checksum */
         TRY(flow__fill_begin(&v->fill));
@@ -378,7 +400,9 @@ static void land(struct flow_arrival *v, const struct err *e)
         undo(v);
         flow__cache_release(v->node, v->bucket, v->reserved);
         mutex_lock(&w->lock);
-        list_remove(&v->link);
+        v->landed = true;
+        if (v->retained == 0)
+                list_remove(&v->link);
         mutex_unlock(&w->lock);
         if (v->claim.name.p != NULL)
                 flow__unclaim(v->node, &v->claim);
@@ -648,10 +672,13 @@ static struct err *read_arriving(void *follower, uint64_t offset, void *p, size_
         return read_rest(follower, offset, p, n, ret_n);
 }
 
+static const struct flow_reader_ops ops = { .next = read_arriving,
+                                            .select = select_arriving,
+                                            .file = arriving_file,
+                                            .close = close_follower };
+
 struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, struct flow_object *ret)
 {
-        static const struct flow_reader_ops ops = { .next = read_arriving, .select = select_arriving, .file = arriving_file,
-                                                    .close = close_follower };
         struct follower *f = calloc(1, sizeof(*f));
         if (f == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -661,4 +688,49 @@ struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct st
         else
                 free(f);
         return e;
+}
+
+/* ---- readers on other nodes, which request one range after the other ---- */
+
+static atomic_uint retained_count;
+
+static void release_retained(void *arrival)
+{
+        retained_count--;
+        close_arrival(arrival);
+}
+
+bool flow__arrival_retain(const struct flow_object *o)
+{
+        if (o->reader.ops != &ops || o->meta.born == 0)
+                return false;
+        struct flow_arrival *v = ((struct follower *)o->reader.arg)->arrival;
+        mutex_lock(&v->node->work->lock);
+        if (list_empty(&v->link))
+                list_append(list_of(v->node, &(struct obj_key){ v->bucket->bid, v->name }),
+                            &v->link);
+        v->retained = o->meta.born;
+        v->refs++;
+        mutex_unlock(&v->node->work->lock);
+        if (++retained_count <=
+                    (o->meta.size >= RETAINED_LARGE ? RETAINED_MAX : RETAINED_MAX / 2) &&
+            flow__after_grace(v->node, o->meta.born, release_retained, v))
+                return true;
+        release_retained(v);
+        return false;
+}
+
+bool flow__arrival_rejoin(struct node *n, const struct obj_key *key, uint64_t born, uint64_t until,
+                          struct flow_object *ret)
+{
+        ASSERT(born != 0);
+        LOCK_SCOPE(&n->work->lock);
+        struct flow_arrival *v = find_locked(list_of(n, key), key->bid, key->name, born);
+        struct follower *f = v != NULL ? malloc(sizeof(*f)) : NULL;
+        if (f == NULL)
+                return false;
+        v->refs++;
+        *f = (struct follower){ .arrival = v, .until = MIN(until, v->meta.size) };
+        *ret = (struct flow_object){ .reader = { &ops, f }, .meta = v->meta };
+        return true;
 }

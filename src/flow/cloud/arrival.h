@@ -15,5 +15,10 @@ MUST_CHECK struct err *flow__arrival_wait(struct node *n, const struct bucket *b
 MUST_CHECK struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct str name,
                                           const struct flow_fetch_options *o,
                                           struct flow_object *ret);
+/* If `o` is such a reader, its fetch stays readable while another node pins its `born` (own/pins.h). */
+bool flow__arrival_retain(const struct flow_object *o);
+/* Opens a retained fetch again, also after its end, for a read up to `until`. False: it is gone. */
+bool flow__arrival_rejoin(struct node *n, const struct obj_key *key, uint64_t born, uint64_t until,
+                          struct flow_object *ret);
 
 #endif

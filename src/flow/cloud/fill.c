@@ -5,6 +5,7 @@
 #include "flow/own/limits.h"
 #include "meta/hub.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/when.h"
 
 static int64_t cloud_mtime(struct str custom)
@@ -81,6 +82,9 @@ struct err *flow__fill_commit(struct cache_fill *f)
                                       .custom_mode = CUSTOM_REPLACE,
                                       .mtime_ns = cloud_mtime(f->of.custom),
                                       .cond.kind = f->replaces ? COND_NONE : COND_ABSENT };
+        w.attrs.born = f->born;
+        if (f->born != 0 && w.attrs.mtime_ns == 0)
+                w.attrs.mtime_ns = date_latest_ns();
         f->put = NULL;
         struct err *e = flow__cache_commit(f->node, b, f->name, f->seen_in, &w);
         flow_room_give(f->node, &room);

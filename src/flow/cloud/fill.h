@@ -13,6 +13,7 @@ struct cache_fill {
         struct obj_meta of; /* the size, the metadata, and the checksum to verify, if any */
         bool replaces;      /* otherwise a present copy makes the commit fail with PRECONDITION */
         uint64_t seen_in;   /* see flow__cache_commit() */
+        uint64_t born;      /* not 0: the version ID that readers have been told */
         struct put *put;
         struct cksum_ctx *stored, *verified;
 };

@@ -29,7 +29,8 @@ struct flow_cold_range {
         uint64_t wanted_end; /* 0: no range has been selected */
         struct cksum_ctx *
                 sum; /* with checksum.validate_cold_get, or of a hub's file: of all bytes before `at` */
-        bool keeps; /* pieces that are fetched are cached */
+        bool is_input; /* a read of the first byte requests the whole object */
+        bool keeps;    /* pieces that are fetched are cached */
         struct flow_pieces pieces;
         char *piece;    /* null: nothing is cached */
         uint64_t index; /* of the piece that `piece` holds */
@@ -71,6 +72,13 @@ static bool validates(const struct flow_cold_range *r, bool whole)
                (r->bucket->props.checksum.validate_cold_get && r->meta.cksum.n > 0);
 }
 
+/* As when an object is cached, a checksum of the bucket's own type is always compared. */
+static bool has_own_checksum(const struct flow_cold_range *r)
+{
+        return r->meta.cksum.n > 0 && r->meta.cksum_type != CKSUM_NONE &&
+               r->meta.cksum_type == r->bucket->props.checksum.type;
+}
+
 /* A large object then comes in parallel ranges. */
 static struct err *request_whole(struct flow_cold_range *r, struct str etag)
 {
@@ -96,7 +104,7 @@ static struct err *request(struct flow_cold_range *r, uint64_t offset, uint64_t 
         bool whole = offset == 0 && end == r->meta.size;
         cksum_free(r->sum);
         r->sum = NULL;
-        if (validates(r, whole))
+        if (validates(r, whole) || (whole && has_own_checksum(r)))
                 TRY(restart_checksum(r, whole));
         if (whole && r->piece == NULL)
                 return request_whole(r, of.etag);
@@ -129,7 +137,7 @@ static struct err *receive(struct flow_cold_range *r, void *p, size_t n, size_t 
         if (bck_is_hub(&r->bucket->bck))
                 return backend_hub_verify(r->node->backends, r->bucket, r->name, r->sum);
         cksum_final(r->sum, hex);
-        return str_eq(str_of(hex), r->meta.cksum)
+        return str_eq_nocase(str_of(hex), r->meta.cksum)
                        ? NULL
                        : err_new(ERR_BAD_CHECKSUM, "the data does not match the cloud's checksum");
 }
@@ -140,9 +148,9 @@ static struct err *seek(struct flow_cold_range *r, uint64_t offset)
         bool ahead = r->in != NULL && offset >= r->at && offset - r->at <= WINDOW;
         if (!ahead || offset >= r->end) {
                 uint64_t length = MAX(WINDOW, ahead ? (r->end - r->start) * WINDOW_GROWTH : 0);
+                bool to_end = validates(r, offset == 0) || (offset == 0 && r->is_input);
                 return request(r, offset,
-                               validates(r, offset == 0) ? r->meta.size
-                                                         : MIN(offset + length, r->meta.size));
+                               to_end ? r->meta.size : MIN(offset + length, r->meta.size));
         }
         for (size_t n; r->at < offset;)
                 TRY(receive(r, NULL, (size_t)(offset - r->at), &n));
@@ -185,7 +193,7 @@ static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t
         if (length == 0 || (is_next(r, offset) && offset + length <= r->end))
                 return NULL;
         r->wanted_end = offset + length;
-        if (!flow_keeps_pieces(r->bucket))
+        if (r->is_input || !flow_keeps_pieces(r->bucket))
                 return request(r, offset, r->wanted_end);
         if (r->piece != NULL)
                 return NULL;
@@ -233,7 +241,7 @@ static struct stamp stamp_of(uint64_t bid, struct str name, const struct obj_met
         struct str etag = store_custom_get(m->custom, STR("ETag"));
         uint64_t key = hash_xxh64(name.p, name.n, bid),
                  version = hash_mix(key ^ m->size) ^ (uint64_t)m->mtime_ns;
-        return (struct stamp){ hash_xxh64(etag.p, etag.n, version) | UINT64_C(1) << 63,
+        return (struct stamp){ hash_xxh64(etag.p, etag.n, version) | FLOW_COLD_STAMP,
                                (uint32_t)key };
 }
 
@@ -264,5 +272,40 @@ struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct
                             : err_static(ERR_NO_MEMORY);
         }
         *ret = (struct flow_object){ .reader = { &ops, r }, .meta = r->meta };
+        return NULL;
+}
+
+/* Takes the metadata from the response to a request for the whole object. */
+static struct err *request_unknown(struct flow_cold_range *r)
+{
+        r->begun_ns = clock_mono_ns();
+        TRY(cloud_read_open(r->node, r->bucket, r->name, NULL, &r->in));
+        const struct backend_object *o = cloud_read_object(r->in);
+        r->end = o->size;
+        r->meta = (struct obj_meta){ .size = o->size,
+                                     .mtime_ns = o->mtime_ns,
+                                     .custom = str_arena(&r->arena, o->custom),
+                                     .cksum = str_arena(&r->arena, o->cksum),
+                                     .cksum_type = o->cksum.n > 0 ? o->cksum_type : CKSUM_NONE };
+        if (r->meta.custom.n != o->custom.n || r->meta.cksum.n != o->cksum.n)
+                return err_static(ERR_NO_MEMORY);
+        return validates(r, true) || has_own_checksum(r) ? restart_checksum(r, true) : NULL;
+}
+
+struct err *flow__cold_input_open(struct node *n, const struct bucket *b, struct str name,
+                                  bool at_once, struct flow_object *ret)
+{
+        struct flow_object o;
+        TRY(flow__cold_range_open(n, b, name, &(struct obj_meta){ .custom = STR("") }, &o));
+        struct flow_cold_range *r = o.reader.arg;
+        r->is_input = true;
+        struct err *e =
+                at_once ? request_unknown(r) : flow_cloud_head(n, b, name, &r->arena, &r->meta);
+        if (e != NULL) {
+                close_range(r);
+                return e;
+        }
+        r->meta.stamp = stamp_of(b->bid, name, &r->meta);
+        *ret = (struct flow_object){ .reader = o.reader, .meta = r->meta };
         return NULL;
 }

@@ -137,6 +137,15 @@ struct err *flow_master_unwrap(struct master_keys *k, struct str wrapped, struct
         return err_new(ERR_CORRUPT, "no key of --s3-seal-keys opens it: this node lacks the master key that encrypted it");
 }
 
+bool flow_master_derive(struct master_keys *k, struct str purpose, unsigned char ret[static 32])
+{
+        if (k == NULL)
+                return false;
+        READ_SCOPE(&k->lock);
+        hash_hmac_sha256(k->key[0], S3_SEAL_KEY, purpose.p, purpose.n, ret);
+        return true;
+}
+
 void flow_master_fingerprints(struct master_keys *k, uint64_t ret[static MASTER_KEYS_MAX])
 {
         memset(ret, 0, MASTER_KEYS_MAX * sizeof(*ret));

@@ -35,6 +35,8 @@ static inline bool flow_master_keys_exist(const struct master_keys *k)
 MUST_CHECK struct err *flow_master_wrap(struct master_keys *k, struct str plain, struct buf *b);
 /* Appends the secret, which the caller wipes. CORRUPT: none of the keys wrapped it. */
 MUST_CHECK struct err *flow_master_unwrap(struct master_keys *k, struct str wrapped, struct buf *b);
+/* Derives a secret for this purpose from the first key. False: the node has no keys. */
+bool flow_master_derive(struct master_keys *k, struct str purpose, unsigned char ret[static 32]);
 /* The hash_fingerprint() of each key, in their order, and then zeros. */
 void flow_master_fingerprints(struct master_keys *k, uint64_t ret[static MASTER_KEYS_MAX]);
 /* Whether the first key wrapped it. */

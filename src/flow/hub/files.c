@@ -14,7 +14,7 @@
 #include "flow/cloud/copy.h"
 #include "flow/cloud/fill.h"
 #include "flow/cloud/open.h"
-#include "flow/object/heat.h"
+#include "flow/read/heat.h"
 #include "flow/own/claim.h"
 #include "flow/replica/holders.h"
 #include "os/random.h"

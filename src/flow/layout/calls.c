@@ -164,6 +164,8 @@ void flow__slices_release(struct node *n, const struct snapshot *s, const struct
         arena_init(&a, 4096, 0);
         AUTO_BROADCAST struct broadcast x = { .body = BUF_INIT };
         err_free(broadcast(n, s, b, "release", refs, count, SURVEY_PLACED, &a, &x));
+        if (n->store == NULL) /* a trusted gateway writes slices, but stores none */
+                return;
         for (unsigned i = 0; i < count; i++)
                 err_free(flow__slice_release(n, b->bid, &refs[i]));
 }

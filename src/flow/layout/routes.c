@@ -98,6 +98,7 @@ static struct err *do_store(struct rpc_req *rq)
         if (x->in.size > INT64_MAX)
                 return err_new(ERR_MALFORMED, "a slice is too large");
         TRY(flow__slice_begin(rq->ctx, x->bid, &ref, x->in.size, rpc_query(rq, "moves").n > 0, &x->put));
+        x->in.put = x->put;
         flow__receive_data(&x->in);
         return NULL;
 }

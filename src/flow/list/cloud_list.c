@@ -55,6 +55,7 @@ static void give_absent(struct both *l)
         }
         struct obj_meta m = { .size = e->size, .mtime_ns = e->mtime_ns, .atime_ns = e->atime_ns, .cksum = e->cksum,
                               .custom = pairs.bad ? STR_NONE : buf_str(&pairs) };
+        m.cksum_type = e->etag.n > 0 && e->cksum.n > 0 ? CKSUM_MD5 : CKSUM_NONE;
         l->at++;
         if (l->o->present || (e->dir && l->o->no_dirs))
                 return;

@@ -8,8 +8,13 @@
 #include "flow/replica/placeholder.h"
 #include "flow/work.h"
 #include "store/slices.h"
+#include "store/upkeep.h"
 
 #include "os/clock.h"
+
+/* Among deleted names, one in so many becomes a row. A page of rows is then a bounded amount of work, and no call
+ * times out, however many there are. */
+#define PROGRESS_EVERY 32u
 
 struct local {
         struct list_source src;
@@ -88,6 +93,7 @@ static struct err *begin_scan(struct local *l, struct str from)
                 TRY(store_scan_open_versions(l->n->store, p->bid, p->prefix, STR_NONE, p->all, &l->scan));
         else
                 TRY((p->all ? store_scan_open_all : store_scan_open)(l->n->store, p->bid, p->prefix, STR_NONE, &l->scan));
+        store_scan_show_progress(l->scan, PROGRESS_EVERY);
         if (str_cmp(from, p->prefix) > 0)
                 store_scan_seek(l->scan, from);
         l->dir = 0;
@@ -119,6 +125,20 @@ static struct list_place place_at(struct local *l, unsigned index)
         return l->place;
 }
 
+static bool is_gone(const struct local *l)
+{
+        return l->row.meta.tombstone || (l->row.meta.marker && !l->part.versions);
+}
+
+static bool is_wanted(const struct local *l)
+{
+        /* The row of its directory may still follow, and would be out of order. */
+        if (!l->part.all && l->part.dirs && is_gone(l) &&
+            flow__list_dir_length(l->row.name, l->part.prefix.n) > 0)
+                return false;
+        return !l->part.owned || snapshot_owns(l->snap, snapshot_digest(l->bucket, l->row.name));
+}
+
 static struct err *next(struct list_source *s)
 {
         struct local *l = CONTAINER_OF(s, struct local, src);
@@ -130,12 +150,15 @@ static struct err *next(struct list_source *s)
         do {
                 if (!store_scan_next(l->scan, l->part.full, &l->row.name, m))
                         return end_scan(l);
-        } while (l->part.owned && !snapshot_owns(l->snap, snapshot_digest(l->bucket, l->row.name)));
+        } while (!is_wanted(l));
         if (flow__is_placeholder(m))
                 TRY(flow__placeholder_check_list(l->n, l->part.bid, l->row.name, !l->part.strict));
         if (!l->part.revisions)
                 m->revision_epoch = 0;
-        bool gone = m->tombstone || (m->marker && !l->part.versions);
+        bool gone = is_gone(l);
+        if (gone &&
+            !l->part.all) /* it only shows progress, so it must hide no row of another target */
+                m->stamp = (struct stamp){ .hlc = 1 };
         l->row.kind = gone ? LIST_TOMBSTONE : m->moved ? LIST_MOVED : LIST_LIVE;
         size_t dir = l->part.dirs ? flow__list_dir_length(l->row.name, l->part.prefix.n) : 0;
         if (dir)
@@ -143,7 +166,7 @@ static struct err *next(struct list_source *s)
         else if (l->part.full)
                 l->row.place = place_at(l, m->mountpath);
         s->row = &l->row;
-        l->listed++;
+        l->listed += !gone;
         return NULL;
 }
 

@@ -11,6 +11,7 @@
 #include "flow/changes/gap.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/object/input.h"
 #include "flow/object/retention.h"
 #include "flow/object/reuse.h"
 #include "flow/cloud/tags.h"
@@ -143,7 +144,8 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
         AUTO_ARENA struct arena a;
         arena_init(&a, 512, 0);
         struct flow_object src;
-        TRY(flow_open(n, from, from_name, FLOW_OPEN(.stored = true), &a, &src));
+        const struct flow_input how = { .stored = true, .at_owner = true, .at_once = true };
+        TRY(flow_open_input(n, from, from_name, how, &a, &src));
         AUTO_BUF struct buf adapted = BUF_INIT;
         bool encrypted = flow_is_encrypted(&src.meta);
         struct err *e = encrypted ? adapt_encryption(n, from, from_name, to, &src, &adapted) : NULL;

@@ -1,6 +1,7 @@
 /* flow/object/decrypt.c: the reader that decrypts another reader. */
 #include "flow/object/decrypt.h"
 
+#include "flow/read/cached.h"
 #include "os/guard.h"
 #include "store/read_ahead.h"
 
@@ -11,6 +12,8 @@ struct plain_reader {
         struct decryptor *decryptor;
         struct read_ahead ahead; /* of local data */
         uint64_t run, next;      /* reads in order began at `run`, and have reached `next` */
+        bool has_samples;        /* see flow__cached_offer_key() */
+        uint64_t sample_end;     /* not 0: the selected range is read as such a sample */
         char custom[];           /* a batch keeps the reader longer than the arena of its open */
 };
 
@@ -60,18 +63,33 @@ static struct err *read_stored(void *reader, uint64_t offset, void *p, size_t n)
 
 static struct err *read_plain(void *reader, uint64_t offset, void *p, size_t n)
 {
-        return flow_decryptor_read(((struct plain_reader *)reader)->decryptor, offset, p, n);
+        struct plain_reader *r = reader;
+        if (n > 0 && offset + n <= r->sample_end) {
+                AUTO_ERR struct err *e =
+                        flow__cached_read_sample(&r->stored, offset, p, n, r->sample_end);
+                if (e == NULL)
+                        return NULL;
+                r->sample_end = 0; /* the ciphertext has more sources */
+        }
+        return flow_decryptor_read(r->decryptor, offset, p, n);
 }
 
 /* A short range is read at once, often from the segment that the decryptor has retained. */
 static struct err *select_plain(struct flow_object *o, uint64_t offset, uint64_t length)
 {
         struct plain_reader *p = o->reader.arg;
-        if (length <= S3_SEAL_SEGMENT)
+        uint64_t end = offset + length, worthwhile = length + length / 16 + 64;
+        p->sample_end = 0;
+        if (length <= S3_SEAL_SEGMENT && !p->has_samples)
                 return NULL;
         TRY(flow_decryptor_select(p->decryptor, offset, length, &offset, &length));
         if (offset > p->stored.meta.size || length > p->stored.meta.size - offset)
                 return err_new(ERR_CORRUPT, "the encrypted object is shorter than its parts");
+        if (p->has_samples && length > worthwhile &&
+            flow__cached_lacks(&p->stored, offset, length)) {
+                p->sample_end = end;
+                return NULL;
+        }
         begin_run(p, offset, length);
         return flow_object_select(&p->stored, offset, length);
 }
@@ -101,6 +119,8 @@ struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_ke
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
         p->stored = *o;
+        p->has_samples = flow__cached_offer_key(o, key);
+        p->sample_end = 0;
         begin_run(p, 0, 0);
         p->stored.meta.custom.p = memcpy(p->custom, o->meta.custom.p, o->meta.custom.n);
         struct obj_meta meta = flow_plain_meta(&o->meta);

@@ -2,11 +2,13 @@
 #include "flow/object/held_body.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/statvfs.h>
 
 #include "os/bulk.h"
 #include "os/file.h"
 #include "os/random.h"
+#include "os/sysinfo.h"
 #include "store/space.h"
 
 #define SPACE_SHARE 4u /* a file takes at most a quarter of the free space */
@@ -14,13 +16,28 @@
 #define RAFT_RESERVE                                                                               \
         (UINT64_C(512) << 20) /* stays free in the directory of a node without a store */
 #define FILE_STEP ((size_t)256 << 10)
+#define MEMORY_SHARE 16u
 #define BUDGET_SHARE 8u /* the rest is left to requests that have no alternative */
 
 /* ---- memory ---- */
 
+static struct buffers *process_pool; /* set once */
+
+static void make_pool(void)
+{
+        process_pool = buffers_new(sysinfo_memory_limit() / MEMORY_SHARE);
+}
+
+struct buffers *flow_held_buffers(void)
+{
+        static pthread_once_t once = PTHREAD_ONCE_INIT;
+        (void)pthread_once(&once, make_pool);
+        return process_pool;
+}
+
 static size_t window_size(const struct held_body *h)
 {
-        return h->charge.used > 0 ? BULK_SIZE : STORE_WINDOW_MAX;
+        return h->pool != NULL ? LARGE_IO_SIZE : BULK_SIZE;
 }
 
 /* The body's bytes from this offset to the end of its window. */
@@ -37,58 +54,61 @@ static char *address_of(const struct held_body *h, uint64_t offset)
 
 static void give_windows(struct held_body *h)
 {
-        for (size_t i = 0; i < ARRAY_LEN(h->windows) && h->windows[i] != NULL; i++) {
-                if (h->charge.used > 0)
-                        bulk_give(h->windows[i]);
+        for (char **w = h->windows; w != NULL && *w != NULL; w++) {
+                if (h->pool != NULL)
+                        buffers_give(h->pool, *w);
                 else
-                        store_window_give(h->store, h->windows[i],
-                                          rest_of_window(h, i * STORE_WINDOW_MAX));
-                h->windows[i] = NULL;
+                        bulk_give(*w);
         }
+        free(h->windows);
+        h->windows = NULL;
         http_budget_release(&h->charge);
 }
 
-static bool take_windows(struct held_body *h)
+static size_t count_windows(const struct held_body *h)
 {
-        if (h->store == NULL || h->size > HELD_BODY_WINDOWS * STORE_WINDOW_MAX)
-                return false;
-        for (size_t i = 0; i * STORE_WINDOW_MAX < h->size; i++) {
-                h->windows[i] =
-                        store_window_take(h->store, rest_of_window(h, i * STORE_WINDOW_MAX));
-                if (h->windows[i] == NULL) {
-                        give_windows(h);
-                        return false;
-                }
-        }
-        return true;
+        return (size_t)((h->size - 1) / window_size(h) + 1);
 }
 
-/* Unlike memory from malloc(), bulk buffers are reused without page faults. */
-static bool take_buffers(struct held_body *h, struct http_budget *budget)
+/* Takes all or none. */
+static bool take_windows(struct held_body *h)
+{
+        size_t count = count_windows(h), taken = 0;
+        h->windows = calloc(count + 1, sizeof(*h->windows));
+        for (; h->windows != NULL && taken < count; taken++) {
+                h->windows[taken] = h->pool != NULL ? buffers_take(h->pool) : bulk_take();
+                if (h->windows[taken] == NULL)
+                        break;
+        }
+        if (taken < count)
+                give_windows(h);
+        return taken == count;
+}
+
+static bool take_short(struct held_body *h, struct http_budget *budget)
 {
         if (h->size > HELD_BODY_BUFFERS * BULK_SIZE)
                 return false;
-        size_t count = ((size_t)h->size + BULK_SIZE - 1) / BULK_SIZE, bytes = count * BULK_SIZE;
+        size_t bytes = count_windows(h) * BULK_SIZE;
         if (atomic_load(&budget->used) + bytes > atomic_load(&budget->max) / BUDGET_SHARE)
                 return false;
         AUTO_ERR struct err *refused = http_budget_take(budget, &h->charge, bytes);
-        if (refused != NULL)
-                return false;
-        for (size_t i = 0; i < count; i++) {
-                h->windows[i] = bulk_take();
-                if (h->windows[i] == NULL) {
-                        give_windows(h);
-                        return false;
-                }
-        }
-        return true;
+        return refused == NULL && take_windows(h);
+}
+
+static bool take_long(struct held_body *h, struct buffers *pool)
+{
+        h->pool = pool;
+        return pool != NULL && count_windows(h) <= buffers_left(pool) && take_windows(h);
 }
 
 static void write_memory(struct held_body *h, const char *p, size_t n)
 {
         for (size_t done = 0, step; done < n; done += step) {
                 step = MIN(n - done, rest_of_window(h, h->written + done));
-                memcpy(address_of(h, h->written + done), p + done, step);
+                char *to = address_of(h, h->written + done);
+                if (to != p + done)
+                        memcpy(to, p + done, step);
         }
 }
 
@@ -156,13 +176,20 @@ static void drop_if(struct held_body *h, struct err *e)
 }
 
 void flow_held_body_init(struct held_body *h, struct store *store, struct http_budget *budget,
-                         const char *dir, uint64_t size, unsigned others)
+                         const char *dir, uint64_t size, struct buffers *pool)
 {
         ASSERT(size > 0);
         *h = (struct held_body){ .store = store, .size = size, .fd = -1 };
-        bool has_windows = others < HELD_IN_MEMORY_MAX && take_windows(h);
-        if (!has_windows && !take_buffers(h, budget))
+        if (!take_short(h, budget) && !take_long(h, pool))
                 drop_if(h, open_file(h, dir));
+}
+
+struct lent flow_held_body_lend(void *held)
+{
+        const struct held_body *h = held;
+        if (h->windows == NULL || h->written == h->size)
+                return (struct lent){ NULL, 0 };
+        return (struct lent){ address_of(h, h->written), rest_of_window(h, h->written) };
 }
 
 void flow_held_body_add(struct held_body *h, const void *p, size_t n)
@@ -172,7 +199,7 @@ void flow_held_body_add(struct held_body *h, const void *p, size_t n)
                 return;
         if (n > h->size - h->written)
                 e = err_static(ERR_TOO_LARGE);
-        else if (h->windows[0] != NULL)
+        else if (h->windows != NULL)
                 write_memory(h, p, n);
         else
                 e = write_file(h, p, n);
@@ -191,7 +218,7 @@ struct flow_source flow_held_body_source(struct held_body *h)
                                             file = { .read = read_file };
         ASSERT(flow_held_body_exists(h) && h->written == h->size);
         return (struct flow_source){ .size = h->size,
-                                     .reader = { h->windows[0] != NULL ? &memory : &file, h } };
+                                     .reader = { h->windows != NULL ? &memory : &file, h } };
 }
 
 void flow_held_body_fini(struct held_body *h)

@@ -4,13 +4,13 @@
 #include "os/bulk.h"
 #include "store/test_store.h"
 
-static char data[STORE_WINDOW_MAX + 70001], copy[sizeof(data)];
+static char data[2 * LARGE_IO_SIZE + 70001], copy[sizeof(data)];
 static struct http_budget budget;
 
 static void round_trip(struct held_body *h, bool in_memory)
 {
         const size_t size = (size_t)h->size;
-        assert_int_equal(h->windows[0] != NULL, in_memory);
+        assert_int_equal(h->windows != NULL, in_memory);
         for (size_t at = 0, step = 300007; at < size; at += step)
                 flow_held_body_add(h, data + at, MIN(step, size - at));
         const struct flow_source source = flow_held_body_source(h);
@@ -29,18 +29,16 @@ static void test_round_trip(void **state)
         struct test_store t;
         (void)state;
         test_store_begin(&t, 1);
-        t.s->o.page_cache = STORE_WINDOW_MAX * 2 * 16; /* for two windows */
-        flow_held_body_init(&first, t.s, &budget, NULL, sizeof(data), 0);
-        flow_held_body_init(&second, t.s, &budget, NULL, sizeof(data), 1);
+        struct buffers *pool = buffers_new(4 * LARGE_IO_SIZE);
+        flow_held_body_init(&first, t.s, &budget, NULL, sizeof(data), pool);
+        flow_held_body_init(&second, t.s, &budget, NULL, sizeof(data), pool);
         round_trip(&first, true);
         round_trip(&second, false);
-        flow_held_body_init(&first, t.s, &budget, NULL, sizeof(data), HELD_IN_MEMORY_MAX);
-        round_trip(&first, false);
-        flow_held_body_init(&first, t.s, &budget, NULL, 2 * STORE_WINDOW_MAX, 0);
-        assert_non_null(first.windows[1]);
-        flow_held_body_fini(&first);
-        flow_held_body_init(&first, t.s, &budget, NULL, UINT64_C(1) << 60, 0);
+        flow_held_body_init(&first, NULL, &budget, NULL, sizeof(data), pool); /* a gateway */
+        round_trip(&first, true);
+        flow_held_body_init(&first, t.s, &budget, NULL, UINT64_C(1) << 60, pool);
         assert_false(flow_held_body_exists(&first));
+        buffers_free(pool);
         test_store_end(&t);
 }
 
@@ -50,17 +48,18 @@ static void test_short_body_without_a_store(void **state)
         struct held_body first, second;
         (void)state;
         atomic_store(&budget.max, 8 * (size + BULK_SIZE));
-        flow_held_body_init(&first, NULL, &budget, NULL, size, HELD_IN_MEMORY_MAX);
-        flow_held_body_init(&second, NULL, &budget, NULL, BULK_SIZE + 1, 0); /* beyond its share */
+        flow_held_body_init(&first, NULL, &budget, NULL, size, NULL);
+        flow_held_body_init(&second, NULL, &budget, NULL, BULK_SIZE + 1,
+                            NULL); /* beyond its share */
         assert_false(flow_held_body_exists(&second));
         assert_int_equal(atomic_load(&budget.used), size);
         round_trip(&first, true);
         assert_int_equal(atomic_load(&budget.used), 0);
 
-        flow_held_body_init(&first, NULL, &budget, NULL, size + 1, 0);
+        flow_held_body_init(&first, NULL, &budget, NULL, size + 1, NULL);
         assert_false(flow_held_body_exists(&first));
 
-        flow_held_body_init(&first, NULL, &budget, NULL, 1000, 0);
+        flow_held_body_init(&first, NULL, &budget, NULL, 1000, NULL);
         assert_true(flow_held_body_exists(&first));
         flow_held_body_add(&first, data, 1001); /* longer than announced */
         assert_false(flow_held_body_exists(&first));

@@ -22,15 +22,14 @@ struct flow_protection flow_protection(const struct snapshot *s, const struct bu
                 p.data = layout_data(m->layout);
                 p.parity = layout_width(m->layout) - p.data;
         }
-        if (m->copies == 0 || m->layout != 0 || b->props.mirror.enabled ||
-            !flow__is_replicated(s, b))
+        if (m->copies == 0 || m->layout != 0 || !flow__is_replicated(s, b))
                 return p;
         uint64_t digest = snapshot_digest(b, name);
         struct holders h = flow__holders(&s->placement, b, digest);
         for (unsigned i = 1; i < h.n; i++)
                 if (has_copy(s, b, digest, s->placement.ids[h.at[i]]))
                         p.others[p.nothers++] = s->placement.ids[h.at[i]];
-        p.copies += p.nothers;
+        p.copies += p.nothers * (b->props.mirror.enabled ? m->copies : 1);
         return p;
 }
 

@@ -6,7 +6,7 @@
 #include "flow/flow.h"
 
 struct flow_protection {
-        unsigned copies;       /* in a mirrored bucket, those on the owner's disks; 1 with slices */
+        unsigned copies;       /* on all holders, including their mirrors; 1 with slices */
         unsigned data, parity; /* 0 without slices */
         unsigned nothers;
         const char *others

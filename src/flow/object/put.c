@@ -16,11 +16,12 @@
 #include "flow/object/commit.h"
 #include "flow/object/direct.h"
 #include "flow/object/reuse.h"
-#include "flow/object/writer.h"
 #include "flow/object/write.h"
+#include "flow/object/writer.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 #include "flow/own/limits.h"
+#include "store/put_direct.h"
 #include "store/put_hold.h"
 
 struct flow_put {
@@ -141,6 +142,13 @@ static bool may_stream(const struct flow_put_options *o)
                (o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP);
 }
 
+/* The owner of a copy or a new name cuts the slices as it reads, instead of staging the whole object on its disk. */
+static bool streams_at_owner(const struct bucket *b, const struct flow_put_options *o)
+{
+        return flow_cause().via == VIA_COPY && b->props.data_slices > 0 && !o->streams &&
+               !o->rewrites;
+}
+
 static struct err *begin_data(struct flow_put *p, bool streams)
 {
         const struct bucket *b = p->bucket;
@@ -160,12 +168,11 @@ static struct err *begin_data(struct flow_put *p, bool streams)
         return NULL;
 }
 
-struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name, const struct flow_put_options *o,
-                           struct flow_put **ret)
+static struct err *begin_put(struct node *n, const struct bucket *b, struct str name,
+                             const struct flow_put_options *o, bool streams, struct flow_put **ret)
 {
         AUTO_KEY struct data_key data_key;
         TRY(backend_check_writable(&b->bck));
-        bool streams = may_stream(o) && flow_can_stream(n, b, o->size);
         if (!streams || !o->anywhere)
                 TRY(flow__check_owner(n, b, name));
         TRY(choose_key(n, b, o, &data_key));
@@ -195,6 +202,13 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         return NULL;
 }
 
+struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name,
+                           const struct flow_put_options *o, struct flow_put **ret)
+{
+        bool streams = (may_stream(o) || streams_at_owner(b, o)) && flow_can_stream(n, b, o->size);
+        return begin_put(n, b, name, o, streams, ret);
+}
+
 struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
 {
         if (p->verify != NULL)
@@ -203,6 +217,14 @@ struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
                 return write_stored(p, data, len);
         cksum_update(p->plain, data, len);
         return s3_sealer_write(p->sealer, data, len);
+}
+
+struct lent flow_put_lend(void *put)
+{
+        struct flow_put *p = put;
+        if (p->sealer != NULL)
+                return (struct lent){ NULL, 0 };
+        return p->stream != NULL ? flow__writer_lend(p->stream) : store_put_lend(p->put);
 }
 
 struct put *flow_put_content(const struct flow_put *p)
@@ -331,7 +353,7 @@ static struct err *encrypt_late(const struct flow_put *p, struct flow_version *v
         o.verify = o.streams = false;
         o.has_custom = true;
         o.key = NULL;
-        TRY(flow_put_begin(p->node, p->bucket, (struct str){ p->name, p->name_len }, &o, ret));
+        TRY(begin_put(p->node, p->bucket, (struct str){ p->name, p->name_len }, &o, false, ret));
         (*ret)->o.cond = p->o.cond;
         (*ret)->dated = p->dated;
         TRY(flow__source_each(&v->data, write_again, *ret));
@@ -381,7 +403,9 @@ static struct err *commit_stream(struct flow_put *p, const char *hex, struct are
         struct write_report r = { .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(hex), .options = p->o,
                                   .encrypted = p->encrypts };
         char text[192];
-        struct err *e = p->stream != NULL ? flow__writer_commit(p->stream, &r, a) : resend(p, &r, a);
+        struct err *e = p->stream == NULL ? resend(p, &r, a)
+                        : p->o.streams    ? flow__writer_commit(p->stream, &r, a)
+                                          : flow__writer_commit_here(p->stream, &r, a);
         if (err_code(e) == ERR_BUCKET_NOT_FOUND) /* the owner may no longer know its name */
                 return err_first(err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&p->bucket->bck, text)), e);
         TRY(e);

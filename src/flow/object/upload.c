@@ -8,11 +8,13 @@
 
 #include "flow/crypt/plaintext.h"
 #include "flow/object/parts_crypt.h"
-#include "flow/object/writer.h"
+#include "flow/object/upload_list.h"
 #include "flow/object/upload_quota.h"
+#include "flow/object/writer.h"
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
 #include "meta/placement.h"
+#include "store/put_direct.h"
 #include "store/put_hold.h"
 #include "store/slices.h"
 
@@ -209,6 +211,14 @@ struct err *flow_part_write(void *part, const void *data, size_t len)
         return p->stream != NULL ? flow__writer_write(p->stream, data, len) : store_put_write(p->put, data, len);
 }
 
+struct lent flow_part_lend(void *part)
+{
+        struct flow_part *p = part;
+        if (p->sealer != NULL)
+                return (struct lent){ NULL, 0 };
+        return p->stream != NULL ? flow__writer_lend(p->stream) : store_put_lend(p->put);
+}
+
 static struct err *commit_stream(struct flow_part *p, enum cksum_type type, struct str cksum)
 {
         AUTO_ARENA struct arena a;
@@ -287,7 +297,24 @@ struct err *flow_upload_parts(struct node *n, const struct bucket *b, struct str
 
 /* ---- listings ---- */
 
-struct err *flow_uploads_local(struct node *n, const struct bucket *b, struct arena *a, struct upload_info **ret, unsigned *ret_n)
+struct local_walk {
+        const char *suffix; /* of the IDs */
+        upload_visit_fn *visit;
+        void *arg;
+};
+
+static struct err *visit_local(void *arg, const struct upload_info *stored)
+{
+        const struct local_walk *w = arg;
+        struct upload_info u = *stored;
+        char id[UPLOAD_RANDOM_ID + 16];
+        snprintf(id, sizeof(id), STR_FMT "%s", STR_ARG(u.id), w->suffix);
+        u.id = str_of(id);
+        return w->visit(w->arg, &u);
+}
+
+static struct err *each_local(struct node *n, const struct bucket *b, upload_visit_fn *visit,
+                              void *arg)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         char digest[16], path[STORE_PATH_MAX];
@@ -295,32 +322,16 @@ struct err *flow_uploads_local(struct node *n, const struct bucket *b, struct ar
                 return err_static(ERR_NOT_OWNER);
         if (store_away(n->store, path))
                 return err_new(ERR_UNAVAILABLE, "cannot list uploads: mountpath %s is unavailable", path);
-        TRY(store_uploads(n->store, b->bid, a, ret, ret_n));
-        for (unsigned i = 0; i < *ret_n; i++) {
-                (*ret)[i].id = str_printf(a, STR_FMT "%s", STR_ARG((*ret)[i].id), str_base36(s->target->digest, digest));
-                if ((*ret)[i].id.p == NULL)
-                        return err_static(ERR_NO_MEMORY);
-        }
-        return NULL;
+        struct local_walk w = { str_base36(s->target->digest, digest), visit, arg };
+        return store_uploads_each(n->store, b->bid, visit_local, &w);
 }
 
-struct err *flow_uploads_replicated(struct node *n, const struct bucket *b, struct arena *a, struct upload_info **ret, unsigned *ret_n)
+struct err *flow_uploads_each(struct node *n, const struct bucket *b, enum upload_scope scope,
+                              upload_visit_fn *visit, void *arg)
 {
-        return flow__uploads_list(n, b, false, a, ret, ret_n);
-}
-
-struct err *flow_uploads(struct node *n, const struct bucket *b, struct arena *a, struct upload_info **ret, unsigned *ret_n)
-{
-        struct upload_info *local, *owned;
-        unsigned nlocal, nowned;
-        TRY(flow_uploads_local(n, b, a, &local, &nlocal));
-        TRY(flow__uploads_list(n, b, true, a, &owned, &nowned));
-        struct upload_info *all = arena_alloc(a, ((size_t)nlocal + nowned + 1) * sizeof(*all));
-        if (all == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; i < nlocal + nowned; i++)
-                all[i] = i < nlocal ? local[i] : owned[i - nlocal];
-        *ret = all;
-        *ret_n = nlocal + nowned;
-        return NULL;
+        if (scope != UPLOADS_REPLICATED)
+                TRY(each_local(n, b, visit, arg));
+        return scope == UPLOADS_LOCAL
+                       ? NULL
+                       : flow__upload_records_each(n, b, scope == UPLOADS_OWNED, visit, arg);
 }

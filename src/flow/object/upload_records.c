@@ -20,6 +20,8 @@
 #define REDUNDANCY_TEXT_MAX 8u
 #define FINISH_WAIT_NS (600 * NS_PER_SEC) /* a completion that has to copy its parts takes long */
 #define PAGE 10000u
+#define UPLOADS_PAGE 1000u
+#define UPLOADS_PAGE_BYTES ((size_t)64 << 20) /* each upload has its metadata, tags and ACL */
 
 struct err *flow__no_upload(struct str id)
 {
@@ -452,22 +454,48 @@ static void visit_upload(void *arg, const struct flow_list_entry *e)
         buf_add(&l->about, &info, sizeof(info));
 }
 
-struct err *flow__uploads_list(struct node *n, const struct bucket *b, bool owned, struct arena *a, struct upload_info **ret,
-                               unsigned *ret_n)
+static struct err *each_in_system_bucket(struct node *n, const struct bucket *b, struct listing *l,
+                                         upload_visit_fn *visit, void *arg)
+{
+        char prefix[UPLOAD_KEY_TARGET_AT + 1];
+        AUTO_BUF struct buf after = BUF_INIT;
+        snprintf(prefix, sizeof(prefix), UPLOAD_KEY_MAGIC "%c/%016lx/", UPLOAD_MULTIPART, (unsigned long)b->bid);
+        struct flow_list_options o = { .prefix = str_of(prefix),
+                                       .page_size = UPLOADS_PAGE,
+                                       .full = true,
+                                       .local = l->owned && has_all_it_owns(n, l) };
+        for (bool more = true; more; o.start_after = buf_str(&after)) {
+                struct str last;
+                arena_reset(l->arena);
+                buf_clear(&l->about);
+                struct err *e =
+                        flow_list(n, l->uploads, &o, visit_upload, l, l->arena, &more, &last);
+                /* The uploads that have one copy do not make the listing of a replicated bucket depend on every target. */
+                if (err_code(e) == ERR_UNAVAILABLE && l->uploads->props.redundancy <= 1 &&
+                    flow_uploads_are_replicated(l->snap, b)) {
+                        err_free(e);
+                        return NULL;
+                }
+                TRY(e);
+                buf_clear(&after);
+                buf_adds(&after, last);
+                const struct upload_info *page = keep_array(l, &l->about);
+                if (l->failed || (more && after.n == 0))
+                        return err_static(ERR_NO_MEMORY);
+                for (size_t i = 0; i < l->about.n / sizeof(*page); i++)
+                        TRY(visit(arg, &page[i]));
+        }
+        return NULL;
+}
+
+struct err *flow__upload_records_each(struct node *n, const struct bucket *b, bool owned,
+                                      upload_visit_fn *visit, void *arg)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_LISTING struct listing l = { .snap = s, .arena = a, .owned = owned };
-        char prefix[UPLOAD_KEY_TARGET_AT + 1];
-        snprintf(prefix, sizeof(prefix), UPLOAD_KEY_MAGIC "%c/%016lx/", UPLOAD_MULTIPART, (unsigned long)b->bid);
-        for (size_t at = 0; (l.uploads = flow_next_uploads_bucket(s, &at)) != NULL;) {
-                struct err *e = list(n, &l, (struct flow_list_options){ .prefix = str_of(prefix), .local = owned && has_all_it_owns(n, &l) },
-                                     visit_upload);
-                /* The uploads that have one copy do not make the listing of a replicated bucket depend on every target. */
-                if (err_code(e) != ERR_UNAVAILABLE || l.uploads->props.redundancy > 1 || !flow_uploads_are_replicated(s, b))
-                        TRY(e);
-                err_free(e);
-        }
-        *ret = keep_array(&l, &l.about);
-        *ret_n = (unsigned)(l.about.n / sizeof(**ret));
-        return l.failed ? err_static(ERR_NO_MEMORY) : NULL;
+        AUTO_ARENA struct arena a;
+        AUTO_LISTING struct listing l = { .snap = s, .arena = &a, .owned = owned };
+        arena_init(&a, 0, UPLOADS_PAGE_BYTES);
+        for (size_t at = 0; (l.uploads = flow_next_uploads_bucket(s, &at)) != NULL;)
+                TRY(each_in_system_bucket(n, b, &l, visit, arg));
+        return NULL;
 }

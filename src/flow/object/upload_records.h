@@ -9,6 +9,7 @@
 #include "flow/own/claim.h"
 #include "flow/own/parts.h"
 #include "flow/own/source.h"
+#include "store/upload/list.h"
 
 #define UPLOAD_RANDOM_ID 16u /* characters at the start of every id */
 
@@ -73,9 +74,9 @@ struct upload_parts {
 /* Lists them. */
 MUST_CHECK struct err *flow__upload_list_parts(const struct upload_record *u, unsigned after, struct arena *a,
                                                struct upload_parts *ret);
-/* Lists the replicated multipart uploads to a bucket, in no order: those that this target owns, or all. */
-MUST_CHECK struct err *flow__uploads_list(struct node *n, const struct bucket *b, bool owned, struct arena *a,
-                                          struct upload_info **ret, unsigned *ret_n);
+/* Visits the replicated multipart uploads to a bucket: those that this target owns, or all. */
+MUST_CHECK struct err *flow__upload_records_each(struct node *n, const struct bucket *b, bool owned,
+                                                 upload_visit_fn *visit, void *arg);
 
 /* Adds the bytes of a bucket's parts and pieces that this target owns to *sum. */
 MUST_CHECK struct err *flow__uploads_add_owned(struct node *n, uint64_t bid, uint64_t *sum);

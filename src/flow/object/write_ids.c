@@ -211,7 +211,8 @@ static struct err *commit_id(struct node *n, struct write_report *r, struct aren
         struct err *e =
                 w->id & LAYOUT_SHAPE_MASK ? commit_slices(n, w, r, a) : commit_copies(n, w, r, a);
         close_write(n, w);
-        return err_code(e) == ERR_CONFLICT
+        /* A rename that has crossed another one begins again after CONFLICT. */
+        return err_code(e) == ERR_CONFLICT && !r->options.moves
                        ? err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing")
                        : e;
 }

@@ -197,7 +197,6 @@ static struct flow_stream *stream_new(struct node *n, const struct write_plan *p
         x->plan.key.name.p = memcpy(x->names, plan->key.name.p, plan->key.name.n);
         x->plan.name.p = memcpy(x->names + plan->key.name.n, plan->name.p, plan->name.n);
         x->ref.name = x->plan.key.name;
-        atomic_fetch_add(&n->work->streams, 1);
         return x;
 }
 
@@ -207,8 +206,7 @@ static void keep_copy(struct flow_stream *x)
                 x->kept = store_put_hold(x->chain.put);
         else
                 flow_held_body_init(&x->held, x->node->store, &x->node->memory,
-                                    x->node->scratch_dir, x->size,
-                                    (unsigned)atomic_load(&x->node->work->streams) - 1);
+                                    x->node->scratch_dir, x->size, flow_held_buffers());
 }
 
 static enum flow_stat counter_of_begin(enum err_code code)
@@ -252,6 +250,11 @@ struct flow_stream *flow__writer_begin(struct node *n, const struct write_plan *
 struct put *flow__writer_copy(const struct flow_stream *x)
 {
         return x->chain.put;
+}
+
+struct lent flow__writer_lend(struct flow_stream *x)
+{
+        return x->chain.put != NULL ? store_put_lend(x->chain.put) : flow_held_body_lend(&x->held);
 }
 
 struct err *flow__writer_write(void *stream, const void *p, size_t n)
@@ -495,6 +498,13 @@ struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, s
         return err_code(e) == ERR_IO ? store_unstored(e) : e;
 }
 
+struct err *flow__writer_commit_here(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        if (x->written != x->size)
+                return err_new(ERR_INVALID, "the data is shorter than announced");
+        return is_owner(x) ? end_and_commit(x, r, a) : err_static(ERR_NOT_OWNER);
+}
+
 void flow__writer_free(struct flow_stream *x)
 {
         if (x == NULL)
@@ -510,7 +520,6 @@ void flow__writer_free(struct flow_stream *x)
         flow__unpin(x->node, &x->pin);
         if (x->has_slot)
                 flow__stream_slot_give(x->node);
-        atomic_fetch_sub(&x->node->work->streams, 1);
         cluster_unpin(x->snap);
         buf_fini(&x->holders);
         free(x);

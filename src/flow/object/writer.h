@@ -4,6 +4,7 @@
 #ifndef ORLOP_FLOW_OBJECT_WRITER_H
 #define ORLOP_FLOW_OBJECT_WRITER_H
 
+#include "base/lend.h"
 #include "flow/object/write_ids.h"
 #include "flow/own/source.h"
 
@@ -13,6 +14,10 @@ bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size);
  * The stream can still be committed. */
 MUST_CHECK struct err *flow_stream_read_elsewhere(struct flow_stream *x, struct err *e,
                                                   sink_fn *sink, void *arg);
+/* The lend_fn for flow_put_write(), over a struct flow_put. */
+struct lent flow_put_lend(void *put);
+/* The lend_fn for flow_part_write(). */
+struct lent flow_part_lend(void *part);
 
 /* ---- inside flow ---- */
 
@@ -21,6 +26,8 @@ MUST_CHECK struct err *flow_stream_read_elsewhere(struct flow_stream *x, struct 
 struct flow_stream *flow__writer_begin(struct node *n, const struct write_plan *plan);
 /* This node's copy of the bytes so far, or null. */
 struct put *flow__writer_copy(const struct flow_stream *x);
+/* See lend_fn. */
+struct lent flow__writer_lend(struct flow_stream *x);
 /* A sink_fn over a stream. After an error the caller frees the stream. */
 MUST_CHECK struct err *flow__writer_write(void *stream, const void *p, size_t n);
 /* Ends the data, sets the first three members of the report, and has the owner commit it. The result is in the arena.
@@ -28,6 +35,9 @@ MUST_CHECK struct err *flow__writer_write(void *stream, const void *p, size_t n)
  * UNAVAILABLE: the write may or may not have taken effect. */
 MUST_CHECK struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r,
                                            struct arena *a);
+/* The same for a copy or rename, whose options no other node could commit. NOT_OWNER: nothing was committed, and the caller reads its source again. */
+MUST_CHECK struct err *flow__writer_commit_here(struct flow_stream *x, struct write_report *r,
+                                                struct arena *a);
 /* Whether the next function can take a write that was not streamed. */
 bool flow_can_resend(const struct bucket *b, uint64_t size);
 /* Streams and commits data that its first owner is known not to have committed. It waits for a failover. */

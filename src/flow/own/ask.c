@@ -200,9 +200,8 @@ struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, con
         return ask_about(n, m, "POST", "/data/fetch", b, name, clock_mono_ns() + FETCH_WAIT_NS, 64, &answer);
 }
 
-static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
-                             struct stamp stamp, uint64_t offset, const char *parameters, const struct rpc_request *watch,
-                             struct http_reply **ret)
+struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid,
+                            struct str name, struct stamp stamp, struct http_reply **ret)
 {
         AUTO_BUF struct buf target = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -210,33 +209,16 @@ static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64
         arena_init(&a, 1024, 0);
         TRY(rpc_of(n, &c));
         flow__peer_target(&target, "/data/object", bid, name, &a);
-        buf_printf(&target, "&hlc=%lu&node=%u&offset=%lu", (unsigned long)stamp.hlc, stamp.node, (unsigned long)offset);
-        buf_adds(&target, str_of(parameters));
+        buf_printf(&target, "&hlc=%lu&node=%u", (unsigned long)stamp.hlc, stamp.node);
         flow__name_client(&target);
         TRY(buf_err(&target));
-        struct rpc_request rq = watch != NULL ? *watch : (struct rpc_request){ .method = NULL };
-        rq.method = "GET";
-        rq.target = buf_str(&target);
-        rq.contents = true;
-        rq.idle_timeout_ns = SILENCE_NS;
+        const struct rpc_request rq = { .method = "GET",
+                                        .target = buf_str(&target),
+                                        .contents = true,
+                                        .idle_timeout_ns = SILENCE_NS };
         TRY(flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id));
         stat_came(&n->stats, (uint64_t)MAX(http_reply_length(*ret), (int64_t)0));
         return NULL;
-}
-
-struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
-                            struct stamp stamp, uint64_t offset, bool retain, struct http_reply **ret)
-{
-        return open_data(n, peer, bid, name, stamp, offset, retain ? "&retain=1" : "", NULL, ret);
-}
-
-struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
-                                  struct stamp stamp, uint64_t offset, uint64_t length, const struct rpc_request *watch,
-                                  struct http_reply **ret)
-{
-        char parameter[32];
-        snprintf(parameter, sizeof(parameter), "&length=%lu", (unsigned long)length);
-        return open_data(n, peer, key->bid, key->name, stamp, offset, parameter, watch, ret);
 }
 
 struct err *flow__peer_bucket(struct node *n, uint64_t bid, const struct snapshot **ret_snapshot,

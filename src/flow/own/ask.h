@@ -42,11 +42,9 @@ MUST_CHECK struct err *flow__again_if_unstored(struct err *e);
 MUST_CHECK struct err *flow__peer_stat(struct node *n, const struct cluster_member *m,
                                        const struct bucket *b, struct str name, struct arena *a,
                                        struct obj_meta *ret);
-/* Opens a content that carries this stamp, from an offset to its end. CONFLICT: it is not there
- * any more.
- * With `retain`, the caller pins it (pins.h). */
+/* Opens all data of the copy with this stamp, in order to store it. CONFLICT: it is not there any more. */
 MUST_CHECK struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid,
-                                       struct str name, struct stamp stamp, uint64_t offset, bool retain,
+                                       struct str name, struct stamp stamp,
                                        struct http_reply **ret);
 /* Has the owner write an object. NOT_OWNER: it says that it is none; else the errors of
  * flow_put_commit. */
@@ -74,10 +72,6 @@ MUST_CHECK struct err *flow__peer_current(struct node *n, const struct cluster_m
                                           struct str name, struct arena *a, struct obj_meta *ret);
 /* Whether the peer has been declared down, so that a call would probably wait for its timeout. */
 bool flow__peer_is_down(struct node *n, const struct rpc_peer *peer);
-/* As flow__peer_open() for `length` bytes. `watch` has the call's gives_up, or is null. Feature level 7. */
-MUST_CHECK struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
-                                             struct stamp stamp, uint64_t offset, uint64_t length,
-                                             const struct rpc_request *watch, struct http_reply **ret);
 /* Has the owner do flow_fetch(). */
 MUST_CHECK struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m,
                                         const struct bucket *b, struct str name);

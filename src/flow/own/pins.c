@@ -125,6 +125,15 @@ bool flow__after_unpin(struct node *n, uint64_t id, void (*release)(void *arg), 
                           (struct waiting){ .id = id, .release = release, .arg = arg });
 }
 
+bool flow__after_grace(struct node *n, uint64_t id, void (*release)(void *arg), void *arg)
+{
+        const struct waiting item = {
+                .id = id, .until_ns = clock_mono_ns() + PIN_GRACE_NS, .release = release, .arg = arg
+        };
+        LOCK_SCOPE(&n->work->pins->lock);
+        return add_locked(n->work->pins, item);
+}
+
 void flow__pins_retain(struct node *n, struct content *c)
 {
         struct flow_pins *p = n->work->pins;

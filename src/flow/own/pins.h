@@ -46,6 +46,8 @@ void flow__unpin(struct node *n, struct flow_pin *pin);
 bool flow__is_pinned(struct node *n, uint64_t id);
 /* Has `release` called as soon as the id is not pinned. False: it was not queued. */
 bool flow__after_unpin(struct node *n, uint64_t id, void (*release)(void *arg), void *arg);
+/* The same, but not before PIN_GRACE_NS has passed. */
+bool flow__after_grace(struct node *n, uint64_t id, void (*release)(void *arg), void *arg);
 /* Keeps a copy open that another node begins to read, within a budget of descriptors and memory. */
 void flow__pins_retain(struct node *n, struct content *c);
 /* Returns a new reference to such a copy, or null. */

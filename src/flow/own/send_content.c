@@ -2,7 +2,7 @@
  * That node may store the data, so an earlier verification is never trusted. */
 #include "flow/own/ask.h"
 #include "flow/own/held.h"
-#include "store/read_ahead.h"
+#include "store/large_read.h"
 
 #define GEN_STEP (256u * 1024u)
 #define UNCOUNTED_MAX ((uint64_t)64 << 10) /* the socket takes it at once */
@@ -11,6 +11,9 @@ struct reading {
         struct content *c;
         uint64_t at;
         struct read_ahead ahead;
+        struct large_read *direct; /* of a first read, until it fails */
+        struct body_part part;
+        struct buf piece;
 };
 
 static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
@@ -28,9 +31,31 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
         return NULL;
 }
 
+static struct err *next_direct(void *arg, const struct body_part **ret, unsigned *ret_n)
+{
+        struct reading *r = arg;
+        struct large_piece x;
+        if (r->direct != NULL && large_read_next(r->direct, &x)) {
+                r->part = (struct body_part){ .mem = x.mem, .length = x.file.length };
+                r->at += (uint64_t)x.file.length;
+        } else {
+                large_read_free(r->direct);
+                r->direct = NULL;
+                buf_clear(&r->piece);
+                TRY(read_next(r, &r->piece, &(bool){ false }));
+                r->part = (struct body_part){ .mem = r->piece.p, .length = (int64_t)r->piece.n };
+        }
+        *ret = &r->part;
+        *ret_n = 1;
+        return NULL;
+}
+
 static void read_release(void *arg)
 {
-        content_unref(((struct reading *)arg)->c);
+        struct reading *r = arg;
+        large_read_free(r->direct);
+        buf_fini(&r->piece);
+        content_unref(r->c);
 }
 
 struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t offset)
@@ -53,7 +78,11 @@ struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t o
         struct reading *r = arena_new(rq->http->arena, struct reading);
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *r = (struct reading){ c, offset, { .end = offset + length } };
-        http_resp_gen(rq->resp, read_next, (int64_t)length, read_release, r);
+        *r = (struct reading){ .c = c, .at = offset, .ahead.end = offset + length };
+        r->direct = large_read_new(c, offset, offset + length, false);
+        if (r->direct != NULL)
+                http_resp_parts(rq->resp, next_direct, (int64_t)length, read_release, r);
+        else
+                http_resp_gen(rq->resp, read_next, (int64_t)length, read_release, r);
         return NULL;
 }

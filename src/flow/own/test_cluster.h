@@ -232,6 +232,7 @@ static struct fake_snapshot *snapshot_for(unsigned self)
         s->settled_hlc = w.settled_hlc;
         s->bucket_count = 1;
         s->bmd_version = 1;
+        s->uuid = "uuid";
         return f;
 }
 

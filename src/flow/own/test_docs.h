@@ -6,7 +6,9 @@
 #include "cluster/coding.h"
 #include "cluster/control.h"
 #include "cluster/document.h"
+#include "cluster/gateway.h"
 #include "cluster/encryption.h"
+#include "cluster/many_docs.h"
 #include "cluster/parsed.h"
 #include "cluster/replication.h"
 #include "cluster/unknown.h"
@@ -67,6 +69,21 @@ struct err *cluster_doc_put(struct cluster *c, struct str key, struct str body)
         return (void)c, (void)key, (void)body, err_static(ERR_UNSUPPORTED);
 }
 
+struct err *cluster_docs_add(struct cluster *c, json_t *texts)
+{
+        return (void)c, (void)texts, err_static(ERR_UNSUPPORTED);
+}
+
+size_t cluster_docs_count(struct cluster *c, struct str from, struct str to)
+{
+        return (void)c, (void)from, (void)to, 0;
+}
+
+bool cluster_doc_exists(struct cluster *c, struct str key)
+{
+        return (void)c, (void)key, false;
+}
+
 void cluster_spread(struct cluster *c, int64_t deadline_mono_ns)
 {
         (void)c, (void)deadline_mono_ns;
@@ -121,6 +138,12 @@ struct err *snapshot_buckets_diff(const struct snapshot *before, const struct sn
 struct err *cluster_bucket_create(struct cluster *c, const struct bck *bck, const struct bucket_props *props, uint64_t *ret_bid)
 {
         return (void)c, (void)bck, (void)props, (void)ret_bid, err_static(ERR_UNSUPPORTED);
+}
+
+struct str cluster_gateway_label(struct cluster *c)
+{
+        (void)c;
+        return STR("");
 }
 
 bool cluster_is_leader(struct cluster *c)

@@ -80,22 +80,22 @@ static bool can_tell(const struct reading *r, struct revision revision,
 static bool ask_if_confirmed(const struct reading *r, const struct obj_meta *head)
 {
         struct replica_report reports[1 + BUCKET_COPIES_MAX] = { own_report(r, head) };
-        struct flow_choice c;
+        struct host_choice c;
         unsigned count = 1;
         const char *owner = r->snap->placement.ids[placement_owner(&r->snap->placement, r->digest)];
         flow__choice_of_witness(r->node, r->snap, r->bucket, r->digest, &c);
-        for (const struct cluster_member *m; (m = flow_choice_next(&c)) != NULL;) {
+        for (const struct cluster_member *m; (m = host_choice_next(&c)) != NULL;) {
                 bool answered = false;
                 struct rpc_request rq = { .ret_answered = &answered };
                 ASSERT(count < ARRAY_LEN(reports));
                 if (!can_tell(r, reports[0].revision, m)) {
-                        flow_choice_done(&c, true);
+                        host_choice_done(&c, true);
                         continue;
                 }
                 flow_choice_watch(&c, &rq);
                 AUTO_ERR struct err *e =
                         flow__report_at(r->node, r->snap, m, &r->key, rq, &reports[count]);
-                flow_choice_done(&c, e == NULL || answered);
+                host_choice_done(&c, e == NULL || answered);
                 count += e == NULL;
                 if (e == NULL && flow__is_confirmed(r->snap, r->bucket, r->digest,
                                                     reports[0].revision, reports, count)) {

@@ -50,9 +50,8 @@ static struct err *call_next(struct chain *c, const struct obj_key *key, struct 
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c->node->cluster);
         AUTO_BUF struct buf target = BUF_INIT;
         AUTO_ARENA struct arena a;
-        struct rpc_request rq = { .method = "POST",
-                                  .expect_continue = c->size > ASK_FIRST_ABOVE,
-                                  .idle_timeout_ns = SILENCE_NS };
+        struct rpc_request rq = flow__data_request(STR_NONE, c->size);
+        rq.idle_timeout_ns = SILENCE_NS;
         arena_init(&a, 1024, 0);
         for (size_t i = 0; i < targets.n; i++)
                 rq.idle_timeout_ns += targets.p[i] == ',' ? SILENCE_PER_LINK_NS : 0;
@@ -137,11 +136,13 @@ struct holder {
 
 static struct err *write_copy(struct data_receiver *r, const void *p, size_t n)
 {
-        return flow__chain_write(&CONTAINER_OF(r, struct holder, in)->chain, p, n);
+        push(&CONTAINER_OF(r, struct holder, in)->chain, p, n);
+        return store_put_write(r->put, p, n);
 }
 
 static struct err *stage_copy(struct holder *h)
 {
+        h->chain.crc = h->in.sent_crc; /* every holder compares the first sender's checksum */
         char further = (char)flow__chain_end(&h->chain);
         TRY(flow__chain_keep(&h->chain));
         stat_came(&h->chain.node->stats, h->in.size);
@@ -181,6 +182,7 @@ static struct err *do_stage(struct rpc_req *rq)
         h->chain = (struct chain){ .node = n, .ticket = ticket, .size = size };
         TRY(store_put_begin(n->store, &key, (int64_t)size, &h->chain.put));
         store_put_set_direct(h->chain.put, true);
+        h->in.put = h->chain.put;
         h->has_slot = next.n > 0 && flow__stream_slot_take(n);
         if (h->has_slot)
                 flow__chain_connect(&h->chain, &key, next);

@@ -22,6 +22,7 @@ struct counting {
         int64_t deadline;
         replica_count_fn *fn;
         void *arg;
+        uint64_t covered; /* see struct census */
 };
 
 static bool is_sound_holder(const struct counting *c, struct str name, const struct replica_report *r)
@@ -56,7 +57,19 @@ static uint64_t usual_rows(const struct replica_report *reports, unsigned n)
         return rows;
 }
 
-/* Of the targets with the highest revision, the one with the smallest id counts the name. Returns its
+/* Of two targets with the same revision, whether `a` counts the name rather than `b`. The owner comes first, because it
+ * also counts the name as unchecked if its time runs out. Earlier releases go only by the ID. */
+static bool counts_first(const struct counting *c, struct str name, const char *a, const char *b)
+{
+        const struct placement *p = &c->snap->placement;
+        int order = strcmp(a, b);
+        if (order == 0 || p->n == 0 || c->snap->feature_level < FEATURE_LEVEL_10)
+                return order < 0;
+        const char *owner = p->ids[placement_owner(p, snapshot_digest(c->bucket, name))];
+        return strcmp(a, owner) == 0 || (strcmp(b, owner) != 0 && order < 0);
+}
+
+/* One of the targets with the highest revision counts the name. Returns its
  * copies, NOT_COUNTED, or INCOMPLETE. */
 static unsigned count_name(const struct counting *c, struct str name, const struct replica_report *reports, unsigned n,
                            struct replica_report *scratch)
@@ -64,6 +77,7 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
         const struct replica_report *own = &reports[0];
         uint64_t rows = usual_rows(reports, n);
         unsigned copies = 0;
+        bool lost = false;
         if (own->tombstone || own->revision.stamp.hlc == 0)
                 return NOT_COUNTED;
         /* The targets are read one after the other, so a write in progress looks like a missing copy. */
@@ -71,13 +85,15 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
                              cluster_time_ns(c->node->cluster) - (int64_t)own->revision.stamp.hlc < RECENT_NS;
         for (unsigned i = 0; i < n; i++) {
                 int order = revision_cmp(reports[i].revision, own->revision);
-                if (order > 0 || (order == 0 && strcmp(reports[i].target, own->target) < 0))
+                if (order > 0 ||
+                    (order == 0 && counts_first(c, name, reports[i].target, own->target)))
                         return NOT_COUNTED;
+                lost |= order == 0 && reports[i].lost;
                 if (!flow_is_listed(c->without, reports[i].target))
                         copies += !reports[i].deferred && ((order == 0 && reports[i].rows == rows) ||
                                                            (being_written && is_sound_holder(c, name, &reports[i])));
         }
-        if (may_be_outdated(c, name, reports, n, scratch))
+        if ((lost && c->without == NULL) || may_be_outdated(c, name, reports, n, scratch))
                 return 0;
         return copies == 0 && c->without == NULL ? INCOMPLETE : copies;
 }
@@ -134,7 +150,7 @@ static struct err *count_slices(const struct counting *c, const struct walk_batc
 
 static struct err *count_batch(void *arg, const struct walk_batch *batch)
 {
-        const struct counting *c = arg;
+        struct counting *c = arg;
         unsigned copies[SURVEY_NAMES_MAX];
         AUTO_FREE struct replica_report *scratch = calloc(batch->survey.targets, sizeof(*scratch));
         if (scratch == NULL)
@@ -154,14 +170,15 @@ static struct err *count_batch(void *arg, const struct walk_batch *batch)
         for (unsigned i = 0; i < batch->n; i++)
                 if (copies[i] != NOT_COUNTED)
                         c->fn(c->arg, batch->names[i], copies[i]);
+        c->covered += batch->held;
         return batch->n < SURVEY_NAMES_MAX || clock_mono_ns() <= c->deadline ? NULL : err_static(ERR_TIMEOUT);
 }
 
 struct err *flow_replica_count(struct node *n, const struct snapshot *s, const struct bucket *b,
                                const char *without, int64_t deadline, replica_count_fn *fn, void *arg)
 {
-        struct counting c = { n, s, b, without, deadline, fn, arg };
-        return flow__replica_walk(n, s, b, count_batch, &c);
+        struct counting c = { n, s, b, without, deadline, fn, arg, 0 };
+        return flow__replica_walk(n, s, b, 0, count_batch, &c);
 }
 
 unsigned flow_replicas_wanted(const struct snapshot *s, const struct bucket *b)
@@ -264,5 +281,11 @@ static void add_replicated(void *arg, struct str name, unsigned copies)
 
 struct err *flow__replica_census(const struct census_walk *w)
 {
-        return flow_replica_count(w->node, w->snap, w->bucket, w->options->without, w->options->deadline_ns, add_replicated, (void *)w);
+        const struct census_options *o = w->options;
+        struct counting c = { w->node,        w->snap,        w->bucket, o->without,
+                              o->deadline_ns, add_replicated, (void *)w, 0 };
+        struct err *e =
+                flow__replica_walk_from(w->node, w->snap, w->bucket, o->position, count_batch, &c);
+        w->sum->covered = c.covered;
+        return e;
 }

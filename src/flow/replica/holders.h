@@ -66,6 +66,7 @@ struct replica_report {
         bool disk_away;           /* that disk may come back */
         bool placeholder;         /* it has nothing, and writes may have left it out (placeholder.h) */
         bool deferred;            /* it lacks the data of the head or, if `rows` was asked for, of any version */
+        bool lost; /* it has found that a version has no intact copy; only health uses this */
 };
 struct replica_verdict {
         const struct replica_report *best; /* the highest revision; null: no target has any */

@@ -10,6 +10,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
+#include "flow/replica/baseline.h"
 #include "flow/replica/shared.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/stage.h"
@@ -96,7 +97,8 @@ static struct err *fetch_stream(struct installing *in, const struct parcel *row,
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
         char *step = bulk_take();
         struct err *e = sum != NULL && step != NULL
-                                ? flow__peer_open(n, &peer, row->bid, there->name, there->meta.stamp, 0, false, &reply)
+                                ? flow__peer_open(n, &peer, row->bid, there->name,
+                                                  there->meta.stamp, &reply)
                                 : err_static(ERR_NO_MEMORY);
         if (e == NULL)
                 e = copy_bytes(in, reply, row, put, sum, step);
@@ -446,5 +448,6 @@ struct err *flow__replica_drop(struct node *n, const struct snapshot *s, const s
         rows[0].remove = false;
         rows[0].meta = (struct obj_meta){ .moved = true, .tombstone = here.rows[0].meta.tombstone,
                                           .stamp = revision.stamp, .revision_epoch = revision.epoch };
+        flow__baseline_note_drop(n, s, b, name);
         return flow__replica_replace(n, s, b->bid, revision, rows, here.n);
 }

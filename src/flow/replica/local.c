@@ -4,6 +4,7 @@
 #include "flow/own/damage.h"
 #include "flow/replica/placeholder.h"
 #include "store/chunks.h"
+#include "store/lost.h"
 #include "store/slices.h"
 
 #define LARGE_BYTES ((uint64_t)4 << 20)
@@ -90,16 +91,20 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
                 head = (struct obj_meta){ .size = 0 };
         struct store_lack after = store_lacks(n->store);
         bool lost = before.losses != 0 || after.losses != 0;
-        *ret = (struct replica_report){ .revision = obj_revision(&head),
-                                        .size = head.size,
-                                        .rows = all.rows,
-                                        .deferred = all.deferred || is_incomplete(n, bid, name, &head),
-                                        .object = head.stamp.hlc != 0 && !head.tombstone && !head.marker,
-                                        .tombstone = head.tombstone,
-                                        .unconfirmed = head.unconfirmed,
-                                        .placeholder = placeholder,
-                                        .doubtful = lost || damaged,
-                                        .disk_away = damaged || (lost && (before.may_return || after.may_return)) };
+        *ret = (struct replica_report){
+                .revision = obj_revision(&head),
+                .size = head.size,
+                .rows = all.rows,
+                .deferred = all.deferred || is_incomplete(n, bid, name, &head),
+                .lost = head.stamp.hlc != 0 &&
+                        store_is_lost(n->store, &(struct obj_key){ bid, name }),
+                .object = head.stamp.hlc != 0 && !head.tombstone && !head.marker,
+                .tombstone = head.tombstone,
+                .unconfirmed = head.unconfirmed,
+                .placeholder = placeholder,
+                .doubtful = lost || damaged,
+                .disk_away = damaged || (lost && (before.may_return || after.may_return))
+        };
         if (ret_head != NULL)
                 *ret_head = head;
         return NULL;

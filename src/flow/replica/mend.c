@@ -98,7 +98,7 @@ static struct err *fetch_surplus(void *arg, const struct cluster_member *at, con
         struct rpc_peer peer = cluster_peer_of(at);
         AUTO_REPLY struct http_reply *reply = NULL;
         struct parcel_result result;
-        TRY(flow__peer_open(d->node, &peer, there->bid, there->name, there->meta.stamp, 0, false, &reply));
+        TRY(flow__peer_open(d->node, &peer, there->bid, there->name, there->meta.stamp, &reply));
         d->reply = reply;
         return flow__install(d->node, &d->row, d->epoch, d->row.meta.epoch, read_surplus, d, &result);
 }

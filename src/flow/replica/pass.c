@@ -275,7 +275,8 @@ struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const s
                 *ret = (struct flow_moved){ .left = 1 };
                 return NULL;
         }
-        TRY(flow__replica_walk(n, s, b, run_batch, &p));
+        bool same_redundancy = b->redundancy_before[0].epoch <= roll->baseline;
+        TRY(flow__replica_walk(n, s, b, same_redundancy ? roll->baseline : 0, run_batch, &p));
         p.old_slices = flow__needs_old_slices(s, b);
         if (p.old_slices)
                 TRY(n->work->predecessor->walk(n, s, b, run_batch, &p));

@@ -15,7 +15,10 @@
 
 /* What the last purge covered. All zero at first. */
 struct purge_schedule {
+        int64_t age_ns; /* replaces TOMBSTONE_AGE_NS, unless it is 0 */
         int64_t next_ns;
+        int64_t early_ns; /* from when on a large backlog ends the rest */
+        uint64_t before;
         uint64_t tombstones;
         uint64_t youngest; /* none of those tombstones has a later stamp */
         bool complete;     /* all of them were old enough */
@@ -23,10 +26,11 @@ struct purge_schedule {
 
 /* The node's state before a purge. */
 struct purge_facts {
-        int64_t now_ns;      /* 0 until the node has heard from a primary */
-        uint64_t tombstones; /* store_name_tombstones() */
-        uint64_t last_stamp; /* store_clock_now(), read after that count */
-        uint64_t held_since; /* flow_hold_tombstones() */
+        int64_t now_ns;            /* 0 until the node has heard from a primary */
+        uint64_t tombstones;       /* store_name_tombstones() */
+        uint64_t last_stamp;       /* store_clock_now(), read after that count */
+        uint64_t held_since;       /* flow_hold_tombstones() */
+        uint64_t pending, records; /* store_purge_figures() */
 };
 
 /* The stamp before which tombstones are to be purged now; 0 if no purge is due. */

@@ -69,6 +69,37 @@ static void a_failed_purge_is_repeated_after_its_rest(void **state)
         assert_int_equal(run_for(&s, &f, MINUTE_NS), 1);
 }
 
+/* 1,000 deletes a second beside 100 million objects, whose records take two minutes to read. */
+static void a_queue_reaches_a_steady_state(void **state)
+{
+        struct purge_schedule s = { 0 };
+        struct purge_facts f = { .now_ns = START_NS, .records = 100000000 };
+        (void)state;
+        for (; f.now_ns < START_NS + 48 * HOUR_NS; f.now_ns += MINUTE_NS) {
+                f.tombstones += 60000;
+                f.pending += 60000;
+                assert_in_range(f.pending, 0, 22 * 60000);
+                if (flow__purge_due(&s, &f) == 0)
+                        continue;
+                flow__purge_done(&s, &f, 2 * MINUTE_NS, true);
+                f.pending = MIN(f.pending, UINT64_C(15) * 60000);
+        }
+}
+
+static void a_small_or_held_backlog_does_not_end_the_rest(void **state)
+{
+        struct purge_facts cases[] = {
+                { .now_ns = START_NS, .records = 100000, .pending = 1000 },
+                { .now_ns = START_NS, .records = 100000, .pending = 50000, .held_since = 1 },
+        };
+        (void)state;
+        for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+                struct purge_schedule s = { 0 };
+                flow__purge_done(&s, &cases[i], MINUTE_NS, true);
+                assert_int_equal(run_for(&s, &cases[i], 101 * MINUTE_NS), 0);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -76,6 +107,8 @@ int main(void)
                 cmocka_unit_test(an_idle_node_purges_once_a_day),
                 cmocka_unit_test(purges_continue_while_tombstones_remain),
                 cmocka_unit_test(a_failed_purge_is_repeated_after_its_rest),
+                cmocka_unit_test(a_queue_reaches_a_steady_state),
+                cmocka_unit_test(a_small_or_held_backlog_does_not_end_the_rest),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,18 +5,22 @@
 
 #include "net/rpc.h"
 
-/* A sender asks before it sends a longer body, because a target that refuses one closes the connection without a reason. */
-#define ASK_FIRST_ABOVE ((uint64_t)1 << 20)
+struct put;
 
-/* It lives in the call's arena. The handler sets the first four members, and the rest start as zeros. */
+/* The call that sends `size` bytes and their CRC32C with rpc_begin(). */
+struct rpc_request flow__data_request(struct str target, uint64_t size);
+
+/* It lives in the call's arena. The handler sets the first five members, and the rest start as zeros. */
 struct data_receiver {
         struct rpc_req *rq;
         uint64_t size;
+        struct put *
+                put; /* `write` ends by passing its bytes to this put, whose block checksums are then verified */
         struct err *(*write)(struct data_receiver *r, const void *p, size_t n);
         /* Called once, and responds like a handler. It takes e, which is null if all data has arrived intact. */
         struct err *(*end)(struct data_receiver *r, struct err *e);
         uint64_t received;
-        uint32_t crc, sent_crc;
+        uint32_t sent_crc;
 };
 /* The last action of a handler, which then returns null. */
 void flow__receive_data(struct data_receiver *r);

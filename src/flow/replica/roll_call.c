@@ -24,7 +24,8 @@ struct err *flow__roll_call(struct node *n, const struct snapshot *s, const stru
                 return err_static(ERR_NO_MEMORY);
         memcpy(reports, survey.reports, survey.targets * sizeof(*reports));
         free(roll->reports);
-        *roll = (struct roll_call){ reports, survey.targets, survey.doubtful, clock_mono_ns() + KEEP_NS };
+        *roll = (struct roll_call){ reports, survey.targets, survey.doubtful,
+                                    clock_mono_ns() + KEEP_NS, roll->baseline };
         return NULL;
 }
 

@@ -8,6 +8,7 @@
 #include "flow/own/bulk.h"
 #include "flow/own/claim.h"
 #include "flow/replica/admit.h"
+#include "flow/replica/baseline.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/last_read.h"
@@ -61,6 +62,8 @@ static struct err *do_survey(struct rpc_req *rq)
         TRY(rpc_query_u64(rq, "deep", 0, &deep));
         TRY(check_crash_is_known(rq->ctx, epoch));
         TRY(http_req_read_all(rq->http, (size_t)SURVEY_NAMES_MAX * (OBJECT_NAME_MAX + 2), &body));
+        const struct node *n = rq->ctx;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         for (struct buf_reader in = buf_reader_of(body); in.p != in.end;) {
                 AUTO_ARENA struct arena a;
                 struct replica_report report;
@@ -69,6 +72,7 @@ static struct err *do_survey(struct rpc_req *rq)
                 if (in.bad)
                         return err_new(ERR_MALFORMED, "a list of names is cut off");
                 TRY(flow__local_report(rq->ctx, bid, name, deep != 0, &a, &report, NULL));
+                report.lost &= s->feature_level >= FEATURE_LEVEL_10;
                 flow__report_encode(&report, &out);
         }
         TRY(buf_err(&out));
@@ -308,18 +312,46 @@ static struct err *do_offers(struct rpc_req *rq)
 const struct rpc_route flow__replica_routes[] = {
         { .method = "PUT", .path = "/data/replica/survey", .cls = POOL_PEER, .handle = do_survey },
         { .method = "GET", .path = "/data/replica/name", .cls = POOL_PEER, .handle = do_name },
+        { .method = "GET",
+          .path = "/data/replica/baseline",
+          .cls = POOL_PEER,
+          .handle = flow__baseline_serve },
         { .method = "GET", .path = "/data/replica/check", .cls = POOL_PEER, .handle = do_check },
-        { .method = "GET", .path = "/data/replica/last-read", .cls = POOL_PEER, .handle = flow__last_read_serve },
+        { .method = "GET",
+          .path = "/data/replica/last-read",
+          .cls = POOL_PEER,
+          .handle = flow__last_read_serve },
         { .method = "PUT", .path = "/data/replica/update", .cls = POOL_PEER, .handle = do_update },
-        { .method = "PUT", .path = "/data/replica/placeholder", .cls = POOL_PEER, .handle = do_placeholder },
-        { .method = "PUT", .path = "/data/replica/prefetch", .cls = POOL_BACKEND, .handle = do_prefetch },
+        { .method = "PUT",
+          .path = "/data/replica/placeholder",
+          .cls = POOL_PEER,
+          .handle = do_placeholder },
+        { .method = "PUT",
+          .path = "/data/replica/prefetch",
+          .cls = POOL_BACKEND,
+          .handle = do_prefetch },
         { .method = "PUT", .path = "/data/replica/copy", .cls = POOL_BACKEND, .handle = do_copy },
         { .method = "PUT", .path = "/data/replica/offer", .cls = POOL_JOBS, .handle = do_offer },
         { .method = "PUT", .path = "/data/replica/repair", .cls = POOL_JOBS, .handle = do_repair },
-        { .method = "PUT", .path = "/data/replica/survey-many", .cls = POOL_PEER, .handle = do_surveys },
-        { .method = "PUT", .path = "/data/replica/name-many", .cls = POOL_PEER, .handle = do_names },
-        { .method = "PUT", .path = "/data/replica/update-many", .cls = POOL_PEER, .handle = do_updates },
-        { .method = "PUT", .path = "/data/replica/offer-many", .cls = POOL_JOBS, .handle = do_offers },
-        { .method = "PUT", .path = "/data/replica/admit-many", .cls = POOL_PEER, .handle = do_admits },
+        { .method = "PUT",
+          .path = "/data/replica/survey-many",
+          .cls = POOL_PEER,
+          .handle = do_surveys },
+        { .method = "PUT",
+          .path = "/data/replica/name-many",
+          .cls = POOL_PEER,
+          .handle = do_names },
+        { .method = "PUT",
+          .path = "/data/replica/update-many",
+          .cls = POOL_PEER,
+          .handle = do_updates },
+        { .method = "PUT",
+          .path = "/data/replica/offer-many",
+          .cls = POOL_JOBS,
+          .handle = do_offers },
+        { .method = "PUT",
+          .path = "/data/replica/admit-many",
+          .cls = POOL_PEER,
+          .handle = do_admits },
         { .method = NULL },
 };

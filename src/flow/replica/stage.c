@@ -9,6 +9,7 @@
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/failing.h"
+#include "flow/replica/receive.h"
 #include "flow/work.h"
 #include "os/bulk.h"
 #include "os/random.h"
@@ -57,8 +58,9 @@ static struct err *send_data(struct node *n, const struct flow_source *source, s
 static struct err *send_to(struct node *n, struct str target, const struct flow_source *source, struct outlet *out,
                            unsigned count, struct staging *staging)
 {
+        struct rpc_request rq = flow__data_request(target, source->size);
         /* A holder that refuses a long body would close the connection without saying why. */
-        struct rpc_request rq = { .method = "POST", .target = target, .expect_continue = source->size > STEP };
+        rq.expect_continue = source->size > STEP;
         for (unsigned i = 0; i < count; i++)
                 TRY(flow__write_step(n, rpc_begin(cluster_rpc(n->cluster), &out[i].peer, &rq, &out[i].call), out[i].to->target));
         char *step = bulk_take();

@@ -12,7 +12,7 @@ enum {
         REPORT_DISK_AWAY = 16,
         REPORT_PLACEHOLDER = 32,
         REPORT_DEFERRED = 64,
-        REPORT_FLAGS = 127
+        REPORT_LOST = 128
 };
 
 static void add_revision(struct buf *b, struct revision r)
@@ -111,9 +111,11 @@ struct err *flow__name_state_decode(struct str bytes, struct arena *a, struct na
 void flow__report_encode(const struct replica_report *r, struct buf *b)
 {
         buf_addc(b, (char)((r->object ? REPORT_OBJECT : 0) | (r->tombstone ? REPORT_TOMBSTONE : 0) |
-                           (r->unconfirmed ? REPORT_UNCONFIRMED : 0) | (r->doubtful ? REPORT_DOUBTFUL : 0) |
-                           (r->disk_away ? REPORT_DISK_AWAY : 0) | (r->placeholder ? REPORT_PLACEHOLDER : 0) |
-                           (r->deferred ? REPORT_DEFERRED : 0)));
+                           (r->unconfirmed ? REPORT_UNCONFIRMED : 0) |
+                           (r->doubtful ? REPORT_DOUBTFUL : 0) |
+                           (r->disk_away ? REPORT_DISK_AWAY : 0) |
+                           (r->placeholder ? REPORT_PLACEHOLDER : 0) |
+                           (r->deferred ? REPORT_DEFERRED : 0) | (r->lost ? REPORT_LOST : 0)));
         add_revision(b, r->revision);
         buf_add_varint(b, r->size);
         buf_add_varint(b, r->rows);
@@ -128,11 +130,12 @@ struct err *flow__report_decode(struct buf_reader *in, struct replica_report *re
                                     .doubtful = flags & REPORT_DOUBTFUL,
                                     .disk_away = flags & REPORT_DISK_AWAY,
                                     .placeholder = flags & REPORT_PLACEHOLDER,
-                                    .deferred = flags & REPORT_DEFERRED };
+                                    .deferred = flags & REPORT_DEFERRED,
+                                    .lost = flags & REPORT_LOST };
         r.revision = get_revision(in);
         r.size = buf_get_varint(in);
         r.rows = buf_get_varint(in);
-        if (in->bad || flags & ~REPORT_FLAGS)
+        if (in->bad)
                 return malformed("report");
         *ret = r;
         return NULL;

@@ -28,10 +28,11 @@
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
 #include "flow/layout/sweep.h"
-#include "flow/object/peer_reader.h"
+#include "flow/read/reader.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/replica/alone.h"
+#include "flow/replica/baseline.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/health.h"
 #include "flow/replica/local.h"
@@ -70,6 +71,7 @@ static struct history {
 static struct {
         uint64_t seed;
         bool verbose, weights, may_lose, loss_pending;
+        bool baselines;    /* targets have them: test_restarts.h */
         bool relays;       /* a new owner reads files from their holders, and does not copy them first */
         bool watches_holders, watching; /* see watch_holders() */
         unsigned alone;    /* reads that a holder has answered alone */
@@ -512,7 +514,8 @@ static struct err *read_nearby(struct cluster *c, const struct bucket *b, struct
         arena_init(&a, 4096, 0);
         if (snapshot_owns(&c->view->pub, snapshot_digest(b, h->name)))
                 return err_static(ERR_NOT_OWNER);
-        TRY(flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .nearby = true), &a, &o));
+        TRY(flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .place = FLOW_NEARBY), &a,
+                      &o));
         tell(h, state_with(h, o.meta.stamp), told_before);
         struct err *e = check_data(&o);
         flow_object_close(&o);
@@ -533,7 +536,8 @@ static struct err *read_alone(struct cluster *c, const struct snapshot *s, struc
         if (o.content != NULL)
                 o.meta = *content_meta(o.content);
         else
-                TRY(flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .alone = true), &a, &o));
+                TRY(flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .place = FLOW_ALONE),
+                              &a, &o));
         tell(h, state_with(h, o.meta.stamp), told_before);
         struct err *e = check_data(&o);
         flow_object_close(&o);
@@ -573,7 +577,8 @@ static struct err *read_hot(struct cluster *c, const struct bucket *b, struct hi
         if (asking)
                 return err_static(ERR_NOT_OWNER);
         asking = true;
-        struct err *refused = flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .hot = true), &a, &o);
+        struct err *refused = flow_open(&c->node, b, h->name,
+                                        FLOW_OPEN(.stored = true, .place = FLOW_HOT), &a, &o);
         asking = false;
         TRY(refused);
         tell(h, state_with(h, o.meta.stamp), told_before);
@@ -611,12 +616,41 @@ static struct err *list_bucket(struct cluster *c, const struct bucket *b)
         return NULL;
 }
 
+static struct replica_report report_at(struct cluster *c, const struct history *h)
+{
+        AUTO_ARENA struct arena a;
+        struct replica_report r;
+        arena_init(&a, 4096, 0);
+        assert_ok(flow__local_report(&c->node, w.bucket.bid, h->name, true, &a, &r, NULL));
+        return r;
+}
+
+/* What "clean" promises: all holders have what the target had from earlier epochs, or something newer. */
+static void check_handed_over(const struct cluster *clean, const struct history *h,
+                              const struct replica_report *had)
+{
+        const struct placement *now = &clean->view->pub.placement;
+        for (struct cluster *c = w.t; c < w.t + TARGETS && had->revision.epoch < now->epoch; c++) {
+                if (!flow__holds(now, &w.bucket, snapshot_digest(&w.bucket, h->name), c->id))
+                        continue;
+                struct replica_report has = report_at(c, h);
+                bool purged = has.revision.stamp.hlc == 0 &&
+                              (had->tombstone || w.epochs.earlier_count == 0);
+                require(purged || revision_cmp(has.revision, had->revision) >= 0,
+                        "a target is clean although a holder lacks its copy");
+        }
+}
+
 /* Returns whether nothing is left. */
 static bool rebalance(struct cluster *c)
 {
         struct flow_moved moved = { .left = 1 };
         uint64_t epoch = c->view->pub.placement.epoch;
         bool changed;
+        struct replica_report had[NAMES] = { { .target = NULL } };
+        unsigned losses = sim.losses;
+        for (unsigned i = 0; i < NAMES && sim.baselines; i++)
+                had[i] = report_at(c, &histories[i]);
         sim.rebalances++;
         AUTO_ERR struct err *e = flow_rebalance_pass(&c->node, epoch, 1, NULL, NULL, &moved);
         sim.rebalances--;
@@ -624,6 +658,8 @@ static bool rebalance(struct cluster *c)
                 return c->running && epoch == w.epochs.current.epoch;
         if (e != NULL || moved.left > 0 || !c->running || epoch != w.epochs.current.epoch)
                 return false;
+        for (unsigned i = 0; i < NAMES && sim.baselines && losses == sim.losses; i++)
+                check_handed_over(c, &histories[i], &had[i]);
         if (!flow_awaits_replicas(&c->node, &c->view->pub))
                 err_free(cluster__epochs_clean(&w.epochs, c->id, epoch, &changed));
         return true;
@@ -728,7 +764,12 @@ static void begin(void)
         unsigned copies = rnd(5) < 2 ? 1 : 2 + rnd(2), members = 3 + rnd(3);
         bool coded = copies == 1 && rnd(3) > 0, versions = rnd(3) > 0;
         sim.watches_holders = false;
-        world_reset(sim.seed, members, copies, versions && !coded);
+        uint64_t unique =
+                sim.seed +
+                (sim.baselines
+                         ? INT32_MAX
+                         : 0); /* it names the bucket, and both kinds of schedule use a seed */
+        world_reset(unique, members, copies, versions && !coded);
         sim.interleave_pct = 0;
         sim.loss_pending = false;
         sim.may_lose = rnd(2);
@@ -928,10 +969,22 @@ static void test_schedules(void **state)
 #include "flow/sim/test_alone.h"
 #include "flow/sim/test_streams.h"
 #include "flow/sim/test_writes.h"
+#include "flow/sim/test_restarts.h"
+#include "flow/work.h"
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_restart_compares_only_changes),
+                cmocka_unit_test(test_restart_after_an_unconfirmed_write),
+                cmocka_unit_test(test_restart_with_deferred_data),
+                cmocka_unit_test(test_restart_after_a_repair),
+                cmocka_unit_test(test_restart_after_a_crash),
+                cmocka_unit_test(test_restart_beside_a_lost_disk),
+                cmocka_unit_test(test_restart_after_a_loss_was_repaired),
+                cmocka_unit_test(test_restart_before_the_first_rebalance),
+                cmocka_unit_test(test_return_after_a_drain),
+                cmocka_unit_test(test_holders_change_after_the_baseline),
                 cmocka_unit_test(test_unconfirmed_change_is_not_read),
                 cmocka_unit_test(test_reader_arrives_while_an_answer_is_in_transit),
                 cmocka_unit_test(test_cached_object_is_overwritten),
@@ -1007,7 +1060,10 @@ int main(void)
                 cmocka_unit_test(test_late_copy_at_a_holder),
                 cmocka_unit_test(test_holders_wait_for_the_upgrade),
                 cmocka_unit_test(test_schedules),
+                cmocka_unit_test(test_restart_schedules),
         };
+        if (getenv("ORLOP_TEST_ONLY") != NULL)
+                cmocka_set_test_filter(getenv("ORLOP_TEST_ONLY"));
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;
         assert_ok(log_set_levels(str_of(sim.verbose ? "info" : "error")));
         return cmocka_run_group_tests(tests, world_open, world_close);

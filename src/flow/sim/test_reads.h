@@ -2,7 +2,7 @@
 #ifndef ORLOP_FLOW_SIM_TEST_READS_H
 #define ORLOP_FLOW_SIM_TEST_READS_H
 
-#include "flow/object/current.h"
+#include "flow/read/version.h"
 
 static struct flow_question *late_readers[2];
 static unsigned read_calls;

@@ -12,13 +12,14 @@ static struct cluster *deaf;
 static void start(unsigned members, unsigned copies, unsigned data_slices, bool versions)
 {
         struct cluster **order[TARGETS] = { &A, &B, &C, &D, &E };
-        static uint64_t seed = UINT32_MAX; /* it names the data files, and those of the last schedule may still exist */
+        /* A seed names the data files, and those of the last schedule may still exist. */
+        static uint64_t seeds[] = { UINT32_MAX, UINT32_MAX - 1000 };
         unsigned at[TARGETS];
         sim.seed = w.random = 0;
         sim.interleave_pct = sim.widest = 0;
         sim.may_lose = sim.loss_pending = sim.relays = sim.watches_holders = false;
         memset(sim.releases, 0, sizeof(sim.releases));
-        world_reset(seed--, members, copies, versions);
+        world_reset(seeds[sim.baselines]--, members, copies, versions);
         memset(w.skew, 0, sizeof(w.skew));
         w.bucket.props.data_slices = data_slices;
         world_inform_all();

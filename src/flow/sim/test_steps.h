@@ -84,6 +84,12 @@ static void bring_up(struct cluster *c)
             (!c->up && w.epochs.earlier_count + 1 >= EPOCHS_EARLIER_HARD))
                 return;
         SAY("%s is up", c->id);
+        if (sim.baselines && !c->running) {
+                require(c->crashed || flow_baseline_save(&c->node) == NULL,
+                        "a target does not stop");
+                c->node.work->baseline = (struct flow_baseline){ .epoch = 0 };
+                flow_baseline_load(&c->node);
+        }
         if (c->crashed)
                 record_crash(c);
         if (!c->running) {
@@ -322,6 +328,8 @@ static void deliver_any(void)
 static void step(void)
 {
         watch_holders();
+        if (sim.baselines)
+                flow__baseline_renew(&w.t[rnd(TARGETS)].node);
         if (sim.weights && rnd(16) == 0)
                 change_weights();
         if (sim.faults && rnd(5) == 0)

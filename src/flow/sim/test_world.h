@@ -159,10 +159,12 @@ static struct view *view_of(const struct cluster *self)
         v->refs = 1;
         v->bucket = w.bucket;
         v->uploads = w.uploads;
-        *s = (struct snapshot){ .config = w.config,
+        *s = (struct snapshot){ .uuid = "uuid",
+                                .config = w.config,
                                 .nodes = v->nodes,
                                 .members = v->members,
-                                .feature_level = w.is_upgrading ? FEATURE_LEVEL_8 : FEATURE_LEVEL_9,
+                                .feature_level =
+                                        w.is_upgrading ? FEATURE_LEVEL_8 : FEATURE_LEVEL_10,
                                 .bucket_count = w.uploads.bid != 0 ? 2 : 1,
                                 .member_id = self->id,
                                 .earlier = v->earlier,

@@ -137,7 +137,56 @@ struct err *flow__site_config_parse(const json_t *doc, struct arena *a, struct s
                 return err_static(ERR_NO_MEMORY);
         if (s3_replication_read(a, ret->xml, &ret->rules, &fault) != S3_OK)
                 return err_new(ERR_CORRUPT, "the bucket's replication rules cannot be read: %s", fault.text);
+        return flow_site_read_last(json_object_get(doc, "last"), a, ret);
+}
+
+struct err *flow_site_read_last(const json_t *patterns, struct arena *a, struct site_config *c)
+{
+        if (json_array_size(patterns) > SITE_LAST_MAX)
+                return err_new(ERR_INVALID, "last: a replication can have at most %u patterns",
+                               SITE_LAST_MAX);
+        for (c->nlast = 0; c->nlast < json_array_size(patterns); c->nlast++) {
+                struct str pattern = json_str(json_array_get(patterns, c->nlast));
+                if (pattern.n == 0 || pattern.n > OBJECT_NAME_MAX ||
+                    str_find_str(pattern, STR("://")) >= 0 || str_find(pattern, '[') >= 0 ||
+                    str_find(pattern, '{') >= 0)
+                        return err_new(
+                                ERR_INVALID,
+                                "last: expected a pattern of object names without the bucket, such "
+                                "as */.metadata; the only wildcards are * and ?");
+                c->last[c->nlast] = str_arena(a, pattern);
+                if (c->last[c->nlast].p == NULL)
+                        return err_static(ERR_NO_MEMORY);
+        }
         return NULL;
+}
+
+void flow__site_write_last(struct json_w *w, const struct site_config *c)
+{
+        jw_array(w, "last");
+        for (unsigned i = 0; i < c->nlast; i++)
+                jw_str(w, NULL, c->last[i]);
+        jw_array_end(w);
+}
+
+/* A pattern applies in every folder and at the top, so that no usual spelling misses a marker. */
+static bool matches(struct str pattern, struct str name)
+{
+        while (str_starts(pattern, STR("*/")) || str_starts(pattern, STR("**/")) ||
+               str_starts(pattern, STR("/")))
+                (void)str_cut(&pattern, '/');
+        for (; name.n > 0; (void)str_cut(&name, '/'))
+                if (str_glob(pattern, name))
+                        return true;
+        return false;
+}
+
+unsigned flow__site_rank(const struct site_config *c, struct str name)
+{
+        for (unsigned i = 0; i < c->nlast; i++)
+                if (matches(c->last[i], name))
+                        return i + 1;
+        return 0;
 }
 
 /* A failback ends at any node, but only the primary creates the log (sites.c). */
@@ -164,6 +213,8 @@ struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct s
         jw_bool(&w, "orlop", c->to_orlop);
         jw_bool(&w, "settings", c->settings);
         jw_bool(&w, "users", c->users);
+        if (c->nlast > 0)
+                flow__site_write_last(&w, c);
         jw_int(&w, "since", c->since_ns);
         jw_int(&w, "changed", cluster_time_ns(n->cluster));
         jw_object_end(&w);

@@ -8,6 +8,7 @@
 #include "s3/replication.h"
 
 #define SITE_BUCKETS_MAX 256u                  /* replicated buckets of a cluster; each has a thread on every target */
+#define SITE_LAST_MAX 16u                      /* patterns of commit markers */
 #define SITE_MESSAGE_MAX ((size_t)8 << 20)
 #define SITE_BACKLOG_DEFAULT UINT64_C(500000) /* below the size of the log at which webhooks drop events */
 
@@ -31,7 +32,17 @@ struct site_config {
         int64_t since_ns;     /* versions that are older count as existing objects */
         int64_t changed_ns;
         bool settings, users; /* these follow too */
+        struct str last[SITE_LAST_MAX];
+        unsigned nlast;
 };
+/* Sets `last` from an array of patterns, which may be null. INVALID. */
+MUST_CHECK struct err *flow_site_read_last(const json_t *patterns, struct arena *a,
+                                           struct site_config *c);
+/* Writes the member "last". */
+void flow__site_write_last(struct json_w *w, const struct site_config *c);
+/* 0 for an ordinary name. For a commit marker, 1 plus the index of its first pattern. A name is
+ * sent after the earlier writes of all lower ranks. */
+unsigned flow__site_rank(const struct site_config *c, struct str name);
 /* Reads the stored form. */
 MUST_CHECK struct err *flow__site_config_parse(const json_t *doc, struct arena *a,
                                                struct site_config *ret);

@@ -12,6 +12,7 @@
 #include "flow/accounts/names.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
+#include "flow/site/removal_pages.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/sync.h"
@@ -119,7 +120,9 @@ static struct err *send_items(struct failback *f, bool dry, json_t **ret_message
                                   *ret_message));
         if (!f->merge.rules.settings)
                 json_object_clear(json_object_get(*ret_message, "items"));
-        TRY(flow__link_message(&f->link, "merge", *ret_message, &response));
+        TRY(users && !dry
+                    ? flow__send_with_removals(&f->link, "merge", *ret_message, true, &response)
+                    : flow__link_message(&f->link, "merge", *ret_message, &response));
         if (dry == site_flag(f->state, "dry_run"))
                 json_object_set(f->state, "differences", json_object_get(response, "differences"));
         return NULL;

@@ -4,6 +4,7 @@
 #define ORLOP_FLOW_SITE_LINK_H
 
 #include "backend/s3_call.h"
+#include "flow/accounts/removals.h"
 #include "flow/site/config.h"
 #include "flow/site/evidence.h"
 #include "flow/site/plan.h"
@@ -22,6 +23,14 @@ struct site_flow {
         atomic_uint late;               /* how often entries have missed their deadline, which doubles it */
         _Atomic uint64_t changes, bytes; /* sent */
         _Atomic int64_t items;           /* the digest of the settings and accounts at the last checkpoint */
+
+        atomic_int
+                idle_lanes; /* of the page that is being sent; the parts of large objects use them */
+        struct removals_sent {
+                _Atomic size_t
+                        counts[REMOVAL_RANGES]; /* records that the destination has accepted */
+                atomic_uint next_repeat;
+        } removals; /* removal_pages.c */
 };
 /* Immutable. */
 struct site_link {
@@ -37,6 +46,7 @@ struct site_link {
         const struct site_merge *merge;
         struct site_losses *losses;
         bool absent; /* the destination bucket does not exist yet; requires `dry` */
+        const struct site_clearance *clearance; /* null: commit markers are sent like other names */
 };
 /* Everything is borrowed. INVALID: the profile's name is too long. */
 MUST_CHECK struct err *flow__link_init(struct site_link *l, struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -77,6 +87,12 @@ struct site_name {
         bool retained;             /* the only reason is data that the source may have lost */
         bool unanswered;           /* see unanswered.h */
         struct site_outcome merged;
+        uint64_t queued; /* the time of its oldest entry in the page; 0: it has none */
+        uint64_t awaits; /* of a deferred commit marker: the time that the clearance must pass */
+        bool deferred;   /* it was not its turn; `err` is set */
+        bool copied;     /* the destination had a copy already */
+        bool vanished;   /* neither site has its data */
+        bool torn;       /* a commit marker that must not be sent (torn.h) */
 };
 static inline void flow__name_differs(struct site_name *name, enum site_difference how)
 {
@@ -98,8 +114,17 @@ struct site_kind {
         struct err *(*sync)(const struct site_link *l, struct site_name *names, unsigned n);
         /* Appends up to `most` names of the destination, each with its length. *ret_more: others may follow. */
         struct err *(*names)(const struct site_link *l, struct str prefix, struct str after, unsigned most, struct buf *ret, bool *ret_more);
+        /* The `born` of the destination's current version of a name, 0 for none, or SITE_FOREIGN. */
+        struct err *(*current)(const struct site_link *l, struct str name, uint64_t *ret);
+        /* Removes a commit marker until sync() restores it. It may set `unanswered`. */
+        struct err *(*withdraw)(const struct site_link *l, struct site_name *marker);
 };
+#define SITE_FOREIGN UINT64_C(1) /* no replication has written the object */
 extern const struct site_kind flow__site_orlop, flow__site_s3;
+static inline const struct site_kind *flow__site_kind(const struct site_link *l)
+{
+        return l->config->to_orlop ? &flow__site_orlop : &flow__site_s3;
+}
 /* Makes the destination, an Orlop bucket, the replica of the link's bucket. */
 MUST_CHECK struct err *flow__site_claim(const struct site_link *l);
 

@@ -9,6 +9,8 @@
 #include "flow/accounts/removals.h"
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
+#include "flow/site/name_marks.h"
+#include "flow/site/removal_pages.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/transfer.h"
@@ -61,13 +63,11 @@ static bool replicates_all_deletes(const struct s3_replication *r)
 }
 
 /* Sites that have shared their users exchange removals, also after a switch without --users. */
-static struct err *add_past(const struct site_link *l, json_t *message)
+static struct err *add_past(const struct site_link *l, json_t *message, bool *ret_removals)
 {
-        AUTO_JSON json_t *history = NULL, *removals = NULL;
+        AUTO_JSON json_t *history = NULL;
         TRY(flow__site_history(l->node, l->bucket->bid, &history));
-        if (l->config->users || site_flag(json_object_get(history, "config"), "users"))
-                TRY(flow_removals_get(l->node->cluster, &removals));
-        json_object_set(message, "removals", removals);
+        *ret_removals = l->config->users || site_flag(json_object_get(history, "config"), "users");
         return flow__standby_add_inherited(l->node, l->bucket, history, message);
 }
 
@@ -88,10 +88,16 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
         TRY(flow__link_check(l, c->to_orlop && !fresh && !l->dry));
         if (!c->to_orlop)
                 return NULL;
+        AUTO_JSON json_t *peer = NULL, *request = json_pack("{s:b}", "marks", true);
+        if (c->settings && c->users && flow__marks_are_many(l->node->cluster))
+                TRY(flow__link_message(l, "state", request, &peer));
         AUTO_JSON json_t *context = new_position(l->node), *names = NULL;
-        TRY(add_past(l, context));
+        bool removals = false;
+        TRY(add_past(l, context, &removals));
         if (c->settings)
-                TRY(flow__standby_items(l->node, l->bucket, c->users, &items));
+                TRY(flow__standby_settings(l->node, l->bucket, c->users, &items));
+        if (c->settings && c->users)
+                TRY(flow__accounts_to_send(l->node, json_object_get(peer, "marks"), items));
         if (!replicates_all_deletes(&c->rules))
                 json_object_del(items, "lifecycle");
         TRY(flow_names_of(l->node->cluster, true, &names));
@@ -112,7 +118,9 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
                                               "fresh", fresh, "users", c->users, "dry", l->dry);
         if (json_object_update(message, context) != 0)
                 return err_static(ERR_NO_MEMORY);
-        TRY(flow__link_message(l, "heartbeat", message, &response));
+        TRY(removals && !l->dry
+                    ? flow__send_with_removals(l, "heartbeat", message, fresh, &response)
+                    : flow__link_message(l, "heartbeat", message, &response));
         json_t *differences = json_object_get(response, "differences");
         if (!l->dry)
                 TRY(record_refusals(l->node, l->bucket->bid, "refused_there", differences));
@@ -153,15 +161,20 @@ static bool is_source(const struct receiving *r)
 
 static struct err *on_state(struct receiving *r)
 {
-        AUTO_JSON json_t *replica = NULL, *sent = NULL;
+        AUTO_JSON json_t *replica = NULL, *sent = NULL, *marks = NULL;
         char id[64];
         TRY(flow_replica_state(r->node, r->bucket->bid, &replica));
         if (is_source(r))
                 TRY(flow__sites_progress(r->node, r->bucket->bid, true, &sent));
-        AUTO_JSON json_t *more = json_pack("{s:s, s:O*, s:O*, s:b, s:b}", "id",
-                                           flow_site_source(r->snapshot, r->bucket->bid, id).p,
-                                           "replica_of", json_object_get(replica, "source"), "sent",
-                                           sent, "sending", is_source(r), "admin", r->by->admin);
+        /* A node of an earlier release would delete the marks that a heartbeat omits. */
+        if (site_flag(r->message, "marks") && r->by->admin &&
+            r->snapshot->feature_level >= FEATURE_LEVEL_10)
+                TRY(flow__marks_digests(r->node->cluster, &marks));
+        AUTO_JSON json_t *more =
+                json_pack("{s:s, s:O*, s:O*, s:b, s:b, s:O*}", "id",
+                          flow_site_source(r->snapshot, r->bucket->bid, id).p, "replica_of",
+                          json_object_get(replica, "source"), "sent", sent, "sending", is_source(r),
+                          "admin", r->by->admin, "marks", marks);
         json_object_set_new(more, "time", json_integer(cluster_time_ns(r->node->cluster)));
         return json_object_update(r->response, r->history) == 0 &&
                                json_object_update(r->response, more) == 0
@@ -285,6 +298,8 @@ static struct err *on_heartbeat(struct receiving *r)
         TRY(flow__site_config_parse(config, r->arena, &parsed));
         if (parsed.users && !r->by->admin)
                 return err_new(ERR_ACCESS, "only an administrator's key can replicate users");
+        if (site_flag(r->message, "continued"))
+                return apply_removals(r);
         TRY(follow_clock(r));
         TRY(record_names(r));
         if (json_object_get(r->message, "items") != NULL)
@@ -316,6 +331,8 @@ static struct err *on_merge(struct receiving *r)
         struct site_link link;
         if (!site_flag(r->message, "dry"))
                 TRY(flow_replica_admit(r->node, r->bucket, r->source, false));
+        if (site_flag(r->message, "continued"))
+                return apply_removals(r);
         TRY(flow__site_config_parse(json_object_get(r->message, "config"), r->arena, &config));
         if (config.xml.p != NULL) {
                 if (config.users && !r->by->admin)

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/pending.h"
 #include "flow/site/settings.h"
 #include "flow/site/stream.h"
 #include "flow/work.h"
@@ -37,6 +38,11 @@ struct progress {
         char warning[SITE_ERROR_MAX];
         struct site_deletes deletes;
         uint64_t silent_ns; /* for how long the destination has not responded to a heartbeat */
+        uint64_t held_objects, held_bytes;
+};
+struct held {
+        uint64_t objects, bytes;
+        uint64_t noted; /* by the store's clock */
 };
 struct site {
         uint64_t bid;
@@ -51,6 +57,8 @@ struct site {
         struct progress all;
         bool known; /* all targets have responded */
         int64_t gap_since_ns; /* 0: no comparison is due */
+        bool requeued;        /* names that the last comparison has queued may still be waiting */
+        struct held held[SITE_REMOVERS];
 };
 struct flow_sites {
         struct node *node;
@@ -87,6 +95,8 @@ struct counting {
         struct progress progress;
         struct site_failure failed[SITE_FAILED_MAX];
         unsigned nfailed;
+        uint64_t marker_made;
+        bool marker_waits; /* that entry still exists */
 };
 
 static void count_entry(void *arg, uint64_t made, bool owned, uint32_t deleted)
@@ -94,6 +104,7 @@ static void count_entry(void *arg, uint64_t made, bool owned, uint32_t deleted)
         struct counting *c = arg;
         struct progress *p = &c->progress;
         p->backlog += owned;
+        c->marker_waits |= made == c->marker_made;
         if (deleted != 0)
                 flow__deletes_add(&p->deletes, deleted);
         if (p->oldest == 0)
@@ -121,11 +132,15 @@ static struct err *count_locked(struct node *n, struct site *site)
         memcpy(c.progress.error, s->error, sizeof(s->error));
         memcpy(refusal, s->refusal, sizeof(refusal));
         memcpy(c.progress.warning, s->warning, sizeof(s->warning));
+        const struct site_waiting marker = s->marker;
+        c.marker_made = marker.made;
         mutex_unlock(&s->lock);
         TRY(flow_change_log_times(n, flow__replication_queue(site->bid, queue), &site->cursor, count_entry, &c, &horizon));
         if (c.progress.error[0] == '\0' && c.progress.nfailed > 0)
                 memcpy(c.progress.error, refusal, sizeof(refusal));
         c.progress.done_before = MIN(c.progress.done_before, horizon);
+        if (c.progress.warning[0] == '\0' && c.marker_waits)
+                memcpy(c.progress.warning, marker.text, sizeof(marker.text));
         int64_t asked = atomic_load(&s->asked_ns);
         c.progress.silent_ns = asked != 0 && began > asked ? (uint64_t)(began - asked) : 0;
         if (c.progress.error[0] == '\0' && c.progress.silent_ns > SILENCE_MAX_NS)
@@ -141,7 +156,18 @@ static struct err *count_locked(struct node *n, struct site *site)
         return NULL;
 }
 
-static void write_progress(struct json_w *w, const struct site *site)
+/* Two jobs can hold back the same objects, so their counts are not added. */
+static struct held most_held(struct flow_sites *all, const struct site *site)
+{
+        struct held most = { .objects = 0 };
+        READ_SCOPE(&all->lock);
+        for (const struct held *h = site->held; h < site->held + SITE_REMOVERS; h++)
+                if (h->objects > most.objects)
+                        most = *h;
+        return most;
+}
+
+static void write_progress(struct json_w *w, const struct site *site, struct held held)
 {
         const struct progress *p = &site->own;
         char id[17];
@@ -155,6 +181,8 @@ static void write_progress(struct json_w *w, const struct site *site)
         jw_cstr(w, "error", p->error);
         jw_cstr(w, "warning", p->warning);
         jw_uint(w, "silent", p->silent_ns);
+        jw_uint(w, "held_objects", held.objects);
+        jw_uint(w, "held_bytes", held.bytes);
         AUTO_JSON json_t *deletes = flow__deletes_json(&p->deletes);
         if (deletes != NULL)
                 jw_json(w, "deletes", deletes);
@@ -165,8 +193,9 @@ static void write_progress(struct json_w *w, const struct site *site)
         jw_object_end(w);
 }
 
-static struct err *write_share(struct flow_sites *all, struct buf *b)
+static struct err *write_share(void *sites, struct buf *b)
 {
+        struct flow_sites *all = sites;
         struct json_w w;
         jw_init(&w, b, false);
         jw_object(&w, NULL);
@@ -174,7 +203,7 @@ static struct err *write_share(struct flow_sites *all, struct buf *b)
         for (unsigned i = 0; i < all->n; i++)
                 if (all->list[i]->stream != NULL) {
                         TRY(count_locked(all->node, all->list[i]));
-                        write_progress(&w, all->list[i]);
+                        write_progress(&w, all->list[i], most_held(all, all->list[i]));
                 }
         jw_object_end(&w);
         return buf_err(b);
@@ -192,6 +221,10 @@ static struct err *do_share(struct rpc_req *rq)
 
 const struct rpc_route flow__site_routes[] = {
         { .method = "GET", .path = "/data/replication", .cls = POOL_PEER, .handle = do_share },
+        { .method = "GET",
+          .path = "/data/replication/pending",
+          .cls = POOL_DATA,
+          .handle = flow__pending_serve },
         { .method = "POST",
           .path = "/data/settings",
           .cls = POOL_BACKEND,
@@ -215,6 +248,8 @@ static void add_share(struct progress *sum, const json_t *share)
         uint64_t oldest = number(share, "oldest");
         sum->backlog += number(share, "backlog");
         flow__deletes_merge(&sum->deletes, json_object_get(share, "deletes"));
+        sum->held_objects += number(share, "held_objects");
+        sum->held_bytes += number(share, "held_bytes");
         sum->compared += number(share, "compared");
         sum->silent_ns = MAX(sum->silent_ns, number(share, "silent"));
         if (site_text(share, "warning").n > 0)
@@ -235,8 +270,9 @@ static void add_share(struct progress *sum, const json_t *share)
         }
 }
 
-/* Appends the share of each target in service; null for one that does not respond. */
-static struct err *gather(struct flow_sites *all, const struct snapshot *s, json_t *shares)
+struct err *flow__sites_gather(struct node *n, const struct snapshot *s, struct str target,
+                               struct err *(*own)(void *arg, struct buf *ret), void *arg,
+                               json_t *shares)
 {
         AUTO_FREE struct rpc_fan *calls = calloc(s->placement.n + 1, sizeof(*calls));
         unsigned count = 0;
@@ -245,12 +281,14 @@ static struct err *gather(struct flow_sites *all, const struct snapshot *s, json
         for (unsigned i = 0; i < s->placement.n; i++) {
                 const struct cluster_member *m = snapshot_member(s, str_of(s->placement.ids[i]));
                 if (m != NULL && strcmp(m->id, s->member_id) != 0)
-                        calls[count++] = (struct rpc_fan){ .peer = cluster_peer_of(m), .rq = { .method = "GET", .target = STR("/data/replication") } };
+                        calls[count++] =
+                                (struct rpc_fan){ .peer = cluster_peer_of(m),
+                                                  .rq = { .method = "GET", .target = target } };
         }
         if (count > 0)
-                rpc_fanout(cluster_rpc(all->node->cluster), calls, count, clock_mono_ns() + ASK_NS);
+                rpc_fanout(cluster_rpc(n->cluster), calls, count, clock_mono_ns() + ASK_NS);
         if (count < s->placement.n) {
-                calls[count].err = write_share(all, &calls[count].body);
+                calls[count].err = own(arg, &calls[count].body);
                 count++;
         }
         for (unsigned i = 0; i < count; i++) {
@@ -281,11 +319,18 @@ static struct err *take_shares(struct flow_sites *all, uint64_t bid, const json_
         struct site *site = find(all, bid);
         if (site == NULL)
                 return NULL;
-        if (!known)
+        if (!known) { /* the silent target's failures are exceptions to that time */
                 sum.done_before = site->all.done_before;
+                sum.nfailed = site->all.nfailed;
+                memcpy(sum.failed, site->all.failed, sizeof(sum.failed));
+        }
         site->all = sum;
         site->known = known;
         site->gap_since_ns = flow__gap_is_open(&gap) || !compared_before ? MAX(gap.since_ns, 1) : 0;
+        site->requeued = (sum.oldest != 0 || !known) && sum.done_before <= (uint64_t)gap.ended_ns;
+        for (struct held *h = site->held; h < site->held + SITE_REMOVERS; h++)
+                if (site->gap_since_ns == 0 && sum.nfailed == 0 && sum.done_before > h->noted)
+                        *h = (struct held){ .objects = 0 };
         return NULL;
 }
 
@@ -302,7 +347,8 @@ static struct err *collect(struct flow_sites *all)
                 compared[count] = !flow__gap_is_open(&gap);
         }
         if (count > 0)
-                TRY(gather(all, s, shares));
+                TRY(flow__sites_gather(all->node, s, STR("/data/replication"), write_share, all,
+                                       shares));
         for (unsigned i = 0; i < count; i++)
                 TRY(take_shares(all, snapshot_replicated_bucket(s, i), shares, compared[i]));
         return NULL;
@@ -323,7 +369,9 @@ const char *flow_site_status(struct node *n, const struct snapshot *s, uint64_t 
                 return NULL;
         if (has_failed(&site->all, hash))
                 return "FAILED";
-        return site->gap_since_ns == 0 && m->stamp.hlc < site->all.done_before ? "COMPLETED" : "PENDING";
+        return site->gap_since_ns == 0 && !site->requeued && m->stamp.hlc < site->all.done_before
+                       ? "COMPLETED"
+                       : "PENDING";
 }
 
 struct err *flow__sites_progress(struct node *n, uint64_t bid, bool fresh, json_t **ret)
@@ -352,12 +400,47 @@ struct err *flow__sites_progress(struct node *n, uint64_t bid, bool fresh, json_
                 before = MIN(before, site->gap_since_ns - 1);
         if (flow__gap_is_open(&gap))
                 before = MIN(before, MAX(gap.since_ns, 1) - 1);
-        if (gap.clean_ns <= site->config.changed_ns)
+        if (gap.clean_ns <= site->config.changed_ns || (site->requeued && site->config.nlast > 0))
                 before = 0;
         *ret = json_pack("{s:I, s:I, s:O, s:o*}", "before", (json_int_t)before, "pending",
                          (json_int_t)site->all.backlog, "config", config, "deletes",
                          flow__deletes_json(&site->all.deletes));
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+const char *flow__sites_trouble(struct node *n, uint64_t bid, struct str name)
+{
+        READ_SCOPE(&n->work->sites->lock);
+        const struct site *site = find(n->work->sites, bid);
+        if (site != NULL && has_failed(&site->all, hash_xxh64(name.p, name.n, 0)))
+                return flow__site_rank(&site->config, name) > 0
+                               ? "a file in this commit marker's folder was deleted before it was "
+                                 "replicated, or the destination refuses the marker; orlop health "
+                                 "tells an administrator which"
+                               : "the destination refuses it, and orlop health tells an "
+                                 "administrator why";
+        if (site != NULL && site->all.error[0] != '\0')
+                return "the bucket's replication is failing, and orlop health tells an "
+                       "administrator why";
+        return NULL;
+}
+
+struct change_cursor flow__sites_cursor(struct node *n, uint64_t bid)
+{
+        LOCK_SCOPE(&n->work->sites->counting);
+        const struct site *site = find(n->work->sites, bid);
+        return site != NULL ? site->cursor : (struct change_cursor){ .from = 0 };
+}
+
+void flow_sites_note_held(struct node *n, uint64_t bid, enum site_remover by, uint64_t objects,
+                          uint64_t bytes)
+{
+        if (n->work == NULL || n->work->sites == NULL)
+                return;
+        WRITE_SCOPE(&n->work->sites->lock);
+        struct site *site = find(n->work->sites, bid);
+        if (site != NULL)
+                site->held[by] = (struct held){ objects, bytes, store_clock_next(n->store).hlc };
 }
 
 static void write_rules(struct json_w *w, const struct s3_replication *r)
@@ -403,6 +486,7 @@ static struct err *write_source(struct flow_sites *all, uint64_t bid, struct jso
         jw_str(w, "profile", c.rules.profile);
         jw_cstr(w, "service", c.to_orlop ? "orlop" : "s3");
         write_rules(w, &c.rules);
+        flow__site_write_last(w, &c);
         jw_uint(w, "bandwidth", c.bandwidth);
         jw_uint(w, "max_backlog", c.max_backlog);
         jw_uint(w, "backlog", p->backlog);
@@ -410,6 +494,8 @@ static struct err *write_source(struct flow_sites *all, uint64_t bid, struct jso
         jw_bool(w, "comparing", seen.gap_since_ns != 0);
         jw_uint(w, "compared", p->compared);
         jw_uint(w, "failed", p->nfailed);
+        jw_uint(w, "held_objects", p->held_objects);
+        jw_uint(w, "held_bytes", p->held_bytes);
         jw_bool(w, "settings", c.settings && c.to_orlop);
         jw_bool(w, "users", c.users);
         jw_cstr(w, "warning", p->warning);

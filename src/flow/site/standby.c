@@ -2,6 +2,7 @@
 #include "flow/site/standby.h"
 
 #include "base/digest.h"
+#include "cluster/many_docs.h"
 #include "flow/accounts/accounts.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/issuers.h"
@@ -11,6 +12,7 @@
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
 #include "flow/site/followed.h"
+#include "flow/site/name_marks.h"
 #include "flow/site/settings.h"
 #include "os/clock.h"
 #include "s3/policy.h"
@@ -27,6 +29,28 @@ static bool is_account(const char *key)
 static bool needs_users(const char *key)
 {
         return is_account(key) || strcmp(key, "owner") == 0;
+}
+
+/* Name marks have no place in the ledger, whose size is limited. */
+static size_t count_for_ledger(json_t *items)
+{
+        size_t n = 0;
+        const char *key;
+        json_t *value;
+        json_object_foreach (items, key, value)
+                n += !flow__is_name_mark(key, value);
+        return n;
+}
+
+/* For flow_issuers_check(), which searches all items for each person and group. */
+static struct err *copy_except_marks(json_t *items, json_t *into)
+{
+        const char *key;
+        json_t *value;
+        json_object_foreach (items, key, value)
+                if (!flow__is_name_mark(key, value) && json_object_set(into, key, value) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        return NULL;
 }
 
 /* These would announce every change twice, or refuse what the source has accepted. */
@@ -75,18 +99,23 @@ struct err *flow__standby_forget(struct node *n, const struct bucket *b)
         return flow__site_doc_put(n, LEDGER_DOC, b->bid, NULL);
 }
 
-struct err *flow__standby_items(struct node *n, const struct bucket *b, bool users, json_t **ret)
+struct err *flow__standby_settings(struct node *n, const struct bucket *b, bool users, json_t **ret)
 {
         AUTO_JSON json_t *items = NULL;
         TRY(flow_settings_get(n, b, &items));
-        if (users)
-                TRY(flow_accounts_get(n, ACCOUNTS_PLAIN, items));
         if (!users)
                 json_object_del(items, "owner");
         else if (json_object_get(items, "owner") == NULL)
                 json_object_set_new(items, "owner", json_object());
         *ret = json_incref(items);
         return NULL;
+}
+
+/* The caller json_decref()s, also after an error. */
+static struct err *all_items(struct node *n, const struct bucket *b, bool users, json_t **ret)
+{
+        TRY(flow__standby_settings(n, b, users, ret));
+        return users ? flow_accounts_get(n, ACCOUNTS_PLAIN, *ret) : NULL;
 }
 
 struct err *flow__standby_note_policy(struct node *n, const struct bucket *b)
@@ -154,16 +183,25 @@ static struct err *check_item(struct node *n, const struct site_sender *by, cons
                                : flow_setting_check(n, key, value);
 }
 
+/* The accounts are stored in their order. New ones share their commits. */
 static struct err *apply(struct node *n, const struct bucket *b, json_t *changes)
 {
-        AUTO_JSON json_t *settings = json_object();
+        AUTO_JSON json_t *settings = json_object(), *batch = json_object();
         const char *key;
         json_t *value;
-        json_object_foreach (changes, key, value)
-                if (is_account(key))
+        json_object_foreach (changes, key, value) {
+                bool alone = is_account(key) && (json_is_null(value) || flow_is_issuer(key) ||
+                                                 flow_account_is_person(key) ||
+                                                 cluster_doc_exists(n->cluster, str_of(key)));
+                if (alone) {
+                        TRY(flow_accounts_add(n, batch));
+                        json_object_clear(batch);
                         TRY(flow_account_put(n, key, value));
-                else if (json_object_set(settings, key, value) != 0)
+                } else if (json_object_set(is_account(key) ? batch : settings, key, value) != 0) {
                         return err_static(ERR_NO_MEMORY);
+                }
+        }
+        TRY(flow_accounts_add(n, batch));
         return flow_settings_change(n, b, settings);
 }
 
@@ -204,19 +242,24 @@ static struct err *release_groups(struct node *n, json_t *have, const json_t *wa
         return NULL;
 }
 
-/* The items of a message with this bucket's name in them, and this site's items. */
+/* The items of a message with this bucket's name in them, and this site's items. Of its name
+ * marks, only those in the message or in `received` are read. */
 static struct err *read_both(struct node *n, const struct bucket *b, const struct site_sender *by,
-                             const json_t *message, json_t **ret_want, json_t **ret_have)
+                             const json_t *message, const json_t *received, json_t **ret_want,
+                             json_t **ret_have)
 {
         *ret_want = json_deep_copy(json_object_get(message, "items"));
-        if (!json_is_object(*ret_want) || json_object_size(*ret_want) > ITEMS_MAX)
+        if (!json_is_object(*ret_want) || count_for_ledger(*ret_want) > ITEMS_MAX)
                 return err_new(ERR_INVALID, "expected at most %u settings, users, roles and keys",
                                ITEMS_MAX);
         if (site_flag(message, "users") && !by->admin)
                 return err_new(ERR_ACCESS, "to replicate users, the profile's key must belong to "
                                            "an administrator of the destination");
         TRY(flow_settings_rename(*ret_want, site_text(message, "name"), str_of(b->bck.name)));
-        return flow__standby_items(n, b, site_flag(message, "users"), ret_have);
+        TRY(flow__standby_settings(n, b, site_flag(message, "users"), ret_have));
+        return site_flag(message, "users")
+                       ? flow__accounts_to_compare(n, *ret_want, received, *ret_have)
+                       : NULL;
 }
 
 /* Binds the people's keys among the items to this site's document of their issuer. */
@@ -283,7 +326,7 @@ static struct err *check_not_own(const struct following *f, const char *key, con
         if (are_issuers(key, own, value, flow_issuers_collide))
                 return err_new(ERR_EXISTS, "the destination has its own, with other settings; "
                                            "make them equal with `orlop issuer set`");
-        if (own != NULL && !set_by_replication)
+        if (own != NULL && !set_by_replication && !flow__is_name_mark(key, own))
                 return err_new(ERR_EXISTS,
                                "the destination has its own; remove it there to get the source's");
         if (flow_account_depends(key, value, f->refused))
@@ -296,7 +339,8 @@ static struct err *check_not_own(const struct following *f, const char *key, con
 /* Removals stay recorded while there is space, for a source that is rebuilt from an old backup. */
 static void record(json_t *received, const char *key, const json_t *value)
 {
-        if (json_is_null(value) && json_object_size(received) > ITEMS_MAX / 2)
+        if (flow__is_name_mark(key, value) ||
+            (json_is_null(value) && json_object_size(received) > ITEMS_MAX / 2))
                 json_object_del(received, key);
         else
                 json_object_set_new(received, key, json_integer(digest(value)));
@@ -344,6 +388,7 @@ static bool is_overtaken(const json_t *ledger, const json_t *message)
 /* The issuers and roles of a replica that its source has not sent, and the source's issuers that it will not have. */
 struct providers {
         json_t *own, *missing;
+        json_t *incoming; /* the source's items, except name marks */
 };
 
 static struct err *check_change(struct node *n, const struct site_sender *by,
@@ -353,7 +398,7 @@ static struct err *check_change(struct node *n, const struct site_sender *by,
         const json_t *value = json_object_get(want, key);
         TRY(check_not_own(f, key, value));
         TRY(check_item(n, by, key, value, json_object_get(f->have, key)));
-        TRY(flow_issuers_check(p->own, want, key));
+        TRY(flow_issuers_check(p->own, p->incoming, key));
         return flow_issuers_check_missing(p->missing, value);
 }
 
@@ -385,7 +430,7 @@ static struct err *withhold(struct node *n, const struct following *f, const str
         json_object_foreach (want, key, value) {
                 AUTO_ERR struct err *whole =
                         json_object_get(f->have, key) == NULL
-                                ? err_first(flow_issuers_check(p->own, want, key),
+                                ? err_first(flow_issuers_check(p->own, p->incoming, key),
                                             flow_issuers_check_missing(p->missing, value))
                                 : NULL;
                 AUTO_ERR struct err *e =
@@ -401,6 +446,21 @@ static struct err *withhold(struct node *n, const struct following *f, const str
         return NULL;
 }
 
+/* An item that the source no longer sends is removed. A name mark may only have been omitted, so it
+ * stays. The ledger has marks from earlier releases, and after an interrupted heartbeat. */
+static void add_removed(const struct following *f, bool users, json_t *want)
+{
+        const char *key;
+        json_t *value;
+        json_object_foreach (f->received, key, value) {
+                json_t *now = json_object_get(f->have, key);
+                if (json_integer_value(value) != ABSENT && json_object_get(want, key) == NULL &&
+                    (users || !needs_users(key)))
+                        json_object_set(want, key,
+                                        flow__is_name_mark(key, now) ? now : json_null());
+        }
+}
+
 /* *ret_again: rights were withheld, and the accounts that have arrived with them may have removed the cause. */
 static struct err *follow(struct node *n, const struct bucket *b, const struct site_sender *by,
                           const json_t *message, json_t *differences, bool *ret_again)
@@ -412,30 +472,29 @@ static struct err *follow(struct node *n, const struct bucket *b, const struct s
         json_t *value;
         char text[512];
         TRY(read_ledger(n, b, &ledger));
-        TRY(read_both(n, b, by, message, &want, &have));
-        TRY(flow_removals_get(n->cluster, &removals));
+        TRY(read_both(n, b, by, message, json_object_get(ledger, "received"), &want, &have));
+        TRY(flow_removals_among(n->cluster, want, &removals));
         const struct following f = { have, removals, json_object_get(ledger, "received"), refused };
         json_int_t before = digest(f.received);
         TRY(hand_over(n, b, message, &f));
         json_object_foreach (want, key, value)
                 if (is_twin(&f, key, value))
                         rebind_keys(want, value, json_object_get(have, key));
-        AUTO_JSON json_t *own_issuers = NULL, *missing = json_object();
+        AUTO_JSON json_t *own_issuers = NULL, *missing = json_object(), *incoming = json_object();
+        TRY(copy_except_marks(want, incoming));
         TRY(flow_issuers_of(n->cluster, have, &own_issuers));
         json_object_foreach (f.received, key, value)
                 if (json_integer_value(value) != ABSENT)
                         json_object_del(own_issuers, key);
-        const struct providers providers = { own_issuers, missing };
+        const struct providers providers = { own_issuers, missing, incoming };
         TRY(find_missing(n, by, &f, &providers, want));
         TRY(withhold(n, &f, &providers, message, want, differences));
         bool withheld = json_array_size(differences) > 0;
-        json_object_foreach (f.received, key, value)
-                if (json_integer_value(value) != ABSENT && json_object_get(want, key) == NULL &&
-                    (site_flag(message, "users") || !needs_users(key)))
-                        json_object_set(want, key, json_null());
+        add_removed(&f, site_flag(message, "users"), want);
+        TRY(copy_except_marks(want, incoming));
         json_object_foreach (want, key, value) {
                 const json_t *now = json_object_get(have, key);
-                bool same = digest(now) == digest(value);
+                bool same = now != NULL ? json_equal(now, value) : json_is_null(value);
                 if (is_twin(&f, key, value))
                         continue;
                 AUTO_ERR struct err *e =
@@ -496,14 +555,15 @@ struct err *flow__standby_promote(struct node *n, const struct bucket *b, bool u
         const char *key;
         json_t *value;
         TRY(read_ledger(n, b, &ledger));
-        TRY(flow__standby_items(n, b, users, &have));
+        TRY(all_items(n, b, users, &have));
         json_object_foreach (json_object_get(ledger, "waiting"), key, value)
                 if (json_object_get(have, key) == NULL && !json_is_null(value))
                         json_object_set(changes, key, value);
         TRY(apply(n, b, changes));
         json_object_update(have, changes);
         json_object_foreach (have, key, value)
-                json_object_set_new(digests, key, json_integer(digest(value)));
+                if (!flow__is_name_mark(key, value))
+                        json_object_set_new(digests, key, json_integer(digest(value)));
         json_object_set(ledger, "promoted", digests);
         return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
 }
@@ -516,7 +576,7 @@ struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool r
         const char *key;
         json_t *value;
         TRY(read_ledger(n, b, &ledger));
-        TRY(flow__standby_items(n, b, users, &have));
+        TRY(all_items(n, b, users, &have));
         json_t *base = json_object_get(ledger, "promoted"),
                *received = json_object_get(ledger, "received");
         json_t *const lists[] = { have, base, received };
@@ -528,10 +588,6 @@ struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool r
                             (changed || (rebuilt && json_object_get(received, key) != NULL)))
                                 json_object_set(items, key, now != NULL ? now : json_null());
                 }
-        json_t *removals = NULL;
-        if (users)
-                TRY(flow_removals_get(n->cluster, &removals));
-        json_object_set_new(message, "removals", removals);
         if (users && json_object_set_new(message, "issuers", flow_issuers_outline(have)) != 0)
                 return err_static(ERR_NO_MEMORY);
         if (!rebuilt)
@@ -564,9 +620,8 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
         const char *key;
         json_t *value;
         char name[256];
-        TRY(read_both(n, b, by, message, &want, &have));
+        TRY(read_both(n, b, by, message, NULL, &want, &have));
         AUTO_JSON json_t *removals = NULL, *removed_users = json_object();
-        TRY(flow_removals_get(n->cluster, &removals));
         json_object_foreach (json_object_get(message, "base"), key, value)
                 if (str_starts(str_of(key), STR(USER_DOC)) && json_object_get(have, key) == NULL &&
                     json_object_get(want, key) == NULL)
@@ -574,8 +629,8 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
         /* A changed role can name an issuer that has not changed. */
         AUTO_JSON json_t *own_issuers = NULL, *missing = json_object(),
                          *incoming = flow_issuers_outline(json_object_get(message, "issuers"));
-        if (json_object_update(incoming, want) != 0)
-                return err_static(ERR_NO_MEMORY);
+        TRY(copy_except_marks(want, incoming));
+        TRY(flow_removals_among(n->cluster, incoming, &removals));
         json_object_foreach (incoming, key, value)
                 if (flow_is_issuer(key) && json_is_object(value) &&
                     json_object_get(have, key) == NULL &&
@@ -600,7 +655,7 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                 }
         json_object_foreach (want, key, value) {
                 const json_t *now = json_object_get(have, key);
-                if (digest(now) == digest(value))
+                if (digest(now) == digest(value) || (now != NULL && flow__is_name_mark(key, value)))
                         continue;
                 struct err *e = check_item(n, by, key, value, now);
                 if (e != NULL)

@@ -17,9 +17,9 @@ struct site_sender {
         void *arg;
 };
 
-/* This site's items. The caller json_decref()s. */
-MUST_CHECK struct err *flow__standby_items(struct node *n, const struct bucket *b, bool users,
-                                           json_t **ret);
+/* This site's settings as items; the owner only with `users`. The caller json_decref()s. */
+MUST_CHECK struct err *flow__standby_settings(struct node *n, const struct bucket *b, bool users,
+                                              json_t **ret);
 /* A number that changes with the items; 0 for null. */
 json_int_t flow__standby_digest(const json_t *items);
 /* Takes the source's `items` from a message, and appends {kind, name, error} for each item that

@@ -6,6 +6,7 @@
 #include "flow/site/message.h"
 #include "flow/site/sites.h"
 #include "flow/site/sync.h"
+#include "flow/site/torn.h"
 
 #define FEW 10 /* unreplicated versions, which going back may delete even from a tiny bucket */
 
@@ -44,6 +45,34 @@ static struct err *probe(struct starting *s)
         return NULL;
 }
 
+/* Refuses rules under which the destination could have a commit marker without its files. */
+static struct err *check_markers(const struct starting *s, const struct site_config *c)
+{
+        if (s->same_destination && s->old.nlast > 0 && c->nlast == 0)
+                return err_new(ERR_INVALID,
+                               "the replication has commit markers: repeat --no-deletes and "
+                               "--last, or run orlop replication rm first to do without them");
+        for (unsigned i = 0; i < c->nlast; i++) {
+                struct str file = flow__file_of(c->last[i]);
+                if (file.n == 0 || str_find(file, '*') >= 0 || str_find(file, '?') >= 0)
+                        return err_new(ERR_INVALID,
+                                       "--last: expected a pattern that ends with a file name "
+                                       "without wildcards, such as step-*/done");
+        }
+        for (unsigned i = 0; c->nlast > 0 && i < c->rules.n; i++) {
+                const struct s3_replication_rule *rule = &c->rules.rules[i];
+                if (rule->markers || rule->deletes)
+                        return err_new(ERR_INVALID,
+                                       "--last requires --no-deletes, because a replicated delete "
+                                       "could leave a commit marker without its files");
+                if (!rule->existing || rule->tags.n > 0)
+                        return err_new(ERR_INVALID,
+                                       "--last cannot be combined with --no-existing or --tag, "
+                                       "which could select a commit marker without its files");
+        }
+        return NULL;
+}
+
 static struct err *begin(struct starting *s, struct node *n, const struct bucket *b,
                          const struct site_config *c)
 {
@@ -53,9 +82,15 @@ static struct err *begin(struct starting *s, struct node *n, const struct bucket
         if (s->old.xml.p == NULL && snapshot_replicated_bucket(snap, SITE_BUCKETS_MAX - 1) != 0)
                 return err_new(ERR_INVALID, "a cluster can replicate at most %u buckets",
                                SITE_BUCKETS_MAX);
+        if (c->nlast > 0 &&
+            snap->feature_level < FEATURE_LEVEL_10) /* older senders would ignore it */
+                return err_new(
+                        ERR_INVALID,
+                        "--last requires a finished upgrade: run `orlop cluster upgrade finish`");
         s->same_destination = s->old.xml.p != NULL &&
                               str_eq(s->old.rules.bucket, c->rules.bucket) &&
                               str_eq(s->old.rules.profile, c->rules.profile);
+        TRY(check_markers(s, c));
         s->next = *c;
         s->next.since_ns = s->same_destination ? s->old.since_ns : cluster_time_ns(n->cluster);
         TRY(flow__link_init(&s->link, n, snap, b, &s->next, &s->flow));

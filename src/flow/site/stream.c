@@ -14,7 +14,9 @@
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
+#include "flow/site/pending.h"
 #include "flow/site/sync.h"
+#include "flow/site/torn.h"
 #include "flow/site/unanswered.h"
 #include "flow/work.h"
 #include "os/date.h"
@@ -27,6 +29,9 @@
 #define HEARTBEAT_S3_NS (15 * NS_PER_SEC) /* other services charge for requests */
 #define SAVE_EVERY_NS (10 * NS_PER_SEC)
 #define EVIDENCE_WAIT_NS (3 * NS_PER_SEC) /* for the entry that accounts for a missing version */
+#define CLEARANCE_EVERY_NS (250 * NS_PER_MS)
+#define MARKER_PARK_NS (10 * NS_PER_SEC)
+#define PAGE_NS (5 * NS_PER_SEC) /* entries are deleted only at the end of a page */
 #define PACK_BYTES ((size_t)12 << 10)
 #define FORGET_NS (300 * NS_PER_SEC) /* a failed name that is not tried again has become another target's */
 
@@ -57,7 +62,21 @@ struct running {
         bool tried;   /* this step has contacted the destination */
         bool checked; /* since the last failure, neither site was found to be old */
         bool failing; /* the last step has failed */
+
+        struct site_clearance clearance;
+        int64_t clearance_due_ns;
+        struct {
+                uint64_t from;                      /* the time of the oldest entry; 0: none */
+                uint64_t awaits[SITE_LAST_MAX + 1]; /* the least of each rank; 0: none */
+        } parked;                                   /* see postpone_marker() */
+        uint64_t markers_queued; /* by the last comparison */
+        bool markers_wait;       /* this step has deferred one */
+        bool withheld;           /* the queue may have the marker of a torn checkpoint */
+        bool cut;                /* this step has ended its page early */
 };
+
+/* A comparison goes by name, so it leaves all commit markers to the queue. */
+static const struct site_clearance no_clearance;
 
 /* ---- requests of a sender that has died ---- */
 
@@ -210,6 +229,114 @@ static struct err *conclude(struct running *r, struct changed_name *c, const str
         return NULL;
 }
 
+/* Whether a late request could be undone. Not if the source lacks the name and deletes nothing. */
+static bool is_repairable(const struct running *r, const struct site_name *name)
+{
+        const struct s3_replication_rule *rule =
+                s3_replication_rule(&r->config.rules, name->name, NULL);
+        return name->here.n > 0 || rule == NULL || rule->markers || rule->deletes;
+}
+
+/* While an entry is NAME_SOON, each pass also retries the refused names behind it. So a marker that
+ * has waited for long is left alone until resume_markers() finds that it may go. */
+static void postpone_marker(struct running *r, struct changed_name *c, uint64_t awaits)
+{
+        struct site_stream *s = r->stream;
+        uint64_t *least = &r->parked.awaits[flow__site_rank(&r->config, c->name)];
+        int64_t age = cluster_time_ns(s->node->cluster) - (int64_t)c->made;
+        r->markers_wait = true;
+        if (age < MARKER_PARK_NS)
+                return;
+        c->outcome = NAME_LATER;
+        *least = *least != 0 ? MIN(*least, awaits) : awaits;
+        if (r->parked.from != 0 && r->parked.from < c->made)
+                return;
+        r->parked.from = c->made;
+        LOCK_SCOPE(&s->lock);
+        s->marker.made = c->made;
+        snprintf(s->marker.text, sizeof(s->marker.text),
+                 "the commit marker %.*s has been waiting for earlier writes since %s",
+                 (int)MIN(c->name.n, (size_t)200), c->name.p,
+                 clock_rfc3339((int64_t)c->made / NS_PER_SEC * NS_PER_SEC, (char[40]){ 0 }));
+}
+
+/* If a target does not respond, the markers wait, and other names are still sent. */
+static void renew_clearance(struct running *r)
+{
+        int64_t began = clock_mono_ns();
+        if (began < r->clearance_due_ns)
+                return;
+        r->clearance = no_clearance;
+        log_err(LOG_DEBUG, LOG_FOLDER,
+                flow__site_clearance(r->stream->node, r->stream->bid, &r->clearance),
+                "commit markers wait");
+        int64_t now = clock_mono_ns();
+        r->clearance_due_ns = now + MAX(now - began, CLEARANCE_EVERY_NS);
+}
+
+static void resume_markers(struct running *r)
+{
+        bool due = false;
+        if (r->parked.from == 0)
+                return;
+        renew_clearance(r);
+        for (unsigned rank = 1; rank <= SITE_LAST_MAX; rank++)
+                due |= r->parked.awaits[rank] != 0 &&
+                       r->parked.awaits[rank] < r->clearance.before[rank];
+        if (!due)
+                return;
+        r->pages.cursor.from = MIN(r->pages.cursor.from, r->parked.from);
+        r->pages.after[0] = '\0';
+        memset(&r->parked, 0, sizeof(r->parked));
+}
+
+/* The deletes require a scan of the whole backlog, so they are requested only if a marker is due.
+ * The result borrows the two sets. */
+static struct site_clearance clear_page(struct running *r, const struct changed_name *changed,
+                                        unsigned n, json_t *deleting, json_t *torn)
+{
+        bool due = false;
+        for (unsigned i = 0; i < n; i++) {
+                unsigned rank = flow__site_rank(&r->config, changed[i].name);
+                if (rank == 0)
+                        continue;
+                renew_clearance(r);
+                /* A marker that was queued again is older than its entry. */
+                due |= (changed[i].time != 0 ? changed[i].made : 0) < r->clearance.before[rank];
+        }
+        struct site_clearance c = r->clearance;
+        struct err *e =
+                due ? flow__site_deletions(r->stream->node, r->stream->bid, deleting, torn) : NULL;
+        if (due && e == NULL) {
+                c.deleting = deleting;
+                c.torn = torn;
+        }
+        log_err(LOG_DEBUG, LOG_FOLDER, e, "commit markers wait");
+        return c;
+}
+
+static struct err *record_torn(struct running *r, const struct changed_name *changed, unsigned n,
+                               const struct site_page *page)
+{
+        AUTO_JSON json_t *folders = json_object();
+        for (const struct changed_name *c = changed; r->config.nlast > 0 && c < changed + n; c++)
+                if (c->name.n > 0 && flow__site_page_find(page, c->name)->vanished)
+                        TRY(flow__folders_add(folders, &r->config, c));
+        return flow__torn_add(&r->link, folders);
+}
+
+/* The entry of a withheld marker that was deleted or rewritten would delay waits for a minute. So
+ * any finished marker makes resume_markers() read the queue from its start. */
+static void revisit_withheld(struct running *r, const struct changed_name *c,
+                             const struct site_name *name)
+{
+        r->withheld |= name->torn && name->err != NULL;
+        if (!r->withheld || c->outcome != NAME_DONE || flow__site_rank(&r->config, c->name) == 0)
+                return;
+        r->withheld = false;
+        r->parked.from = r->parked.awaits[1] = 1;
+}
+
 /* began_ns: before the destination was read. */
 static struct err *conclude_page(struct running *r, struct changed_name *changed, unsigned n,
                                  const struct site_page *page, bool quiet, int64_t began_ns)
@@ -220,8 +347,15 @@ static struct err *conclude_page(struct running *r, struct changed_name *changed
                 if (c->name.n == 0)
                         continue;
                 const struct site_name *name = flow__site_page_find(page, c->name);
-                int64_t until = flow__unanswered_until(unanswered, c);
+                if (name->deferred) {
+                        c->outcome = NAME_SOON;
+                        if (name->awaits != 0)
+                                postpone_marker(r, c, name->awaits);
+                        continue;
+                }
+                int64_t until = is_repairable(r, name) ? flow__unanswered_until(unanswered, c) : 0;
                 TRY(conclude(r, c, name, quiet || until > began_ns));
+                revisit_withheld(r, c, name);
                 if (until <= began_ns || name->err != NULL)
                         continue;
                 c->outcome = NAME_LATER;
@@ -250,11 +384,21 @@ static struct err *send_names(void *arg, struct changed_name *changed, unsigned 
         TRY(flow__site_page_of(&page, names, count));
         r->evidence.changes = changed;
         r->evidence.n = n;
-        struct err *e = flow__site_sync(&r->link, &page);
+        for (unsigned i = n; i-- > 0;)
+                if (changed[i].name.n > 0)
+                        flow__site_page_find(&page, changed[i].name)->queued = changed[i].made;
+        AUTO_JSON json_t *deleting = json_object(), *torn = json_object();
+        const struct site_clearance clearance = clear_page(r, changed, n, deleting, torn);
+        page.cut_ns = clock_mono_ns() + PAGE_NS;
+        struct site_link link = r->link;
+        link.clearance = &clearance;
+        struct err *e = flow__site_sync(&link, &page);
+        r->cut = page.cut;
         r->evidence.changes = NULL;
         r->evidence.n = 0;
         TRY(e);
         set_error(r->stream, NULL);
+        TRY(record_torn(r, changed, n, &page));
         return conclude_page(r, changed, n, &page, quiet, began);
 }
 
@@ -364,6 +508,8 @@ static struct err *compare_page(struct running *r)
         atomic_store(&r->stream->busy, true);
         if (next.after[0] == '\0') /* a comparison that has waited for the destination covers later gaps too */
                 next.started_ns = MAX(next.started_ns, cluster_time_ns(r->stream->node->cluster));
+        if (next.after[0] == '\0')
+                r->markers_queued = 0;
         TRY(read_approval(r));
         TRY(flow__site_page_after(&r->link, str_of(next.after), &page));
         TRY(flow__site_sync(&r->link, &page));
@@ -375,6 +521,7 @@ static struct err *compare_page(struct running *r)
         }
         for (unsigned i = 0; i < page.n; i++) {
                 failed.name = page.names[i].name;
+                r->markers_queued += page.names[i].deferred;
                 if (page.names[i].err != NULL)
                         TRY(flow__site_log(&r->link, &failed));
         }
@@ -382,7 +529,11 @@ static struct err *compare_page(struct running *r)
         if (page.more)
                 (void)str_copy(next.after, sizeof(next.after), page.names[page.n - 1].name);
         else
-                next = (struct flow_gap){ .clean_ns = next.started_ns, .names = next.names };
+                next = (struct flow_gap){
+                        .clean_ns = next.started_ns,
+                        .ended_ns = (int64_t)store_clock_next(r->stream->node->store).hlc,
+                        .names = next.names
+                };
         if (!page.more || clock_mono_ns() - r->saved_ns > SAVE_EVERY_NS) {
                 TRY(flow__gap_save(r->stream->node, r->stream->bid, &next));
                 r->saved_ns = clock_mono_ns();
@@ -430,7 +581,7 @@ static struct err *send_settings(struct running *r, const struct snapshot *snap)
         if (!r->config.to_orlop || r->seq == snap->seq)
                 return NULL;
         if (r->config.settings)
-                TRY(flow__standby_items(r->stream->node, r->link.bucket, false, &items));
+                TRY(flow__standby_settings(r->stream->node, r->link.bucket, false, &items));
         TRY(flow_names_of(r->stream->node->cluster, true, &names));
         json_t *now = json_pack("[O, O*]", names, items);
         bool changed = r->settings != NULL && !json_equal(r->settings, now);
@@ -466,25 +617,31 @@ static struct err *step(struct running *r, bool *ret_more)
                 return err_static(ERR_CANCELLED);
         TRY(flow__link_init(&r->link, s->node, snap, b, &r->config, &s->flow));
         r->link.evidence = &r->evidence;
+        r->link.clearance = &no_clearance;
         TRY(read_approval(r));
         TRY(note_takeover(r, snap));
         /* A comparison logs the names that fail, so it would never end if it dropped them again. Held changes would
          * return to the queue too. */
         bool refills = r->comparison.after[0] != '\0' || r->held_ns > cluster_time_ns(s->node->cluster);
-        if (atomic_load(&s->backlog) > r->config.max_backlog && (r->failing || !refills))
+        if (atomic_load(&s->backlog) > r->config.max_backlog + r->markers_queued &&
+            (r->failing || !refills))
                 TRY(drop_backlog(r));
         TRY(check_sites(r));
         TRY(send_settings(r, snap));
         if (!is_quiet(r))
                 TRY(flow_change_log_read(s->node, str_of(r->packed_queue), &r->packed, send_pack, r));
+        resume_markers(r);
         TRY(flow_change_log_page(s->node, r->queue, &r->pages, send_page, r));
+        if (r->cut) /* the next pass begins with the rest */
+                r->pages.after[0] = '\0';
         TRY(begin_comparison(r, snap, &compares));
         if (compares && !is_quiet(r))
                 TRY(compare_page(r));
         else if (!is_quiet(r))
                 TRY(copy_early(r, snap, &early));
         atomic_store(&s->compared, r->comparison.started_ns != 0 ? r->comparison.names : 0);
-        *ret_more = early || r->pages.after[0] != '\0' || (r->comparison.started_ns != 0 && !is_quiet(r));
+        *ret_more = early || r->cut || r->pages.after[0] != '\0' ||
+                    (r->comparison.started_ns != 0 && !is_quiet(r));
         return heartbeat(r, snap);
 }
 
@@ -530,7 +687,7 @@ static struct err *follow(void *arg)
         if (clock_mono_ns() < r->due_ns && (news == r->news || is_quiet(r)))
                 return TASK_SKIPPED;
         r->news = news;
-        r->tried = false;
+        r->tried = r->cut = r->markers_wait = false;
         struct err *e = step(r, &more);
         atomic_store(&s->busy, e == NULL && more);
         r->failing = e != NULL;
@@ -539,7 +696,10 @@ static struct err *follow(void *arg)
                 err_free(backends_reload(s->node->backends));
         if (e != NULL || !r->tried)
                 set_error(s, e);
-        r->due_ns = more ? 0 : clock_mono_ns() + (e != NULL || is_quiet(r) ? LOOK_EVERY_NS / 2 : LOOK_EVERY_NS);
+        r->due_ns = more ? 0
+                         : clock_mono_ns() + (e != NULL || is_quiet(r) || r->markers_wait
+                                                      ? LOOK_EVERY_NS / 2
+                                                      : LOOK_EVERY_NS);
         if (e == NULL && more && !is_quiet(r))
                 task_wake(&s->task);
         return e != NULL ? err_wrap(e, "to s3://" STR_FMT, STR_ARG(r->config.rules.bucket)) : NULL;

@@ -31,6 +31,10 @@ struct site_stream {
         unsigned nfailed;
         char refusal[SITE_ERROR_MAX]; /* of the last of them */
         char warning[SITE_ERROR_MAX]; /* a setting that the destination does not take, or why changes stay queued */
+        struct site_waiting {
+                uint64_t made; /* the time of its entry */
+                char text[SITE_ERROR_MAX];
+        } marker; /* a commit marker that has waited for long */
 };
 /* Starts the task. crashed_ns: when this target started after a crash, or 0. */
 MUST_CHECK struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, int64_t crashed_ns, struct site_stream **ret);

@@ -6,7 +6,10 @@
 
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/marker.h"
 #include "flow/site/message.h"
+#include "flow/site/pending.h"
+#include "flow/site/torn.h"
 #include "flow/site/transfer.h"
 #include "flow/site/unanswered.h"
 #include "flow/site/version.h"
@@ -14,11 +17,6 @@
 
 #define ARENA_MAX ((size_t)256 << 20)
 #define LANE_RATE ((uint64_t)256 << 10) /* bytes per second for each request at least, so that none times out */
-
-static const struct site_kind *kind_of(const struct site_link *l)
-{
-        return l->config->to_orlop ? &flow__site_orlop : &flow__site_s3;
-}
 
 /* ---- pages ---- */
 
@@ -80,7 +78,8 @@ struct err *flow__site_page_after(const struct site_link *l, struct str after, s
                 TRY(flow__transfer_names(l->node, l->bucket, prefix, after, SITE_PAGE,
                                          &p->from_source));
         if (!l->absent && (l->losses != NULL || replicates_deletes(&l->config->rules)))
-                TRY(kind_of(l)->names(l, prefix, after, SITE_PAGE, &p->from_destination, &more_there));
+                TRY(flow__site_kind(l)->names(l, prefix, after, SITE_PAGE, &p->from_destination,
+                                              &more_there));
         unsigned here = unpack(&p->from_source, names), count = here + unpack(&p->from_destination, names + here), kept = 0;
         /* The page ends where the list of either side does, unless that list is complete. */
         if (here == SITE_PAGE)
@@ -154,6 +153,43 @@ static struct err *retained_error(const struct site_link *l)
                        l->config->to_orlop ? "run orlop replication promote and failback there" : "copy it from there");
 }
 
+static void defer(struct site_name *name)
+{
+        ASSERT(name->err == NULL && name->found == SITE_SAME);
+        name->deferred = true;
+        name->err = err_static(ERR_BUSY);
+}
+
+/* It judges the versions that would be sent, which can be newer than the name's entry. */
+static void defer_early_marker(const struct site_link *l, struct site_name *name)
+{
+        unsigned rank = l->clearance != NULL ? flow__site_rank(l->config, name->name) : 0;
+        uint64_t written = 0;
+        for (size_t i = 0; rank > 0 && i < name->here.n; i++)
+                if (!name->here.list[i].marker)
+                        written = MAX(written, flow__version_written(&name->here.list[i]));
+        if (written == 0)
+                return;
+        if (written >= l->clearance->before[rank])
+                name->awaits = written;
+        bool waits = name->awaits != 0 || l->clearance->deleting == NULL ||
+                     flow__folders_affect(l->clearance->deleting, name);
+        if (!waits) {
+                name->torn = flow__folders_affect(l->clearance->torn, name);
+                name->err = flow__marker_waits(l, name, &waits);
+        }
+        if (waits && name->err == NULL)
+                defer(name);
+}
+
+static bool has_data(const struct site_versions *versions)
+{
+        for (size_t i = 0; i < versions->n; i++)
+                if (!versions->list[i].marker)
+                        return true;
+        return false;
+}
+
 static struct err *sync_batch(const struct site_link *l, struct site_name *names, unsigned n)
 {
         AUTO_ARENA struct arena a;
@@ -162,24 +198,31 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
         for (unsigned i = 0; i < n && e == NULL; i++) {
                 int64_t began = clock_mono_ns();
                 names[i].err = read_source(l, &names[i], &a);
+                if (names[i].err == NULL)
+                        defer_early_marker(l, &names[i]);
                 if (atomic_load(&l->flow->stopping))
                         e = err_static(ERR_CANCELLED);
-                else if (names[i].err != NULL && clock_mono_ns() - began > NS_PER_SEC) { /* the next may wait as long */
+                else if (names[i].err != NULL && !names[i].deferred &&
+                         clock_mono_ns() - began > NS_PER_SEC) { /* the next may wait as long */
                         e = names[i].err;
                         names[i].err = NULL;
                 }
         }
         if (e == NULL)
-                e = kind_of(l)->sync(l, names, n);
+                e = flow__site_kind(l)->sync(l, names, n);
         for (unsigned i = 0; i < n; i++) {
                 if (names[i].unanswered)
                         e = err_first(e, note_unanswered(l, names[i].name));
                 if (e == NULL && !l->dry && l->merge == NULL && names[i].found != SITE_SAME &&
                     (names[i].err == NULL || names[i].unanswered))
                         names[i].err = err_first(names[i].err, check_source(l, &names[i], &a));
+                if (e == NULL && !l->dry && names[i].found != SITE_SAME && names[i].err == NULL)
+                        names[i].err = flow__marker_confirm(l, &names[i]);
                 names[i].retained = names[i].retained && names[i].err == NULL;
                 if (names[i].retained)
                         names[i].err = retained_error(l);
+                names[i].vanished = e == NULL && names[i].err == NULL && !names[i].copied &&
+                                    !has_data(&names[i].here);
                 buf_fini(&names[i].listed);
         }
         return e;
@@ -190,27 +233,50 @@ struct syncing {
         struct site_page *page;
         unsigned batch;
         atomic_uint next;
+        atomic_bool cut;
         struct err *_Atomic err;
 };
 
 static void run_lane(void *arg)
 {
         struct syncing *s = arg;
-        for (unsigned at; atomic_load(&s->err) == NULL && (at = atomic_fetch_add(&s->next, s->batch)) < s->page->n;) {
-                struct err *none = NULL, *e = sync_batch(s->link, s->page->names + at, MIN(s->batch, s->page->n - at));
+        struct site_page *p = s->page;
+        for (unsigned at; atomic_load(&s->err) == NULL && !atomic_load(&s->cut) &&
+                          (at = atomic_fetch_add(&s->next, s->batch)) < p->n;) {
+                struct err *none = NULL,
+                           *e = sync_batch(s->link, p->names + at, MIN(s->batch, p->n - at));
                 if (!atomic_compare_exchange_strong(&s->err, &none, e))
                         err_free(e);
+                if (p->cut_ns != 0 && clock_mono_ns() > p->cut_ns && p->names[at].err == NULL &&
+                    p->names[at].found != SITE_SAME)
+                        atomic_store(&s->cut, true);
         }
+        atomic_fetch_add(&s->link->flow->idle_lanes, 1);
+}
+
+static int oldest_first(const void *a, const void *b)
+{
+        const struct site_name *x = a, *y = b;
+        return (x->queued > y->queued) - (x->queued < y->queued);
 }
 
 struct err *flow__site_sync(const struct site_link *l, struct site_page *p)
 {
-        const struct site_kind *kind = kind_of(l);
+        const struct site_kind *kind = flow__site_kind(l);
         uint64_t rate = atomic_load(&l->flow->rate);
         unsigned lanes = rate > 0 && rate / LANE_RATE < kind->lanes ? (unsigned)(rate / LANE_RATE) + 1 : kind->lanes;
         struct syncing s = { .link = l, .page = p, .batch = MIN(kind->batch, (p->n + lanes - 1) / lanes) };
-        if (p->n > 0)
-                crew_run("replicate", MIN(lanes, p->n), run_lane, &s);
+        if (p->n == 0)
+                return NULL;
+        if (p->cut_ns != 0)
+                qsort(p->names, p->n, sizeof(*p->names), oldest_first);
+        atomic_store(&l->flow->idle_lanes, (int)(lanes - MIN(lanes, p->n)));
+        crew_run("replicate", MIN(lanes, p->n), run_lane, &s);
+        p->cut = atomic_load(&s.cut) && atomic_load(&s.next) < p->n;
+        for (unsigned i = atomic_load(&s.next); p->cut && i < p->n; i++)
+                defer(&p->names[i]);
+        if (p->cut_ns != 0)
+                qsort(p->names, p->n, sizeof(*p->names), by_name);
         return atomic_load(&s.err);
 }
 

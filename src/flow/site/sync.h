@@ -13,6 +13,10 @@ struct site_page {
         unsigned n;
         bool more;               /* of flow__site_page_after() */
         struct buf from_source, from_destination;
+        /* If not 0, names are sent in the order of `queued`. Once an object has arrived after this
+         * clock_mono, those that have not begun are deferred, and `cut` is set. */
+        int64_t cut_ns;
+        bool cut;
 };
 /* All zero is fine. */
 void flow__site_page_fini(struct site_page *p);

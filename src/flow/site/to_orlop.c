@@ -5,6 +5,8 @@
  * request which was held up cannot undo a later one. */
 #include "cluster/date.h"
 #include "flow/site/link.h"
+#include "flow/site/marker.h"
+#include "flow/site/torn.h"
 #include "flow/site/version.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -300,6 +302,18 @@ static bool needs_update(const struct site_link *l, struct site_name *name,
                flow__may_harm(l, name, HARM_REVERT, v->born, !v->has_id);
 }
 
+static uint64_t current_of(const struct site_versions *in)
+{
+        return in->n > 0 && !in->list[0].marker ? in->list[0].born : 0;
+}
+
+/* Whether withdraw_marker() has hidden the version that is current at the source. */
+static bool is_withdrawn(const struct site_name *name, const struct site_versions *there)
+{
+        return there->n > 0 && there->list[0].marker &&
+               there->list[0].born == current_of(&name->here) + 1;
+}
+
 /* Writes go first, oldest first, so that the name is never absent in between. */
 static struct err *sync_name(struct sending *s, struct site_name *name, const struct site_versions *there)
 {
@@ -307,6 +321,15 @@ static struct err *sync_name(struct sending *s, struct site_name *name, const st
         const struct s3_replication_rule *rule = s3_replication_rule(&c->rules, name->name, NULL);
         bool drops = rule != NULL && (bucket_versions(&s->link->bucket->props) != VERSIONS_OFF ? rule->deletes : rule->markers);
         bool null_written = false;
+        name->copied = there->n > 0;
+        if (name->here.n > 0 && name->here.list[0].born > current_of(there))
+                name->err = flow__markers_withdraw(s->link, name, current_of(there));
+        if (flow__site_rank(c, name->name) > 0 && is_withdrawn(name, there)) {
+                name->err = name->torn ? flow__torn_error() : NULL;
+                TRY(differs(s, name, SITE_EXTRA, there->list[0]));
+        }
+        if (name->err != NULL)
+                return NULL;
         for (size_t i = name->here.n; rule != NULL && i-- > 0;) {
                 const struct s3_transfer *v = &name->here.list[i],
                                          *copy = flow__version_find(there, v);
@@ -314,6 +337,10 @@ static struct err *sync_name(struct sending *s, struct site_name *name, const st
                         TRY(differs(s, name, SITE_DIFFERENT, *v));
                 if (copy != NULL || !flow__site_selects(c, name->name, v->born, v->marker, v->pairs))
                         continue;
+                if (name->torn) {
+                        name->err = err_first(name->err, flow__torn_error());
+                        return NULL;
+                }
                 null_written = null_written || !v->has_id;
                 const struct s3_transfer *replaced = flow__version_rival(there, v);
                 if (replaced == NULL || may_remove(s->link, name, replaced))
@@ -408,6 +435,53 @@ static struct err *list_names(const struct site_link *l, struct str prefix, stru
         return buf_err(ret);
 }
 
+static struct err *list_current(struct sending *s, struct str name, uint64_t *ret)
+{
+        AUTO_BUF struct buf response = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        struct s3_transfer_result result;
+        struct site_versions there;
+        arena_init(&a, 1024, ARENA_MAX);
+        s3_transfer_add(&s->entries, &(struct s3_transfer){ .op = TRANSFER_LIST, .name = name },
+                        STR_NONE, 0);
+        TRY(exchange(s, &response));
+        buf_clear(&s->entries);
+        struct buf_reader r = buf_reader_of(buf_str(&response));
+        TRY(next_result(&r, &result));
+        TRY(error_of(&result));
+        TRY(flow__versions_parse(result.text, &a, &there));
+        *ret = current_of(&there);
+        return NULL;
+}
+
+static struct err *read_current(const struct site_link *l, struct str name, uint64_t *ret)
+{
+        AUTO_SENDING struct sending s = { .link = l };
+        return list_current(&s, name, ret);
+}
+
+/* With versioning, a delete marker directly after the current version hides it and destroys nothing. */
+static struct err *withdraw_marker(const struct site_link *l, struct site_name *marker)
+{
+        AUTO_SENDING struct sending s = { .link = l };
+        struct s3_transfer t = { .op = TRANSFER_DROP, .name = marker->name };
+        TRY(list_current(&s, marker->name, &t.born));
+        if (t.born == 0)
+                return NULL;
+        if (s.versioning) {
+                t.op = TRANSFER_WRITE;
+                t.has_id = t.marker = true;
+                t.born++;
+                t.mtime_ns = (int64_t)t.born;
+        }
+        struct err *e = add_entry(&s, marker, &t, STR_NONE);
+        if (e == NULL)
+                e = flush(&s);
+        e = err_first(e, marker->err);
+        marker->err = NULL;
+        return e;
+}
+
 struct err *flow__site_claim(const struct site_link *l)
 {
         AUTO_SENDING struct sending s = { .link = l, .claim = true };
@@ -416,4 +490,9 @@ struct err *flow__site_claim(const struct site_link *l)
         return match_settings(&s);
 }
 
-const struct site_kind flow__site_orlop = { .lanes = 4, .batch = 128, .sync = sync_names, .names = list_names };
+const struct site_kind flow__site_orlop = { .lanes = 4,
+                                            .batch = 128,
+                                            .sync = sync_names,
+                                            .names = list_names,
+                                            .current = read_current,
+                                            .withdraw = withdraw_marker };

@@ -12,10 +12,13 @@
 #include "flow/object/etag.h"
 #include "flow/object/retention.h"
 #include "flow/site/link.h"
+#include "flow/site/marker.h"
+#include "flow/site/torn.h"
 #include "flow/site/transfer.h"
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/thread.h"
 #include "s3/target.h"
 #include "s3/when.h"
 
@@ -23,8 +26,9 @@
 #define ORIGIN_TAG "orlop-origin" /* replaces it if the metadata would be too large */
 #define METADATA_MAX 2048u
 #define HOLD "x-amz-object-lock-legal-hold"
-#define PART_MIN ((uint64_t)64 << 20)
+#define PART_MIN ((uint64_t)16 << 20)
 #define PARTS_MAX 10000u
+#define S3_LANES 16u
 
 struct copying {
         const struct site_link *link;
@@ -181,21 +185,111 @@ static struct err *put_range(struct copying *c, struct str query, uint64_t offse
         return NULL;
 }
 
-static struct err *put_parts(struct copying *c, struct str upload)
+/* The parts of one upload, which several threads send. */
+struct uploading {
+        const struct site_link *link;
+        struct str name, upload;
+        const struct s3_transfer *version;
+        uint64_t step;
+        unsigned count;
+        char **etags; /* each is set by the thread that has taken its part */
+        atomic_uint next;
+        struct err *_Atomic err;
+};
+
+static struct err *put_part(struct copying *c, struct uploading *u, unsigned i)
+{
+        struct str etag,
+                query = str_printf(&c->arena, "partNumber=%u&" STR_FMT, i + 1, STR_ARG(u->upload));
+        if (query.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        c->nheaders = 0;
+        TRY(put_range(c, query, i * u->step, MIN(u->step, u->version->size - i * u->step), &etag));
+        u->etags[i] = str_dup(etag);
+        return u->etags[i] != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* False: no part is left, or one has failed. */
+static bool put_next_part(struct copying *c, struct uploading *u)
+{
+        unsigned i = atomic_fetch_add(&u->next, 1);
+        if (i >= u->count || atomic_load(&u->err) != NULL)
+                return false;
+        struct err *none = NULL, *e = put_part(c, u, i);
+        if (!atomic_compare_exchange_strong(&u->err, &none, e))
+                err_free(e);
+        return true;
+}
+
+/* If the version has been replaced, the threads that have it open finish the upload. */
+static void run_helper(void *arg)
+{
+        struct uploading *u = arg;
+        struct copying c = { .link = u->link, .name = u->name };
+        arena_init(&c.arena, 4096, 0);
+        AUTO_ERR struct err *e = flow__link_open(c.link, c.name, u->version, &c.arena, &c.object);
+        if (e == NULL) {
+                while (put_next_part(&c, u))
+                        continue;
+                flow_object_close(&c.object);
+        }
+        arena_fini(&c.arena);
+        atomic_fetch_add(&c.link->flow->idle_lanes, 1);
+}
+
+/* False: no lane is idle, or no thread can be started. */
+static bool start_helper(struct uploading *u, struct thread **ret)
+{
+        if (atomic_fetch_sub(&u->link->flow->idle_lanes, 1) > 0) {
+                AUTO_ERR struct err *e =
+                        thread_start(ret, "replicate", THREAD_WORKER, run_helper, u);
+                if (e == NULL)
+                        return true;
+        }
+        atomic_fetch_add(&u->link->flow->idle_lanes, 1);
+        return false;
+}
+
+/* Before each of its own parts, this thread takes over the lanes that have become idle. */
+static struct err *send_parts(struct copying *c, struct uploading *u)
+{
+        struct thread *helpers[S3_LANES];
+        unsigned n = 0;
+        do {
+                unsigned next = atomic_load(&u->next);
+                while (++next < u->count && n < S3_LANES && start_helper(u, &helpers[n]))
+                        n++;
+        } while (put_next_part(c, u));
+        while (n > 0)
+                thread_join(helpers[--n]);
+        return atomic_load(&u->err);
+}
+
+static struct err *put_parts(struct copying *c, const struct s3_transfer *v, struct str upload)
 {
         AUTO_BUF struct buf parts = BUF_INIT;
         const struct xml_node *unused;
-        uint64_t size = c->object.meta.size, step = MAX(PART_MIN, size / PARTS_MAX + 1);
+        struct uploading u = { .link = c->link,
+                               .name = c->name,
+                               .upload = upload,
+                               .version = v,
+                               .step = MAX(PART_MIN, v->size / PARTS_MAX + 1) };
+        u.count = (unsigned)((v->size + u.step - 1) / u.step);
+        AUTO_FREE char **etags = u.etags = calloc(u.count, sizeof(*etags));
+        if (etags == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = send_parts(c, &u);
         xml_open(&parts, "CompleteMultipartUpload");
-        for (uint64_t i = 0; i * step < size; i++) {
-                struct str etag, query = str_printf(&c->arena, "partNumber=%lu&" STR_FMT, (unsigned long)i + 1, STR_ARG(upload));
-                c->nheaders = 0;
-                TRY(query.p != NULL ? put_range(c, query, i * step, MIN(step, size - i * step), &etag) : err_static(ERR_NO_MEMORY));
+        for (unsigned i = 0; e == NULL && i < u.count; i++) {
+                ASSERT(etags[i] != NULL);
                 xml_open(&parts, "Part");
                 xml_uint(&parts, "PartNumber", i + 1);
-                xml_text(&parts, "ETag", etag);
+                xml_text(&parts, "ETag", str_of(etags[i]));
                 xml_close(&parts, "Part");
         }
+        for (unsigned i = 0; i < u.count; i++)
+                free(etags[i]);
+        TRY(e);
         xml_close(&parts, "CompleteMultipartUpload");
         TRY(buf_err(&parts));
         return flow__link_call(c->link, &(struct backend_s3_call){ .method = "POST", .key = c->name, .query = upload, .body = buf_str(&parts),
@@ -203,7 +297,7 @@ static struct err *put_parts(struct copying *c, struct str upload)
                                                                    .ret_unanswered = c->unanswered });
 }
 
-static struct err *put_multipart(struct copying *c)
+static struct err *put_multipart(struct copying *c, const struct s3_transfer *v)
 {
         const struct xml_node *root;
         struct http_reply *reply;
@@ -215,7 +309,7 @@ static struct err *put_multipart(struct copying *c)
         struct str upload = str_printf(&c->arena, "uploadId=" STR_FMT, STR_ARG(id));
         if (id.n == 0 || upload.p == NULL)
                 return err_new(ERR_MALFORMED, "the destination's upload has no ID");
-        struct err *e = put_parts(c, upload);
+        struct err *e = put_parts(c, v, upload);
         if (e != NULL)
                 log_err(LOG_WARN, LOG_FOLDER, flow__link_call(c->link, &(struct backend_s3_call){ .method = "DELETE", .key = c->name, .query = upload }),
                         "a failed multipart upload remains in s3://%s", c->link->remote.bck.name);
@@ -228,7 +322,8 @@ static struct err *put_version(struct copying *c, const struct s3_transfer *v, s
         TRY(describe(c, v->pairs));
         TRY(add_origin(c, origin));
         TRY(flow__link_open(c->link, c->name, v, &c->arena, &c->object));
-        struct err *e = v->size > PART_MIN ? put_multipart(c) : put_range(c, STR_NONE, 0, v->size, &unused);
+        struct err *e = v->size > PART_MIN ? put_multipart(c, v)
+                                           : put_range(c, STR_NONE, 0, v->size, &unused);
         flow_object_close(&c->object);
         return e;
 }
@@ -326,6 +421,11 @@ static struct err *look(struct copying *c, struct str name, struct str version, 
         ret->ours = str_hex64(str_cut(&rest, '-'), &ret->born) &&
                     str_ends(ret->origin, str_of(c->source));
         return NULL;
+}
+
+static uint64_t born_of(const struct found *f)
+{
+        return f->origin.p != NULL ? MAX(f->born, SITE_FOREIGN) : 0;
 }
 
 static const struct s3_transfer *original_of(const struct site_versions *in, const struct found *f)
@@ -489,6 +589,7 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
         const struct str holds[] = { STR(""), STR("ON"), STR("OFF") };
         struct str origin, alias = STR_NONE;
         bool alias_owns = false;
+        name->copied = f->ours;
         while (rule != NULL && !rule->markers && v < end && v->marker)
                 v++;
         if (v == end || v->marker) {
@@ -503,6 +604,9 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
         }
         if (!flow__site_selects(l->config, name->name, v->born, false, v->pairs))
                 return NULL;
+        /* The versions behind a delete marker expire one by one. The newest copy is to outlast them. */
+        if (v != name->here.list && rule != NULL && !rule->deletes && f->ours && f->born > v->born)
+                return NULL;
         for (size_t i = 0; i < ARRAY_LEN(holds); i++) { /* a changed hold needs no upload */
                 TRY(origin_of(c, v, holds[i], &origin));
                 if (str_eq(f->origin, origin) && (f->size < 0 || (uint64_t)f->size == v->size))
@@ -516,6 +620,9 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
                                STR_ARG(alias));
         if (!may_remove(l, name, f))
                 return NULL;
+        if (name->torn)
+                return flow__torn_error();
+        TRY(flow__markers_withdraw(l, name, born_of(f)));
         flow__name_differs(name, f->origin.p != NULL ? SITE_DIFFERENT : SITE_MISSING);
         TRY(origin_of(c, v, store_custom_get(v->pairs, STR(LOCK_HOLD)), &origin));
         return l->dry ? NULL : put_version(c, v, origin);
@@ -575,4 +682,26 @@ static struct err *list_names(const struct site_link *l, struct str prefix, stru
         return buf_err(ret);
 }
 
-const struct site_kind flow__site_s3 = { .lanes = 16, .batch = 1, .sync = sync_one, .names = list_names };
+static struct err *read_current(const struct site_link *l, struct str name, uint64_t *ret)
+{
+        struct copying c = { .link = l, .name = name };
+        struct found f;
+        arena_init(&c.arena, 4096, 0);
+        struct err *e = look(&c, name, STR_NONE, &f);
+        *ret = born_of(&f);
+        arena_fini(&c.arena);
+        return e;
+}
+
+static struct err *withdraw_marker(const struct site_link *l, struct site_name *marker)
+{
+        struct copying c = { .link = l, .name = marker->name, .unanswered = &marker->unanswered };
+        return delete_copy(&c);
+}
+
+const struct site_kind flow__site_s3 = { .lanes = S3_LANES,
+                                         .batch = 1,
+                                         .sync = sync_one,
+                                         .names = list_names,
+                                         .current = read_current,
+                                         .withdraw = withdraw_marker };

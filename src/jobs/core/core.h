@@ -17,6 +17,7 @@ struct job {
         struct list link;      /* lock */
         struct jobs *js;
         struct job_snap snap; /* lock; kind, id, buckets immutable once linked */
+        struct job_reach reach; /* immutable */
         _Atomic uint64_t objects, bytes, out_objects, out_bytes;
         _Atomic uint64_t total_objects, total_bytes; /* 0: not known */
         uint64_t inherited_objects, inherited_bytes; /* of the record that it takes the place of; see known_locked */
@@ -81,8 +82,11 @@ void jobs__snap_locked(const struct job *j, struct job_snap *ret);
 struct job *jobs__find_locked(struct jobs *js, const char *id);
 /* Whether a snapshot answers a question; `kind` is the question's, null if unknown or any. */
 bool jobs__matches(const struct job_snap *s, const struct job_query *q, const struct job_kind *kind);
-/* "Limited coexistence": what a running job excludes. Null, or CONFLICT. Pure. */
+/* "Limited coexistence": what a running job excludes. overlaps: see jobs__overlap(). Null, or CONFLICT. Pure. */
 MUST_CHECK struct err *jobs__excludes(const struct job_snap *running, const struct job_kind *kind,
-                                      const struct bck *src, const struct bck *dst);
+                                      const struct bck *src, const struct bck *dst, bool overlaps);
+/* Whether one of two jobs between these buckets writes names that the other reads or writes. Pure. */
+bool jobs__overlap(const struct job_reach *a, const struct job_reach *b, const struct bck *src,
+                   const struct bck *dst);
 
 #endif

@@ -101,10 +101,13 @@ static struct err *conflict_locked(struct jobs *js, const struct job_kind *kind,
                                    bool ignore_rebalance)
 {
         LIST_FOREACH(pos, &js->all) {
-                const struct job_snap *s = &LIST_ENTRY(pos, struct job, link)->snap;
+                const struct job *other = LIST_ENTRY(pos, struct job, link);
+                const struct job_snap *s = &other->snap;
 
                 if (s->end_ns == 0 && !(ignore_rebalance && s->kind->conflict == JOB_MOVES))
-                        TRY(jobs__excludes(s, kind, &spec->src, &spec->dst));
+                        TRY(jobs__excludes(s, kind, &spec->src, &spec->dst,
+                                           jobs__overlap(&other->reach, &spec->reach, &spec->src,
+                                                         &spec->dst)));
         }
         return NULL;
 }
@@ -126,8 +129,9 @@ static void count_end_locked(struct jobs *js, const struct job *j)
         struct kind_state *t = &js->states[j->snap.kind - js->kinds->kinds];
 
         t->aborted += j->snap.aborted;
-        t->objects += atomic_load(&j->objects) - j->inherited_objects;
-        t->bytes += atomic_load(&j->bytes) - j->inherited_bytes;
+        t->objects +=
+                atomic_load(&j->objects) - j->inherited_objects + atomic_load(&j->out_objects);
+        t->bytes += atomic_load(&j->bytes) - j->inherited_bytes + atomic_load(&j->out_bytes);
 }
 
 static void job_end(struct job *j, struct err *e)
@@ -187,6 +191,8 @@ static struct err *make_job(struct jobs *js, const struct job_spec *spec, struct
         j->snap.dst = spec->dst;
         j->snap.start_ns = date_now_ns();
         j->snap.workers = spec->workers;
+        str_copy(j->snap.user, sizeof(j->snap.user), spec->user);
+        j->reach = spec->reach;
         j->held = spec->held;
         if (spec->message.n > 0)
                 buf_adds(&j->message, spec->message);

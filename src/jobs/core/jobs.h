@@ -55,6 +55,13 @@ const struct job_table *jobs_table(const struct jobs *js);
 /* Aborts what runs here, waits, frees. Parts that did not end are started again by the next process of this node. */
 void jobs_free(struct jobs *j);
 
+#define JOB_USER_MAX 255
+/* The prefixes of all names that a job reads and writes. All zero means every name. */
+struct job_reach {
+        char reads[256], writes[256]; /* a longer prefix is cut, which only widens it */
+        bool dry_run;
+};
+
 /* What a job does; runs on a worker. Its error becomes the job's. `arg` is freed by `free_arg` at the end of the run.
  */
 typedef struct err *job_fn(struct job *j, void *arg);
@@ -73,6 +80,8 @@ struct job_spec {
         void (*free_arg)(void *arg);
         uint64_t workers; /* that the client has asked for; 0: none */
         char ctlmsg[256]; /* free text shown in snapshots */
+        struct str user;  /* see job_snap */
+        struct job_reach reach;
 };
 /* Starts a job; CONFLICT when one that excludes it runs. ret_id: at least 40 bytes. On error arg is freed. */
 MUST_CHECK struct err *jobs_start(struct jobs *js, const struct job_spec *spec, char ret_id[static 40]);
@@ -104,6 +113,7 @@ struct job_snap {
         uint64_t workers;         /* as job_spec */
         bool aborted, idle;
         char abort_err[256], err[256], ctlmsg[256];
+        char user[JOB_USER_MAX + 1]; /* who started it, if it is a job on one bucket; else empty */
 };
 struct job_query {
         struct str id, kind;           /* empty: any; id may be several joined by commas */

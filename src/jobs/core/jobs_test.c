@@ -316,6 +316,44 @@ static void test_once(void **state)
         ok(jobs_abort(f->jobs, &all, "test"));
 }
 
+static void test_overlap(void **state)
+{
+        static const struct {
+                struct job_reach reach;
+                bool conflicts;
+        } cases[] = {
+                { { "bob/raw/", "bob/clean/", false }, false },
+                { { "alice/raw/", "bob/other/", false }, false },
+                { { "alice/raw/", "alice/clean/", true }, false },
+                { { "carol/", "alice/clean/cat/", false }, true },
+                { { "alice/clean/", "carol/", false }, true },
+                { { "carol/", "alice/raw/", false }, true },
+                { { "", "", false }, true },
+        };
+        static const char *const kinds[] = { "copy-bck", "etl-bck", "rechunk" };
+        static atomic_int running;
+        struct fixture *f = *state;
+        char id[40];
+
+        for (size_t k = 0; k < ARRAY_LEN(kinds); k++) {
+                struct job_spec spec = { .kind = kinds[k],
+                                         .src = { .name = "a" },
+                                         .dst = { .name = "a" },
+                                         .run = until_aborted,
+                                         .arg = &running,
+                                         .reach = { "alice/raw/", "alice/clean/", false } };
+
+                ok(jobs_start(f->jobs, &spec, id));
+                spec.run = succeed;
+                for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+                        spec.reach = cases[i].reach;
+                        AUTO_ERR struct err *e = jobs_start(f->jobs, &spec, id);
+                        assert_int_equal(err_code(e), cases[i].conflicts ? ERR_CONFLICT : ERR_NONE);
+                }
+        }
+        ok(jobs_abort(f->jobs, &(struct job_query){ .id = STR_NONE }, "test"));
+}
+
 /* The same id twice is one job; a part that must work again takes its record over. */
 static void test_known_id(void **state)
 {
@@ -514,6 +552,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(test_demand, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_conflict, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_once, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_overlap, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_known_id, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_held, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_history, setup, teardown),

@@ -37,7 +37,7 @@ struct job_work {
         struct err *(*check)(const struct job_plan *plan);
         const struct job_route *routes;
         const char *id_prefix; /* of its ids */
-        const char *once; /* not twice between the same buckets: the text says what could differ */
+        bool once;     /* two of them between the same buckets must not overlap (jobs__overlap) */
         bool recounts; /* a repeated attempt counts all of its objects again */
         bool stores;   /* it creates objects, so deletes must leave tombstones while it runs */
         bool lockstep; /* its parts depend on each other's memory: if one is repeated, all are */

@@ -23,6 +23,7 @@
 #include "jobs/core/docs.h"
 #include "jobs/core/name_docs.h"
 #include "jobs/core/names.h"
+#include "jobs/core/running.h"
 #include "jobs/core/snap_json.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -33,38 +34,8 @@
 #define ON_DEMAND_MAX 4096 /* beside those: clients start an archive job for each shard */
 #define START_TIMEOUT_MAX_NS (3600 * NS_PER_SEC)
 #define ABORT_TIMEOUT_NS (5 * NS_PER_SEC)
-
-struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
-{
-        AUTO_BUF struct buf message = BUF_INIT;
-        bool fenced = js->peers && (job__change(plan) != JOB_CHANGE_NOTHING || (plan->kind->work->stores && job__has_document(plan)));
-        struct job_spec spec = { .kind = plan->kind->name,
-                                 .bck = plan->bck,
-                                 .src = plan->src,
-                                 .dst = plan->dst,
-                                 .id = plan->id,
-                                 .again = again,
-                                 .epoch = plan->epoch,
-                                 .workers = (uint64_t)MAX(plan->copy.limits.workers, 0),
-                                 .held = job__names_bytes(plan->names),
-                                 .run = fenced ? job__run_attempts : job__run_with_disks,
-                                 .arg = plan,
-                                 .free_arg = job__plan_free_arg };
-        char id[40];
-        struct err *e;
-
-        memcpy(spec.ctlmsg, plan->ctlmsg, sizeof(spec.ctlmsg));
-        if (fenced && !job__has_document(plan))
-                job__message_write(&message, plan, NULL, NULL);
-        spec.message = buf_str(&message);
-        if (fenced) /* what clients write after the start has a later stamp */
-                store_clock_observe(js->node->store, plan->since);
-        if (plan->kind->work->part)
-                return jobs_start(js, &spec, id);
-        e = jobs__note_done(js, &spec, id);
-        job__plan_free(plan);
-        return e;
-}
+#define ENDING_NS (10 * NS_PER_SEC)
+#define LOOK_NS (20 * NS_PER_MS)
 
 static void make_id(struct job_plan *p)
 {
@@ -77,7 +48,28 @@ static void make_id(struct job_plan *p)
 
 /* ---- what excludes the start ---- */
 
+/* Clients see that all parts of a job have ended before its document says so, and may start the next job at once. */
+static bool is_just_ending(struct jobs *js, const char *id)
+{
+        AUTO_ARENA struct arena a;
+        struct job_target_snaps *all;
+        unsigned n;
+
+        arena_init(&a, 4096, 0);
+        AUTO_ERR struct err *e =
+                jobs_query_all(js, &(struct job_query){ .id = str_of(id) }, &a, &all, &n);
+        for (unsigned i = 0; !e && i < n; i++)
+                if (all[i].n > 0 && all[i].snaps[0].end_ns == 0)
+                        return false;
+        for (int64_t deadline = clock_mono_ns() + ENDING_NS; !e && clock_mono_ns() < deadline;
+             clock_sleep_ns(LOOK_NS))
+                if (!jobs_is_running(js, id))
+                        return true;
+        return false;
+}
+
 struct rivals {
+        struct jobs *js;
         const struct job_plan *plan;
         unsigned running;
         bool ignore_rebalance;
@@ -94,12 +86,19 @@ static struct err *check_rival(void *arg, struct job_doc *d)
         if (r->ignore_rebalance && job__plan_moves_all(d->plan))
                 return NULL;
         job__doc_snap(d, &s);
-        return jobs__excludes(&s, r->plan->kind, &r->plan->src, &r->plan->dst);
+        const struct job_reach running = job__plan_reach(d->plan),
+                               wanted = job__plan_reach(r->plan);
+        struct err *e = jobs__excludes(&s, r->plan->kind, &r->plan->src, &r->plan->dst,
+                                       jobs__overlap(&running, &wanted, &s.src, &s.dst));
+        if (!e || s.kind != r->plan->kind || !s.kind->work->once || !is_just_ending(r->js, s.id))
+                return e;
+        err_free(e);
+        return NULL;
 }
 
 static struct err *check_rivals(struct jobs *js, const struct job_plan *plan)
 {
-        struct rivals r = { .plan = plan, .ignore_rebalance = js->peers != NULL };
+        struct rivals r = { .js = js, .plan = plan, .ignore_rebalance = js->peers != NULL };
 
         TRY(jobs__doc_each(js, false, check_rival, &r));
         if (r.running >= (plan->kind->trait == JOB_DEMAND ? ON_DEMAND_MAX : RUNNING_MAX))
@@ -277,6 +276,8 @@ struct err *jobs__launch(struct jobs *js, struct job_plan *plan, char ret_id[sta
 
                 plan->epoch = snapshot_owners_epoch(snap);
         }
+        if (plan->kind->scope == JOB_BUCKET && plan->start_ns == 0)
+                str_copy(plan->user, sizeof(plan->user), flow_cause().user);
         plan->start_ns = date_now_ns();
         memcpy(id, plan->id, sizeof(id));
         if (js->peers) {

@@ -23,6 +23,8 @@ MUST_CHECK struct err *job__start_selected(struct jobs *js, const char *kind,
                                            const struct bucket *b, struct job_names *sel,
                                            const struct job_limits *l, bool latest,
                                            struct str args, char ret_id[static 40]);
+/* The names that the job reads and writes. */
+struct job_reach job__plan_reach(const struct job_plan *p);
 /* Starts this node's part. Takes the plan, also on error. again: as in job_spec. */
 MUST_CHECK struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again);
 /* Starts a job of this node alone, without a document. why: its message. */

@@ -79,6 +79,12 @@ struct err *job_names_one_level(struct job_names **s)
         return NULL;
 }
 
+struct str job__names_prefix(const struct job_names *s)
+{
+        return s && s->n == 0 && s->sel.kind == SELECT_PREFIX && s->sel.prefix.n > 0 ? s->sel.prefix
+                                                                                     : STR("");
+}
+
 bool job__names_one_level(const struct job_names *s)
 {
         return s && s->level;

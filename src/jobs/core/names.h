@@ -23,6 +23,8 @@ struct str job__names_at(const struct job_names *s, size_t i);
 struct str job__names_form(const struct job_names *s);
 /* Whether that text is a prefix to be taken as it is. */
 bool job__names_is_prefix(const struct job_names *s);
+/* The prefix that it selects; empty for lists, templates and null. */
+struct str job__names_prefix(const struct job_names *s);
 /* Whether it is narrowed by job_names_one_level(). */
 bool job__names_one_level(const struct job_names *s);
 /* Bytes in memory. */

@@ -40,6 +40,12 @@ struct job_transform_options {
         bool incremental;   /* objects whose results are up to date are skipped */
         bool may_delete;    /* the earlier result of an object that is dropped now */
         int64_t strip;      /* bytes at the start of a source's name that its result's name lacks */
+        /* These require feature level 10. */
+        bool finds_stale; /* results whose source is gone, or has another result now, are counted */
+        bool deletes_stale; /* they are also deleted */
+        bool compares; /* a dry run looks at the destination, unless its ID is 0, and lists what it would do */
+        struct json_t *include,
+                *exclude; /* arrays of patterns for the names of sources; borrowed; may be null */
 };
 struct job_copy_options {
         struct str prepend;

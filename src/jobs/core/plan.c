@@ -125,6 +125,7 @@ void job__plan_write(struct json_w *w, const char *key, const struct job_plan *p
         jw_u64s(w, "to_bid", p->to_bid);
         write_text(w, "node", str_of(p->node));
         jw_cstr(w, "ctlmsg", p->ctlmsg);
+        write_text(w, "user", str_of(p->user));
         jw_i64s(w, "start", p->start_ns);
         jw_u64s(w, "epoch", p->epoch);
         write_number(w, "since", p->since);
@@ -166,6 +167,7 @@ void job__plan_write(struct json_w *w, const char *key, const struct job_plan *p
 
 struct raw {
         struct str kind, id, bck, src, dst, node, ctlmsg, template_text, prefix, prepend, source, object, under;
+        struct str user;
         uint64_t bid, to_bid, epoch, count, since, round, stored_names;
         bool resumes, unsettled;
         int64_t start_ns, workers;
@@ -182,6 +184,7 @@ static const struct json_field raw_fields[] = {
         JSON_FIELD(struct raw, "to_bid", JSON_F_U64S, to_bid),
         JSON_FIELD(struct raw, "node", JSON_F_STR, node),
         JSON_FIELD(struct raw, "ctlmsg", JSON_F_STR, ctlmsg),
+        JSON_FIELD(struct raw, "user", JSON_F_STR, user),
         JSON_FIELD(struct raw, "start", JSON_F_I64S, start_ns),
         JSON_FIELD(struct raw, "epoch", JSON_F_U64S, epoch),
         JSON_FIELD(struct raw, "since", JSON_F_U64S, since),
@@ -320,6 +323,7 @@ static struct err *read_into(struct job_plan *p, const struct raw *r)
         if (!str_copy(p->node, sizeof(p->node), r->node))
                 return err_new(ERR_INVALID, "not a node's id");
         str_copy(p->ctlmsg, sizeof(p->ctlmsg), r->ctlmsg);
+        str_copy(p->user, sizeof(p->user), r->user);
         TRY(job__bck_read(r->bck, &p->bck));
         TRY(job__bck_read(r->src, &p->src));
         TRY(job__bck_read(r->dst, &p->dst));
@@ -526,6 +530,7 @@ void job__doc_snap(const struct job_doc *d, struct job_snap *ret)
                                   .start_ns = p->start_ns };
         memcpy(ret->id, p->id, sizeof(ret->id));
         memcpy(ret->ctlmsg, p->ctlmsg, sizeof(ret->ctlmsg));
+        memcpy(ret->user, p->user, sizeof(ret->user));
         memcpy(ret->err, d->err, sizeof(ret->err));
         memcpy(ret->abort_err, d->abort_err, sizeof(ret->abort_err));
         ret->aborted = d->abort_err[0] != '\0';

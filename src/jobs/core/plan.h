@@ -17,6 +17,7 @@ struct job_plan {
         uint64_t bid, to_bid;     /* buckets to work on; 0: none, or all */
         char node[NODE_ID_MAX + 1]; /* the only target that takes part; "": all */
         char ctlmsg[256];
+        char user[JOB_USER_MAX + 1]; /* see job_snap */
         int64_t start_ns;
         uint64_t epoch;            /* of the target set at the start */
         uint64_t since;            /* the cluster's time at the start; 0: an earlier release started it */
@@ -29,7 +30,8 @@ struct job_plan {
         struct job_names *names;   /* null: all */
         struct job_copy_options copy; /* limits: of deletions, too */
         struct job_promote_options promote;
-        struct str under; /* prefix of a summary, or of a rebalance of one bucket */
+        struct str
+                under; /* prefix of a summary, of a rebalance of one bucket, or of all that a copy or rechunk writes */
         struct str args;  /* what only this kind knows: the text of a JSON object; see job__plan_args */
         struct arena arena; /* of the texts above */
 };

@@ -15,20 +15,37 @@ static bool named(const struct bck *b)
         return b->name[0] != '\0';
 }
 
-struct err *jobs__excludes(const struct job_snap *running, const struct job_kind *kind, const struct bck *src,
-                           const struct bck *dst)
+static bool share_names(const char *prefix, const char *other)
+{
+        return str_starts(str_of(prefix), str_of(other)) ||
+               str_starts(str_of(other), str_of(prefix));
+}
+
+bool jobs__overlap(const struct job_reach *a, const struct job_reach *b, const struct bck *src,
+                   const struct bck *dst)
+{
+        if (a->dry_run || b->dry_run)
+                return false;
+        return share_names(a->writes, b->writes) ||
+               (bck_eq(src, dst) &&
+                (share_names(a->writes, b->reads) || share_names(a->reads, b->writes)));
+}
+
+struct err *jobs__excludes(const struct job_snap *running, const struct job_kind *kind,
+                           const struct bck *src, const struct bck *dst, bool overlaps)
 {
         bool same = running->kind == kind, alone = kind->conflict == JOB_MOVES_ALONE,
              walks = running->kind->conflict == JOB_WALKS,
              moves = running->kind->conflict == JOB_MOVES ||
                      running->kind->conflict == JOB_MOVES_ALONE;
 
-        if (same && kind->work->once && named(dst) && bck_eq(&running->src, src) && bck_eq(&running->dst, dst))
-                return err_new(
-                        ERR_CONFLICT,
-                        "%s[%s] is already running - not starting another; stop it first for a %s "
-                        "with different %s",
-                        kind->name, running->id, kind->name, kind->work->once);
+        if (same && overlaps && kind->work->once && named(dst) && bck_eq(&running->src, src) &&
+            bck_eq(&running->dst, dst))
+                return err_new(ERR_CONFLICT,
+                               "%s[%s]%s%s is already running - not starting another, because "
+                               "their object names overlap",
+                               kind->name, running->id, running->user[0] != '\0' ? " of user " : "",
+                               running->user);
         if ((alone && (same || walks)) || (kind->conflict == JOB_WALKS && moves))
                 return err_new(ERR_CONFLICT, "%s[%s] is currently running, cannot run %s concurrently",
                                running->kind->name,
@@ -234,8 +251,10 @@ static void add_running_locked(const struct jobs *js, const struct job_kind *kin
                 if (j->snap.end_ns != 0)
                         continue;
                 of->running++;
-                of->objects += atomic_load(&j->objects) - j->inherited_objects;
-                of->bytes += atomic_load(&j->bytes) - j->inherited_bytes;
+                of->objects += atomic_load(&j->objects) - j->inherited_objects +
+                               atomic_load(&j->out_objects);
+                of->bytes +=
+                        atomic_load(&j->bytes) - j->inherited_bytes + atomic_load(&j->out_bytes);
         }
 }
 

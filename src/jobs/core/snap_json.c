@@ -55,13 +55,14 @@ void jobs__snap_write(struct json_w *w, const struct job_snap *s)
         jw_cstr(w, "abort_err", s->abort_err);
         jw_cstr(w, "err", s->err);
         jw_cstr(w, "ctlmsg", s->ctlmsg);
+        jw_cstr(w, "user", s->user);
         jw_object_end(w);
 }
 
 struct err *jobs__snap_read(const struct job_table *t, const json_t *doc, struct job_snap *ret)
 {
         struct raw {
-                struct str id, kind, bck, src, dst, abort_err, err, ctlmsg;
+                struct str id, kind, bck, src, dst, abort_err, err, ctlmsg, user;
                 struct job_snap s;
         } r = { .id = STR_NONE };
         static const struct json_field fields[] = {
@@ -87,6 +88,7 @@ struct err *jobs__snap_read(const struct job_table *t, const json_t *doc, struct
                 JSON_FIELD(struct raw, "abort_err", JSON_F_STR, abort_err),
                 JSON_FIELD(struct raw, "err", JSON_F_STR, err),
                 JSON_FIELD(struct raw, "ctlmsg", JSON_F_STR, ctlmsg),
+                JSON_FIELD(struct raw, "user", JSON_F_STR, user),
         };
 
         if (!json_is_object(doc))
@@ -102,6 +104,7 @@ struct err *jobs__snap_read(const struct job_table *t, const json_t *doc, struct
         str_copy(r.s.abort_err, sizeof(r.s.abort_err), r.abort_err);
         str_copy(r.s.err, sizeof(r.s.err), r.err);
         str_copy(r.s.ctlmsg, sizeof(r.s.ctlmsg), r.ctlmsg);
+        str_copy(r.s.user, sizeof(r.s.user), r.user);
         *ret = r.s;
         return NULL;
 }

@@ -373,7 +373,8 @@ struct err *job_dsort_check(const json_t *request, struct dsort_buckets *ret)
         struct dsort_spec s;
 
         TRY(dsort_spec_read(request, &s));
-        *ret = (struct dsort_buckets){ s.in, s.out, s.ekm_url, s.dry_run };
+        *ret = (struct dsort_buckets){ s.in,    s.out,         s.ekm_url,     s.dry_run,
+                                       s.names, s.in_template, s.out_template };
         return NULL;
 }
 

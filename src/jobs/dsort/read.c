@@ -3,6 +3,7 @@
  * What lies plain in a TAR or ZIP stays there: the content is held open, so that it can be read whatever becomes of the
  * object. What is packed is unpacked once, into one nameless file; and so is what lies plain in more shards than can be
  * held. Memory grows with the number of members alone. */
+#include "flow/object/input.h"
 #include "jobs/dsort/dsort.h"
 
 #include <unistd.h>
@@ -308,7 +309,8 @@ struct err *dsort__read_shard(struct job *j, const struct bucket *b, struct str 
         if (archive_format_of_name(name) == ARCHIVE_NONE && d->spec.in_format == ARCHIVE_NONE)
                 return NULL; /* a prefix means more than archives */
         atomic_fetch_add(&d->info->shards, 1);
-        e = flow_open(job_node(j), b, name, NULL, &a, &o);
+        e = flow_open_input(job_node(j), b, name,
+                            (struct flow_input){ .latest = true, .seeks = true }, &a, &o);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 snprintf(text, sizeof(text), "shard \"%.*s\" is missing (does not exist)", (int)MIN(name.n, 400), name.p);

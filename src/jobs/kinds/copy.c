@@ -19,6 +19,7 @@
 #include "jobs/core/names.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/name_clash.h"
+#include "jobs/kinds/stale_results.h"
 #include "jobs/kinds/transform.h"
 
 /* One attempt of a target's part. */
@@ -59,6 +60,18 @@ struct str job_copy_name(const struct job_copy_options *o, struct str name, stru
         return out;
 }
 
+/* A new extension replaces what follows a name's last dot, and that dot may be part of the prefix. */
+struct str job_copy_prefix(const struct job_copy_options *o, struct str prefix, struct arena *a)
+{
+        prefix = str_skip(prefix, MIN((size_t)o->transform.strip, prefix.n));
+        const char *dot =
+                o->nextensions > 0 && prefix.n > 0 ? memrchr(prefix.p, '.', prefix.n) : NULL;
+
+        if (dot != NULL)
+                prefix.n = (size_t)(dot - prefix.p) + 1;
+        return job_copy_name(&(struct job_copy_options){ .prepend = o->prepend }, prefix, a);
+}
+
 static struct err *copy_object(struct job *j, const struct bucket *from, struct str name, const struct bucket *to,
                                struct str to_name, uint64_t *ret_bytes)
 {
@@ -89,7 +102,7 @@ static struct err *transform_one(struct job *j, const struct copying *c, const s
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct bucket *to = NULL;
 
-        if (!c->plan->copy.dry_run)
+        if (transform_has_destination(c->plan))
                 TRY(job__bucket(j, c->plan->to_bid, &snap, &to));
         struct err *e = to && from->bid == to->bid ? job__check_unwritten(j, from, name, NULL) : NULL;
         if (job__was_done(e)) { /* the source is a result of this job */
@@ -129,7 +142,7 @@ static struct err *copy_one(struct job *j, const struct copying *c, const struct
         } else {
                 TRY(job__bucket(j, p->to_bid, &snap, &to));
                 if (from->bid == to->bid && str_eq(name, to_name))
-                        return NULL;
+                        return p->copy.latest ? flow_refresh(job_node(j), from, name) : NULL;
                 e = write_copy(j, p, from, name, to, to_name, &bytes);
                 if (job__was_done(e)) {
                         err_free(e);
@@ -150,6 +163,10 @@ static struct err *visit(struct job *j, const struct bucket *from, struct str na
 {
         const struct copying *c = arg;
         const struct job_plan *p = c->plan;
+        if (p->copy.etl.n && !transform_selects(p, name)) {
+                job_progress(j, 1, 0);
+                return NULL;
+        }
         struct err *e = copy_one(j, c, from, name);
         enum err_code code = err_code(e);
 
@@ -216,9 +233,18 @@ static struct err *copy(struct job *j, void *plan)
                 JSON_FIELD(struct job_copy_options, "args", JSON_F_STR, transform.args),
                 JSON_FIELD(struct job_copy_options, "members", JSON_F_STR, transform.members),
                 JSON_FIELD(struct job_copy_options, "samples", JSON_F_BOOL, transform.samples),
-                JSON_FIELD(struct job_copy_options, "incremental", JSON_F_BOOL, transform.incremental),
-                JSON_FIELD(struct job_copy_options, "may_delete", JSON_F_BOOL, transform.may_delete),
+                JSON_FIELD(struct job_copy_options, "incremental", JSON_F_BOOL,
+                           transform.incremental),
+                JSON_FIELD(struct job_copy_options, "may_delete", JSON_F_BOOL,
+                           transform.may_delete),
                 JSON_FIELD(struct job_copy_options, "strip", JSON_F_INT, transform.strip),
+                JSON_FIELD(struct job_copy_options, "finds_stale", JSON_F_BOOL,
+                           transform.finds_stale),
+                JSON_FIELD(struct job_copy_options, "deletes_stale", JSON_F_BOOL,
+                           transform.deletes_stale),
+                JSON_FIELD(struct job_copy_options, "compares", JSON_F_BOOL, transform.compares),
+                JSON_FIELD(struct job_copy_options, "include", JSON_F_ARRAY, transform.include),
+                JSON_FIELD(struct job_copy_options, "exclude", JSON_F_ARRAY, transform.exclude),
         };
         AUTO_JSON json_t *doc = NULL;
         struct job_plan *p = plan;
@@ -232,6 +258,10 @@ static struct err *copy(struct job *j, void *plan)
         if (p->copy.etl.n)
                 TRY(transform_begin(&c.transform, j, p, &walk));
         TRY(job__each(j, &walk));
+        if (p->copy.transform.deletes_stale)
+                TRY(check_all_disks(j, p->bid));
+        if (p->copy.transform.finds_stale && transform_has_destination(p))
+                TRY(stale_sweep(&c.transform));
         if (!p->copy.synchronize || p->copy.dry_run)
                 return NULL;
         TRY(check_all_disks(j, p->bid)); /* else the copies of that disk's objects would be deleted */
@@ -254,6 +284,13 @@ static struct err *keep_etl(struct job_plan *p, const struct job_copy_options *o
         jw_bool(&w, "incremental", o->transform.incremental);
         jw_bool(&w, "may_delete", o->transform.may_delete);
         jw_int(&w, "strip", o->transform.strip);
+        jw_bool(&w, "finds_stale", o->transform.finds_stale);
+        jw_bool(&w, "deletes_stale", o->transform.deletes_stale);
+        jw_bool(&w, "compares", o->transform.compares);
+        if (o->transform.include)
+                jw_json(&w, "include", o->transform.include);
+        if (o->transform.exclude)
+                jw_json(&w, "exclude", o->transform.exclude);
         jw_object_end(&w);
         TRY(buf_err(&b));
         return job__plan_text(p, buf_str(&b), &p->args);
@@ -267,6 +304,9 @@ static struct err *keep_options(struct job_plan *p, const struct job_copy_option
                 return err_static(ERR_NO_MEMORY);
         p->copy = *o;
         p->copy.extensions = ext;
+        p->under = job_copy_prefix(o, job__names_prefix(p->names), &p->arena);
+        if (!p->under.p)
+                return err_static(ERR_NO_MEMORY);
         TRY(keep_etl(p, o));
         TRY(job__plan_text(p, o->prepend, &p->copy.prepend));
         for (unsigned i = 0; i < o->nextensions; i++) {
@@ -292,7 +332,7 @@ static struct err *check(const struct job_copy_options *o)
                 return err_new(ERR_INVALID, "give either \"samples\" or \"members\"");
         if (o->transform.samples && o->nextensions > 0 && archive_format_of_mime(o->extensions[0].from) == ARCHIVE_NONE)
                 return err_new(ERR_INVALID, "with \"samples\" the transformer names the members, so \"ext\" applies only to shards");
-        if (o->transform.incremental && o->dry_run)
+        if (o->transform.incremental && o->dry_run && !o->transform.compares)
                 return err_new(ERR_INVALID, "a dry run transforms every object, and cannot be incremental");
         if (o->synchronize && o->nextensions > 0)
                 return err_new(ERR_INVALID,
@@ -344,7 +384,7 @@ struct err *job_start_copy(struct jobs *js, bool list, const struct bucket *from
 }
 
 #define COPY_WORK .part = copy, .recounts = true, .stores = true, .needs_all_objects = true
-const struct job_work job_work_copy_bucket = { COPY_WORK, .once = "options" };
-const struct job_work job_work_etl_bucket = { COPY_WORK, .once = "options" };
+const struct job_work job_work_copy_bucket = { COPY_WORK, .once = true };
+const struct job_work job_work_etl_bucket = { COPY_WORK, .once = true, .routes = stale_routes };
 const struct job_work job_work_etl_list = { COPY_WORK, .id_prefix = "tco-" };
 const struct job_work job_work_copy_list = { COPY_WORK, .id_prefix = "tco-" };

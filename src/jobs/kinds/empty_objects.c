@@ -3,6 +3,7 @@
 
 #include "cluster/replication.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/site/hold.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
@@ -10,8 +11,13 @@
 #include "os/clock.h"
 #include "os/date.h"
 
+struct cleaning {
+        int64_t before_ns;
+        struct site_hold hold;
+};
+
 static struct err *remove_if_empty(struct job *j, const struct bucket *b, struct str name,
-                                   int64_t before_ns)
+                                   struct cleaning *c)
 {
         AUTO_ARENA struct arena arena;
         struct obj_meta m;
@@ -19,21 +25,23 @@ static struct err *remove_if_empty(struct job *j, const struct bucket *b, struct
 
         arena_init(&arena, 4096, 0);
         TRY(flow_head_present(job_node(j), b, name, &arena, &m));
-        if (flow_plain_size(&m) > 0 || MAX(m.mtime_ns, m.atime_ns) >= before_ns)
+        if (flow_plain_size(&m) > 0 || MAX(m.mtime_ns, m.atime_ns) >= c->before_ns)
                 return NULL;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(job_node(j)->cluster);
         if (!(b->props.access & ACCESS_DELETE_OBJ) || snapshot_is_replica(s, b->bid))
                 return err_new(ERR_ACCESS, "%s allows no deletes, so its empty objects stay",
                                bck_text(&b->bck, text));
+        if (!flow_site_releases(job_node(j), b, name, &m, &c->hold))
+                return NULL;
         TRY(flow_evict(job_node(j), b, name, m.stamp));
         job_progress(j, 1, 0);
         stat_add(&job_node(j)->stats, STAT_CLEANUP_N, 1);
         return NULL;
 }
 
-static struct err *visit(struct job *j, const struct bucket *b, struct str name, void *before_ns)
+static struct err *visit(struct job *j, const struct bucket *b, struct str name, void *cleaning)
 {
-        struct err *e = remove_if_empty(j, b, name, *(const int64_t *)before_ns);
+        struct err *e = remove_if_empty(j, b, name, cleaning);
 
         if (err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_PRECONDITION)
                 return e;
@@ -49,12 +57,16 @@ static struct err *clean_bucket(struct job *j, uint64_t bid)
         TRY(job__bucket(j, bid, &s, &b));
         if (bck_is_system(&b->bck) || bck_is_hub(&b->bck)) /* a model needs its empty files */
                 return NULL;
-        int64_t before_ns = date_earliest_ns() - config_int(s->config, "space.dont_cleanup_time");
-        TRY(job__each(j, &(struct job_walk){ .bid = bid,
-                                             .fn = visit,
-                                             .arg = &before_ns,
-                                             .here = true,
-                                             .unmoved = true }));
+        struct cleaning c = { .before_ns = date_earliest_ns() -
+                                           config_int(s->config, "space.dont_cleanup_time") };
+        TRY(job__each(j,
+                      &(struct job_walk){
+                              .bid = bid, .fn = visit, .arg = &c, .here = true, .unmoved = true }));
+        if (c.hold.objects > 0)
+                return err_new(ERR_CONFLICT,
+                               "%lu empty objects of %s have not been replicated yet: run the job "
+                               "again later",
+                               (unsigned long)c.hold.objects, b->bck.name);
         return job__has_one_copy(s, b) ? job__check_disks(job_node(j)) : NULL;
 }
 

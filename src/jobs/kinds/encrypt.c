@@ -8,6 +8,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/object/rekey.h"
+#include "flow/object/upload_list.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/kind.h"
 #include "jobs/core/launch.h"
@@ -52,35 +53,45 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str key, 
         }
 }
 
+struct upload_check {
+        struct job *job;
+        const struct bucket *bucket;
+        const struct rekey *rekey;
+};
+
 /* The key of an unfinished upload cannot change. Its parts stay in plaintext, or require the old key. */
+static struct err *check_upload(void *arg, const struct upload_info *u)
+{
+        const struct upload_check *c = arg;
+        AUTO_ARENA struct arena a;
+        struct str custom;
+        char text[192];
+        arena_init(&a, 0, 0);
+        struct err *e = flow_upload_custom(c->rekey->node, c->bucket, u->name, u->id, &a, &custom);
+        if (e == NULL && flow_needs_rekey(c->rekey->node, custom, &c->rekey->to))
+                e = err_new(ERR_CONFLICT,
+                            "%s/" STR_FMT
+                            " has an unfinished multipart upload from before the change: complete "
+                            "or abort it, and run the job again",
+                            bck_text(&c->bucket->bck, text), STR_ARG(u->name));
+        if (e != NULL && e->code != ERR_UPLOAD_NOT_FOUND)
+                job_note_error(c->job, e);
+        else
+                err_free(e);
+        return NULL;
+}
+
 static struct err *check_uploads(struct job *j, uint64_t bid, struct rekey *r)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
-        AUTO_ARENA struct arena a;
-        const struct bucket *b;
-        struct upload_info *uploads;
-        unsigned n;
-        char text[192];
-        arena_init(&a, 16 * 1024, 0);
-        TRY(job__bucket_kept(j, bid, &snap, &b));
+        struct upload_check c = { .job = j, .rekey = r };
+        TRY(job__bucket_kept(j, bid, &snap, &c.bucket));
         unsigned tries = 0;
-        struct err *listed;
+        struct err *e;
         do
-                listed = flow_uploads(r->node, b, &a, &uploads, &n);
-        while (b->props.redundancy > 1 && job__try_again(j, &listed, &tries));
-        TRY(listed);
-        for (unsigned i = 0; i < n; i++) {
-                struct str custom;
-                struct err *e = flow_upload_custom(r->node, b, uploads[i].name, uploads[i].id, &a, &custom);
-                if (e == NULL && flow_needs_rekey(r->node, custom, &r->to))
-                        e = err_new(ERR_CONFLICT, "%s/" STR_FMT " has an unfinished multipart upload from before the change: complete "
-                                    "or abort it, and run the job again", bck_text(&b->bck, text), STR_ARG(uploads[i].name));
-                if (e != NULL && e->code != ERR_UPLOAD_NOT_FOUND)
-                        job_note_error(j, e);
-                else
-                        err_free(e);
-        }
-        return NULL;
+                e = flow_uploads_each(r->node, c.bucket, UPLOADS_OWNED, check_upload, &c);
+        while (c.bucket->props.redundancy > 1 && job__try_again(j, &e, &tries));
+        return e;
 }
 
 static struct err *rekey_bucket(struct job *j, uint64_t bid, struct encryption to)

@@ -51,6 +51,8 @@ MUST_CHECK struct err *job_start_cleanup(struct jobs *js, char ret_id[static 40]
 
 /* The name of a copy: extension exchanged first, then prepended. In the arena. */
 struct str job_copy_name(const struct job_copy_options *o, struct str name, struct arena *a);
+/* The prefix that the copies of all names with this prefix have. In the arena. */
+struct str job_copy_prefix(const struct job_copy_options *o, struct str prefix, struct arena *a);
 /* Fails if job_start_copy() would be refused now. Call it before creating the destination. */
 MUST_CHECK struct err *job_check_copy(struct jobs *js, bool list, const struct bck *from, const struct bck *to,
                                       const struct job_copy_options *o);
@@ -116,6 +118,9 @@ struct dsort_buckets {
         struct bck in, out;
         struct str map; /* URL of the external key map, or empty; borrowed from the request */
         bool dry_run;
+        const json_t *
+                names; /* of the input; null: in_template selects it. These three are borrowed too */
+        struct str in_template, out_template;
 };
 /* Checks a request for a sort (the wire's) and tells what it needs. MALFORMED, INVALID. */
 MUST_CHECK struct err *job_dsort_check(const json_t *request, struct dsort_buckets *ret);

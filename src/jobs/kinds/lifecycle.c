@@ -17,10 +17,13 @@
 #include "flow/own/bulk.h"
 #include "flow/own/cause.h"
 #include "flow/replica/health.h"
+#include "flow/site/hold.h"
 #include "flow/site/message.h"
+#include "flow/site/sites.h"
 #include "jobs/core/job.h"
 
 #include "flow/object/retention.h"
+#include "flow/object/upload_list.h"
 #include "flow/object/versions.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
@@ -45,8 +48,8 @@ struct seen {
 struct due {
         struct str name;
         enum s3_life_action action;
-        struct stamp stamp, head;
-        uint64_t version, size;
+        struct obj_meta meta;
+        struct stamp head;
         bool locked;
         bool is_latest; /* `head` was checked */
 };
@@ -73,6 +76,7 @@ struct life {
         bool may_list;
         struct list link;  /* in pass.walks */
         struct buf after;  /* the last key of the previous page */
+        struct site_hold hold;
         atomic_bool failed;
         bool extra;        /* it began during the pass, because the bucket was due again */
 };
@@ -117,13 +121,15 @@ static struct str seen_key(const struct seen *s)
 
 static struct err *expire(struct life *l, const struct due *d)
 {
-        struct obj_cond same = { .kind = COND_STAMP, .stamp = d->stamp };
+        struct obj_cond same = { .kind = COND_STAMP, .stamp = d->meta.stamp };
         return flow_delete_if(job_node(l->job), l->bucket, d->name, &same);
 }
 
 static struct err *end_version(struct life *l, const struct due *d)
 {
-        return d->locked ? NULL : flow_drop_version(job_node(l->job), l->bucket, d->name, d->version, &d->stamp);
+        return d->locked ? NULL
+                         : flow_drop_version(job_node(l->job), l->bucket, d->name,
+                                             obj_version_id(&d->meta), &d->meta.stamp);
 }
 
 static void note_error(struct life *l, struct err *e)
@@ -140,12 +146,14 @@ static void carry_out(struct life *l, const struct due *d)
         CAUSE_SCOPE(flow_cause_via(VIA_LIFECYCLE));
         unsigned tries = 0;
         struct err *e;
+        if (!flow_site_releases(job_node(l->job), l->bucket, d->name, &d->meta, &l->hold))
+                return;
         do
                 e = d->action == S3_LIFE_EXPIRE ? expire(l, d) : end_version(l, d);
         while (l->may_list && !l->moving && job__try_again(l->job, &e, &tries));
         switch (err_code(e)) {
         case ERR_NONE:
-                job_progress(l->job, 1, d->size);
+                job_progress(l->job, 1, d->meta.size);
                 break;
         case ERR_NOT_FOUND: /* changed meanwhile: the next run judges anew */
         case ERR_PRECONDITION:
@@ -183,14 +191,21 @@ static struct err *add_due(struct life *l, const struct seen *s, enum s3_life_ac
 {
         struct due_list *list = l->due;
         struct str name = str_arena(&list->arena, object_name_of(seen_key(s)));
-        if (name.p == NULL)
+        struct obj_meta meta = s->meta;
+        meta.custom = str_arena(&list->arena, buf_str(&s->custom));
+        if (name.p == NULL || meta.custom.n != s->custom.n)
                 return err_static(ERR_NO_MEMORY);
         ASSERT(list->n < ARRAY_LEN(list->versions));
         if (list->n == 0 || !str_eq(name, list->versions[list->n - 1].name))
                 list->first[list->names++] = list->n;
-        list->versions[list->n++] = (struct due){ .name = name, .action = action, .stamp = s->meta.stamp, .head = l->head,
-                .version = obj_version_id(&s->meta), .size = s->meta.size, .is_latest = l->is_latest,
-                .locked = lock_holds(&l->bucket->props, buf_str(&s->custom), date_earliest_ns(), false) };
+        list->versions[list->n++] =
+                (struct due){ .name = name,
+                              .action = action,
+                              .meta = meta,
+                              .head = l->head,
+                              .is_latest = l->is_latest,
+                              .locked = lock_holds(&l->bucket->props, buf_str(&s->custom),
+                                                   date_earliest_ns(), false) };
         return NULL;
 }
 
@@ -354,31 +369,35 @@ static struct err *page(struct life *l, struct buf *after, bool *ret_more)
         return e;
 }
 
-static struct err *abort_uploads(struct life *l)
+static struct err *abort_if_due(void *arg, const struct upload_info *u)
 {
-        AUTO_ARENA struct arena a;
+        struct life *l = arg;
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct bucket *b;
-        struct upload_info *up;
-        unsigned n;
-        arena_init(&a, 16 * 1024, 0);
+        if (!s3_life_aborts(&l->rules, u->name, u->created_ns, l->now_ns, l->day_ns))
+                return NULL;
+        if (job__aborted(l->job))
+                return job__cancelled();
+        TRY(job__bucket(l->job, l->bid, &snap, &b));
+        struct err *e = flow_upload_abort(job_node(l->job), b, u->name, u->id);
+        if (err_code(e) != ERR_NONE && err_code(e) != ERR_UPLOAD_NOT_FOUND)
+                note_error(l, e);
+        else
+                err_free(e);
+        return NULL;
+}
+
+static struct err *abort_uploads(struct life *l)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        const struct bucket *b;
         TRY(job__bucket(l->job, l->bid, &snap, &b));
         unsigned tries = 0;
-        struct err *listed;
+        struct err *e;
         do
-                listed = flow_uploads(job_node(l->job), b, &a, &up, &n);
-        while (l->may_list && !l->moving && job__try_again(l->job, &listed, &tries));
-        TRY(listed);
-        for (unsigned i = 0; i < n; i++) {
-                if (!s3_life_aborts(&l->rules, up[i].name, up[i].created_ns, l->now_ns, l->day_ns))
-                        continue;
-                struct err *e = flow_upload_abort(job_node(l->job), b, up[i].name, up[i].id);
-                if (err_code(e) != ERR_NONE && err_code(e) != ERR_UPLOAD_NOT_FOUND)
-                        note_error(l, e);
-                else
-                        err_free(e);
-        }
-        return NULL;
+                e = flow_uploads_each(job_node(l->job), b, UPLOADS_OWNED, abort_if_due, l);
+        while (l->may_list && !l->moving && job__try_again(l->job, &e, &tries));
+        return e;
 }
 
 /* Rules and date are read for each page, because a walk can last longer than they do. */
@@ -397,6 +416,8 @@ static struct err *advance(struct life *l, bool *ret_more)
 
 static void end_walk(struct pass *p, struct life *l)
 {
+        flow_sites_note_held(job_node(l->job), l->bid, REMOVER_LIFECYCLE, l->hold.objects,
+                             l->hold.bytes);
         p->left -= !l->extra;
         p->failed |= l->failed;
         if (l->moving)

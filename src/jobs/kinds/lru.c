@@ -18,6 +18,8 @@
 #include "flow/cloud/pieces.h"
 #include "flow/replica/health.h"
 #include "flow/replica/last_read.h"
+#include "flow/site/hold.h"
+#include "flow/site/sites.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
 #include "meta/evictable.h"
@@ -47,6 +49,7 @@ struct lru {
         unsigned disk_of[MOUNTPATHS_MAX]; /* by index of the mountpath */
         unsigned n;
         struct lru_disk *disks;
+        struct site_hold hold; /* of the bucket that is being walked */
         struct mutex lock; /* rank LEAF: the disks */
 };
 
@@ -114,15 +117,14 @@ static struct err *look_at_disks(struct lru *l, struct store *s, const struct co
 /* ---- the two walks ---- */
 
 /* The disk that has an object that may go; null: it may not. */
-static struct err *look_at(struct job *j, const struct bucket *b, struct str name, struct lru *l, struct obj_meta *ret,
-                           int64_t *ret_age, struct lru_disk **ret_disk)
+static struct err *look_at(struct job *j, const struct bucket *b, struct str name, struct lru *l,
+                           struct arena *arena, struct obj_meta *ret, int64_t *ret_age,
+                           struct lru_disk **ret_disk)
 {
-        AUTO_ARENA struct arena arena;
         struct err *e;
 
-        arena_init(&arena, 4096, 0);
         *ret_disk = NULL;
-        e = flow_head_present(job_node(j), b, name, &arena, ret);
+        e = flow_head_present(job_node(j), b, name, arena, ret);
         if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_NOT_OWNER || err_code(e) == ERR_CORRUPT) {
                 err_free(e);
                 return NULL;
@@ -142,7 +144,8 @@ static struct err *look_at(struct job *j, const struct bucket *b, struct str nam
         }
         *ret_age = now_ns - read_ns;
         if (*ret_age >= min_idle_ns && ret->mountpath < MOUNTPATHS_MAX &&
-            !flow_hub_retains(job_node(j), b, name, *ret_age))
+            !flow_hub_retains(job_node(j), b, name, *ret_age) &&
+            !flow_site_holds(job_node(j), b, name, ret, &l->hold))
                 *ret_disk = &l->disks[l->disk_of[ret->mountpath]];
         return NULL;
 }
@@ -166,8 +169,10 @@ static struct err *count(struct job *j, const struct bucket *b, struct str name,
         struct lru_disk *disk;
         struct obj_meta meta;
         int64_t age;
+        AUTO_ARENA struct arena arena;
 
-        TRY(look_at(j, b, name, l, &meta, &age, &disk));
+        arena_init(&arena, 4096, 0);
+        TRY(look_at(j, b, name, l, &arena, &meta, &age, &disk));
         if (disk) {
                 uint64_t size = l->by_size ? meta.size : stored_size(j, b, &meta);
                 LOCK_SCOPE(&l->lock);
@@ -200,10 +205,18 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
         struct obj_meta meta;
         int64_t age;
         struct err *e;
+        AUTO_ARENA struct arena arena;
 
-        TRY(look_at(j, b, name, l, &meta, &age, &disk));
+        arena_init(&arena, 4096, 0);
+        TRY(look_at(j, b, name, l, &arena, &meta, &age, &disk));
         if (!disk || !claim(l, disk, age, l->by_size ? meta.size : stored_size(j, b, &meta)))
                 return NULL;
+        if (!flow_site_releases(job_node(j), b, name, &meta, &l->hold)) {
+                uint64_t size = stored_size(j, b, &meta);
+                LOCK_SCOPE(&l->lock);
+                disk->want += size; /* another object can go instead */
+                return NULL;
+        }
         e = flow_evict(job_node(j), b, name, meta.stamp);
         if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_PRECONDITION || err_code(e) == ERR_NOT_OWNER) {
                 err_free(e); /* changed meanwhile */
@@ -226,8 +239,10 @@ static bool awaits_cloud(struct job *j, const struct bucket *b)
 
 static struct err *walk_bucket(struct job *j, struct lru *l, const struct bucket *b, job_visit_fn *fn)
 {
+        l->hold = (struct site_hold){ .objects = 0 };
         struct err *e = job__each(j, &(struct job_walk){ .bid = b->bid, .fn = fn, .arg = l, .here = true });
 
+        flow_sites_note_held(job_node(j), b->bid, REMOVER_LRU, l->hold.objects, l->hold.bytes);
         if (err_code(e) != ERR_BUCKET_NOT_FOUND)
                 return e;
         err_free(e);

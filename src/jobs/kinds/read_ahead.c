@@ -1,6 +1,7 @@
 /* jobs/kinds/read_ahead.c: a ring of objects. Openers take the next free place each; the reader goes round behind them. */
 #include "jobs/kinds/read_ahead.h"
 
+#include "flow/object/input.h"
 #include "flow/own/owner.h"
 #include "os/crew.h"
 
@@ -34,7 +35,8 @@ static struct err *read_small(struct job_ahead_object *o)
 static void open_one(struct job_ahead *a, struct str name, struct job_ahead_object *o)
 {
         arena_init(&o->arena, 1024, 0);
-        o->err = flow_open(a->node, a->bucket, name, FLOW_OPEN(.anywhere = true), &o->arena, &o->object);
+        o->err = flow_open_input(a->node, a->bucket, name, (struct flow_input){ .latest = true },
+                                 &o->arena, &o->object);
         if (!o->err)
                 o->err = read_small(o);
 }

@@ -165,6 +165,7 @@ static struct err *fill(struct job_plan *p, const struct bucket *b, struct str p
         jw_object_end(&w);
         TRY(buf_err(&args));
         TRY(job__plan_text(p, buf_str(&args), &p->args));
+        TRY(job__plan_text(p, prefix, &p->under));
         return prefix.n ? job_names_prefix(prefix, &p->names) : NULL;
 }
 
@@ -210,8 +211,6 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
                                  a->bucket->props.chunks.chunk_size, ret_id);
 }
 
-const struct job_work job_work_rechunk = { .part = rechunk,
-                                           .recounts = true,
-                                           .start = start,
-                                           .takes.prefix = true,
-                                           .once = "objsize_limit or chunk_size" };
+const struct job_work job_work_rechunk = {
+        .part = rechunk, .recounts = true, .start = start, .takes.prefix = true, .once = true
+};

@@ -1,19 +1,23 @@
 /* jobs/kinds/transform.c: see transform.h.
  *
  * Each result records its origin: the source, its version and the transformer. An incremental job compares that with the
- * origin that a new result would have. It never replaces an object that has another source or none. */
+ * origin that a new result would have. It never replaces an object that has another source or none,
+ * except a stale result of the same ETL (stale_results.h). */
 #include "jobs/kinds/transform.h"
 
+#include "base/pattern.h"
+#include "cluster/control.h"
 #include "etl/result.h"
 #include "etl/samples.h"
+#include "flow/object/input.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/names.h"
 #include "jobs/kinds/kinds.h"
+#include "jobs/kinds/stale_results.h"
 #include "jobs/kinds/transform_report.h"
 #include "os/clock.h"
 
-#define THREADS_MIN 8u      /* so that durable writes share commits */
-#define THREADS_OF_JOBS 16u /* more come from the larger pool of threads that wait for others */
+#define THREADS_MIN 8u /* so that durable writes share commits */
 #define REASON_MAX 2560u
 
 static bool is_about_samples(const struct job_copy_options *o)
@@ -33,20 +37,71 @@ static void add_text(struct digest *d, struct str s)
         digest_update(d, "", 1);
 }
 
+static bool any_covers(const json_t *patterns, const char *name)
+{
+        for (size_t i = 0; i < json_array_size(patterns); i++) {
+                const char *pattern = json_string_value(json_array_get(patterns, i));
+                if (pattern != NULL && pattern_covers(pattern, name, false))
+                        return true;
+        }
+        return false;
+}
+
+bool transform_selects(const struct job_plan *p, struct str name)
+{
+        const struct job_transform_options *o = &p->copy.transform;
+        struct str prefix = job__names_prefix(p->names);
+        char relative[OBJECT_NAME_MAX + 1];
+        if (!o->finds_stale) /* it has no patterns, and asks only about the names of its walk */
+                return true;
+        if (!str_starts(name, prefix) ||
+            (job__names_one_level(p->names) && str_find(str_skip(name, prefix.n), '/') >= 0))
+                return false;
+        /* Patterns start below the directory that the prefix names, with or without its slash. */
+        size_t skip = name.n > prefix.n && name.p[prefix.n] == '/' ? prefix.n + 1
+                                                                   : MIN((size_t)o->strip, name.n);
+        str_copy(relative, sizeof(relative), str_skip(name, skip));
+        return (json_array_size(o->include) == 0 || any_covers(o->include, relative)) &&
+               !any_covers(o->exclude, relative);
+}
+
+/* The value of transform.etl. */
+static struct err *digest_of_names(struct job *j, struct str names, uint64_t *ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
+        AUTO_ARENA struct arena a;
+        struct digest d;
+        uint64_t owned = 0;
+        arena_init(&a, 1024, 0);
+        *ret = 0;
+        if (snap->feature_level < FEATURE_LEVEL_10)
+                return NULL;
+        digest_init(&d, DIGEST_SHA256);
+        while (names.n > 0) {
+                struct etl_record r;
+                TRY(etl_record_get(job_node(j)->etl, str_cut(&names, ','), &a, &r));
+                add_text(&d, r.name);
+                add_text(&d, r.owner);
+                owned |= r.owner.n > 0 ? STALE_OWNED : 0;
+        }
+        *ret = (etl_digest_number(&d) & ~STALE_OWNED) | owned;
+        return NULL;
+}
+
 struct err *transform_begin(struct transform *t, struct job *j, const struct job_plan *p,
                             struct job_walk *walk)
 {
         const struct job_copy_options *o = &p->copy;
-        bool by_prefix =
-                p->names != NULL && p->names->n == 0 && p->names->sel.kind == SELECT_PREFIX;
         struct digest d;
         unsigned workers;
         *t = (struct transform){ .job = j,
                                  .plan = p,
                                  .pace = { .cancelled = is_cancelled, .arg = j } };
-        TRY(transform_report_begin(j, by_prefix ? p->names->sel.prefix : STR(""), &t->report));
+        TRY(transform_report_begin(j, job__names_prefix(p->names), &t->report));
         digest_init(&d, DIGEST_SHA256);
         TRY(etl_describe(job_node(j)->etl, o->etl, o->transform.args, &t->pace, &d, &workers));
+        TRY(etl_permit(job_node(j)->etl, o->etl, str_of(p->user)));
+        TRY(digest_of_names(j, o->etl, &t->etl));
         add_text(&d, o->transform.samples ? STR("/") : o->transform.members);
         for (unsigned i = 0; is_about_samples(o) && i < o->nextensions;
              i++) { /* they rename members */
@@ -58,7 +113,7 @@ struct err *transform_begin(struct transform *t, struct job *j, const struct job
         if (o->limits.workers ==
             0) /* while half of the threads read and write, the others are at the workers */
                 walk->workers = MAX(2 * workers, THREADS_MIN);
-        walk->far = walk->workers > THREADS_OF_JOBS;
+        walk->far = true; /* in the pool of jobs, its threads would keep other jobs from starting */
         walk->slow = true;
         return NULL;
 }
@@ -79,7 +134,7 @@ struct item {
         struct str name, to_name;
         struct arena arena;
         bool exists,
-                is_own; /* the destination has an object of that name; it is a result of this source */
+                is_own; /* the destination has an object of that name; it is a result of this source, or a stale one */
         struct etl_origin old; /* if is_own */
         /* Of a shard's samples. They are reported after the shard is stored, because it may be repeated until then. */
         struct buf failures;
@@ -98,7 +153,11 @@ static struct err *look_at_destination(struct item *it, uint64_t source)
         struct err *e =
                 flow_head_anywhere(job_node(it->t->job), it->to, it->to_name, &it->arena, &m);
         it->exists = e == NULL;
-        it->is_own = it->exists && etl_origin_read(&m, &it->old) && it->old.source == source;
+        bool is_result = it->exists && etl_origin_read(&m, &it->old);
+        it->is_own = is_result && it->old.source == source;
+        if (is_result && !it->is_own && it->o->transform.finds_stale &&
+            stale_is_by(it->t, &it->old))
+                return stale_check(it->t, it->from, it->to_name, &it->old, &it->is_own);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
@@ -108,8 +167,8 @@ static struct err *look_at_destination(struct item *it, uint64_t source)
 static struct err *refuse_to_replace(const struct item *it, const struct obj_meta *source)
 {
         struct etl_origin o;
-        bool swapped = etl_origin_read(source, &o) &&
-                       o.source == etl_origin_of(it->to, it->to_name, source, 0).source;
+        bool swapped =
+                etl_origin_read(source, &o) && o.source == etl_source_digest(it->to, it->to_name);
         return err_new(ERR_INVALID,
                        "\"" STR_FMT
                        "\" exists in the destination, and is not a result of this object%s",
@@ -129,11 +188,18 @@ static struct err *skip_if_current(struct item *it, bool *ret_skipped)
         if (it->exists && !it->is_own)
                 return refuse_to_replace(it, &m);
         *ret_skipped = it->is_own
-                               ? it->old.version == now.version &&
+                               ? it->old.source == now.source && it->old.version == now.version &&
                                          it->old.transformer == now.transformer && !it->old.partial
                                : etl_dropped_has(n->etl, &now);
         if (*ret_skipped)
                 count(it, it->is_own ? TRANSFORM_UNCHANGED : TRANSFORM_DROPPED, 0);
+        /* ETLs without owners replace each other's results, as they did in 0.3.0. */
+        if (!*ret_skipped && it->is_own && !stale_is_by(it->t, &it->old) &&
+            ((it->t->etl | it->old.etl) & STALE_OWNED))
+                return err_new(ERR_INVALID,
+                               "\"" STR_FMT "\" is the result of another ETL: give another "
+                               "destination, or replace it with --all",
+                               STR_ARG(it->to_name));
         return NULL;
 }
 
@@ -145,8 +211,7 @@ static struct err *skip_if_written(struct item *it, bool *ret_skipped)
         if (!job__was_done(e))
                 return e;
         err_free(e);
-        TRY(look_at_destination(
-                it, etl_origin_of(it->from, it->name, &(struct obj_meta){ .size = 0 }, 0).source));
+        TRY(look_at_destination(it, etl_source_digest(it->from, it->name)));
         *ret_skipped = !it->is_own || !it->old.partial;
         if (*ret_skipped)
                 count(it, TRANSFORM_DONE, bytes);
@@ -158,16 +223,38 @@ static struct err *drop(struct item *it, const struct etl_origin *origin)
 {
         if (it->to != NULL)
                 TRY(look_at_destination(it, origin->source));
-        if (it->is_own && !it->o->transform.may_delete)
+        bool replaces = it->is_own && it->old.source == origin->source;
+        /* Results of 0.3.0 do not name their ETL. ETLs without owners delete them, as they did then. */
+        bool is_unnamed = it->old.etl == 0 && !(it->t->etl & STALE_OWNED);
+        if (replaces && !is_unnamed && !stale_is_by(it->t, &it->old))
+                return err_new(ERR_INVALID,
+                               "it is dropped, but \"" STR_FMT
+                               "\" stays, because another ETL %s it: delete that object, or give "
+                               "another destination",
+                               STR_ARG(it->to_name),
+                               it->old.etl != 0 ? "wrote" : "may have written");
+        if (replaces && !it->o->transform.may_delete)
                 return err_new(ERR_INVALID,
                                "it is dropped now, but this job may not delete its earlier result");
-        struct err *e = it->is_own ? job__delete(it->t->job, it->to, it->to_name) : NULL;
-        if (err_code(e) != ERR_NOT_FOUND && !job__was_done(e))
-                TRY(e);
-        err_free(e);
+        if (replaces)
+                TRY(stale_delete(it->t, it->to, it->to_name, &it->old));
+        else if (it->is_own)
+                TRY(stale_found(it->t, it->to, it->to_name, &it->old));
         etl_dropped_add(job_node(it->t->job)->etl, origin);
         count(it, TRANSFORM_DROPPED, 0);
         return NULL;
+}
+
+/* The earlier result of an object that fails is stale only if it was made of other data. Otherwise a broken
+ * transformer would delete good results. */
+static struct err *check_failed(struct item *it, const struct etl_origin *origin)
+{
+        if (it->to == NULL || !it->o->transform.finds_stale)
+                return NULL;
+        TRY(look_at_destination(it, origin->source));
+        if (!it->is_own || (it->old.source == origin->source && it->old.version == origin->version))
+                return NULL;
+        return stale_found(it->t, it->to, it->to_name, &it->old);
 }
 
 /* Members are chosen without regard to case, so they are renamed that way too. */
@@ -220,6 +307,7 @@ static struct err *compute(struct item *it, struct etl_input *in, struct etl_res
 {
         struct etls *etls = job_node(it->t->job)->etl;
         const char *job = job__id(it->t->job);
+        in->user = str_of(it->t->plan->user);
         in->pace = &it->t->pace;
         in->ret_type = r->type;
         if (!is_about_samples(it->o))
@@ -249,17 +337,19 @@ static struct err *compute(struct item *it, struct etl_input *in, struct etl_res
 static struct err *store(struct item *it, const struct etl_result *r)
 {
         uint64_t bytes = r->size;
-        struct err *e = it->to != NULL ? etl_result_store(job_node(it->t->job), r, it->to,
-                                                          it->to_name, &bytes)
-                                       : NULL;
+        struct err *e = !it->o->dry_run ? etl_result_store(job_node(it->t->job), r, it->to,
+                                                           it->to_name, &bytes)
+                                        : NULL;
         if (e != NULL && !job__was_done(e))
                 return e;
-        if (e == NULL && it->to != NULL)
+        if (e == NULL && !it->o->dry_run)
                 job__stored(it->t->job, it->to->bid, bytes);
         else
                 job_progress(it->t->job, 1, bytes);
         err_free(e);
         transform_report_count(it->t->report, TRANSFORM_DONE, 1);
+        if (it->o->transform.compares)
+                TRY(transform_report_change(it->t->report, it->name, it->to_name));
         return report_samples(it);
 }
 
@@ -271,19 +361,23 @@ static struct err *transform_open(struct item *it, struct flow_object *source)
         struct etl_result r = { .source_pairs = source->meta.custom,
                                 .origin = etl_origin_of(it->from, it->name, &source->meta,
                                                         it->t->identity) };
+        stale_mark(it->t, it->name, it->to_name, &r.origin);
         int64_t begun = clock_mono_ns();
         struct err *e = compute(it, &in, &r);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 return drop(it, &r.origin);
         }
+        if (err_code(e) == ERR_INVALID)
+                return err_first(check_failed(it, &r.origin), e);
         TRY(e);
         stat_transfer(&n->stats, stat_series(&n->stats, it->from->bid, job__kind(it->t->job)->name),
                       STAT_ETL_OFFLINE_N, r.size, clock_mono_ns() - begun);
         /* An empty shard must not replace an earlier result because the transformer is broken. */
-        e = r.origin.partial && it->kept == 0 ? report_samples(it) : store(it, &r);
+        bool failed = r.origin.partial && it->kept == 0;
+        e = failed ? check_failed(it, &r.origin) : store(it, &r);
         flow_spool_free(r.data);
-        return e;
+        return e == NULL && failed ? report_samples(it) : e;
 }
 
 static struct err *transform_item(struct item *it)
@@ -292,7 +386,7 @@ static struct err *transform_item(struct item *it)
         bool skipped = is_about_samples(it->o) && archive_format_of_name(it->name) == ARCHIVE_NONE;
         if (skipped)
                 count(it, TRANSFORM_SKIPPED, 0);
-        if (!skipped && it->to != NULL)
+        if (!skipped && it->to != NULL && !it->o->dry_run)
                 TRY(skip_if_written(it, &skipped));
         if (!skipped && it->to != NULL && it->o->latest)
                 TRY(flow_refresh(job_node(it->t->job), it->from, it->name));
@@ -300,8 +394,10 @@ static struct err *transform_item(struct item *it)
                 TRY(skip_if_current(it, &skipped));
         if (skipped)
                 return NULL;
-        TRY(flow_open(job_node(it->t->job), it->from, it->name, FLOW_OPEN(.anywhere = true),
-                      &it->arena, &source));
+        TRY(flow_open_input(
+                job_node(it->t->job), it->from, it->name,
+                (struct flow_input){ .at_once = true, .seeks = is_about_samples(it->o) },
+                &it->arena, &source));
         struct err *e = transform_open(it, &source);
         flow_object_close(&source);
         return e;
@@ -322,4 +418,65 @@ struct err *transform_object(const struct transform *t, const struct bucket *fro
         buf_fini(&it.failures);
         arena_fini(&it.arena);
         return e;
+}
+
+/* ---- a source whose result gets another name ---- */
+
+static struct err *try_transformer(struct item *it, struct flow_object *source, bool *ret_fails)
+{
+        struct encryption encryption;
+        struct etl_input in = etl_input_of(it->from, it->name, source, &encryption);
+        struct etl_result r = { .size = 0 };
+        struct err *e = compute(it, &in, &r);
+        *ret_fails = err_code(e) == ERR_INVALID || (e == NULL && r.origin.partial && it->kept == 0);
+        if (e == NULL)
+                flow_spool_free(r.data);
+        else if (!*ret_fails && e->code != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+/* Its owner may not have reached it yet, so an absent result proves nothing. */
+static struct err *fails_unchanged(struct item *it, uint64_t version, bool *ret)
+{
+        struct node *n = job_node(it->t->job);
+        struct flow_object source;
+        struct obj_meta m;
+        TRY(flow_head_anywhere(n, it->from, it->name, &it->arena, &m));
+        const struct etl_origin now = etl_origin_of(it->from, it->name, &m, it->t->identity);
+        if (now.version != version)
+                return NULL;
+        TRY(look_at_destination(it, now.source));
+        if (it->is_own && it->old.source == now.source && it->old.version == version)
+                return NULL;
+        TRY(flow_open_input(n, it->from, it->name,
+                            (struct flow_input){ .seeks = is_about_samples(it->o) }, &it->arena,
+                            &source));
+        struct err *e = try_transformer(it, &source, ret);
+        flow_object_close(&source);
+        return e;
+}
+
+struct err *transform_fails_unchanged(const struct transform *t, const struct bucket *from,
+                                      struct str name, uint64_t version, const struct bucket *to,
+                                      bool *ret)
+{
+        struct item it = { .t = t,
+                           .o = &t->plan->copy,
+                           .from = from,
+                           .to = to,
+                           .name = name,
+                           .failures = BUF_INIT };
+        arena_init(&it.arena, 2048, 0);
+        *ret = false;
+        it.to_name = job_copy_name(it.o, name, &it.arena);
+        struct err *e = it.to_name.p != NULL ? fails_unchanged(&it, version, ret)
+                                             : err_static(ERR_NO_MEMORY);
+        buf_fini(&it.failures);
+        arena_fini(&it.arena);
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
 }

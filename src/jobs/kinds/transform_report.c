@@ -1,10 +1,11 @@
-/* jobs/kinds/transform_report.c: see transform_report.h. The file is a sequence of names and reasons, each with its
- * length. */
+/* jobs/kinds/transform_report.c: see transform_report.h. The file is a sequence of entries. Each has a kind, the name
+ * of a source, and a reason or the name of a result. */
 #include "jobs/kinds/transform_report.h"
 
 #include <stdatomic.h>
 
 #include "flow/crypt/scratch.h"
+#include "jobs/core/attempt.h"
 #include "os/file.h"
 #include "os/thread.h"
 
@@ -12,11 +13,14 @@
 #define PAGE_MIN (4 * TEXT_MAX) /* holds at least one failure */
 #define PAGE_MAX ((size_t)4 << 20)
 
+enum entry { ENTRY_FAILURE, ENTRY_CHANGE };
+
 struct transform_report {
         atomic_uint refs;
         struct store *store;
         struct scratch_key key;
         char *prefix;
+        bool resumed; /* so the counts lack what earlier attempts have deleted */
         _Atomic uint64_t counts[TRANSFORM_COUNTS];
         struct mutex lock; /* guards what follows */
         int fd;            /* -1 until the first failure */
@@ -42,6 +46,7 @@ struct err *transform_report_begin(struct job *j, struct str prefix, struct tran
         atomic_init(&r->refs, 1);
         r->store = job_node(j)->store;
         r->fd = -1;
+        r->resumed = job__cause(j).since != 0;
         r->prefix = str_dup(prefix.n > 0 ? prefix : STR(""));
         flow_scratch_key_init(job_node(j), &r->key);
         mutex_init(&r->lock, "ETL report", RANK_ANY);
@@ -60,20 +65,33 @@ void transform_report_count(struct transform_report *r, enum transform_count wha
         atomic_fetch_add(&r->counts[what], n);
 }
 
-struct err *transform_report_failure(struct transform_report *r, struct str name, struct str reason)
+static struct err *add_entry(struct transform_report *r, enum entry kind, struct str name,
+                             struct str text)
 {
         AUTO_BUF struct buf b = BUF_INIT;
+        buf_addc(&b, (char)kind);
         buf_add_lstr(&b, (struct str){ name.p, MIN(name.n, TEXT_MAX) });
-        buf_add_lstr(&b, (struct str){ reason.p, MIN(reason.n, TEXT_MAX) });
+        buf_add_lstr(&b, (struct str){ text.p, MIN(text.n, TEXT_MAX) });
         TRY(buf_err(&b));
         LOCK_SCOPE(&r->lock);
         if (r->fd < 0)
                 TRY(store_scratch(r->store, &r->fd));
         TRY(flow_scratch_crypt(&r->key, r->size, b.p, b.n));
-        TRY_WRAP(file_pwrite_full(r->fd, b.p, b.n, (int64_t)r->size), "record a failed object");
+        TRY_WRAP(file_pwrite_full(r->fd, b.p, b.n, (int64_t)r->size), "write the job's report");
         r->size += b.n;
-        atomic_fetch_add(&r->counts[TRANSFORM_FAILED], 1);
+        atomic_fetch_add(&r->counts[TRANSFORM_FAILED], kind == ENTRY_FAILURE);
         return NULL;
+}
+
+struct err *transform_report_failure(struct transform_report *r, struct str name, struct str reason)
+{
+        return add_entry(r, ENTRY_FAILURE, name, reason);
+}
+
+struct err *transform_report_change(struct transform_report *r, struct str source,
+                                    struct str result)
+{
+        return add_entry(r, ENTRY_CHANGE, source, result);
 }
 
 /* ---- reading ---- */
@@ -108,28 +126,48 @@ static struct err *read_page(struct transform_report *r, uint64_t from, size_t m
         return flow_scratch_crypt(&r->key, from, page->p, n);
 }
 
-static struct err *write_failures(const struct found *f, uint64_t from, size_t most,
-                                  struct json_w *w)
+/* Writes the page's entries of one kind as an array. Returns the bytes that its complete entries take. */
+static size_t write_entries(const struct job_snap *job, struct str page, enum entry wanted,
+                            struct json_w *w)
 {
-        AUTO_BUF struct buf page = BUF_INIT;
         char bucket[192];
-        uint64_t size, next = from;
-        TRY(read_page(f->report, from, most > 0 ? MIN(MAX(most, PAGE_MIN), PAGE_MAX) : 0, &page,
-                      &size));
-        jw_array(w, "failures");
-        for (struct buf_reader in = buf_reader_of(buf_str(&page)); in.p != in.end;) {
-                struct str name = buf_get_lstr(&in), reason = buf_get_lstr(&in);
+        size_t used = 0;
+        jw_array(w, wanted == ENTRY_FAILURE ? "failures" : "changes");
+        for (struct buf_reader in = buf_reader_of(page); in.p != in.end;) {
+                uint8_t kind = buf_get_u8(&in);
+                struct str name = buf_get_lstr(&in), text = buf_get_lstr(&in);
                 if (in.bad) /* the page ends inside this one */
                         break;
+                used = (size_t)((const char *)in.p - page.p);
+                if (kind != wanted)
+                        continue;
                 jw_object(w, NULL);
-                jw_strf(w, "obj_name", "%s/" STR_FMT, bck_text(&f->snap.src, bucket),
-                        STR_ARG(name));
-                jw_str(w, "msg", reason);
-                jw_int(w, "ecode", 500);
+                if (kind == ENTRY_FAILURE) {
+                        jw_strf(w, "obj_name", "%s/" STR_FMT, bck_text(&job->src, bucket),
+                                STR_ARG(name));
+                        jw_str(w, "msg", text);
+                        jw_int(w, "ecode", 500);
+                } else {
+                        jw_cstr(w, "action", name.n > 0 ? "transform" : "remove");
+                        if (name.n > 0)
+                                jw_strf(w, "from", "%s/" STR_FMT, bck_text(&job->src, bucket),
+                                        STR_ARG(name));
+                        jw_strf(w, "to", "%s/" STR_FMT, bck_text(&job->dst, bucket), STR_ARG(text));
+                }
                 jw_object_end(w);
-                next = from + (uint64_t)((const char *)in.p - page.p);
         }
         jw_array_end(w);
+        return used;
+}
+
+static struct err *write_page(const struct found *f, uint64_t from, size_t most, struct json_w *w)
+{
+        AUTO_BUF struct buf page = BUF_INIT;
+        uint64_t size;
+        TRY(read_page(f->report, from, most > 0 ? MIN(MAX(most, PAGE_MIN), PAGE_MAX) : 0, &page,
+                      &size));
+        uint64_t next = from + write_entries(&f->snap, buf_str(&page), ENTRY_FAILURE, w);
+        (void)write_entries(&f->snap, buf_str(&page), ENTRY_CHANGE, w);
         if (page.n > 0 && next == from)
                 return err_new(ERR_INVALID, "\"after\" is not a position in this list of failures");
         if (next < size)
@@ -141,8 +179,9 @@ struct err *transform_report_write(struct jobs *js, struct str id, uint64_t from
                                    struct json_w *w)
 {
         static const char *const kinds[] = { "etl-bck", "etl-listrange" };
-        static const char *const names[TRANSFORM_COUNTS] = { "transformed", "unchanged", "dropped",
-                                                             "skipped", "failed" };
+        static const char *const names[TRANSFORM_COUNTS] = { "transformed", "unchanged",  "dropped",
+                                                             "skipped",     "failed",     "stale",
+                                                             "deleted",     "stale_other" };
         struct found f = { .report = NULL };
         char uname[192];
         for (size_t i = 0; i < ARRAY_LEN(kinds) && f.report == NULL; i++)
@@ -154,9 +193,10 @@ struct err *transform_report_write(struct jobs *js, struct str id, uint64_t from
         jw_cstr(w, "prefix", f.report->prefix);
         jw_bool(w, "running", f.snap.end_ns == 0 && !f.snap.idle);
         jw_bool(w, "aborted", f.snap.aborted);
+        jw_bool(w, "resumed", f.report->resumed);
         for (unsigned i = 0; i < TRANSFORM_COUNTS; i++)
                 jw_uint(w, names[i], atomic_load(&f.report->counts[i]));
-        struct err *e = write_failures(&f, from, most, w);
+        struct err *e = write_page(&f, from, most, w);
         jw_object_end(w);
         unref(f.report);
         return e;

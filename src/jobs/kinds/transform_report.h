@@ -15,6 +15,9 @@ enum transform_count {
         TRANSFORM_DROPPED,   /* objects, or samples in shards */
         TRANSFORM_SKIPPED,   /* it is no shard, and the job is about samples */
         TRANSFORM_FAILED,    /* objects, or samples in shards */
+        TRANSFORM_STALE,   /* results of this ETL that are stale, and were left (stale_results.h) */
+        TRANSFORM_DELETED, /* stale results that were deleted */
+        TRANSFORM_STALE_OTHER, /* stale results of other ETLs */
         TRANSFORM_COUNTS,
 };
 struct transform_report;
@@ -26,8 +29,11 @@ void transform_report_count(struct transform_report *r, enum transform_count wha
 /* Records and counts a failure. name: an object, or OBJECT/SAMPLE. Errors of the disk. */
 MUST_CHECK struct err *transform_report_failure(struct transform_report *r, struct str name,
                                                 struct str reason);
+/* Records that a dry run would write a result, or, if `source` is empty, delete it. Errors of the disk. */
+MUST_CHECK struct err *transform_report_change(struct transform_report *r, struct str source,
+                                               struct str result);
 /* Writes the report of a job as the member "report" (docs/format/etl.md), if this target has one. It includes about
- * `most` bytes of failures, from the position `from` on. */
+ * `most` bytes of failures and changes, from the position `from` on. */
 MUST_CHECK struct err *transform_report_write(struct jobs *js, struct str id, uint64_t from,
                                               size_t most, struct json_w *w);
 

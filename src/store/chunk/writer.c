@@ -1,6 +1,7 @@
 /* store/chunk/writer.c: see writer.h. */
 #include "store/chunk/writer.h"
 #include "os/crew.h"
+#include "store/content/direct_writer.h"
 #include "store/disks/calls.h"
 #include "store/disks/health.h"
 #include "store/disks/reserve.h"
@@ -31,6 +32,7 @@ struct chunk_writer {
         struct content_writer *file; /* the chunk that is not listed yet, or null */
         struct mountpath *disk;      /* its disk */
         uint64_t offset, size;       /* its place in the data, and its size when it is full */
+        uint32_t crc;                /* of the data before it */
         enum err_code failure;
         unsigned nsyncs;
         struct chunk_sync syncs[]; /* a ring */
@@ -120,6 +122,7 @@ static struct err *end_chunk(struct chunk_writer *w)
         part_self_encode(w->key, STR(""), w->into->n + 1, &y->self);
         TRY(buf_err(&y->self));
         TRY(joined_append(w->into, w->home, w->key, chunk));
+        w->crc = content_writer_crc32c(w->file, w->crc);
         y->file = w->file;
         w->file = NULL;
         w->offset += chunk.size;
@@ -168,6 +171,20 @@ struct err *chunk_writer_write(struct chunk_writer *w, const void *data, size_t 
 {
         TRY(check_intact(w));
         return remember(w, write_chunks(w, (struct str){ data, n }, under_lock));
+}
+
+struct lent chunk_writer_lend(struct chunk_writer *w)
+{
+        if (!w->file)
+                return (struct lent){ NULL, 0 };
+        struct lent lent = content_writer_lend(w->file);
+        lent.n = (size_t)MIN((uint64_t)lent.n, w->size - content_writer_size(w->file));
+        return lent;
+}
+
+uint32_t chunk_writer_crc32c(const struct chunk_writer *w)
+{
+        return w->file ? content_writer_crc32c(w->file, w->crc) : w->crc;
 }
 
 void chunk_writer_write_back(struct chunk_writer *w)

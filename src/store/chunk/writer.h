@@ -3,6 +3,7 @@
 #ifndef ORLOP_STORE_CHUNK_WRITER_H
 #define ORLOP_STORE_CHUNK_WRITER_H
 
+#include "base/lend.h"
 #include "store/chunk/joined.h"
 #include "store/chunk/plan.h"
 
@@ -24,5 +25,9 @@ MUST_CHECK struct err *chunk_writer_read(struct chunk_writer *w, uint64_t offset
 MUST_CHECK struct err *chunk_writer_finish(struct chunk_writer *w);
 /* Must come before joined_end(). Null is fine. */
 void chunk_writer_free(struct chunk_writer *w);
+/* See lend_fn. The memory never reaches beyond the current chunk. */
+struct lent chunk_writer_lend(struct chunk_writer *w);
+/* See store_put_crc32c(). */
+uint32_t chunk_writer_crc32c(const struct chunk_writer *w);
 
 #endif

@@ -84,29 +84,36 @@ static void wake(struct commit_op *op)
         sem_post(op->done_arg);
 }
 
-struct err *store__commit(struct mountpath *mp, struct commit_op *op)
+struct err *store__commit_all(struct mountpath *mp, struct commit_op *ops, unsigned n)
 {
         ASSERT_MAY_BLOCK();
         struct committer *c = mp->committer;
-        struct trace_span span = trace_begin();
         sem_t done;
         sem_init(&done, 0, 0);
-        op->done = wake;
-        op->done_arg = &done;
         mutex_lock(&c->lock);
         while (!has_room_locked(c) && !c->stop)
                 cond_wait(&c->room, &c->lock);
         bool taken = !c->stop && !has_failed(c) && !atomic_load(&mp->hangs_ns);
-        if (taken)
-                enqueue_locked(c, op);
+        for (unsigned i = 0; taken && i < n; i++) {
+                ops[i].done = wake;
+                ops[i].done_arg = &done;
+                enqueue_locked(c, &ops[i]);
+        }
         mutex_unlock(&c->lock);
-        while (taken && sem_wait(&done)) /* interrupted: again */
-                ;
+        for (unsigned ended = 0; taken && ended < n;)
+                ended += sem_wait(&done) == 0; /* it can be interrupted */
         sem_destroy(&done);
-        op->done_arg = NULL;
-        if (!taken)
-                op->err = store__refused(c->mp);
-        struct err *e = op->err;
+        for (unsigned i = 0; i < n; i++)
+                ops[i].done_arg = NULL;
+        return taken ? NULL : store__refused(c->mp);
+}
+
+struct err *store__commit(struct mountpath *mp, struct commit_op *op)
+{
+        struct trace_span span = trace_begin();
+        struct err *e = store__commit_all(mp, op, 1);
+        if (!e)
+                e = op->err;
         op->err = NULL;
         trace_end_step(&span, "disk commit", e);
         return e;

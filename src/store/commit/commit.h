@@ -91,6 +91,8 @@ static inline bool store__put_keeps(const struct put_attrs *a)
 /* Hands over a change and waits for its outcome. Contents of the record that it replaced are removed in the background
  * afterwards. Returns op->err. */
 MUST_CHECK struct err *store__commit(struct mountpath *mp, struct commit_op *op);
+/* Queues several changes at once, so that they share a batch, and waits for all. On success each has its outcome in `err`. */
+MUST_CHECK struct err *store__commit_all(struct mountpath *mp, struct commit_op *ops, unsigned n);
 /* As store__commit with op->done; false when the queue is full or the mountpath can not be written. Never blocks. */
 bool store__commit_async(struct mountpath *mp, struct commit_op *op) MUST_CHECK;
 /* As store__commit on the key's mountpath, for writes of objects and COMMIT_DROP: in buckets that keep versions all those

@@ -13,6 +13,7 @@
 #include <endian.h>
 #include <unistd.h>
 
+#include "base/digest.h"
 #include "base/hash.h"
 #include "os/random.h"
 #include "os/trace.h"
@@ -159,6 +160,21 @@ static void sum(struct content_writer *w, uint64_t at, const char *p, size_t n)
         }
 }
 
+/* A CRC is linear, so a block's start value can be exchanged without reading the block. */
+uint32_t content_writer_crc32c(const struct content_writer *w, uint32_t crc)
+{
+        struct buf_reader sums = buf_reader_of(buf_str(&w->sums));
+        uint64_t blocks = content_writer_size(w) / CONTENT_BLOCK,
+                 rest = content_writer_size(w) % CONTENT_BLOCK;
+
+        for (uint64_t b = 0; b < blocks; b++)
+                crc = hash_crc32c_combine(crc ^ content__block_seed(w->id, b), buf_get_u32(&sums),
+                                          CONTENT_BLOCK);
+        return rest > 0
+                       ? hash_crc32c_combine(crc ^ content__block_seed(w->id, blocks), w->crc, rest)
+                       : crc;
+}
+
 void content_writer_write_back(struct content_writer *w)
 {
         if (w->direct)
@@ -222,6 +238,12 @@ static struct err *buffer(struct content_writer *w, const char *p, size_t n, siz
         return NULL;
 }
 
+struct lent content_writer_lend(struct content_writer *w)
+{
+        return w->direct && w->fill == 0 && !w->broken ? direct_writer_room(w->direct, w->written)
+                                                       : (struct lent){ NULL, 0 };
+}
+
 struct err *content_writer_write(struct content_writer *w, const void *p, size_t n)
 {
         const char *at = p;
@@ -232,12 +254,13 @@ struct err *content_writer_write(struct content_writer *w, const void *p, size_t
                 return err_new(ERR_TOO_LARGE, "a data file holds at most %llu bytes",
                                (unsigned long long)CONTENT_SIZE_MAX);
         while (n > 0) {
-                size_t taken = 0;
+                struct lent room = content_writer_lend(w);
+                size_t taken = MIN(n, room.n);
 
-                if (w->direct && w->fill == 0)
-                        TRY(break_on(w, direct_writer_append(w->direct, w->written, at, n, &taken)));
                 if (taken > 0) {
-                        sum(w, w->written, at, taken);
+                        sum(w, w->written, at,
+                            taken); /* first, because a full buffer is given away */
+                        TRY(break_on(w, direct_writer_append(w->direct, at, taken)));
                         w->written += taken;
                 } else if (w->fill == 0 && n >= PIECE && w->written % CONTENT_BLOCK == 0) {
                         taken = PIECE;

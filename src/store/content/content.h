@@ -111,6 +111,9 @@ MUST_CHECK struct err *content_file_read(struct content_file *f, uint64_t offset
 MUST_CHECK struct err *content_read_once(struct content_dir *d, struct content_id id, uint64_t size, uint64_t offset, void *p, size_t n);
 /* Checks whole blocks that the caller has read from the descriptor. The file's last block may be short. */
 MUST_CHECK struct err *content_file_check(struct content_file *f, uint64_t offset, const char *p, size_t n);
+/* The stored CRC32C of a block, and the value from which it starts. */
+MUST_CHECK struct err *content_file_sum(struct content_file *f, uint64_t block, uint32_t *ret_seed,
+                                        uint32_t *ret_crc);
 /* Reads exactly n bytes past the page cache, for a caller that has its own checksum. See file_read_direct(). */
 MUST_CHECK struct err *content_file_read_unchecked(struct content_file *f, uint64_t offset, char *to, size_t n);
 /* Gives those reads a second descriptor, until the file is closed. False: this call has not opened one. */

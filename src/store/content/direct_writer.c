@@ -91,13 +91,18 @@ void direct_writer_start(struct direct_writer *d)
                 write_queue(&d->task);
 }
 
-/* Waits until at most `most` pieces are queued. */
-static struct err *await_queue(struct direct_writer *d, unsigned most, unsigned *ret_queued)
+/* Waits until at most `most` pieces are queued, and returns how many are. */
+static unsigned await_queue(struct direct_writer *d, unsigned most)
 {
         LOCK_SCOPE(&d->lock);
         while (d->queued > most)
                 cond_wait(&d->progress, &d->lock);
-        *ret_queued = d->queued;
+        return d->queued;
+}
+
+static struct err *take_error(struct direct_writer *d)
+{
+        LOCK_SCOPE(&d->lock);
         struct err *e = d->err;
         d->err = NULL;
         return e == NULL && d->drops ? err_new(ERR_IO, "an earlier write to this data file failed")
@@ -105,13 +110,12 @@ static struct err *await_queue(struct direct_writer *d, unsigned most, unsigned 
 }
 
 /* If the pool is exhausted, a writer waits only for its own buffers. */
-static struct err *take_buffer(struct direct_writer *d, uint64_t offset)
+static void take_buffer(struct direct_writer *d, uint64_t offset)
 {
         for (unsigned queued = QUEUE_MAX; queued > 0 && d->filling.p == NULL;) {
-                TRY(await_queue(d, queued - 1, &queued));
+                queued = await_queue(d, queued - 1);
                 d->filling = (struct piece){ .p = buffers_take(d->buffers), .offset = offset };
         }
-        return NULL;
 }
 
 /* Allocating waits for a running write, so the next step is allocated before a full buffer is queued. */
@@ -125,31 +129,38 @@ static struct err *allocate(struct direct_writer *d, uint64_t end)
         return NULL;
 }
 
-struct err *direct_writer_append(struct direct_writer *d, uint64_t offset, const void *p, size_t n,
-                                 size_t *ret_n)
+struct lent direct_writer_room(struct direct_writer *d, uint64_t offset)
 {
-        *ret_n = 0;
         if (d->filling.p == NULL && offset % FILE_ALIGN == 0)
-                TRY(take_buffer(d, offset));
+                take_buffer(d, offset);
         if (d->filling.p == NULL)
-                return NULL;
+                return (struct lent){ NULL, 0 };
         ASSERT(d->filling.offset + d->filling.n == offset);
-        n = MIN(n, LARGE_IO_SIZE - d->filling.n);
-        TRY(allocate(d, offset + n));
-        memcpy(d->filling.p + d->filling.n, p, n);
+        return (struct lent){ d->filling.p + d->filling.n, LARGE_IO_SIZE - d->filling.n };
+}
+
+struct err *direct_writer_append(struct direct_writer *d, const void *p, size_t n)
+{
+        ASSERT(d->filling.p != NULL && n <= LARGE_IO_SIZE - d->filling.n);
+        char *end = d->filling.p + d->filling.n;
+        TRY(take_error(d));
+        TRY(allocate(d, d->filling.offset + d->filling.n + n));
+        if (p != end) {
+                ASSERT((uintptr_t)p - (uintptr_t)d->filling.p >= LARGE_IO_SIZE);
+                memcpy(end, p, n);
+        }
         d->filling.n += n;
         if (d->filling.n == LARGE_IO_SIZE)
                 direct_writer_start(d);
-        *ret_n = n;
         return NULL;
 }
 
 struct err *direct_writer_flush(struct direct_writer *d)
 {
-        unsigned queued;
         if (enqueue(d))
                 write_queue(&d->task);
-        return await_queue(d, 0, &queued);
+        (void)await_queue(d, 0);
+        return take_error(d);
 }
 
 struct err *direct_writer_trim(struct direct_writer *d, uint64_t size)

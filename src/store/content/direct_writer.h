@@ -6,8 +6,9 @@
 #ifndef ORLOP_STORE_CONTENT_DIRECT_WRITER_H
 #define ORLOP_STORE_CONTENT_DIRECT_WRITER_H
 
+#include "base/lend.h"
+#include "os/buffers.h"
 #include "os/pool.h"
-#include "store/content/buffers.h"
 
 /* The file's space is allocated in steps of this size. Queued data then counts as used space, and
  * files that are written at the same time get long extents. */
@@ -19,14 +20,19 @@ struct content_writer;
 /* Has a content writer use a direct writer from now on, if memory allows. Repeated calls do nothing. */
 void content_writer_go_direct(struct content_writer *w, struct buffers *buffers,
                               struct pool *helpers, int64_t size_hint);
+/* See lend_fn. Only a direct writer lends memory. */
+struct lent content_writer_lend(struct content_writer *w);
+/* Continues a CRC32C over all data of the writer. It is derived from the block checksums. */
+uint32_t content_writer_crc32c(const struct content_writer *w, uint32_t crc);
 
 /* All arguments must outlive it. size_hint: of the whole file, or -1. Null: out of memory. */
 struct direct_writer *direct_writer_new(int fd, struct buffers *buffers, struct pool *helpers,
                                         int64_t size_hint);
-/* Takes up to n bytes for `offset`, which is the end of all data so far. With *ret_n 0, it has no
- * buffer or the offset is not aligned: flush it, and write to the file yourself. */
-MUST_CHECK struct err *direct_writer_append(struct direct_writer *d, uint64_t offset, const void *p,
-                                            size_t n, size_t *ret_n);
+/* The free part of the buffer for `offset`, which is the end of all data so far. If it is empty, there is no
+ * buffer or the offset is not aligned: flush the writer, and write to the file yourself. */
+struct lent direct_writer_room(struct direct_writer *d, uint64_t offset);
+/* Takes bytes that fit that room. They are not copied if they are there already. */
+MUST_CHECK struct err *direct_writer_append(struct direct_writer *d, const void *p, size_t n);
 /* Starts to write a partly filled buffer too. */
 void direct_writer_start(struct direct_writer *d);
 /* Returns when the file has all data, and no helper uses the descriptor. */

@@ -135,7 +135,10 @@ static struct err *open_file(struct content_file *f, enum content_opening how)
                        : file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
         TRY(measure_footer(f));
         uint64_t from = f->size <= READ_WHOLE ? 0 : f->size, n = f->size + f->footer_n - from;
-        if (file_is_cached(f->fd, (int64_t)from, (int64_t)n))
+        /* An awaited footer within one page skips the read queue, where it would make its slot's
+         * next holder open this file again. */
+        bool reads_now = how != CONTENT_DEFERRED && from > 0 && from % FILE_ALIGN + n <= FILE_ALIGN;
+        if (reads_now || file_is_cached(f->fd, (int64_t)from, (int64_t)n))
                 return read_footer(f);
         if (how == CONTENT_PASSING && f->size <= READ_WHOLE)
                 return NULL;
@@ -215,15 +218,32 @@ size_t content_file_memory(const struct content_file *f)
         return sizeof(*f) + f->footer_n;
 }
 
+typedef uint32_t crc_fn(uint32_t crc, const void *p, size_t n);
+
+/* hash_crc32c() for bytes that a disk has written to memory, and that no processor has cached.
+ * Prefetching them in short steps saves a quarter of the time. */
+static uint32_t crc_prefetching(uint32_t crc, const void *p, size_t n)
+{
+        enum { LINE = 64, STEP = 1024, AHEAD = 4096 };
+        const char *bytes = p;
+
+        for (size_t at = 0, fetched = 0; at < n; at += STEP) {
+                for (; fetched < MIN(at + STEP + AHEAD, n); fetched += LINE)
+                        __builtin_prefetch(bytes + fetched, 0, 2);
+                crc = hash_crc32c(crc, bytes + at, MIN(n - at, (size_t)STEP));
+        }
+        return crc;
+}
+
 /* Checks whole blocks (the last of the file may be short) that stand in memory. */
 static struct err *check_blocks(const struct content_file *f, const char *footer, uint64_t block,
-                                const char *p, size_t n)
+                                const char *p, size_t n, crc_fn *crc_of)
 {
         struct content_id origin = origin_of(f, footer);
 
         while (n > 0) {
                 size_t len = MIN(n, (size_t)CONTENT_BLOCK);
-                uint32_t crc = hash_crc32c(content__block_seed(origin, block), p, len), sum;
+                uint32_t crc = crc_of(content__block_seed(origin, block), p, len), sum;
 
                 memcpy(&sum, footer + block * sizeof(sum), sizeof(sum));
                 if (UNLIKELY(crc != le32toh(sum))) {
@@ -260,7 +280,7 @@ static struct err *read_blocks(struct content_file *f, uint64_t block, char *p, 
                 content__path(f->id, "", path);
                 return err_wrap(e, "content/%s: block %llu", path, (unsigned long long)block);
         }
-        return check_blocks(f, atomic_load(&f->footer), block, p, n);
+        return check_blocks(f, atomic_load(&f->footer), block, p, n, hash_crc32c);
 }
 
 static bool in_file(const struct content_file *f, uint64_t offset, uint64_t length)
@@ -341,7 +361,21 @@ struct err *content_file_check(struct content_file *f, uint64_t offset, const ch
 {
         ASSERT(in_file(f, offset, n) && offset % CONTENT_BLOCK == 0);
         TRY(need_footer(f));
-        return check_blocks(f, atomic_load(&f->footer), offset / CONTENT_BLOCK, p, n);
+        return check_blocks(f, atomic_load(&f->footer), offset / CONTENT_BLOCK, p, n,
+                            crc_prefetching);
+}
+
+struct err *content_file_sum(struct content_file *f, uint64_t block, uint32_t *ret_seed,
+                             uint32_t *ret_crc)
+{
+        ASSERT(block * (uint64_t)CONTENT_BLOCK < f->size);
+        TRY(need_footer(f));
+        const char *footer = atomic_load(&f->footer);
+        uint32_t sum;
+        memcpy(&sum, footer + block * sizeof(sum), sizeof(sum));
+        *ret_seed = content__block_seed(origin_of(f, footer), block);
+        *ret_crc = le32toh(sum);
+        return NULL;
 }
 
 bool content_file_has_direct(const struct content_file *f)
@@ -397,7 +431,8 @@ struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t 
                 start_reading(f, from, n);
         TRY(keep ? in_its_file(f, read_at(f, to, n, (int64_t)from)) : read_direct(f, f->fd, from, to, n));
         TRY(n > data ? in_its_file(f, check_footer(f, to + data)) : need_footer(f));
-        return check_blocks(f, n > data ? to + data : atomic_load(&f->footer), from / CONTENT_BLOCK, to, data);
+        return check_blocks(f, n > data ? to + data : atomic_load(&f->footer), from / CONTENT_BLOCK,
+                            to, data, crc_prefetching);
 }
 
 struct err *content_file_self(struct content_file *f, struct buf *b)

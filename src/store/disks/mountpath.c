@@ -38,6 +38,18 @@ static struct err *load_unrepaired(struct mountpath *mp)
         return err_code(e) == ERR_NOT_FOUND ? NULL : e;
 }
 
+/* See store/lost.c. */
+static struct err *find_lost_notes(struct mountpath *mp)
+{
+        struct records_iter *it;
+        TRY(records_iter_new(mp->records, RECORDS_META, STR("lost/"), STR("lost0"), false, &it));
+        records_iter_seek(it, STR_NONE);
+        mp->lost_changes += records_iter_valid(it);
+        struct err *e = records_iter_error(it);
+        records_iter_free(it);
+        return e;
+}
+
 static struct err *open_parts(struct mountpath *mp)
 {
         char dir[600];
@@ -59,6 +71,7 @@ static struct err *open_parts(struct mountpath *mp)
         content_dir_stop_by(mp->contents, &mp->store->stopping);
         TRY(load_hlc(mp));
         TRY(load_unrepaired(mp));
+        TRY(find_lost_notes(mp));
         TRY(counts_load(mp));
         return committer_start(mp, &mp->committer);
 }

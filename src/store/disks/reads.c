@@ -1,9 +1,9 @@
 /* store/disks/reads.c: see reads.h. */
 #include "store/disks/reads.h"
 
+#include "os/buffers.h"
 #include "os/cached.h"
 #include "os/pool.h"
-#include "store/content/buffers.h"
 
 #define BATCH_ROWS_MIN 16u
 #define BATCH_ROWS_MAX 1024u
@@ -93,6 +93,9 @@ static struct err *load_page(struct mountpath *mp, int fd, int64_t offset)
 static struct err *read_pages(void *mp, int fd, void *p, size_t n, int64_t offset)
 {
         char *to = p;
+        /* Nobody has started the read of a short footer, and starting it can wait for the disk. */
+        if (n <= FILE_ALIGN && disk_hands_over(mp) && !file_is_cached(fd, offset, (int64_t)n))
+                TRY(load_page(mp, fd, offset));
         for (bool loaded = false; disk_hands_over(mp); loaded = true) {
                 ssize_t got = cached_pread(fd, to, n, offset);
                 if (got < 0 || (got == 0 && loaded))
@@ -127,25 +130,26 @@ static void await_previous(struct mountpath *mp, const struct started_read *prev
 struct huge_load {
         struct pool_task task;
         int fd;
-        int64_t offset;
+        int64_t offset, length;
 };
 
 static void run_huge_load(struct pool_task *task)
 {
         struct huge_load *l = CONTAINER_OF(task, struct huge_load, task);
-        large_io_load(l->fd, l->offset);
+        large_io_load(l->fd, l->offset, l->length);
         cleanup_fd(&l->fd);
         free(l);
 }
 
-static bool start_huge_load(struct store *s, int fd, int64_t offset)
+static bool start_huge_load(struct store *s, int fd, int64_t offset, int64_t length)
 {
         struct huge_load *l = malloc(sizeof(*l));
         if (l == NULL)
                 return false;
         *l = (struct huge_load){ .task.run = run_huge_load,
                                  .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0),
-                                 .offset = offset };
+                                 .offset = offset,
+                                 .length = length };
         if (l->fd >= 0 && pool_submit(s->helpers, POOL_UPLOAD, &l->task))
                 return true;
         cleanup_fd(&l->fd);
@@ -162,8 +166,9 @@ static struct err *perform_queued(void *call)
         if (r->aligned != NULL)
                 return file_read_direct(r->fd, r->aligned, (size_t)r->length, r->offset);
         if (r->load == LOAD_HUGE)
-                large_io_load(r->fd, r->offset);
-        else if (r->load == LOAD_PAGES || !start_huge_load(r->base.mp->store, r->fd, r->offset))
+                large_io_load(r->fd, r->offset, r->length);
+        else if (r->load == LOAD_PAGES ||
+                 !start_huge_load(r->base.mp->store, r->fd, r->offset, r->length))
                 file_will_need(r->fd, r->offset, r->length);
         return NULL;
 }
@@ -230,9 +235,10 @@ void disk_guard_files(struct mountpath *mp)
         content_dir_read_by(mp->contents, io);
 }
 
-void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset, bool ahead)
+void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset, size_t n,
+                    bool ahead)
 {
-        const struct started_read range = { id, (int64_t)offset, (int64_t)LARGE_IO_SIZE };
+        const struct started_read range = { id, (int64_t)offset, (int64_t)n };
         err_free(submit(mp, fd, range, NULL, ahead ? LOAD_HUGE_AHEAD : LOAD_HUGE));
 }
 

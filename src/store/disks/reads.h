@@ -9,9 +9,9 @@
 
 /* Makes all opens and reads of the mountpath's finished data files behave in this way. */
 void disk_guard_files(struct mountpath *mp);
-/* Reads one huge page of a data file into the page cache (large_io_load()). With `ahead`, a helper
- * waits for it. Errors show when the bytes are read. */
-void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset,
+/* Reads up to one huge page of a data file into the page cache (large_io_load()). With `ahead`, a
+ * helper waits for it. Errors show when the bytes are read. */
+void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset, size_t n,
                     bool ahead);
 /* Starts a direct read into one of the store's buffers. Null: that is impossible now. With `ahead`, it
  * waits for no slot. End it with disk_read_finish() or disk_forget(), which need no mountpath. */

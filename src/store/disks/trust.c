@@ -11,9 +11,8 @@ bool store_crashed(const struct store *s)
         return s->crashed;
 }
 
-struct err *store_note_stop(struct store *s)
+static struct err *write_on_working_disks(struct store *s, struct commit_row row)
 {
-        const struct commit_row row = { RECORDS_META, STR("running"), STR_NONE, true };
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                 struct mountpath *mp = s->mp[i];
                 if (!mountpath_enter(mp))
@@ -25,6 +24,44 @@ struct err *store_note_stop(struct store *s)
                 TRY(e);
         }
         return NULL;
+}
+
+struct err *store_note_stop(struct store *s)
+{
+        const struct commit_row row = { RECORDS_META, STR("running"), STR_NONE, true };
+        return write_on_working_disks(s, row);
+}
+
+struct err *store_set_baseline(struct store *s, uint64_t epoch)
+{
+        const struct commit_row row = {
+                RECORDS_META, STR("baseline"), { (char *)&epoch, sizeof(epoch) }, epoch == 0
+        };
+        return write_on_working_disks(s, row);
+}
+
+static uint64_t baseline_of(struct mountpath *mp)
+{
+        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+        AUTO_ERR struct err *e = records_get(mp->records, RECORDS_META, STR("baseline"), &v);
+        uint64_t epoch = 0;
+        if (!e && v.data.n == sizeof(epoch))
+                memcpy(&epoch, v.data.p, sizeof(epoch));
+        return epoch;
+}
+
+uint64_t store_baseline(struct store *s)
+{
+        uint64_t least = UINT64_MAX, most = 0;
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                if (!mountpath_enter(s->mp[i]))
+                        continue;
+                uint64_t epoch = baseline_of(s->mp[i]);
+                mountpath_leave(s->mp[i]);
+                least = MIN(least, epoch);
+                most = MAX(most, epoch);
+        }
+        return least == most ? most : 0;
 }
 
 struct err *store_doubt(struct store *s)

@@ -8,6 +8,7 @@
 #include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
+#include "store/lost.h"
 #include "store/mirror/mirror.h"
 
 #include "store/cache.h"
@@ -164,13 +165,24 @@ static bool read_spare(struct content *c, struct err *(*read)(void *arg, struct 
         return false;
 }
 
+static bool repair_for_reader(struct content *c, const struct err *damage)
+{
+        enum err_code failure = mirror__make_anew(c->store, &c->key);
+        if (damage->code == ERR_CORRUPT && store__is_beyond_repair(failure) &&
+            mountpath_enter(c->mp)) {
+                store__note_lost(c->mp, &c->key, &c->record);
+                mountpath_leave(c->mp);
+        }
+        return failure == ERR_NONE;
+}
+
 struct err *mirror__elsewhere(struct content *c, struct err *e, struct err *(*read)(void *arg, struct content *spare),
                               void *arg)
 {
         if (c->is_spare || !mirror__is_bad(e))
                 return e;
-        if (read_spare(c, read, arg) ||
-            (c->may_mend && !atomic_load(&c->continued) && mirror__made_anew(c->store, &c->key) && read_spare(c, read, arg))) {
+        if (read_spare(c, read, arg) || (c->may_mend && !atomic_load(&c->continued) &&
+                                         repair_for_reader(c, e) && read_spare(c, read, arg))) {
                 err_free(e);
                 return NULL;
         }
@@ -194,11 +206,6 @@ enum err_code mirror__make_anew(struct store *s, const struct obj_key *key)
         if (code == ERR_NONE)
                 log_info("%s was corrupt and has been repaired", store__object_text(s, key, &text));
         return code;
-}
-
-bool mirror__made_anew(struct store *s, const struct obj_key *key)
-{
-        return mirror__make_anew(s, key) == ERR_NONE;
 }
 
 struct err *mirror__open_other(struct mp_set *set, struct mountpath *bad, const struct obj_key *key, struct stamp stamp, struct err *e,

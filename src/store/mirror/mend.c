@@ -10,6 +10,8 @@
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/find.h"
+#include "store/lost.h"
+#include "store/lost_row.h"
 #include "store/mirror/mirror.h"
 
 #include "store/mirror/move.h"
@@ -343,4 +345,19 @@ void mirror__recover(struct store *s, struct mountpath *mp)
         struct err *e = recover_all(s, mp);
         if (e) /* their intents stay, and the next start tries again */
                 log_err(LOG_ERROR, LOG_FOLDER, e, "%s: copies that an interrupted change did not reach", mp->path);
+}
+
+void store__note_lost(struct mountpath *mp, const struct obj_key *key, const struct record *r)
+{
+        char memory[LOST_KEY_MAX];
+        uint64_t hash = lost_data_hash(mp, r);
+        /* Other slices, the cloud or a disk that may return can still have the data. */
+        if (key->bid & BID_SLICES || store__refetches(mp->store, key->bid) ||
+            atomic_load(&mp->store->may_return))
+                return;
+        struct str row = lost_row_key(key, r, memory);
+        if (lost_is_noted(mp, row, r))
+                return;
+        lost_row_write(mp, row, (struct str){ (char *)&hash, sizeof(hash) });
+        mp->lost_changes++;
 }

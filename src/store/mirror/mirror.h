@@ -98,9 +98,7 @@ MUST_CHECK struct err *mirror__elsewhere(struct content *c, struct err *e,
                                          struct err *(*read)(void *arg, struct content *spare), void *arg);
 /* Whether an error says that a content is bad. */
 bool mirror__is_bad(const struct err *e);
-/* Asks who can make a content anew (store_set_mend); no lock is held, nor a set. */
-bool mirror__made_anew(struct store *s, const struct obj_key *key);
-/* The same, but it returns the code of the error, which it has logged. */
+/* Has other nodes repair the data (store_set_mend), and returns the code of the logged error. The caller holds no lock or set. */
 enum err_code mirror__make_anew(struct store *s, const struct obj_key *key);
 /* Opening the content with this stamp on `bad` ended with e (taken): opens another copy. */
 MUST_CHECK struct err *mirror__open_other(struct mp_set *set, struct mountpath *bad, const struct obj_key *key,

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "os/file.h"
+#include "store/records/journal.h"
 
 enum { BLOCK = 32768, HEAD = 7 };
 enum fragment_type { FRAGMENT_FULL = 1, FRAGMENT_FIRST, FRAGMENT_MIDDLE, FRAGMENT_LAST };
@@ -109,6 +110,31 @@ struct err *manifest_check(const char *dir)
                        : NULL;
 }
 
+/* Whether an entry of the directory shows that a database with content was here. */
+static struct err *look_for_data(void *arg, const char *name, unsigned char type)
+{
+        struct str n = str_of(name);
+        (void)type;
+        if (str_eq(n, STR("CURRENT")))
+                return err_static(ERR_EXISTS);
+        *(bool *)arg |= str_ends(n, STR(".sst")) || str_ends(n, STR(".blob")) || str_starts(n, STR(JOURNAL_PREFIX));
+        return NULL;
+}
+
+/* Without its file CURRENT the engine takes a directory for an empty one, and removes what it does not know. */
+struct err *manifest_check_current(const char *dir)
+{
+        bool data = false;
+        struct err *e = file_each(AT_FDCWD, dir, look_for_data, &data);
+        enum err_code code = err_code(e);
+        if (e && code != ERR_EXISTS && code != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        if (code == ERR_EXISTS)
+                return NULL;
+        return !e && data ? err_new(ERR_CORRUPT, "metadata database of %s: the file CURRENT is missing", dir) : NULL;
+}
+
 /* ---- the second copy ---- */
 
 #define CURRENT_FILE "CURRENT"
@@ -174,7 +200,7 @@ static struct err *visit(void *arg, const char *name, unsigned char type)
         (void)type;
         if (!str_starts(str_of(name), STR(COPY_PREFIX "MANIFEST-")) || strlen(name) >= sizeof(s->last))
                 return NULL;
-        if (strcmp(name, s->last) > 0)
+        if (strverscmp(name, s->last) > 0)
                 memcpy(s->last, name, strlen(name) + 1);
         return s->keep && strcmp(name, s->keep) != 0 ? file_unlink(s->dir, name) : NULL;
 }

@@ -8,10 +8,16 @@
 #include "base/err.h"
 #include "base/str.h"
 
+/* The MANIFEST grows with every flush. Above this size, RocksDB begins a new one that lists only the live files.
+ * That list should be far smaller, or each flush would write it again. A table takes about 200 bytes. */
+#define MANIFEST_RENEW_AT ((size_t)4 << 20)
+
 /* Whether good records follow a bad one. Pure. */
 bool manifest_is_cut(struct str manifest);
 /* The same for the MANIFEST of a directory: CORRUPT. None there is fine. IO. */
 MUST_CHECK struct err *manifest_check(const char *dir);
+/* CORRUPT: the directory has data, but not the file CURRENT, which names the MANIFEST. IO. */
+MUST_CHECK struct err *manifest_check_current(const char *dir);
 /* Adds to a copy by what the file has grown since. True: more of that is whole than of the file.
  * Pure. */
 bool manifest_join(struct str have, struct buf *copy);

@@ -62,7 +62,7 @@ struct records {
         struct gaps gaps;
         size_t resident_bytes; /* as the env knows them */
         bool gap;        /* see records_repair() */
-        bool twice;      /* records_keep_twice() */
+        _Atomic bool twice;                        /* records_keep_twice() */
         _Atomic unsigned ranges[RECORDS_FAMILIES]; /* 0: the family has no range deletion; raised under write_lock */
         _Atomic unsigned bad_reads;                /* see read_error() */
         _Atomic uint64_t unflushed; /* bytes */
@@ -73,7 +73,7 @@ struct records {
         uint64_t journal_id;
         bool refuses; /* the database takes nothing any more */
         bool apart; /* a batch is in the journal and not in the database: no number may be noted any more */
-        bool want_flush, stop;
+        bool want_flush, want_copy, stop;
         enum err_code flush_error; /* of the last try */
         char dir[600];
 };
@@ -290,6 +290,7 @@ static struct err *database_options(struct records *r, const struct records_env 
         rocksdb_options_set_table_cache_numshardbits(o, 1); /* of 64 shards some overflow early */
         rocksdb_options_set_max_file_opening_threads(o, 2);           /* a start opens few of them: 16 threads for each family would have nothing to do */
         rocksdb_options_set_manifest_preallocation_size(o, MIB / 16); /* it lists some hundred files, and is written anew at each start: not 4 MiB */
+        rocksdb_options_set_max_manifest_file_size(o, MANIFEST_RENEW_AT);
         rocksdb_options_set_max_background_jobs(o, 2);
         rocksdb_options_set_max_subcompactions(o, 1);
         rocksdb_options_compaction_readahead_size(o, MIB / 4);
@@ -357,31 +358,6 @@ static struct err *new_records(struct records_env *e, const char *dir, bool crea
         return NULL;
 }
 
-/* Whether an entry of the directory shows that a database with content was here. */
-static struct err *look_for_data(void *arg, const char *name, unsigned char type)
-{
-        struct str n = str_of(name);
-        (void)type;
-        if (str_eq(n, STR("CURRENT")))
-                return err_static(ERR_EXISTS);
-        *(bool *)arg |= str_ends(n, STR(".sst")) || str_ends(n, STR(".blob")) || str_starts(n, STR(JOURNAL_PREFIX));
-        return NULL;
-}
-
-/* Without its file CURRENT the engine takes a directory for an empty one, and removes what it does not know. */
-static struct err *refuse_headless(const char *dir)
-{
-        bool data = false;
-        struct err *e = file_each(AT_FDCWD, dir, look_for_data, &data);
-        enum err_code code = err_code(e);
-        if (e && code != ERR_EXISTS && code != ERR_NOT_FOUND)
-                return e;
-        err_free(e);
-        if (code == ERR_EXISTS)
-                return NULL;
-        return !e && data ? err_new(ERR_CORRUPT, "metadata database of %s: the file CURRENT is missing", dir) : NULL;
-}
-
 /* ---- the journal ---- */
 
 #define PLACE_KEY STR("journal")
@@ -442,13 +418,28 @@ static struct err *flush_all(struct records *r)
         return NULL;
 }
 
+/* Whether it worked does not matter: the next tending tries again. */
+static void keep_copy(const struct records *r)
+{
+        if (r->twice)
+                err_free(manifest_keep(r->dir));
+}
+
+/* This thread also copies the MANIFEST, because a disk counts as hung when records_tend() is slow. */
 static void flusher(void *arg)
 {
         struct records *r = arg;
         mutex_lock(&r->write_lock);
         while (!r->stop) {
+                if (r->want_copy) {
+                        r->want_copy = false;
+                        mutex_unlock(&r->write_lock);
+                        keep_copy(r);
+                        mutex_lock(&r->write_lock);
+                }
                 if (!r->want_flush) {
-                        cond_wait(&r->wake, &r->write_lock);
+                        if (!r->stop && !r->want_copy)
+                                cond_wait(&r->wake, &r->write_lock);
                         continue;
                 }
                 r->want_flush = false;
@@ -647,7 +638,7 @@ static struct err *open_database(struct records_env *e, const char *dir, bool cr
 
 struct err *records_open(struct records_env *e, const char *dir, bool create, struct records **ret)
 {
-        TRY(refuse_headless(dir));
+        TRY(manifest_check_current(dir));
         TRY(manifest_mend(dir));
         struct err *err = manifest_check(dir);
         if (err && err_code(err) != ERR_NOT_FOUND)
@@ -657,17 +648,10 @@ struct err *records_open(struct records_env *e, const char *dir, bool create, st
         return open_database(e, dir, create, false, ret);
 }
 
-/* Whether it worked does not matter: the next tending tries again. */
-static void keep_copy(const struct records *r)
-{
-        if (r->twice)
-                err_free(manifest_keep(r->dir));
-}
-
 void records_keep_twice(struct records *r)
 {
+        err_free(manifest_keep(r->dir));
         r->twice = true;
-        keep_copy(r);
 }
 
 void records_close(struct records *r)
@@ -1171,9 +1155,10 @@ void records_tend(struct records *r)
         tend_resident(r);
         mutex_lock(&r->write_lock);
         struct err *e = journal_seal(r->journal); /* what is wrong, the next write will say */
+        r->want_copy = true;
+        cond_signal(&r->wake);
         mutex_unlock(&r->write_lock);
         err_free(e);
-        keep_copy(r);
 }
 
 void records_rest(struct records *r)

@@ -1,5 +1,5 @@
 /* What uploads there are, and which parts they have. */
-#include <stdlib.h>
+#include "store/upload/list.h"
 
 #include "store/disks/reads.h"
 #include "store/engine.h"
@@ -54,53 +54,34 @@ struct err *store_upload_parts(struct store *s, const struct obj_key *key, struc
 
 /* ---- uploads of a bucket ---- */
 
-static int by_name(const void *a, const void *b)
-{
-        const struct upload_info *x = a, *y = b;
-        int c = str_cmp(x->name, y->name);
+#define PAGE 128u
 
-        if (c == 0)
-                c = x->created_ns < y->created_ns ? -1 : x->created_ns > y->created_ns;
-        return c ? c : str_cmp(x->id, y->id);
-}
-
-struct upload_list {
-        struct arena *arena;
-        struct upload_info *u;
-        unsigned n, cap;
+struct upload_page {
+        struct arena arena;
+        struct buf from; /* the first key of the next page; empty at the start and at the end */
+        struct upload_info uploads[PAGE];
+        unsigned n;
 };
 
-static struct err *add_upload(struct upload_list *l, struct str key, struct str value)
+static struct err *add_upload(struct upload_page *p, struct str key, struct str value)
 {
         struct upload_key k;
         struct upload_row row;
-        struct upload_info *u;
+        struct upload_info *u = &p->uploads[p->n];
 
         TRY(upload_row_key_parse(key, &k));
         TRY(upload_row_decode(key, value, &row));
-        if (l->n == l->cap) {
-                unsigned cap = MAX(2 * l->cap, 64u);
-                struct upload_info *more = arena_alloc(l->arena, cap * sizeof(*more));
-
-                if (!more)
-                        return err_static(ERR_NO_MEMORY);
-                if (l->n)
-                        memcpy(more, l->u, l->n * sizeof(*more));
-                l->u = more;
-                l->cap = cap;
-        }
-        u = &l->u[l->n];
         u->created_ns = row.created_ns;
-        u->id = str_arena(l->arena, str_of(k.id));
-        u->name = str_arena(l->arena, row.name);
-        u->custom = str_arena(l->arena, row.custom);
+        u->id = str_arena(&p->arena, str_of(k.id));
+        u->name = str_arena(&p->arena, row.name);
+        u->custom = str_arena(&p->arena, row.custom);
         if (!u->id.p || !u->name.p || (row.custom.n && !u->custom.p))
                 return err_static(ERR_NO_MEMORY);
-        l->n++;
+        p->n++;
         return NULL;
 }
 
-static struct err *list_mountpath(struct mountpath *mp, uint64_t bid, struct upload_list *l)
+static struct err *list_mountpath(struct mountpath *mp, uint64_t bid, struct upload_page *p)
 {
         char from[UPLOAD_KEY_MAX], to[UPLOAD_KEY_MAX];
         struct str end, start = upload_row_range(bid, UPLOAD_ROW, STR_NONE, from, to, &end);
@@ -108,35 +89,53 @@ static struct err *list_mountpath(struct mountpath *mp, uint64_t bid, struct upl
         struct err *e = NULL;
 
         TRY(disk_iter_new(mp, RECORDS_UPLOADS, start, end, true, &it));
-        for (disk_iter_seek(it, STR_NONE); !e && disk_iter_valid(it); disk_iter_next(it))
-                e = add_upload(l, disk_iter_key(it), disk_iter_value(it));
-        if (!e)
-                e = disk_iter_error(it);
+        disk_iter_seek(it, p->from.n > 0 ? buf_str(&p->from) : STR_NONE);
+        for (; !e && p->n < PAGE && disk_iter_valid(it); disk_iter_next(it))
+                e = add_upload(p, disk_iter_key(it), disk_iter_value(it));
+        buf_clear(&p->from);
+        if (disk_iter_valid(it))
+                buf_adds(&p->from, disk_iter_key(it));
+        else
+                e = err_first(e, disk_iter_error(it));
         disk_iter_free(it);
-        return e;
+        return err_first(e, buf_err(&p->from));
 }
 
-struct err *store_uploads(struct store *s, uint64_t bid, struct arena *a, struct upload_info **ret, unsigned *ret_n)
+static struct err *read_page(struct store *s, struct mountpath *mp, uint64_t bid,
+                             struct upload_page *p)
 {
-        struct upload_list l = { .arena = a };
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+
+        arena_reset(&p->arena);
+        p->n = 0;
+        for (unsigned i = 0; i < set->nall; i++) {
+                if (set->mp[i] != mp || !mountpath_enter(mp))
+                        continue;
+                struct err *e = list_mountpath(mp, bid, p);
+                mountpath_leave(mp);
+                return e;
+        }
+        return p->from.n == 0 ? NULL
+                              : err_new(ERR_UNAVAILABLE,
+                                        "cannot list uploads: a mountpath has left service");
+}
+
+struct err *store_uploads_each(struct store *s, uint64_t bid, upload_visit_fn *visit, void *arg)
+{
+        struct upload_page p = { .from = BUF_INIT };
         struct err *e = NULL;
 
-        if (!store__dropped(s, bid)) {
-                AUTO_SET struct mp_set *set = store__set_enter(s);
-
-                for (unsigned i = 0; i < set->nall && !e; i++) {
-                        if (!mountpath_enter(set->mp[i]))
-                                continue;
-                        e = list_mountpath(set->mp[i], bid, &l);
-                        mountpath_leave(set->mp[i]);
-                }
+        arena_init(&p.arena, 0, 0);
+        for (unsigned i = 0; !e && i < atomic_load(&s->nmp) && !store__dropped(s, bid); i++) {
+                do {
+                        e = read_page(s, s->mp[i], bid, &p);
+                        for (unsigned k = 0; !e && k < p.n; k++)
+                                e = visit(arg, &p.uploads[k]);
+                } while (!e && p.from.n > 0);
         }
-        TRY(e);
-        if (l.n)
-                qsort(l.u, l.n, sizeof(*l.u), by_name);
-        *ret = l.u;
-        *ret_n = l.n;
-        return NULL;
+        arena_fini(&p.arena);
+        buf_fini(&p.from);
+        return e;
 }
 
 static struct err *add_size(void *arg, const struct upload_key *k, struct str key, struct str value)

@@ -17,6 +17,7 @@
 #include "store/engine.h"
 #include "store/put.h"
 #include "store/test_child.h"
+#include "store/upload/list.h"
 #include "store/upload/test_finish.h"
 #include "store/upload/upload.h"
 
@@ -186,6 +187,19 @@ static void settle_trash(void)
         }
 }
 
+struct listed {
+        struct str name, id;
+        unsigned n;
+};
+
+static struct err *check_listed(void *arg, const struct upload_info *u)
+{
+        struct listed *l = arg;
+        assert_true(str_eq(u->name, l->name) && str_eq(u->id, l->id));
+        l->n++;
+        return NULL;
+}
+
 /* ---- uploads ---- */
 
 static void test_upload(void **state)
@@ -196,7 +210,6 @@ static void test_upload(void **state)
         AUTO_ARENA struct arena a;
         struct put_attrs attrs = plain();
         struct upload_part *parts;
-        struct upload_info *uploads;
         struct put_result r;
         struct put *put;
         char id[17];
@@ -219,9 +232,9 @@ static void test_upload(void **state)
                 assert_int_equal(parts[i].size, pieces[i].n);
                 assert_int_equal(parts[i].cksum.n, 16);
         }
-        assert_ok(store_uploads(store, BUCKET, &a, &uploads, &n));
-        assert_int_equal(n, 1);
-        assert_true(str_eq(uploads[0].name, key.name) && str_eq(uploads[0].id, str_of(id)));
+        struct listed listed = { key.name, str_of(id), 0 };
+        assert_ok(store_uploads_each(store, BUCKET, check_listed, &listed));
+        assert_int_equal(listed.n, 1);
 
         assert_err(store_upload_part_begin(store, &key, str_of(id), 0, -1, &put), ERR_INVALID);
         assert_err(store_upload_part_begin(store, &key, str_of(id), 10001, -1, &put), ERR_INVALID);
@@ -292,14 +305,10 @@ static void test_single_and_subset(void **state)
 static void test_abort_and_drop(void **state)
 {
         struct obj_key key = key_of("x");
-        AUTO_ARENA struct arena a;
-        struct upload_info *uploads;
         struct put *late;
         char id[17], second[17], append[17];
-        unsigned n;
 
         (void)state;
-        arena_init(&a, 0, 0);
         assert_ok(store_upload_create(store, &key, STR_NONE, id));
         assert_ok(try_part("x", id, 1, 1, 50000));
         assert_ok(store_upload_part_begin(store, &key, str_of(id), 2, -1, &late));
@@ -314,11 +323,12 @@ static void test_abort_and_drop(void **state)
         assert_ok(store_append_begin(store, &key, STR_NONE, append, &late));
         assert_ok(store_put_write(late, "abc", 3));
         assert_ok(store_append_end(late, false));
-        assert_ok(store_uploads(store, BUCKET, &a, &uploads, &n));
-        assert_int_equal(n, 1);
+        struct listed before = { key.name, str_of(second), 0 }, after = before;
+        assert_ok(store_uploads_each(store, BUCKET, check_listed, &before));
+        assert_int_equal(before.n, 1);
         assert_ok(store_bucket_drop(store, BUCKET));
-        assert_ok(store_uploads(store, BUCKET, &a, &uploads, &n));
-        assert_int_equal(n, 0);
+        assert_ok(store_uploads_each(store, BUCKET, check_listed, &after));
+        assert_int_equal(after.n, 0);
         assert_err(try_part("x", second, 2, 1, 10), ERR_UPLOAD_NOT_FOUND);
         assert_err(store_append_begin(store, &key, str_of(append), append, &late), ERR_NOT_FOUND);
 }

@@ -105,6 +105,7 @@ function jobOf(parts) {
     id, kind, running, started, seconds, objects, total,
     state: running ? 'running' : aborted ? 'stopped' : error ? 'failed' : 'done',
     note: error ?? parts.map(part => part['abort-err']).find(Boolean) ?? ctlmsg,
+    user: parts.map(part => part.user).find(Boolean),
     bucket: bck.name && bucketOf(bck.name, bck.provider).uri,
     bytes: sum(parts, part => done(part, 'bytes')),
     secondsLeft: running && objects > 0 && total > objects ? (seconds * (total - objects)) / objects : undefined,

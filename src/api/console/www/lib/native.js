@@ -26,6 +26,13 @@ export function bucketOf(name, provider = 'ais', namespace = '') {
   return { name, provider, uri, system: name.startsWith('.'), path: `buckets/${encode(name)}?provider=${encode(provider)}` };
 }
 
+// The bucket of "ais://name", or undefined if the console cannot open it.
+export function bucketOfUri(uri) {
+  const [, scheme, name] = uri.match(/^(\w+):\/\/([\w.-]+)\/?$/) ?? [];
+  const provider = scheme === 'ais' ? scheme : Object.keys(SCHEMES).find(each => SCHEMES[each] === scheme);
+  return provider && bucketOf(name, provider);
+}
+
 // All buckets with their properties. S3 finds a bucket by its bare name, so only `browsable` ones can be opened.
 export async function listBuckets() {
   const { providers } = await get('daemon', { what: 'bmd' });

@@ -1,4 +1,5 @@
 // What a preview reads: an object, a member of a shard, or the result of an ETL.
+import { ApiError } from './http.js';
 import { call } from './s3.js';
 
 export const WHOLE_MAX = 32 * 1024 * 1024;
@@ -8,10 +9,11 @@ const KINDS = {
   audio: /\.(wav|mp3|flac|ogg|opus|m4a)$/i,
   video: /\.(mp4|webm|mov)$/i,
   json: /\.json$/i,
-  table: /\.(csv|tsv)$/i,
+  table: /\.(parquet|(csv|tsv|jsonl|ndjson)(\.gz|\.zstd?)?)$/i,
+  list: /\.frozen$/,
   shard: /\.(tar|tgz|tar\.gz|tar\.lz4|zip)$/i,
   tensors: /\.safetensors$/i,
-  text: /\.(txt|cls|md|log|jsonl|ya?ml|toml|xml|html?|py|sh|js)$/i,
+  text: /\.(txt|cls|md|log|ya?ml|toml|xml|html?|py|sh|js)$/i,
 };
 
 export const kindOf = name => Object.keys(KINDS).find(kind => KINDS[kind].test(name)) ?? 'file';
@@ -20,16 +22,20 @@ export const kindOf = name => Object.keys(KINDS).find(kind => KINDS[kind].test(n
 export function sniff(data) {
   const start = String.fromCharCode(...data.subarray(0, 12));
   if (/^(\xff\xd8\xff|\x89PNG|GIF8|RIFF.{4}WEBP)/s.test(start)) return 'image';
-  if (/^(RIFF.{4}WAVE|fLaC|OggS|ID3)/s.test(start)) return 'audio';
+  if (/^(RIFF.{4}WAVE|fLaC|OggS|ID3|\xff[\xfb\xf3])/s.test(start)) return 'audio';
   return undefined;
 }
 
 // A source has name, size, and read(start, length, signal), which resolves with a Uint8Array.
 export function objectSource(bucket, key, size, version, encoding) {
+  let firstEtag;
   async function read(start, length, signal) {
     if (start >= size || length === 0) return new Uint8Array();
     const headers = { Range: `bytes=${start}-${start + length - 1}` };
-    return new Uint8Array((await call('GET', bucket, key, { headers, limit: length, signal })).response);
+    const xhr = await call('GET', bucket, key, { headers, limit: length, signal });
+    firstEtag ??= xhr.getResponseHeader('ETag');
+    if (bucket.provider === 'ais' && xhr.getResponseHeader('ETag') !== firstEtag) throw new ApiError(412, 'The object was replaced while it was shown.');
+    return new Uint8Array(xhr.response);
   }
   return { id: [bucket.uri, key, size, version], name: key, size, bucket, key, read, encoded: Boolean(encoding) && encoding !== 'identity' };
 }
@@ -45,7 +51,7 @@ export function memberSource(shard, { name, size }) {
   return { id: [shard.id, name], name, size, read };
 }
 
-const memorySource = (id, name, data) => ({ id, name, size: data.length, read: async (start, length) => data.subarray(start, start + length) });
+export const memorySource = (id, name, data) => ({ id, name, size: data.length, read: async (start, length) => data.subarray(start, start + length) });
 
 export async function resultSource(input, etl, signal) {
   return memorySource([input.id, etl], 'result', await readWhole(input.bucket, input.key, { 'x-orlop-etl': etl }, signal));

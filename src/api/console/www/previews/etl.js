@@ -3,6 +3,7 @@ import { html, useState } from '../vendor/preact.js';
 import { bytes, command } from '../lib/format.js';
 import { encode } from '../lib/http.js';
 import { get } from '../lib/native.js';
+import { session } from '../lib/session.js';
 import { resultSource } from '../lib/source.js';
 import { useLoad } from '../lib/state.js';
 import { Card, Command } from '../parts/basics.js';
@@ -19,7 +20,7 @@ function Comparison({ source, names }) {
     <${Card}>
       <div class="fields">
         <${Field} label="ETL" options=${names?.map(name => [name, name])} onChange=${event => setEtl(event.target.value.trim())}
-          hint=${names ? undefined : 'Only administrators can list ETLs. Type a name and press Enter.'} />
+          hint=${names ? undefined : 'The ETLs could not be listed. Type a name and press Enter.'} />
         <${Command} text=${command('curl -L', `${location.origin}/v1/objects/${path}`)} />
       </div>
     <//>
@@ -33,10 +34,11 @@ function Comparison({ source, names }) {
 
 export function Transform({ source }) {
   const etls = useLoad(() => get('etl'), [], { once: true });
-  const names = (etls.data ?? []).filter(etl => etl.stage === 'Running').map(etl => etl.id).sort();
+  const usable = etl => !etl.owner || !session.value.me.admin; // administrators also list the ETLs that only their owners can apply
+  const names = (etls.data ?? []).filter(etl => etl.stage === 'Running' && usable(etl)).map(etl => etl.id).sort();
   if (names.length) return html`<${Comparison} source=${source} names=${names} />`;
   if (etls.error?.forbidden) return html`<${Comparison} source=${source} />`;
-  const how = html`<${Command} text="orlop etl add thumb @image 224x224" />`;
+  const how = session.value.me.etl && html`<${Command} text="orlop etl add thumb @image 224x224" />`;
   return html`
     <${Card}>
       <${Loaded} result=${etls}>

@@ -44,16 +44,35 @@ export function Media({ source, kind }) {
   return html`<${Loaded} result=${url}>${show}<//>`;
 }
 
-// Shows the image if `source` is one, else the icon. Nothing is read until it comes into view.
-export function Thumbnail({ source, icon }) {
+// A reference for an element, and whether that element has come into view.
+export function useSeen() {
   const element = useRef();
   const [seen, setSeen] = useState(false);
-  const [broken, setBroken] = useState(false);
   useEffect(() => {
     const observer = new IntersectionObserver(entries => entries.some(entry => entry.isIntersecting) && setSeen(true), { rootMargin: '200px' });
     observer.observe(element.current);
     return () => observer.disconnect();
   }, []);
+  return [element, seen];
+}
+
+// A small picture or a player, in a row of a table. onOpen() shows it in full.
+export function InlineMedia({ source, kind, onOpen }) {
+  const [broken, setBroken] = useState(false);
+  const isLarge = source.size > THUMBNAIL_MAX;
+  // Without its bucket, a sound is read whole. Streaming would create a temporary key for each row.
+  const { data, error } = useUrl(isLarge ? undefined : { ...source, bucket: undefined }, kind);
+  const onError = () => setBroken(true);
+  if (isLarge) return html`<button type="button" class="inline ${kind}" onClick=${onOpen}>Open</button>`;
+  if (!data || broken) return html`<small class="inline ${kind}" title=${error?.message}>${(error || broken) && 'Not readable'}</small>`;
+  if (kind === 'audio') return html`<audio class="inline audio" src=${data} controls preload="metadata" aria-label="Sound" onError=${onError} />`;
+  return html`<button type="button" class="inline image" onClick=${onOpen}><img src=${data} alt="Open the picture" onError=${onError} /></button>`;
+}
+
+// Shows the image if `source` is one, else the icon. Nothing is read until it comes into view.
+export function Thumbnail({ source, icon }) {
+  const [element, seen] = useSeen();
+  const [broken, setBroken] = useState(false);
   const wanted = seen && source && kindOf(source.name) === 'image' && source.size <= THUMBNAIL_MAX;
   const { data, error } = useUrl(wanted ? source : undefined, 'image');
   return html`

@@ -1,18 +1,14 @@
-// The beginning of a source as text, JSON, a table, or bytes in hexadecimal.
+// The beginning of a source as text, JSON, or bytes in hexadecimal.
 import { html } from '../vendor/preact.js';
-import { parseCsv } from '../lib/csv.js';
-import { bytes, plural } from '../lib/format.js';
+import { bytes } from '../lib/format.js';
 import { hex } from '../lib/sha256.js';
 import { sniff } from '../lib/source.js';
 import { useLoad } from '../lib/state.js';
-import { Table } from '../parts/basics.js';
 import { Loaded } from '../parts/states.js';
 import { Media } from './media.js';
 
 const TEXT_MAX = 128 * 1024;
 const HEX_MAX = 512;
-const ROWS_MAX = 200;
-const COLUMNS_MAX = 50;
 
 const Code = ({ children }) => html`<pre class="code" role="group" aria-label="Preview" tabindex="0">${children}</pre>`;
 
@@ -54,18 +50,6 @@ function indented(text) {
   });
 }
 
-function Rows({ text, separator, complete }) {
-  const all = parseCsv(text, separator, ROWS_MAX + 2);
-  const [titles = [], ...rest] = complete || all.length < 2 ? all : all.slice(0, -1);
-  const rows = rest.slice(0, ROWS_MAX);
-  const width = Math.max(...all.map(row => row.length));
-  const columns = Array.from({ length: Math.min(width, COLUMNS_MAX) }, (_, i) => ({ title: titles[i] || `(${i + 1})`, cell: row => row[i] }));
-  const first = (isCut, n, noun) => `${isCut ? 'the first ' : ''}${plural(n, noun)}`;
-  return html`
-    <div class="sheet"><${Table} label="Preview" columns=${columns} rows=${rows} /></div>
-    <p class="pager muted">Showing ${first(!complete || rest.length > ROWS_MAX, rows.length, 'row')} and ${first(width > COLUMNS_MAX, columns.length, 'column')}</p>`;
-}
-
 export function Text({ source, kind }) {
   const start = useLoad(signal => source.read(0, TEXT_MAX, signal), [source.id], { once: true });
   function show(data) {
@@ -74,7 +58,6 @@ export function Text({ source, kind }) {
     const cut = length => length < source.size && html`<p class="pager muted">Showing the first ${bytes(length)} of ${bytes(source.size)}</p>`;
     if (text === undefined && sniff(data)) return html`<${Media} source=${source} kind=${sniff(data)} />`;
     if (text === undefined) return html`<${Code}>${hexDump(data.subarray(0, HEX_MAX))}<//>${cut(HEX_MAX)}`;
-    if (kind === 'table') return html`<${Rows} text=${text} separator=${/\.tsv$/i.test(source.name) ? '\t' : ','} complete=${complete} />`;
     return html`<${Code}>${kind !== 'text' && complete && isJson(text) ? indented(text) : text}<//>${cut(data.length)}`;
   }
   return html`<${Loaded} result=${start}>${show}<//>`;

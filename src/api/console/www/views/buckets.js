@@ -49,7 +49,7 @@ export function OpenByName() {
 
 function CreateBucket() {
   const config = useLoad(() => get('cluster', { what: 'cluster_config' }), [], { once: true });
-  const usual = String(config.data?.redundancy?.copies ?? 1);
+  const usual = config.data?.redundancy?.erasure_coding || String(config.data?.redundancy?.copies ?? 1);
   const props = ({ redundancy }) => (redundancy && redundancy !== usual ? { redundancy } : undefined);
   return html`
     <${Action} title="Create a bucket" submit="Create" done="Bucket created"

@@ -3,7 +3,7 @@ import { html } from '../vendor/preact.js';
 import { loadJobs } from '../lib/cluster.js';
 import { command, duration, time } from '../lib/format.js';
 import { act } from '../lib/native.js';
-import { isAdmin } from '../lib/session.js';
+import { isAdmin, session } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Name, Notice, Page, Table } from '../parts/basics.js';
 import { Action, open } from '../parts/dialog.js';
@@ -32,13 +32,15 @@ const Stop = ({ job }) => html`
     <p>The ${job.kind} job stops on all targets. What it has done is not undone, and the rest remains undone until you start it again.</p>
   <//>`;
 
+const mayStop = job => isAdmin() || (job.user === session.value.me.user && !session.value.me.narrowed);
+
 const COLUMNS = [
-  { title: 'Job', cell: job => html`<strong>${job.kind}</strong><small><${Name} text=${[job.id, job.bucket, job.note].filter(Boolean).join(' · ')} /></small>` },
+  { title: 'Job', cell: job => html`<strong>${job.kind}</strong><small><${Name} text=${[job.id, job.bucket, job.user, job.note].filter(Boolean).join(' · ')} /></small>` },
   { title: 'State', cell: job => html`<${StateBadge} state=${job.state} />` },
   { title: 'Progress', cell: job => html`<${JobProgress} job=${job} />` },
   { title: 'Started', class: 'optional nowrap muted', cell: job => time(job.started) },
   { title: 'Duration', class: 'optional number', cell: job => duration(job.seconds) },
-  { title: 'Actions', class: 'bare actions', cell: job => job.running && isAdmin() && html`<${Button} onClick=${() => open(Stop, { job })}>Stop…<//>` },
+  { title: 'Actions', class: 'bare actions', cell: job => job.running && mayStop(job) && html`<${Button} onClick=${() => open(Stop, { job })}>Stop…<//>` },
 ];
 
 export function Jobs() {

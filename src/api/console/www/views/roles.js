@@ -55,7 +55,7 @@ function EditRole({ role, uuid, buckets }) {
     return command(role ? 'orlop role set' : 'orlop role add', role?.name ?? (values.name || 'NAME'),
       rulesOf(values).map(({ uri, perm }) => ['--bucket', `${uri.replace('ais://', '')}=${describeAccess(perm).word}`]),
       all && ['--all', all], groupsOf(values.groups).map(group => ['--group', group]),
-      values.desc && ['--desc', values.desc], values.policy?.trim() ? ['--policy', 'policy.json'] : role?.policy && '--no-policy');
+      role?.etl && '--etl', values.desc && ['--desc', values.desc], values.policy?.trim() ? ['--policy', 'policy.json'] : role?.policy && '--no-policy');
   }
 
   const levels = [['0', 'No access'], ...accessOptions()];
@@ -95,6 +95,7 @@ function grantsOf(role) {
     ...(role.buckets ?? []).map(rule => `${uriOf(rule.bck)}: ${describeAccess(rule.perm).label}`),
     ...(role.clusters ?? []).filter(rule => describeAccess(rule.perm).word).map(rule => `All buckets: ${describeAccess(rule.perm).label}`),
     ...(role.policy ? ['Policy'] : []),
+    ...(role.etl ? ['Defines ETLs'] : []),
   ];
   return html`<div class="badges">${grants.map(text => html`<${Badge} tone=${role.admin ? 'info' : ''}>${text}<//>`)}</div>`;
 }

@@ -1,0 +1,131 @@
+// The pages of a Parquet file. A page never spans row groups, so it costs the footer and at most one row group.
+import { compressors, parquetHeader, parquetMetadata, parquetRead, parquetSchema } from '../vendor/hyparquet.js';
+import { bytes, sum, visible } from '../lib/format.js';
+import { WHOLE_MAX } from '../lib/source.js';
+import { Literal } from './values.js';
+
+const GROUP_MAX = 256 * 1024 * 1024;
+const VALUE_BYTES = 16; // of a value in a list or struct. The library decodes all of those in a row group.
+const DIGITS = { MILLIS: 3, MICROS: 6, NANOS: 9 };
+
+const bufferOf = data => (data.length === data.buffer.byteLength ? data : data.slice()).buffer;
+
+// A Date has only milliseconds.
+function timestamp(ticks, digits) {
+  const unit = 10n ** BigInt(digits);
+  const fraction = ((BigInt(ticks) % unit) + unit) % unit;
+  const seconds = new Date(Number((BigInt(ticks) - fraction) / unit) * 1000).toJSON()?.slice(0, -5).replace('T', ' ');
+  return seconds ? seconds + (fraction ? `.${String(fraction).padStart(digits, '0')}` : '') : String(ticks);
+}
+
+function decimal(stored, scale) {
+  const n = stored instanceof Uint8Array ? BigInt.asIntN(8 * stored.length, stored.reduce((all, byte) => all * 256n + BigInt(byte), 0n)) : BigInt(stored);
+  const digits = String(n < 0 ? -n : n).padStart(scale + 1, '0');
+  return new Literal((n < 0 ? '-' : '') + (scale ? `${digits.slice(0, -scale)}.${digits.slice(-scale)}` : digits));
+}
+
+const parsers = {
+  timestampFromMilliseconds: ticks => timestamp(ticks, 3),
+  timestampFromMicroseconds: ticks => timestamp(ticks, 6),
+  timestampFromNanoseconds: ticks => timestamp(ticks, 9),
+  dateFromDays: days => timestamp(days * 86400, 0).split(' ')[0],
+  jsonFromBytes: data => data && new TextDecoder().decode(data),
+};
+
+// The library would round decimals, so their type is removed from the schema and they are converted here.
+function columnOf({ element }) {
+  const { name, logical_type: type, scale = 0 } = element;
+  if (element.repetition_type === 'REPEATED') return { name };
+  if (type?.type === 'TIME') return { name, convert: ticks => timestamp(ticks, DIGITS[type.unit]).slice(11) };
+  if (element.converted_type !== 'DECIMAL') return { name };
+  element.converted_type = element.logical_type = undefined;
+  return { name, convert: stored => decimal(stored, scale) };
+}
+
+async function readFooter(source, signal) {
+  const end = await source.read(Math.max(source.size - 8, 0), 8, signal);
+  const length = new TextDecoder().decode(end.subarray(4)) === 'PAR1' ? new DataView(bufferOf(end)).getUint32(0, true) : Infinity;
+  if (length + 12 > source.size) throw new Error('it is truncated, encrypted, or in another format');
+  if (length > WHOLE_MAX) throw new Error(`its footer has ${bytes(length)}, and a preview reads up to ${bytes(WHOLE_MAX)}`);
+  const footer = await source.read(source.size - 8 - length, length, signal);
+  const metadata = parquetMetadata(await new Blob([footer, end]).arrayBuffer());
+  return { metadata, columns: parquetSchema(metadata).children.map(columnOf) };
+}
+
+// The row group of a page, and the numbers of the page's rows in the file.
+function locate(groups, number, pageRows) {
+  let [start, left] = [0, number];
+  for (const group of groups) {
+    const rows = Number(group.num_rows);
+    if (left * pageRows < rows) return { group, rowStart: start + left * pageRows, rowEnd: start + Math.min((left + 1) * pageRows, rows) };
+    left -= Math.ceil(rows / pageRows);
+    start += rows;
+  }
+  return { rowStart: start, rowEnd: start };
+}
+
+// The names of the largest columns, without which the others fit the limit.
+function tooLarge(group, columns) {
+  const costs = new Map(columns.map(({ name }) => [name, 0]));
+  for (const { meta_data: chunk } of group.columns) {
+    const [name, ...within] = chunk.path_in_schema;
+    const sizes = [chunk.total_compressed_size, chunk.total_uncompressed_size, within.length && VALUE_BYTES * Number(chunk.num_values)];
+    if (costs.has(name)) costs.set(name, costs.get(name) + Math.max(...sizes.map(Number)));
+  }
+  const rest = [...costs].sort((a, b) => a[1] - b[1]);
+  const names = [];
+  while (sum(rest, ([, cost]) => cost) > GROUP_MAX) names.push(rest.pop()[0]);
+  return names;
+}
+
+// Returns `buffer`, which has the file's bytes from `start` on. The library loops for ever if a page's header lacks a size.
+function withCheckedPages(buffer, start, group) {
+  for (const { meta_data: chunk } of group.columns) {
+    const [at, length] = [Number(chunk.dictionary_page_offset || chunk.data_page_offset) - start, Number(chunk.total_compressed_size)];
+    if (at < 0 || at >= buffer.byteLength) continue;
+    const reader = { view: new DataView(buffer, at, length), offset: 0 };
+    for (let left = Number(chunk.num_values); left !== 0 && reader.offset < length - 1; ) {
+      const header = parquetHeader(reader);
+      const v2 = header.data_page_header_v2;
+      left -= (header.data_page_header ?? v2)?.num_values ?? 0;
+      const numbers = [header.compressed_page_size, header.uncompressed_page_size, left];
+      if (v2) numbers.push(v2.definition_levels_byte_length, v2.repetition_levels_byte_length, v2.num_values - v2.num_nulls);
+      if (!numbers.every(n => Number.isInteger(n) && n >= 0)) throw new Error(`a page of the column ${visible(chunk.path_in_schema[0])} is damaged`);
+      reader.offset += header.compressed_page_size;
+    }
+  }
+  return buffer;
+}
+
+// Like open() of text.js. A page also has `width`, the number of the file's columns.
+export function open(source, pageRows, mostColumns) {
+  let footer;
+  let cache = {};
+  async function page(number, signal) {
+    footer ??= await readFooter(source, signal);
+    const { metadata } = footer;
+    const { group, rowStart, rowEnd } = locate(metadata.row_groups, number, pageRows);
+    const wanted = footer.columns.slice(0, mostColumns);
+    const omitted = group ? tooLarge(group, wanted) : [];
+    const shown = wanted.filter(({ name }) => !omitted.includes(name));
+    const columns = shown.map(({ name }) => name);
+    if (cache.group !== group) cache = { group, ranges: {} };
+    const { ranges } = cache;
+    async function slice(start, end) {
+      ranges[[start, end]] ??= withCheckedPages(bufferOf(await source.read(start, end - start, signal)), start, group);
+      return ranges[[start, end]];
+    }
+    const rows = [];
+    const converted = row => row.map((value, i) => (shown[i].convert && value !== null && value !== undefined ? shown[i].convert(value) : value));
+    const onComplete = stored => rows.push(...stored.map(converted));
+    if (group && columns.length) {
+      await parquetRead({ file: { byteLength: source.size, slice }, metadata, columns, rowStart, rowEnd, compressors, parsers, utf8: false, onComplete });
+    }
+    const note = `A preview reads up to ${bytes(GROUP_MAX)} of a row group, so it leaves out: ${visible(omitted.join(', '))}. Write the file with smaller row groups.`;
+    const total = sum(metadata.row_groups, each => Number(each.num_rows));
+    return { columns, rows, notes: omitted.length ? [note] : [], first: rowStart, more: rowEnd < total, total, width: footer.columns.length };
+  }
+  return (number, signal) => page(number, signal).catch(error => {
+    throw error.status === undefined ? new Error(`This Parquet file cannot be shown: ${error.message}.`) : error;
+  });
+}

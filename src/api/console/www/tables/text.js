@@ -1,0 +1,91 @@
+// The pages of a table that is text. A row has no known offset, so this reads and parses a growing beginning of the file.
+import { bytes } from '../lib/format.js';
+import { WHOLE_MAX } from '../lib/source.js';
+import { csvTable } from './csv.js';
+import { jsonLinesTable } from './json-lines.js';
+
+const FIRST_READ = 1024 * 1024;
+const PIECE = 4096; // of compressed data, which bounds the output of one step
+
+const joined = async pieces => new Uint8Array(await new Blob(pieces).arrayBuffer());
+
+async function* gunzip(data, complete) {
+  let at = 0;
+  function pull(controller) {
+    if (at < data.length) controller.enqueue(data.subarray(at, at + PIECE));
+    else controller.close();
+    at += PIECE;
+  }
+  const reader = new ReadableStream({ pull }).pipeThrough(new DecompressionStream('gzip')).getReader();
+  try {
+    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) yield piece.value;
+  } catch {
+    if (complete || at < data.length) throw new Error('The gzip data is damaged, or has several members, which browsers cannot read.');
+  }
+}
+
+async function* unzstd(data, complete) {
+  const { ZstdStream } = await import('../vendor/hyparquet.js');
+  const pieces = [];
+  const stream = new ZstdStream(piece => pieces.push(piece));
+  for (let at = 0; at < data.length; at += PIECE) {
+    try {
+      stream.push(data.subarray(at, at + PIECE), complete && at + PIECE >= data.length);
+    } catch (error) {
+      throw new Error(`The zstd data cannot be read: ${error.message}.`);
+    }
+    yield* pieces.splice(0);
+  }
+}
+
+// [data, complete], with about `most` bytes.
+async function decompress(data, complete, most) {
+  const start = String.fromCharCode(...data.subarray(0, 4));
+  const codec = start.startsWith('\x1f\x8b') ? gunzip : start === '\x28\xb5\x2f\xfd' || start.endsWith('\x2a\x4d\x18') ? unzstd : undefined;
+  if (!codec) return [data, complete];
+  const pieces = [];
+  let size = 0;
+  for await (const piece of codec(data, complete)) {
+    pieces.push(piece);
+    size += piece.length;
+    if (size > most) break;
+  }
+  return [await joined(pieces), complete && size <= most];
+}
+
+// [text, notes]
+function decode(data, complete) {
+  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[data.subarray(0, 2).join()];
+  if (!encoding && data.subarray(0, 64).includes(0)) throw new Error('The name of this file is that of a table, but its data is not text.');
+  try {
+    return [new TextDecoder(encoding, { fatal: !encoding }).decode(data, { stream: !complete }), []];
+  } catch {
+    const text = new TextDecoder().decode(data);
+    const invalid = text.split('\ufffd').length - 1;
+    if (text.replace(/\p{ASCII}/gu, '').length >= 2 * invalid) return [text, ['Some bytes of this file are not valid UTF-8.']];
+    return [new TextDecoder('windows-1252').decode(data), ['This file is not UTF-8, and is read as Windows-1252.']];
+  }
+}
+
+// Returns page(number, signal), which resolves with { columns, rows, notes, first, more }, and `total` if that is known.
+export function open(source, pageRows) {
+  const [, letter] = source.name.toLowerCase().match(/\.([ct])sv(\.\w+)?$/) ?? [];
+  let known = { stored: new Uint8Array(), limit: 0 };
+  async function grown({ stored: before, limit: last }, signal) {
+    const limit = last ? 2 * last : FIRST_READ;
+    const stored = await joined([before, await source.read(before.length, limit - before.length, signal)]);
+    const [data, complete] = await decompress(stored, stored.length >= source.size, limit);
+    const [text, notes] = decode(data, complete);
+    const lines = complete ? text : text.slice(0, Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r')) + 1);
+    return { stored, limit, complete, notes, table: letter ? csvTable(lines, complete, letter === 't') : jsonLinesTable(lines) };
+  }
+  return async (number, signal) => {
+    const [first, end] = [number * pageRows, (number + 1) * pageRows];
+    while (!known.complete && !(known.table?.length > end) && known.limit < WHOLE_MAX) known = await grown(known, signal);
+    const { table, complete, notes } = known;
+    const page = table.slice(first, end);
+    const more = table.length > end;
+    const cut = complete || more ? [] : [`The file continues, but the preview ends after ${bytes(WHOLE_MAX)}.`];
+    return { ...page, notes: [...notes, ...page.notes, ...cut], first, more, total: complete ? table.length : undefined };
+  };
+}

@@ -1,0 +1,1 @@
+orlop_library(gateway USES host archive meta net os base)

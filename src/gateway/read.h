@@ -1,0 +1,18 @@
+/* gateway/read.h (inside gateway): a GET that may return object data. Threads: workers. */
+#ifndef ORLOP_GATEWAY_READ_H
+#define ORLOP_GATEWAY_READ_H
+
+#include "gateway/request.h"
+
+/* What simultaneous reads share. Null: out of memory. */
+struct gateway_reads *gateway__reads_new(void);
+/* After the last read. Null is fine. */
+void gateway__reads_free(struct gateway_reads *reads);
+/* Makes the response, from the cache as far as the node confirms the version. */
+MUST_CHECK struct err *gateway__read(struct gateway_req *r);
+/* Responds with how many bytes of the object are cached, if a node permits the read. */
+MUST_CHECK struct err *gateway__count_cached(struct gateway_req *r);
+/* A reader of the gateway's cache, without its `fetch`. It borrows the extent. */
+struct host_reader gateway__reader_of(struct forwarder *g, const struct gateway_extent *x);
+
+#endif

@@ -1,0 +1,1 @@
+orlop_library(host USES meta os base)

@@ -1,0 +1,95 @@
+/* host/cache.h: a cache of remote object data, in memory and on disks (docs/design/reads.md).
+ *
+ * It knows only keys, byte ranges and a function that fetches. It fetches and retains exactly the
+ * bytes that are read. Nothing is ever invalidated: the caller knows which version is current, and
+ * who may read it. No failure of a disk reaches the caller. Threads: workers, unless noted. */
+#ifndef ORLOP_HOST_CACHE_H
+#define ORLOP_HOST_CACHE_H
+
+#include "base/err.h"
+#include "host/key.h"
+
+#define HOST_SEGMENT ((uint32_t)4 << 20) /* no fetch crosses a multiple of this offset */
+#define HOST_SECRET_SIZE 32u
+
+struct host_cache;
+
+struct host_cache_options {
+        size_t memory;
+        const char *const *dirs; /* one on each disk; the cache uses only DIR/orlop-cache */
+        unsigned dir_count;
+        uint64_t disk_bytes; /* for all disks, in equal shares; 0: half of each disk's free space */
+};
+
+struct host_disk_stats {
+        uint64_t bytes, limit; /* on the disks */
+        uint64_t damaged;      /* segments */
+        uint64_t errors;       /* file calls that have failed or hung */
+};
+
+struct host_cache_stats {
+        uint64_t from_memory, from_disk; /* bytes that were read */
+        uint64_t from_cluster;           /* bytes that were fetched */
+        uint64_t memory_bytes;
+        struct host_disk_stats disk;
+};
+
+/* A missing directory is created. An unusable one is logged, counted as an error and left out.
+ * It fails if a path names a file, or if another process uses the directory (IN_USE). */
+MUST_CHECK struct err *host_cache_new(const struct host_cache_options *o, struct host_cache **ret);
+/* After the last reader has ended. It waits for the writes. Null is fine. */
+void host_cache_free(struct host_cache *c);
+/* Changes the limit of its memory. Any thread. */
+void host_cache_set_memory(struct host_cache *c, size_t bytes);
+/* Whether it uses at least one disk. Null is fine. Any thread. */
+bool host_cache_has_disk(const struct host_cache *c);
+/* The numbers of this moment. Any thread. */
+struct host_cache_stats host_cache_stats(struct host_cache *c);
+/* Finds the first run of [from, to) that a read would have to fetch. The run may include short
+ * cached ranges. False: all is cached or being fetched. This is advice, and counts as no use. */
+bool host_cache_missing(struct host_cache *c, struct host_key key, uint64_t size, uint64_t from,
+                        uint64_t to, uint64_t *ret_from, uint64_t *ret_to);
+
+enum host_source { HOST_MEMORY, HOST_DISK, HOST_CLUSTER, HOST_SOURCES };
+
+/* Reads one version. It belongs to one thread at a time. */
+struct host_reader {
+        struct host_cache *cache;
+        struct host_key key;
+        uint64_t size;
+        /* Null, or HOST_SECRET_SIZE bytes that belong to this key alone. The data on the disk is
+         * encrypted with them. Data that was written with another secret counts as damaged. */
+        const unsigned char *secret;
+        /* Reads exactly n bytes from the cluster, on the reader's thread. They are within
+         * [offset, until) of the read. Other readers of these bytes wait for it. */
+        struct err *(*fetch)(void *arg, uint64_t offset, char *p, size_t n);
+        void *arg;
+        /* Private, and zero at first: */
+        struct host_piece *piece;
+        enum host_source source;
+        struct pooled_pipe *pipe;
+};
+
+struct host_part {
+        const char
+                *data; /* null: the bytes are in the pipe, and the caller must take all of them */
+        size_t length;
+        int pipe_fd;
+};
+
+/* Lends at least one byte of [offset, until), until the reader's next call. With `splices`, they may
+ * come in a pipe. The errors of all three reads are those of `fetch`, and NO_MEMORY. */
+MUST_CHECK struct err *host_reader_lend(struct host_reader *r, uint64_t offset, uint64_t until,
+                                        bool splices, struct host_part *ret);
+/* Copies exactly n bytes. The caller will go on reading up to `until`. */
+MUST_CHECK struct err *host_reader_copy(struct host_reader *r, uint64_t offset, char *p, size_t n,
+                                        uint64_t until);
+/* Loads the beginning of [offset, until), so that a failure shows before a response begins. */
+MUST_CHECK struct err *host_reader_seek(struct host_reader *r, uint64_t offset, uint64_t until);
+/* The `until` of a read at `offset` within [from, until), if the data is still arriving from a cloud.
+ * A slow cloud must not delay the first bytes, so those fetches start small. Pure. */
+uint64_t host_arriving_until(uint64_t from, uint64_t offset, uint64_t until);
+/* Releases what the reader holds. It can be used again. Any thread. */
+void host_reader_fini(struct host_reader *r);
+
+#endif

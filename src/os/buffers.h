@@ -1,0 +1,27 @@
+/* os/buffers.h: a bounded pool of large buffers, which are reused because fresh pages are expensive.
+ *
+ * Each has LARGE_IO_SIZE bytes, in one huge page if the kernel has one. A caller that gets no buffer
+ * uses the page cache, so nobody waits for one. Threads: any. */
+#ifndef ORLOP_OS_BUFFERS_H
+#define ORLOP_OS_BUFFERS_H
+
+#include "os/large_io.h"
+
+struct buffers;
+
+/* A pool of this size, but of 8 MiB to 8 GiB. It has no buffers yet. Null: out of memory. */
+struct buffers *buffers_new(uint64_t bytes);
+/* All buffers have been given back. Null is fine. */
+void buffers_free(struct buffers *b);
+/* A buffer with arbitrary bytes, or null. */
+char *buffers_take(struct buffers *b);
+/* Gives one back. Null is fine. */
+void buffers_give(struct buffers *b, char *p);
+/* How many more buffers may be taken. */
+unsigned buffers_left(struct buffers *b);
+/* How many more buffers may be taken for reading ahead. The last quarter of the pool is excluded. */
+unsigned buffers_for_read_ahead(struct buffers *b);
+/* Unmaps the buffers that were not needed since the last call. Null is fine. */
+void buffers_trim(struct buffers *b);
+
+#endif

@@ -1,0 +1,135 @@
+/* store/lost.c: see lost.h and docs/format/mountpath.md.
+ *
+ * A note has a hash of the IDs of the data's files. It is compared with the record whenever it is read,
+ * so writes and deletes need not know about notes. */
+#include "store/lost.h"
+
+#include "store/find.h"
+#include "store/lost_row.h"
+#include "store/mirror/mirror.h"
+#include "store/mirror/move.h"
+#include "store/upload/upload.h"
+
+static bool may_have_notes(const struct mountpath *mp)
+{
+        return mp->lost_changes != mp->lost_none_at;
+}
+
+void store__note_intact(struct mountpath *mp, const struct obj_key *key)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        char memory[LOST_KEY_MAX];
+        struct record r;
+        if (key->bid & BID_SLICES || !may_have_notes(mp))
+                return;
+        AUTO_ERR struct err *gone = store__record_here(mp, key, &b, &r);
+        if (gone)
+                return;
+        struct str row = lost_row_key(key, &r, memory);
+        if (lost_is_noted(mp, row, &r))
+                lost_row_write(mp, row, STR_NONE);
+}
+
+void store__note_if_corrupt(struct store *s, const struct obj_key *key)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+        struct mountpath *mp;
+        struct record r;
+        AUTO_ERR struct err *gone = store__record_get(set, key, false, &b, &r, &mp);
+        AUTO_ERR struct err *damage = gone ? NULL : mirror__check(mp, key);
+        if (!gone && err_code(damage) == ERR_CORRUPT)
+                store__note_lost(mp, key, &r);
+}
+
+/* NOT_FOUND: the note is outdated. */
+static struct err *check_note(struct mountpath *mp, const struct obj_key *version, struct str note)
+{
+        const struct obj_key places[] = { { version->bid, object_name_of(version->name) },
+                                          *version };
+        for (size_t i = 0; i < ARRAY_LEN(places) && !store__dropped(mp->store, version->bid); i++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+                struct record r;
+                struct err *e = store__record_here(mp, &places[i], &b, &r);
+                if (e ? e->code != ERR_NOT_FOUND : lost_row_describes(mp, note, &r))
+                        return e;
+                err_free(e);
+        }
+        return err_static(ERR_NOT_FOUND);
+}
+
+struct visit {
+        struct str from, to;
+        store_lost_fn *fn;
+        void *arg;
+        bool stopped;
+};
+
+static struct err *visit_row(struct visit *v, struct mountpath *mp, struct str row, struct str note)
+{
+        struct obj_key version;
+        TRY(record_key_parse(str_skip(row, LOST_PREFIX_SIZE), &version));
+        struct err *e = check_note(mp, &version, note);
+        if (!e)
+                v->stopped = !v->fn(v->arg, object_name_of(version.name));
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        lost_row_write(mp, row, STR_NONE);
+        return NULL;
+}
+
+static struct err *visit_disk(struct visit *v, struct mountpath *mp)
+{
+        uint64_t changes = mp->lost_changes;
+        struct disk_iter *it;
+        struct err *e = NULL;
+        TRY(disk_iter_new(mp, RECORDS_META, v->from, v->to, true, &it));
+        disk_iter_seek(it, v->from);
+        bool empty = !disk_iter_valid(it);
+        for (; !e && !v->stopped && disk_iter_valid(it); disk_iter_next(it))
+                e = visit_row(v, mp, disk_iter_key(it), disk_iter_value(it));
+        e = err_first(e, disk_iter_error(it));
+        disk_iter_free(it);
+        if (!e && empty && str_eq(v->from, STR(LOST_PREFIX)))
+                mp->lost_none_at = changes;
+        return e;
+}
+
+static struct err *visit_disks(struct store *s, struct visit *v)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp) && !v->stopped; i++) {
+                if (!may_have_notes(s->mp[i]) || !mountpath_enter(s->mp[i]))
+                        continue;
+                AUTO_MOUNTPATH struct mountpath *mp = s->mp[i];
+                TRY(visit_disk(v, mp));
+        }
+        return NULL;
+}
+
+struct err *store_each_lost(struct store *s, uint64_t bid, store_lost_fn *fn, void *arg)
+{
+        char from[LOST_KEY_MAX], to[LOST_KEY_MAX];
+        struct visit v = { STR(LOST_PREFIX), STR(LOST_PREFIX_END), fn, arg, false };
+        if (bid != 0) {
+                v.from = lost_row_bound(bid, STR_NONE, from);
+                v.to = lost_row_bound(bid + 1, STR_NONE, to);
+        }
+        return visit_disks(s, &v);
+}
+
+static bool stop_at_first(void *arg, struct str name)
+{
+        (void)arg, (void)name;
+        return false;
+}
+
+bool store_is_lost(struct store *s, const struct obj_key *name)
+{
+        char from[LOST_KEY_MAX], to[LOST_KEY_MAX];
+        struct visit v = { .from = lost_row_bound(name->bid, name->name, from),
+                           .to = lost_row_bound(name->bid, name->name, to),
+                           .fn = stop_at_first };
+        to[v.to.n++] = '\1';          /* the keys of its versions continue with NUL */
+        err_free(visit_disks(s, &v)); /* health reports a failing disk anyway */
+        return v.stopped;
+}

@@ -1,0 +1,35 @@
+/* store/lost.h: remembers the versions that have no intact copy anywhere, for the health report.
+ *
+ * A read, a scrub or a repair finds such a version. Its note survives restarts, and counts until the
+ * version is deleted or gets other data, or a scrub finds it intact. Notes never affect reads.
+ * Threads: workers. */
+#ifndef ORLOP_STORE_LOST_H
+#define ORLOP_STORE_LOST_H
+
+#include "store/store.h"
+
+/* Gets the name of a lost version, and returns whether to continue. */
+typedef bool store_lost_fn(void *arg, struct str name);
+/* Visits the lost versions of a bucket, or of all buckets with the ID 0, and deletes outdated notes. */
+MUST_CHECK struct err *store_each_lost(struct store *s, uint64_t bid, store_lost_fn *fn, void *arg);
+/* Whether a version of this name is known to be lost. It reads only the disks that have notes. */
+bool store_is_lost(struct store *s, const struct obj_key *name);
+
+/* ---- inside store; the caller holds the mountpath ---- */
+
+struct mountpath;
+struct record;
+/* Notes that this record's data is lost. A failure is logged. */
+void store__note_lost(struct mountpath *mp, const struct obj_key *key, const struct record *r);
+/* Deletes the note of a record whose data is intact, if there is one. */
+void store__note_intact(struct mountpath *mp, const struct obj_key *key);
+/* After a repair has failed for good: notes the key's present record, if its data is corrupt. The
+ * caller holds nothing. */
+void store__note_if_corrupt(struct store *s, const struct obj_key *key);
+/* Whether a repair that ended with this code has found that no intact copy exists. */
+static inline bool store__is_beyond_repair(enum err_code code)
+{
+        return code == ERR_CORRUPT || code == ERR_UNSUPPORTED;
+}
+
+#endif

@@ -1,0 +1,14 @@
+/* store/upload/list.h: the unfinished multipart uploads on this node's disks. Threads: workers. */
+#ifndef ORLOP_STORE_UPLOAD_LIST_H
+#define ORLOP_STORE_UPLOAD_LIST_H
+
+#include "store/store.h"
+
+/* Borrows one upload. No lock or scan is held, so it may abort the upload. An error ends the walk. */
+typedef struct err *upload_visit_fn(void *arg, const struct upload_info *u);
+
+/* Visits the uploads of a bucket in no order, with one page of them in memory. */
+MUST_CHECK struct err *store_uploads_each(struct store *s, uint64_t bid, upload_visit_fn *visit,
+                                          void *arg);
+
+#endif
