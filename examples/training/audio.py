@@ -24,7 +24,7 @@ def store() -> None:
         bucket.put(name := f"wavs/{number}.wav", file.getvalue())
         lines.append(json.dumps({"audio_filepath": name, "duration": seconds, "text": "hiss", "speaker": number % 20}))
     bucket.put("manifest.jsonl", "\n".join(lines).encode())
-    orlop.freeze("ais://speech/manifest.jsonl", MANIFEST, unit="lines", replace=True)
+    orlop.freeze("ais://speech/manifest.jsonl", MANIFEST, unit="lines", objects={"audio": "audio_filepath"}, replace=True)
 
 
 def decode(row: dict) -> dict:
@@ -36,7 +36,7 @@ def decode(row: dict) -> dict:
 def main() -> None:
     store()
     # For NeMo's tarred data sets: objects={"audio": ("audio_{shard_id}.tar", "audio_filepath")}
-    train, _held_out = load(MANIFEST, objects={"audio": "audio_filepath"}).split([0.8, 0.2], by="speaker")
+    train, _held_out = load(MANIFEST).split([0.8, 0.2], by="speaker")
     buckets: dict[int, list[int]] = {}
     for i, seconds in enumerate(train.column("duration")):
         buckets.setdefault(round(seconds), []).append(i)

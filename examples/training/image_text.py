@@ -18,12 +18,12 @@ def store() -> None:
             bucket.put(f"images/{number}.ppm", b"P6 8 8 255\n" + rng.randbytes(8 * 8 * 3))
         lines.append(f"images/{number}.ppm,Noise number {number},{downloaded}")
     bucket.put("captions.csv", "\n".join(lines).encode())
-    orlop.freeze("ais://pairs/captions.csv", PAIRS, unit="rows", header=True, replace=True)
+    orlop.freeze("ais://pairs/captions.csv", PAIRS, unit="rows", header=True, objects="image", replace=True)
 
 
 def downloaded(endpoint: str | None = None) -> Corpus:
     """For random access, which raises NotFound for a missing picture."""
-    pairs = load(PAIRS, objects="image", endpoint=endpoint)
+    pairs = load(PAIRS, endpoint=endpoint)
     return pairs.subset(i for i, is_there in enumerate(pairs.column("downloaded")) if is_there)
 
 
@@ -39,7 +39,7 @@ def main() -> None:
         return {"pixels": numpy.array(Image.open(io.BytesIO(row["image"]))), "caption": row["caption"]}
 
     store()
-    train, _held_out = load(PAIRS, objects="image").split([0.9, 0.1])
+    train, _held_out = load(PAIRS).split([0.9, 0.1])
     data = Samples(train, batch_size=16, decode=decode, skip_bad=True, max_bad=0.2)
     print(sum(len(batch["pixels"]) for batch in data), "pairs,", data.skipped, "missing, of", len(train))
 

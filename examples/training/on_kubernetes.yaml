@@ -67,7 +67,7 @@ spec:
       automountServiceAccountToken: false
       subdomain: train
       restartPolicy: Never
-      # The pods must run on hosts that have a gateway: add the gateways' nodeSelector and tolerations.
+      # The pods must run on hosts that have a gateway (dist/helm/examples/gateways.yaml): add its nodeSelector and tolerations.
       securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: train
@@ -75,8 +75,9 @@ spec:
           imagePullPolicy: IfNotPresent
           command: [torchrun, --nnodes=2, --node-rank=$(JOB_COMPLETION_INDEX), --master-addr=train-0.train, /code/on_kubernetes.py]
           env:
-            # With TLS, use https, and mount the CA certificate as the file that ORLOP_CA_FILE names.
-            - {name: ORLOP_ENDPOINT, value: "http://store-orlop-gateway.default.svc:8080"}
+            # The nodes serve while the gateway restarts. If they have TLS, use https for them, and
+            # mount the CA certificate as the file that ORLOP_CA_FILE names.
+            - {name: ORLOP_ENDPOINT, value: "http://store-orlop-gateway.default.svc:8080,http://store-orlop.default.svc:8080"}
             - {name: AIS_AUTHN_TOKEN_FILE, value: /var/run/orlop/token}
             - {name: EPOCHS, valueFrom: {configMapKeyRef: {name: train, key: epochs}}}
             - {name: HOME, value: /tmp}

@@ -65,9 +65,30 @@ static PyObject *xxh64(PyObject *self, PyObject *args)
         return sum ? PyLong_FromString(hex, NULL, 16) : PyErr_NoMemory();
 }
 
+static PyObject *xxh64_of_pieces(PyObject *self, PyObject *pieces)
+{
+        char hex[132];
+        (void)self;
+        struct orlop_cksum *sum = orlop_cksum_new("xxhash2");
+        if (!sum)
+                return PyErr_NoMemory();
+        PyObject *iterator = PyObject_GetIter(pieces), *piece;
+        while (iterator && !PyErr_Occurred() && (piece = PyIter_Next(iterator)) != NULL) {
+                char *data;
+                Py_ssize_t size;
+                if (PyBytes_AsStringAndSize(piece, &data, &size) == 0)
+                        orlop_cksum_update(sum, data, (size_t)size);
+                Py_DECREF(piece);
+        }
+        Py_XDECREF(iterator);
+        orlop_cksum_final(sum, hex);
+        return PyErr_Occurred() ? NULL : PyLong_FromString(hex, NULL, 16);
+}
+
 static PyMethodDef functions[] = {
         { "order", core__order, METH_VARARGS, "order(seed, epoch, n) -> bytes" },
         { "xxh64", xxh64, METH_VARARGS, "xxh64(buffer) -> int" },
+        { "xxh64_of_pieces", xxh64_of_pieces, METH_O, "xxh64_of_pieces(pieces) -> int" },
         { "buckets", (PyCFunction)(void (*)(void))core__buckets, METH_VARARGS | METH_KEYWORDS,
           "buckets(endpoint, ...) -> list" },
         { "members", core__members, METH_O, "members(view) -> [(name, view)]" },

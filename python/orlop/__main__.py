@@ -1,30 +1,34 @@
-"""The command `python -m orlop freeze`."""
+"""The commands of `python -m orlop`."""
 
 from __future__ import annotations
 
 import argparse
 import json
+import os
 import sys
 import time
+from functools import partial
 
+from . import _reports
 from ._csv import QUOTINGS, TYPES
+from ._templates import Form
 from .errors import Invalid, NotFound, TimedOut, Unreachable
-from .frozen import UNITS, freeze
+from .frozen import UNITS, Frozen, freeze
 
 # As for the command `orlop`; any other error is 1.
 _EXIT_CODES: dict[type, int] = {Invalid: 2, NotFound: 3, Unreachable: 5, TimedOut: 5}
 
 
-def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m orlop")
-    command = parser.add_subparsers(dest="command", required=True).add_parser(
-        "freeze",
-        help="store the list of a data set's samples",
-        description="Stores the names and checksums of a data set's samples as one object.",
-        epilog="example: python -m orlop freeze ais://data/train ais://data/train-v1.frozen",
-    )
+def _form(text: str) -> tuple[str, Form]:
+    key, has_form, form = text.partition("=")
+    if "{" in key:
+        raise argparse.ArgumentTypeError(f"a template requires the key that the object has in a row, as in image={text}")
+    return key, key if not has_form else form.split("::") if "::" in form else form
+
+
+def _add_freeze_arguments(command: argparse.ArgumentParser) -> None:
     add = command.add_argument
-    add("source", help="a bucket, a folder, or shards such as 'ais://data/s-{000..127}.tar'")
+    add("source", help="a bucket, a folder, or a pattern such as 'ais://data/**/*.jpg' or 'ais://data/s-{000..127}.tar'")
     add("destination", help="the object to write; its name must end in .frozen")
     add(
         "--unit",
@@ -53,18 +57,71 @@ def _parser() -> argparse.ArgumentParser:
         metavar="COLUMN=TYPE",
         help=f"the type of a column of CSV: {', '.join(TYPES)}; may be repeated",
     )
+    pinning = command.add_mutually_exclusive_group().add_argument
+    pinning(
+        "--objects",
+        action="append",
+        type=_form,
+        metavar="COLUMN|KEY=TEMPLATE",
+        help="also freeze the objects that a table's rows name, as in 'image=images/{file_name}', "
+        "or KEY=SHARD::MEMBER for members of shards; may be repeated (default: as in the previous data set)",
+    )
+    pinning("--no-objects", action="store_true", help="freeze only the table, although the previous data set has --objects")
     add("--previous", metavar="URI", help="an earlier data set, whose unchanged files are not read again (default: the replaced one)")
     add("--workers", type=int, metavar="N", help="number of processes that read files (default: all cores)")
     add("--replace", action="store_true", help="overwrite the destination if it exists")
-    add("--endpoint", metavar="URL", help="address of the cluster (default: ORLOP_ENDPOINT)")
-    add("--token-file", metavar="FILE", help="file with a bearer token (default: ORLOP_TOKEN)")
-    add("--ca-file", metavar="FILE", help="CA certificates to trust (default: ORLOP_CA_FILE)")
-    add("--json", action="store_true", help="print the result as JSON")
+
+
+def _parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="python -m orlop", description="Creates and inspects frozen data sets.")
+    commands = parser.add_subparsers(dest="command", required=True)
+
+    def command(name: str, summary: str, description: str, example: str) -> argparse.ArgumentParser:
+        return commands.add_parser(name, help=summary, description=description, epilog=f"example: python -m orlop {name} {example}")
+
+    freezing = command(
+        "freeze",
+        "store the list of a data set's samples",
+        "Stores the names and checksums of a data set's samples as one object.",
+        "ais://data/train ais://data/train-v1.frozen",
+    )
+    _add_freeze_arguments(freezing)
+    show = command(
+        "show",
+        "print what a frozen data set holds, or which objects it needs",
+        "Prints a summary of a frozen data set, or one URI per line.",
+        "--objects ais://data/v1.frozen",
+    )
+    add = partial(show.add_mutually_exclusive_group().add_argument, dest="listed", action="store_const")
+    add("--objects", const="objects", help="list the objects that the samples are read from")
+    add("--missing", const="missing", help="list the objects of a manifest that were missing when it was frozen")
+    check = command(
+        "check",
+        "test whether all of a frozen data set can still be read",
+        "Reads all data of a frozen data set, and names what has changed. Exits with 4 if a frozen version is unreadable.",
+        "ais://data/v1.frozen",
+    )
+    diff = command(
+        "diff",
+        "print how two frozen data sets differ",
+        "Names the samples, files and objects that were added, removed or changed. Exits with 4 if the data sets differ.",
+        "ais://data/v1.frozen ais://data/v2.frozen",
+    )
+    diff.add_argument("old", help="the earlier data set")
+    diff.add_argument("new", help="the later data set")
+    diff.add_argument("--summary", action="store_true", help="print only the totals")
+    for each in show, check:
+        each.add_argument("name", help="the frozen data set")
+        each.add_argument("--bucket", metavar="URI", help="where the samples are, such as a copy (default: where training finds them)")
+    for each in freezing, show, check, diff:
+        each.add_argument("--endpoint", metavar="URL", help="address of the cluster (default: ORLOP_ENDPOINT)")
+        each.add_argument("--token-file", metavar="FILE", help="file with a bearer token (default: ORLOP_TOKEN)")
+        each.add_argument("--ca-file", metavar="FILE", help="CA certificates to trust (default: ORLOP_CA_FILE)")
+        each.add_argument("--json", action="store_true", help="print the result as JSON")
     return parser
 
 
-def main(words: list[str] | None = None) -> int:
-    args = _parser().parse_args(words)
+def _freeze(args: argparse.Namespace) -> int:
     if args.workers is not None and args.workers < 1:
         _parser().error("--workers must be at least 1")
     shown, noun = time.monotonic(), "tokens" if args.unit == "tokens" else "samples"
@@ -75,33 +132,59 @@ def main(words: list[str] | None = None) -> int:
             shown = time.monotonic()
             print(f"{samples:,} {noun} so far", file=sys.stderr)
 
-    try:
-        frozen = freeze(
-            args.source,
-            args.destination,
-            unit=args.unit,
-            dtype=args.dtype,
-            header=args.header,
-            delimiter=args.delimiter,
-            quoting=args.quoting,
-            types=args.type and dict(args.type),
-            previous=args.previous,
-            engine=args.workers,
-            replace=args.replace,
-            progress=progress,
-            endpoint=args.endpoint,
-            token_file=args.token_file,
-            ca_file=args.ca_file,
-        )
-    except (ImportError, OSError, ValueError) as e:
-        print(f"orlop freeze: {e}", file=sys.stderr)
-        return _EXIT_CODES.get(type(e), 1)
+    frozen = freeze(
+        args.source,
+        args.destination,
+        unit=args.unit,
+        dtype=args.dtype,
+        header=args.header,
+        delimiter=args.delimiter,
+        quoting=args.quoting,
+        types=args.type and dict(args.type),
+        objects=False if args.no_objects else args.objects and dict(args.objects),
+        previous=args.previous,
+        engine=args.workers,
+        replace=args.replace,
+        progress=progress,
+        endpoint=args.endpoint,
+        token_file=args.token_file,
+        ca_file=args.ca_file,
+    )
     digest = f"{frozen.digest:016x}"
+    pins = {"pinned_objects": len(frozen._pins.present), "missing_objects": len(frozen._pins.missing)} if frozen._pins else {}
     if args.json:
-        print(json.dumps({"name": frozen.uri, "samples": len(frozen), "digest": digest}))
+        print(json.dumps({"name": frozen.uri, "samples": len(frozen), "digest": digest, **pins}))
     else:
-        print(f"{frozen.uri}: {len(frozen):,} {noun}, digest {digest}")
+        pinned = "{pinned_objects:,} objects pinned, {missing_objects:,} missing, ".format_map(pins) if pins else ""
+        print(f"{frozen.uri}: {len(frozen):,} {noun}, {pinned}digest {digest}")
     return 0
+
+
+def _run(args: argparse.Namespace) -> int:
+    opened = partial(Frozen, endpoint=args.endpoint, token_file=args.token_file, ca_file=args.ca_file)
+    if args.command == "show":
+        return _reports.show(opened(args.name, bucket=args.bucket), args.listed, args.json)
+    if args.command == "check":
+        return _reports.check(opened(args.name, bucket=args.bucket), args.json)
+    if args.command == "diff":
+        return _reports.diff(opened(args.old), opened(args.new), args.summary, args.json)
+    return _freeze(args)
+
+
+def main(words: list[str] | None = None) -> int:
+    args = _parser().parse_args(words)
+    try:
+        status = _run(args)
+        sys.stdout.flush()
+        return status
+    except BrokenPipeError:  # The reader, such as head, has seen enough.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return 1
+    except KeyboardInterrupt:
+        return 130
+    except (ImportError, OSError, ValueError) as e:
+        print(_reports.visible(f"orlop {args.command}: {e}"), file=sys.stderr)
+        return _EXIT_CODES.get(type(e), 1)
 
 
 if __name__ == "__main__":

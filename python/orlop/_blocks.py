@@ -21,11 +21,11 @@ from ._access import Access
 from ._formats import Block
 from ._layouts import GOOD_BLOCKS, Groups, Layout, budget_for, count_groups, permutation
 from ._orders import Reader, Sequential, digest_of
+from ._sample_list import SampleList
 from ._shares import in_proportion
 from ._source import Source
 from ._splitting import ByKey, ByPlace
 from .errors import Invalid
-from .frozen import Frozen
 
 SHUFFLE_BYTES = 256 << 20
 _OPEN_FILES = 256  # with whole footers
@@ -58,7 +58,7 @@ def _rows_of(chosen: Any, block: int) -> Any:
     return indexes if chosen.among is None else _rows_of(chosen.among, block)[indexes]
 
 
-def _refuse_moved(frozen: Frozen, remedy: str, basis: str = "identity") -> None:
+def _refuse_moved(frozen: SampleList, remedy: str, basis: str = "identity") -> None:
     if why := frozen._moved.get(basis):
         raise Invalid(
             f"split() would give samples of {frozen.uri} other sides than in an earlier data set, because {why}: {remedy}. "
@@ -259,7 +259,7 @@ class Blocks(Selection):
 
     def __init__(
         self,
-        frozen: Frozen,
+        frozen: SampleList,
         columns: Sequence[str] | None,
         window: int | None,
         stride: int | None,
@@ -643,7 +643,7 @@ class Objects(Selection):
 
     def split_by_identity(self, weights: Sequence[float], seed: int) -> list[Selection]:
         """A member's identity leaves out its shard, so that it survives resharding."""
-        assert isinstance(self._source.names, Frozen)
+        assert isinstance(self._source.names, SampleList)
         _refuse_moved(self._source.names, "pass a function of the name that has stayed, as in by=os.path.basename")
         return self.split_by(lambda name: name[1] if isinstance(name, tuple) else name, weights, seed)
 
@@ -654,7 +654,7 @@ class Objects(Selection):
         return _splitting.keys_of(map(by, names))
 
     def signatures(self) -> Any:
-        if not isinstance(names := self._source.names, Frozen):
+        if not isinstance(names := self._source.names, SampleList):
             return numpy.zeros(self.size, "uint64")
         signatures = (digest_of(names[i], [names.checksums[number] for number in names.files(i)]) for i in self._all())
         return numpy.fromiter(signatures, "uint64", self.size)

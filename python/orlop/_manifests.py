@@ -3,99 +3,145 @@
 from __future__ import annotations
 
 import logging
-import string
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from functools import partial
 from itertools import chain, islice
-from operator import itemgetter
 from typing import Any
 
+from . import _folders, _pins
 from ._keys import By
 from ._orders import Order, Reader, Wrapper
+from ._pins import TextName
+from ._sample_list import SampleList
 from ._shares import Progress
 from ._skipping import is_of_the_sample
-from ._source import Bad, Row, Source, name_of
+from ._source import Bad, Data, Row, Source, as_frozen, name_of, read_ahead
+from ._templates import Form, Namer, Watched, namer_of, parts_of, split_uri, without_dots
+from ._templates import (
+    _filled as _filled,  # Release 0.3.0 pickled these two under this module's name.
+)
+from ._templates import _paired as _paired
 from .bucket import AHEAD_BYTES, Bucket
-from .errors import Invalid
+from .errors import Invalid, NotFound
 
-Namer = Callable[[Any], Any]  # from a row to a name
 Read = Callable[[Bucket, list[Any]], Iterator[Any]]  # from names to their objects
 
 _FIRST_WINDOW, _WINDOW = 1024, 8192  # rows whose objects are requested together
-_FORMS = 'a column, a template such as "wavs/{id}.wav", a pair of them for a shard and a member, or a function of the row'
-
-
-def _filled(template: str, fields: list[str], row: dict[str, Any]) -> str | None:
-    return None if any(row[field] in (None, "") for field in fields) else template.format_map(row)
-
-
-def _paired(shard: Namer, member: Namer, row: dict[str, Any]) -> tuple[Any, Any]:
-    return shard(row), member(row)
-
-
-def _namer(form: Any, columns: list[str]) -> Namer:
-    """The columns that it uses are appended to `columns`."""
-    if callable(form):
-        return form  # type: ignore[no-any-return]
-    if isinstance(form, (tuple, list)) and len(form) == 2:
-        return partial(_paired, _namer(form[0], columns), _namer(form[1], columns))
-    if not isinstance(form, str):
-        raise Invalid(f"`objects` has {form!r:.80}; expected {_FORMS}")
-    if not (fields := [field for _, field, _, _ in string.Formatter().parse(form) if field is not None]):
-        columns.append(form)
-        return itemgetter(form)
-    columns += fields
-    return partial(_filled, form, fields)
+_log = logging.getLogger("orlop")
 
 
 class Manifest:
     """The `objects` of load(). Names are relative to the table's bucket, unless they begin with a scheme."""
 
-    def __init__(self, objects: Any, bucket: Bucket) -> None:
-        if isinstance(objects, str):
-            objects = [objects]
-        if isinstance(objects, list) and all(isinstance(key, str) and "{" not in key for key in objects):
-            objects = {key: key for key in objects}
-        if not (isinstance(objects, Mapping) and objects):
-            raise Invalid(f'objects must be a column, a list of columns, or a dict such as {{"image": X}}, where X is {_FORMS}')
-        self.columns: list[str] = []
-        self._namers = {key: _namer(form, self.columns) for key, form in objects.items()}
-        self.keys = list(objects)
-        self._bucket, self._first = bucket, next(iter(objects.values()))
+    _table: SampleList | None = None  # Release 0.3.0 pickled none.
+
+    def __init__(self, forms: Mapping[str, Form], table: SampleList) -> None:
+        self._table, self.columns = table, list[str]()
+        self._namers = {key: namer_of(form, self._stored_columns(), self.columns) for key, form in forms.items()}
+        self.keys = list(forms)
+        self._bucket, self._first = table.bucket, next(iter(forms.values()))
         self._others: dict[str, Bucket] = {}
 
-    def identity(self) -> By:
-        """What identifies a row in a split: the name of its first object, however the row spells it."""
-        forms, columns = self._first if isinstance(self._first, (tuple, list)) else [self._first], list[str]()
-        namer, has_warned = _namer(self._first, columns), False
+    def _stored_columns(self) -> set[str]:
+        return {column for file in (self._table._files if self._table else ()) for column in file.get("columns", ())}
 
-        def identify(row: Any) -> Any:
+    def uses_partitions(self) -> bool:
+        """Whether a name requires the value of a folder such as lang=en."""
+        assert self._table is not None
+        folders = _folders.partitions([file["name"] for file in self._table._files])[0]
+        return not folders.keys().isdisjoint(set(self.columns) - self._stored_columns())
+
+    def identity(self) -> By:
+        """What identifies a row in a split: the values from which its first object is named. Before method 4, it is that name."""
+        forms, columns = parts_of(self._first), list[str]()
+        namer, has_warned = namer_of(self._first, self._stored_columns(), columns), False
+        is_by_values = self._table is not None and self._table._method > 3
+        is_function = any(map(callable, forms))
+        self._warn_of_sides(is_by_values)
+
+        def identify(row: dict[str, object]) -> object:
             nonlocal has_warned
             try:
-                name = namer(row)
-                return [self._located(each)[1] for each in name] if type(name) is list else self._located(name)[1]
+                name = namer(watched := Watched(row)) if is_by_values else namer(row)
+                spelled = [self._spelled(each)[1] for each in name] if type(name) is list else self._spelled(name)[1]
+                return watched.identity(spelled, is_function) if is_by_values else spelled
             except Exception as e:
                 if not is_of_the_sample(e):
                     raise
                 if not has_warned:
-                    logging.getLogger("orlop").warning("split: rows without a valid name are kept in one part; the first: %r", e)
+                    _log.warning("split: rows without a valid name are kept in one part; the first: %r", e)
                     has_warned = True
                 return None
 
-        return By(identify) if any(map(callable, forms)) else By(identify, columns, f"name of {list(forms)!r}")
+        description = f"{'values' if is_by_values else 'name'} of {list(forms)!r}"
+        return By(identify) if is_function else By(identify, columns, description)
 
-    def _located(self, name: Any) -> tuple[Bucket, Any]:
+    def _warn_of_sides(self, is_by_values: bool) -> None:
+        if self._table is None:
+            return
+        if not is_by_values and any(not isinstance(form, str) or "{" in form for form in parts_of(self._first)):
+            _log.warning(
+                "%s keeps the splits of the release that froze it, in which rows change sides if `objects` names another folder: "
+                "keep the first entry of `objects` as it is, or, for a new model, freeze under a new name without `previous`",
+                self._table.uri,
+            )
+        if why := self._table._moved.get("identity"):
+            _log.warning(
+                "rows of %s change sides if the columns that name their objects have changed since the previous data set (%s): "
+                'a split by an ID, as in by="id", survives that', self._table.uri, why,
+            )
+
+    def _spelled(self, name: object) -> tuple[Bucket, TextName]:
+        """The splits of earlier releases refer to this spelling."""
         if type(name) is tuple and len(name) == 2:
-            bucket, shard = self._located(name[0])
-            return bucket, (shard, _text(name[1]))
-        scheme, is_uri, path = (name := _text(name)).partition("://")
-        if not is_uri:
-            return self._bucket, name.removeprefix("./")
-        *home, rest = path.split("/", 2 if path.startswith(("@", "#")) else 1)
-        if (uri := f"{scheme}://{'/'.join(home)}") not in self._others:
+            bucket, shard = self._spelled(name[0])
+            return bucket, (_text(shard), _text(name[1]))
+        uri, rest = split_uri(_text(name))
+        if not uri:
+            return self._bucket, rest.removeprefix("./")
+        if uri not in self._others:
             self._others[uri] = Bucket(uri, **self._bucket._options)
         return self._others[uri], rest
+
+    def _located(self, name: object) -> tuple[Bucket, TextName]:
+        bucket, rest = self._spelled(name)
+        return bucket, without_dots(rest) if isinstance(rest, str) else (without_dots(rest[0]), rest[1])
+
+    def _pin_name(self, bucket: Bucket, name: TextName) -> bytes:
+        return _pins.encode_name("" if bucket is self._bucket else f"{bucket.uri}/", name)
+
+    def pin_names(self, key: str, row: object) -> list[bytes]:
+        """The objects that a row has under one of the `keys`."""
+        name = self._namers[key](row)
+        return [self._pin_name(*self._located(each)) for each in (name if type(name) is list else [name])]
+
+    @property
+    def is_pinned(self) -> bool:
+        return self._table is not None and self._table._pins is not None
+
+    def verifying(self, read: Read) -> Read:
+        """Makes `read` return the frozen versions of the objects, if they are pinned."""
+        if (table := self._table) is None or (pins := table._pins) is None:
+            return read
+
+        def number_of(bucket: Bucket, name: TextName) -> int:
+            if (number := pins.find(self._pin_name(bucket, name))) is None:
+                raise Invalid(
+                    f"{table.uri} was frozen with other objects than {name!r}: freeze the table with these `objects` "
+                    "under another name, with this data set as `previous`"
+                )
+            return number
+
+        def verified(bucket: Bucket, names: list[TextName]) -> Iterator[Data | Bad]:
+            numbers = [number_of(bucket, name) for name in names]
+            current = read(bucket, [name for name, number in zip(names, numbers) if number in pins.present])
+            for name, number in zip(names, numbers):
+                if number in pins.present:
+                    yield as_frozen(bucket, name, next(current), pins.checksums[number], table)
+                else:
+                    yield Bad(name, NotFound(f"{name!r} was missing from {bucket.uri} when {table.uri} was frozen"))
+
+        return verified
 
     def _column(self, namer: Namer, rows: list[Any], read: Read) -> tuple[list[Any], Iterator[Any]]:
         """For each row: the name, and the object, a list of objects, or a Bad."""
@@ -165,20 +211,34 @@ class Joined(Wrapper):
         super().__init__(inner)
         self.manifest = manifest
 
+    def check_options(self, etl: str | None, verify: bool) -> None:
+        if etl and verify and self.manifest.is_pinned:
+            raise ValueError(
+                "transformed objects cannot be compared with the checksums that the manifest has pinned: "
+                "pass verify=False to read the objects as they are now"
+            )
+
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
         how = {"verify": True, "etl": None, "etl_args": None, **reader.options, "skip_bad": True}
         how["ahead_bytes"] = how.get("ahead_bytes", AHEAD_BYTES) // len(self.manifest.keys)
 
-        def read_ahead(bucket: Bucket, names: list[Any]) -> Iterator[Any]:
+        def current(bucket: Bucket, names: list[Any]) -> Iterator[Any]:
             return Source.of(bucket, names).read(iter(range(len(names))), **how)
+
+        read = self.manifest.verifying(current) if how["verify"] else current
 
         def windows() -> Iterator[Iterator[Any]]:
             rows, n = self._inner.read(span, deals, reader), _FIRST_WINDOW
             while window := list(islice(rows, n)):
-                yield self.manifest.join(window, read_ahead)
+                yield self.manifest.join(window, read)
                 n = _WINDOW
 
         return chain.from_iterable(windows())
 
     def take(self, indexes: list[int]) -> list[Any]:
-        return list(self.manifest.join(self._inner.take(indexes), lambda bucket, names: iter(bucket.get_many(names))))
+        def current(bucket: Bucket, names: list[TextName]) -> Iterator[Data | Bad]:
+            # A batch does not say why an object is missing, and a pinned one may have an earlier version.
+            for name, data in zip(names, bucket.get_many(names, missing_ok=self.manifest.is_pinned)):
+                yield next(read_ahead(bucket, [name])) if data is None else data
+
+        return list(self.manifest.join(self._inner.take(indexes), self.manifest.verifying(current)))

@@ -69,6 +69,11 @@ class Order(ABC):
     def corpora(self) -> list[Sequential]:
         """The corpora that this order reads."""
 
+    def check_options(self, etl: str | None, verify: bool) -> None:
+        """Raises ValueError unless the order can be read with these arguments of Samples."""
+        if etl or not verify:
+            raise ValueError("a corpus cannot be read with `etl` or verify=False, unless it consists of manifests")
+
     @abstractmethod
     def advice(self) -> list[str]:
         """Why this order is far from a full shuffle, and the remedy."""
@@ -272,6 +277,9 @@ class Wrapper(Order):
     def corpora(self) -> list[Sequential]:
         return self._inner.corpora()
 
+    def check_options(self, etl: str | None, verify: bool) -> None:
+        self._inner.check_options(etl, verify)
+
     def advice(self) -> list[str]:
         return self._inner.advice()
 
@@ -321,6 +329,10 @@ class Mixed(Order):
 
     def corpora(self) -> list[Sequential]:
         return [corpus for side in self._sides for corpus in side.corpora()]
+
+    def check_options(self, etl: str | None, verify: bool) -> None:
+        for side in self._sides:
+            side.check_options(etl, verify)
 
     def advice(self) -> list[str]:
         return [text for side in self._sides for text in side.advice()]

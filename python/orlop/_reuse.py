@@ -10,20 +10,18 @@ from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
 from functools import cached_property
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _core, _csv, _formats
 from ._formats import Block, File
+from ._sample_list import SampleList
 from .bucket import Bucket, Entry, _raw
-
-if TYPE_CHECKING:
-    from .frozen import Frozen
 
 _WIDTH = len(Block._fields)
 _log = logging.getLogger("orlop")
 
 
-def objects(earlier: Frozen | None, entries: Iterable[Entry]) -> Iterator[tuple[str, int | None, int]]:
+def objects(earlier: SampleList | None, entries: Iterable[Entry]) -> Iterator[tuple[str, int | None, int]]:
     """Each object's name, its XXH64 if that is known, and a signature if the listing has another kind of checksum."""
     known = {} if earlier is None else dict(zip(earlier._signatures[::2], earlier._signatures[1::2]))
     for e in entries:
@@ -34,7 +32,7 @@ def objects(earlier: Frozen | None, entries: Iterable[Entry]) -> Iterator[tuple[
             yield e.name, known.get(signature), signature
 
 
-def told_again(earlier: Frozen, bucket: Bucket, prefix: str, told: _csv.Told, keeps_types: bool) -> _csv.Told:
+def told_again(earlier: SampleList, bucket: Bucket, prefix: str, told: _csv.Told, keeps_types: bool) -> _csv.Told:
     """Adds the arguments for CSV that only the previous call had, if one of the files that they describe is still there."""
     kept = {key: value for key, value in earlier._told.items() if key not in told.given() and (keeps_types or key != "types")}
     start = re.split(r"[*{]", prefix)[0]
@@ -47,7 +45,7 @@ def told_again(earlier: Frozen, bucket: Bucket, prefix: str, told: _csv.Told, ke
 class Index:
     """The files or shards of the previous data set that would be indexed in the same way again."""
 
-    def __init__(self, earlier: Frozen | None, bucket: Bucket, told: _csv.Told, dtype: str | None) -> None:
+    def __init__(self, earlier: SampleList | None, bucket: Bucket, told: _csv.Told, dtype: str | None) -> None:
         self._bucket = bucket
         self._numbers: dict[int, int] = {}  # by signature
         if earlier is None or earlier._tokenizer is not None or earlier._told != told.given():
@@ -91,7 +89,7 @@ class Index:
         return [[(earlier.file(i, n)[1], earlier.checksums[n]) for n in earlier.files(i)] for i in samples]
 
 
-def blocks_of(frozen: Frozen, file: int) -> list[tuple[list[int], int]]:
+def blocks_of(frozen: SampleList, file: int) -> list[tuple[list[int], int]]:
     """A file's blocks, each with its memory."""
     return [
         (frozen._blocks[i * _WIDTH : (i + 1) * _WIDTH].tolist(), frozen._memory[i] if frozen._method > 1 else 0)

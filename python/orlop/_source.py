@@ -15,9 +15,11 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from . import _core, _markers, _versions, shards
+from ._listing import listing
+from ._pins import TextName
+from ._sample_list import SampleList
 from .bucket import Bucket, Name, _by_position, _raw, locate
 from .errors import Changed, Error, Invalid, NotFound
-from .frozen import Frozen, is_frozen, listing
 
 _WINDOW = 16_384  # samples whose names are looked up at a time
 _LONGEST_NAME, _LONGEST_MEMBER = 1024, 4096
@@ -86,19 +88,17 @@ class Source:
     unmarked: Sequence[int] | None = None  # if the given names have folder markers: the indexes of the others
 
     def __init__(
-        self, where: str | Bucket | Frozen, names: Sequence[Name] | None, options: dict[str, Any]
+        self, where: str | Bucket | SampleList, names: Sequence[Name] | None, options: dict[str, Any]
     ) -> None:
-        if not isinstance(where, (str, Bucket, Frozen)):
+        if not isinstance(where, (str, Bucket, SampleList)):
             raise TypeError(f"expected a URI, a Bucket or a Frozen, not {where!r:.100}")
         if isinstance(names, (set, frozenset)):
             raise TypeError("`names` is a set, whose order differs between processes: pass sorted(names)")
-        if isinstance(where, Frozen):
+        if isinstance(where, SampleList):
             where = where._with_options(options) if options else where
         else:
             self.bucket, prefix = locate(where, options)
-            if isinstance(where, str) and is_frozen(self.bucket, prefix):
-                where = Frozen(where, **options)
-        if isinstance(where, Frozen):
+        if isinstance(where, SampleList):
             if names is not None:
                 raise ValueError(f"{where.uri} is a list of samples: leave out `names`")
             self.bucket, names = where.bucket, where
@@ -108,12 +108,12 @@ class Source:
             raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` is empty")
         else:
             self._learn_endpoints()
-            if not isinstance(names, Frozen) and (markers := _markers.find(self.bucket, names)):
+            if not isinstance(names, SampleList) and (markers := _markers.find(self.bucket, names)):
                 self.unmarked = array("I", (i for i in range(len(names)) if i not in markers))
                 if not self.unmarked:
                     raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` has only folders")
         self.names: Sequence[Name] = names
-        self.has_blocks = isinstance(names, Frozen) and names._has_blocks
+        self.has_blocks = isinstance(names, SampleList) and names._has_blocks
 
     @classmethod
     def of(cls, bucket: Bucket, names: list[Name]) -> Source:
@@ -138,7 +138,7 @@ class Source:
             )
 
     def check_options(self, etl: str | None, verify: bool) -> None:
-        if etl and verify and isinstance(self.names, Frozen):
+        if etl and verify and isinstance(self.names, SampleList):
             raise ValueError(
                 "transformed samples cannot be compared with a frozen data set's checksums: "
                 "pass verify=False to read the objects as they are now"
@@ -147,7 +147,7 @@ class Source:
     @cached_property
     def digest(self) -> int:
         """Tells data sets apart; fits a signed 64-bit integer."""
-        if isinstance(self.names, Frozen):
+        if isinstance(self.names, SampleList):
             return int(self.names._identity >> 1)
         digest, names = 0, iter(self.names)
         while chunk := list(islice(names, _WINDOW)):
@@ -157,7 +157,7 @@ class Source:
     def _files(self, indexes: Sequence[int]) -> tuple[list[Name], Sequence[int]]:
         """What to request for these samples, and the sample of each."""
         names = self.names
-        if not isinstance(names, Frozen):
+        if not isinstance(names, SampleList):
             return [names[i] for i in indexes], indexes
         if names.unit == "objects":
             return [names.file(i, i) for i in indexes], indexes
@@ -170,7 +170,7 @@ class Source:
         """These samples, by one request."""
         every = range(len(self.names))
         wanted = [every[i] for i in indexes]
-        frozen = isinstance(self.names, Frozen)
+        frozen = isinstance(self.names, SampleList)
         files = self._files(wanted)[0]
         got = self.bucket.get_many(files, missing_ok=frozen, etl=etl, etl_args=etl_args)
         if not frozen:
@@ -185,11 +185,11 @@ class Source:
         self, indexes: Iterator[int], *, verify: bool, skip_bad: bool, **how: Any
     ) -> Iterator[Any]:
         """These samples in this order, read ahead; a Bad for each that cannot be read. `how` is for epoch()."""
-        checked = skip_bad or isinstance(self.names, Frozen)
+        checked = skip_bad or isinstance(self.names, SampleList)
         core = self.bucket._core
         while window := list(islice(indexes, _WINDOW)):
             files, positions = self._files(window)
-            if skip_bad and not isinstance(self.names, Frozen) and (impossible := _impossible(files)):
+            if skip_bad and not isinstance(self.names, SampleList) and (impossible := _impossible(files)):
                 others = (i for at, i in enumerate(window) if at not in impossible)
                 samples = self.read(others, verify=verify, skip_bad=True, **how)
                 for at, name in enumerate(files):
@@ -232,13 +232,13 @@ class Source:
                 return Bad(names[i], e)
 
         names = self.names
-        if isinstance(names, Frozen):
+        if isinstance(names, SampleList):
             return (or_bad(i, self._as_frozen, names, i, list(zip(names.files(i), got)), again, verify) for i in indexes)
         return (or_bad(i, again, names[i], i) if sample is None else sample for i, sample in zip(indexes, got, strict=True))
 
     def _as_frozen(
         self,
-        frozen: Frozen,
+        frozen: SampleList,
         i: int,
         contents: list[tuple[int, Any]],
         again: Callable[[Name, int], Any],
@@ -253,7 +253,8 @@ class Source:
                     if not verify:
                         raise
             if verify and (content is None or _core.xxh64(content) != frozen.checksums[number]):
-                content = self._old_version(frozen, i, number)
+                content = old_version(self.bucket, frozen.file(i, number), frozen.checksums[number], frozen)
+                content.position = i
             files.append(content)
         if frozen.unit != "samples":
             return files[0]
@@ -261,21 +262,45 @@ class Source:
         members = {shards.split(f.name[1])[1].lower(): f for f in files}
         return {"__key__": key, "__url__": f"{self.bucket.uri}/{shard}", **members}
 
-    def _old_version(self, frozen: Frozen, i: int, number: int) -> _OldVersion:
-        """Looks for the frozen checksum among the object's versions, which only the S3 API serves."""
-        name = frozen.file(i, number)
-        key, member = name if isinstance(name, tuple) else (name, None)
-        uri = "/".join(filter(None, (self.bucket.uri, key, member)))
-        for version in _versions.of(self.bucket, key, f"{uri} was changed or deleted after {frozen.uri} was frozen"):
-            data = _old_members(version).get(member) if member else version.fetch()
-            if data is not None and _core.xxh64(data) == frozen.checksums[number]:
-                old = _OldVersion(data)
-                old.name, old.position = name, i
-                return old
-        raise Changed(
-            f"{uri} was changed or deleted after {frozen.uri} was frozen, "
-            "and the bucket has no readable version with the frozen checksum"
-        )
+
+def old_version(bucket: Bucket, name: TextName, checksum: int, frozen: SampleList) -> _OldVersion:
+    """Looks for the frozen checksum among the object's versions, which only the S3 API serves."""
+    key, member = name if isinstance(name, tuple) else (name, None)
+    uri = "/".join(filter(None, (bucket.uri, key, member)))
+    for version in _versions.of(bucket, key, f"{uri} was changed or deleted after {frozen.uri} was frozen"):
+        data = _old_member(version, member) if member else version.fetch()
+        if data is not None and _core.xxh64(data) == checksum:
+            old = _OldVersion(data)
+            old.name = name
+            return old
+    raise Changed(
+        f"{uri} was changed or deleted after {frozen.uri} was frozen, "
+        "and the bucket has no readable version with the frozen checksum"
+    )
+
+
+Data = _core.Sample | bytearray
+
+
+def read_ahead(bucket: Bucket, names: Sequence[Name]) -> Iterator[Data | Bad]:
+    """The objects as they are now."""
+    return Source.of(bucket, list(names)).read(iter(range(len(names))), verify=True, skip_bad=True, etl=None, etl_args=None)
+
+
+def as_frozen(bucket: Bucket, name: TextName, data: Data | Bad, checksum: int, frozen: SampleList) -> Data | Bad:
+    """`data` itself if it has the frozen checksum, otherwise the version that has it, or a Bad."""
+    if not isinstance(data, Bad) and _core.xxh64(data) == checksum:
+        return data
+    try:
+        return old_version(bucket, name, checksum, frozen)
+    except (Changed, Invalid, NotFound) as e:
+        return Bad(name, e)
+
+
+def _old_member(version: _versions.Stored, name: str) -> memoryview | None:
+    """As in archive_index_find(), a leading "./" or "/" need not match."""
+    members, bare = _old_members(version), re.sub(r"^\.?/", "", name)
+    return next((members[each] for each in (name, bare, f"./{bare}", f"/{bare}") if each in members), None)
 
 
 @lru_cache(maxsize=32)

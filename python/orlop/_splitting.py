@@ -12,18 +12,16 @@ import uuid
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from itertools import accumulate, pairwise
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import numpy
 
 from ._identity import key_of
 from ._layouts import permutation
 from ._orders import digest_of
+from ._sample_list import SampleList
 from .bucket import _raw
 from .errors import Invalid
-
-if TYPE_CHECKING:
-    from .frozen import Frozen
 
 _COUNTED_ROWS = 1 << 16  # at a time
 _BITS = 20
@@ -82,7 +80,7 @@ class ByKey(NamedTuple):
 
     salt: int
     points: range
-    frozen: Frozen
+    frozen: SampleList
     firsts: Any  # for each block, the number of its first row
     sizes: Any  # the rows of each whole block
 
@@ -101,7 +99,7 @@ class ByKey(NamedTuple):
         return numpy.array(counts, "int64")
 
 
-def sides_by_key(frozen: Frozen, table: Any, weights: Sequence[float], salt: int) -> list[ByKey]:
+def sides_by_key(frozen: SampleList, table: Any, weights: Sequence[float], salt: int) -> list[ByKey]:
     sizes = table[:, 3]
     firsts = numpy.cumsum(sizes) - sizes
     return [ByKey(salt, interval, frozen, firsts, sizes) for interval in _intervals(weights, 1 << 32)]

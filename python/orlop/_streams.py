@@ -235,8 +235,9 @@ class Version:
             now = self._bucket.info(self._name)
         except NotFound:
             raise self._changed() from None
-        # A cloud's object has a checksum only while it is cached.
-        same = now.checksum == was.checksum or not (now.checksum and was.checksum)
+        # A cloud's object has the bucket's checksum while it is cached, and otherwise the cloud's or none.
+        recached = now.checksum_type != was.checksum_type and bool(was.etag)
+        same = now.checksum == was.checksum or recached or not (now.checksum and was.checksum)
         if not same or (now.size, now.version, now.etag) != (was.size, was.version, was.etag):
             raise self._changed()
 

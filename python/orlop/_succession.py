@@ -8,26 +8,36 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from . import _formats
 from ._formats import File
 from ._identity import columns_of
+from ._sample_list import SampleList
 from ._streams import Version
 from .bucket import Bucket, _raw
 from .errors import Changed, NotFound
 
-if TYPE_CHECKING:
-    from .frozen import Frozen, _BlockBuilder
-
-    Table = Frozen | _BlockBuilder
-
 _COMPARED_KEYS = 100_000
 _KEYED_BYTES = 4 << 30  # the most that split() reads unasked
 Named = Iterator[tuple[bytes, int]]  # the name and the checksum of each object or member
+
+
+class Table(Protocol):
+    """A stored table, or one that is being frozen."""
+
+    bucket: Bucket
+    _files: list[File]
+
+    @property
+    def _keys(self) -> Sequence[int]: ...
+    @property
+    def _blocks(self) -> Sequence[int]: ...
+    @property
+    def _memory(self) -> Sequence[int]: ...
 
 
 def named(prefix: str, names: Any, at: int, starts: Any, checksums: Any) -> Named:
@@ -35,7 +45,7 @@ def named(prefix: str, names: Any, at: int, starts: Any, checksums: Any) -> Name
     return zip((start + names[at + a : at + b] for a, b in pairwise(starts)), checksums)
 
 
-def of_names(earlier: Frozen, now: Callable[[], Named]) -> dict[str, str]:
+def of_names(earlier: SampleList, now: Callable[[], Named]) -> dict[str, str]:
     """An object or member was renamed if its name is gone, and a new name has the data that only it had."""
 
     def before() -> Named:
@@ -90,13 +100,13 @@ def is_split_by_values(table: Table) -> bool:
     return bool(table._keys) or (all("columns" in file for file in table._files) and sum(table._memory) <= _KEYED_BYTES)
 
 
-def of_size(earlier: Frozen, table: Table) -> dict[str, str]:
+def of_size(earlier: SampleList, table: Table) -> dict[str, str]:
     if is_split_by_values(earlier) == is_split_by_values(table):
         return {}
     return {"identity": "only one of them is small enough to be split by the values of its rows"}
 
 
-def of_files(earlier: Frozen, table: Table) -> dict[str, str]:
+def of_files(earlier: SampleList, table: Table) -> dict[str, str]:
     bucket, files = table.bucket, table._files
     now = {file["name"]: file for file in files}
     kept = {file["name"] for file in earlier._files if _has_only_grown(bucket, file, now.get(file["name"]))}
@@ -116,19 +126,18 @@ def of_files(earlier: Frozen, table: Table) -> dict[str, str]:
     return {"place": why}
 
 
-def of_arrays(earlier: Frozen, files: list[File]) -> dict[str, str]:
+def of_arrays(earlier: SampleList, files: list[File]) -> dict[str, str]:
     """Windows span the arrays of tokenize(), so they stay only if the earlier arrays come first."""
     before, now = ([(file["size"], file["fingerprint"]) for file in each] for each in (earlier._files, files))
     why = "tokenize() has changed or removed earlier tokens"
     return {} if before == now[: len(before)] else {"identity": why, "place": why}
 
 
-def warn_of_method(earlier: Frozen | None, frozen: Frozen) -> Frozen:
+def warn_of_method(earlier: SampleList | None, frozen: SampleList) -> None:
     if earlier is None or frozen._method > 2 or earlier.digest == frozen.digest:
-        return frozen
+        return
     if len(earlier) != len(frozen) or not frozen._has_blocks or of_files(earlier, frozen):
         logging.getLogger("orlop").warning(
             "%s keeps the method of an earlier release, whose split() moves samples between the parts when the data changes: "
             "for a new model, freeze under a new name without `previous`, or split with by=", frozen.uri
         )
-    return frozen

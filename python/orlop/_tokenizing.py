@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy
 
-from . import _core, _engines, _formats, _reuse, frozen
+from . import _builders, _core, _engines, _formats, _reuse, frozen
 from ._blocks import Chunk, Selection
 from ._functions import code_of, settings_of
 from ._indexing import Reporter
@@ -187,7 +187,7 @@ class Tokenizer:
             raise Invalid(f"dtype must be one of {', '.join(names)}, not {dtype!r}")
         bucket, name = frozen._destination(to, overwrite, self.documents.options)
         key, signatures = digest_of(settings_of(self.function), self.eos, str(dtype)), self.documents.signatures()
-        builder = frozen._BlockBuilder(bucket, "tokens", frozen._METHOD, tokenizer=key)
+        builder = _builders.BlockBuilder(bucket, "tokens", frozen._new_method("tokens"), tokenizer=key)
         is_new = numpy.ones(len(signatures), bool)
         if (earlier := frozen._previous(previous, bucket, name, "tokens", "choose another name")) is not None:
             for i, units in self._reusable(earlier, key, signatures, bucket):

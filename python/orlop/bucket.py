@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from multiprocessing.context import get_spawning_popen
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 
-from . import _core, _markers
+from . import _core, _markers, _replication
 from .errors import Exists, Invalid, NotFound
 
 if TYPE_CHECKING:
@@ -152,6 +152,14 @@ class Bucket:
     def destroy(self) -> None:
         """Deletes the bucket with all its objects."""
         self._core.destroy()
+
+    def wait_replicated(self, prefix: str = "", *, timeout: float | None = None) -> None:
+        """Waits until the writes below `prefix` that were acknowledged before this call have been replicated.
+
+        It requires the permission to list the prefix. Raises TimedOut after `timeout` seconds, and Invalid if the prefix
+        is not replicated. A long wait logs its reason every minute.
+        """
+        _replication.wait(self._core, _raw(prefix), timeout)
 
     def list(
         self, prefix: str = "", *, recursive: bool = True, start_after: str | None = None

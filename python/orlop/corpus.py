@@ -24,12 +24,13 @@ from ._manifests import Joined, Manifest
 from ._packing import Packed
 from ._shares import Deal, Progress
 from ._shares import progress as _progress
-from ._source import Bad, Source, copy_out
+from ._source import Bad, copy_out
 from ._splitting import bounds
+from ._templates import ObjectsArgument, forms_of
 from ._tokenizing import Tokenizer
 from .bucket import Bucket, Name
 from .errors import Invalid
-from .frozen import Frozen
+from .frozen import Frozen, _source_of
 
 
 class Corpus:
@@ -119,9 +120,9 @@ class Corpus:
     ) -> list[Corpus]:
         """Divides the samples at random into parts of about these relative sizes. A sample keeps its side as the data changes.
 
-        By default, the side follows from a row's values, an object's or member's name, or a manifest's first object. Equal
-        rows thus stay together, and an edited row is a new sample. For Parquet, this call reads the table. Above 4 GiB of
-        Parquet or 100 million other rows, the default is `run=1`, with a warning.
+        By default, the side follows from a row's values, an object's or member's name, or the columns from which a manifest
+        names its first object. Equal rows thus stay together, and an edited row is a new sample. For Parquet, this call reads
+        the table. Above 4 GiB of Parquet or 100 million other rows, the default is `run=1`, with a warning.
 
         Samples with the same `by` stay together. It is a column such as "id" or "speaker", a list of columns, or a function
         of the row or of the object's name. This call then reads the table; columns are read once per file and machine.
@@ -216,7 +217,7 @@ def load(
     names: Sequence[Name] | None = None,
     *,
     columns: Sequence[str] | None = None,
-    objects: Any = None,
+    objects: ObjectsArgument = None,
     window: int | None = None,
     stride: int | None = None,
     partitions: bool = False,
@@ -230,14 +231,15 @@ def load(
 
     `objects` makes a table a manifest: a row then has the bytes of the objects that it names. It is a column, a list of
     columns, or a dict from the key in the row to a column, a template such as "wavs/{id}.wav", a pair of those for a shard
-    and a member, or a function of the row. A name is relative to the table's bucket, or is a URI.
+    and a member, or a function of the row. A name is relative to the table's bucket, or is a URI. If the table was
+    frozen with `objects`, that is the default, and the objects are read as they were then. `objects=False` gives only the table.
 
     Folders such as lang=en become columns if `columns` names them, or with `partitions`. `shuffle_bytes` is the memory in
     which each worker shuffles this corpus (default: 256 MiB); 0 streams files that are already shuffled. Without
     `shuffle_bytes`, objects and the frozen data sets of earlier releases keep the order of those releases."""
     if shuffle_bytes is not None and (type(shuffle_bytes) is not int or shuffle_bytes < 0):
         raise Invalid(f"shuffle_bytes must be a number of bytes, such as 256 << 20, not {shuffle_bytes!r}")
-    source = Source(where, names, options)
+    source = _source_of(where, names, options)
     unit = getattr(source.names, "unit", "objects")
     if (columns is not None or objects is not None or partitions) and unit not in ("rows", "lines", "text"):
         raise Invalid(
@@ -246,9 +248,11 @@ def load(
     if (window, stride) != (None, None) and unit != "tokens":
         raise Invalid(f'`window` and `stride` require a data set that was frozen with the unit "tokens", not {unit}')
     if isinstance(source.names, Frozen) and source.has_blocks:
-        manifest = None if objects is None else Manifest(objects, source.bucket)
+        manifest = Manifest(forms, source.names) if (forms := forms_of(objects, source.names)) else None
         if manifest and columns and not isinstance(columns, str):
             columns = [*columns, *manifest.columns]
+        elif manifest and manifest.uses_partitions():
+            partitions = True
         table = Blocks(source.names, columns, window, stride, partitions, shuffle_bytes)
         if manifest and manifest.columns:
             table.with_columns(manifest.columns)  # which refuses unknown columns

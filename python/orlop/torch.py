@@ -30,7 +30,7 @@ from ._ranks import Peers
 from ._shares import Share
 from ._source import Source, copy_out
 from .bucket import AHEAD_BYTES, Bucket, Name, locate_object
-from .frozen import Frozen
+from .frozen import Frozen, _source_of
 
 if TYPE_CHECKING:
     from .corpus import Corpus
@@ -153,9 +153,9 @@ class Samples(_Data, IterableDataset[Any]):
         self._open(where, names, how, options)
         if self._corpus is None:
             self._source.check_options(etl, verify)
-        elif etl or not verify:
-            raise ValueError("a corpus cannot be read with `etl` or verify=False")
-        elif shuffle:
+        else:
+            self._corpus.check_options(etl, verify)
+        if self._corpus is not None and shuffle:
             self._corpus.warn()
             if shuffle_blocks != LANES and all(corpus.groups for corpus in self._corpus.corpora()):
                 _log.warning("shuffle_blocks has no effect on a corpus that is not streamed: use shuffle_bytes")
@@ -177,7 +177,7 @@ class Samples(_Data, IterableDataset[Any]):
                 raise ValueError("give names, columns, objects, window, shuffle_bytes and connection options to orlop.corpus.load()")
             self._corpus = where._order
             return
-        self._source = Source(where, names, options)
+        self._source = _source_of(where, names, options)
         if self._source.has_blocks or how:
             from .corpus import load  # which requires NumPy
 
@@ -378,7 +378,7 @@ class Objects(_Data, Dataset[Any]):
         verify: bool = True,
         **options: Any,
     ) -> None:
-        self._source = Source(where, names, options)
+        self._source = _source_of(where, names, options)
         self._source.check_options(etl, verify)
         self._source.warn_of_markers()
         self.decode, self.etl, self.etl_args, self.verify = decode, etl, etl_args, verify

@@ -1,13 +1,14 @@
-"""A coverage-guided fuzz target for Parquet footers and CSV. It takes libFuzzer's options; see python/tests/engines."""
+"""A coverage-guided fuzz target for Parquet footers, pinned objects and CSV. It takes libFuzzer's options; see python/tests/engines."""
 
 import pathlib
 import sys
 from array import array
+from contextlib import suppress
 
 import atheris
 
 with atheris.instrument_imports(include=["orlop"]):
-    from orlop import Invalid, _csv, _footers, _identity
+    from orlop import Invalid, _csv, _footers, _identity, _pins
 
 import numpy
 from corpora import parquet, rows
@@ -31,6 +32,20 @@ def footer(data):
     assert all(listed.start < group.start < group.stop <= listed.stop <= len(data) for group in groups)
 
 
+def pins(data):
+    """Any tables are refused or have their names, and encoded names are found again."""
+    with suppress(ValueError):
+        parsed = _pins.Pins({"present": len(data) % 3, "missing": len(data) % 2}, memoryview(data))
+        assert all(len(parsed._encoded(i)) <= len(data) for i in range(parsed.missing.stop))
+    found = {name: len(name) % 3 or None for name in data.split(b",")}
+    header, tables = _pins.encode(None, found, 0)
+    parsed = _pins.Pins(header, memoryview(tables))
+    assert parsed.size == len(tables) and parsed.find(b",") is None
+    for name, checksum in found.items():
+        assert _pins.encode_name("", parsed.name(number := parsed.find(name))) == name
+        assert (parsed.checksums[number] if number in parsed.present else None) == checksum
+
+
 def table(data):
     """Whatever is accepted can be read, block by block, and has the keys that its text had."""
     version, file = Memory(data), {"name": "a.csv"}
@@ -51,9 +66,9 @@ def table(data):
 def main():
     file = parquet(rows(0, 4), row_group_size=2)
     seeds = b"P" + file[-8 - int.from_bytes(file[-8:-4], "little") : -8], b'Ca,b\r\n1,"x\n""y"\n2.5,z\n,true\n', b"Csep=\t\na\tb\n1\t2", b'Ca|b\n"x|1.10\ny"|1.9'
-    for i, seed in enumerate(seeds):
+    for i, seed in enumerate([*seeds, b"Na,bcd,s\0m"]):
         pathlib.Path(sys.argv[1], str(i)).write_bytes(seed)
-    atheris.Setup(sys.argv, lambda data: (footer if data[:1] == b"P" else table)(data[1:]))
+    atheris.Setup(sys.argv, lambda data: {b"P": footer, b"N": pins}.get(data[:1], table)(data[1:]))
     atheris.Fuzz()
 
 

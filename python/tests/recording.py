@@ -52,6 +52,10 @@ def opened(case, url):
     options = {"seed": 3, "batch_size": 4, "decode": text, "collate": list}
     if source == "corpus":
         data = Samples(corpus(url), **options)
+    elif source == "manifest":
+        from orlop.corpus import load
+
+        data = Samples(load(f"{URI}/manifest.frozen", objects={"data": "objects/{n:02}"}, endpoint=url).split([4, 1])[0], **options)
     elif source == "markers":
         data = Samples(URI, ["folder/", *(f"objects/{i:02}" for i in range(40))], endpoint=url, **options)
     else:
@@ -81,6 +85,9 @@ def record(node):
                 bucket.put(name, data)
         for unit in UNITS if "corpus" in sources else UNITS[:1]:
             orlop.freeze(f"{URI}/{unit}", f"{URI}/{unit}.frozen", unit=unit, endpoint=node.url)
+    if importlib.util.find_spec("orlop._manifests"):
+        sources.append("manifest")
+        orlop.freeze(f"{URI}/lines/a.jsonl", f"{URI}/manifest.frozen", unit="lines", endpoint=node.url)
     for source in sources:
         for workers in ("own", 0, 2) if source in ("folder", "corpus") else ("own", 0):
             case = f"{source}-{workers}"

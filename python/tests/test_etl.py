@@ -20,6 +20,7 @@ def bucket():
     with Node([base / "disk"], args=["--etl", base / "etl.json"]) as node:
         wire = node.wire(timeout=170)
         commands = {"upper": ["tr", "a-z", "A-Z"], "first": ["head", "-c", "{}"]}
+        commands["sevens"] = ["sh", "-c", "grep -o '1*7' || exit 99"]
         commands |= {"thumb-" + "-".join(w): ["@image", "8x8", *w] for w in THUMBS}
         for name, command in commands.items():
             spec = {
@@ -47,6 +48,30 @@ def test_many(bucket):
 def test_epoch(bucket):
     samples = list(bucket.epoch(bucket.names(), seed=3, batch=7, etl="upper"))
     assert sorted(bytes(s) for s in samples) == sorted(b"OBJECT %d" % i for i in range(20))
+
+
+def test_dropped_samples_count_as_missing(bucket):
+    from orlop.torch import Samples
+
+    got = bucket.get_many(bucket.names(), missing_ok=True, etl="sevens")
+    assert {i: bytes(s) for i, s in enumerate(got) if s is not None} == {7: b"7\n", 17: b"17\n"}
+    assert sorted(map(bytes, *Samples(bucket, etl="sevens", skip_bad=True, batch_size=20, collate=list))) == [b"17\n", b"7\n"]
+    with pytest.raises(orlop.NotFound, match="dropped"):
+        list(Samples(bucket, etl="sevens"))
+
+
+def test_manifests(bucket):
+    from orlop.corpus import load
+    from orlop.torch import Samples
+
+    orlop.Bucket("ais://tables", **bucket._options).create().put("t.csv", b"file,label\nais://b/o06,x\nais://b/o07,y\n")
+    table = orlop.freeze("ais://tables/t.csv", "ais://tables/plain.frozen", unit="rows", **bucket._options)
+    pinned = orlop.freeze("ais://tables/t.csv", "ais://tables/pinned.frozen", unit="rows", objects="file", **bucket._options)
+    for where, options in (table, {"objects": "file"}), (load(table, objects="file").map(dict), {}), (pinned, {"verify": False}):
+        assert list(Samples(where, etl="sevens", skip_bad=True, batch_size=20, collate=list, **options)) == [[{"file": b"7\n", "label": "y"}]]
+    for where, reason in (pinned, "pass verify=False"), (table, "unless it consists of manifests"):
+        with pytest.raises(ValueError, match=reason):
+            Samples(where, etl="sevens")
 
 
 def test_errors(bucket):

@@ -109,14 +109,14 @@ def test_a_row_keeps_its_side_in_any_format(node, bucket, monkeypatch):
     for each in sets[:3]:
         load(each).split([2, 1])
     assert bytes_sent(node) == before
-    monkeypatch.setattr(orlop.frozen, "_MOST_KEYS", 59)
+    monkeypatch.setattr(orlop._builders, "_MOST_KEYS", 59)
     sets.append(frozen(bucket, "lines", {"a": jsonl(table)}, "e"))
     expected = held_out(load(sets[0]))
     assert all(held_out(load(each, columns=["n"])) == held_out(load(each), by=list(table[0])) == expected for each in sets)
 
 
 def test_a_large_corpus_is_split_by_place_until_that_would_move_rows(bucket, caplog, monkeypatch):
-    monkeypatch.setattr(orlop.frozen, "_MOST_KEYS", 70)
+    monkeypatch.setattr(orlop._builders, "_MOST_KEYS", 70)
     monkeypatch.setattr(orlop._succession, "_KEYED_BYTES", 100)
     small = held_out(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 60))}, "small")))
     outgrown = load(frozen(bucket, "lines", {"b": jsonl(rows(60, 90))}, "small"))

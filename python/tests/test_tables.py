@@ -235,7 +235,7 @@ def test_2500_files_of_1000_row_groups(node, bucket):
     blocks = numpy.tile(numpy.array(one._blocks).reshape(-1, 5), (2500, 1))
     blocks[:, 0] = numpy.arange(2500).repeat(1000)
     header = {"bucket": bucket.uri, "unit": "rows", "samples": 2500 * len(one), "files": one._files * 2500, "method": 2}
-    bucket.put("all.frozen", orlop.frozen._encode(3, header, blocks.data, bytes(one._memory) * 2500))
+    bucket.put("all.frozen", orlop._frozen_file.encode(3, header, blocks.data, bytes(one._memory) * 2500))
     uri = orlop.Frozen(f"{bucket.uri}/all.frozen", endpoint=node.url).uri
     before = bytes_sent(node)
     count, peak_kib = map(int, subprocess.check_output([sys.executable, "-c", READER, uri, node.url], cwd="/").split())
