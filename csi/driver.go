@@ -8,17 +8,18 @@ import (
 	"flag"
 	"log"
 	"os"
-	"path/filepath"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	registration "k8s.io/kubelet/pkg/apis/pluginregistration/v1"
 )
 
 type identity struct {
 	csi.UnimplementedIdentityServer
 	registration.UnimplementedRegistrationServer
-	name, socket string
+	name, socket, state string
 }
 
 func (i *identity) GetPluginInfo(context.Context, *csi.GetPluginInfoRequest) (*csi.GetPluginInfoResponse, error) {
@@ -29,7 +30,10 @@ func (i *identity) GetPluginCapabilities(context.Context, *csi.GetPluginCapabili
 	return &csi.GetPluginCapabilitiesResponse{}, nil
 }
 
-func (i *identity) Probe(context.Context, *csi.ProbeRequest) (*csi.ProbeResponse, error) {
+func (i *identity) Probe(ctx context.Context, _ *csi.ProbeRequest) (*csi.ProbeResponse, error) {
+	if err := pingMounter(ctx, i.state); err != nil {
+		return nil, status.Error(codes.FailedPrecondition, err.Error())
+	}
 	return &csi.ProbeResponse{}, nil
 }
 
@@ -59,27 +63,25 @@ func logFailure(ctx context.Context, request any, info *grpc.UnaryServerInfo, ha
 func runDriver(ctx context.Context, flags *flag.FlagSet, args []string) error {
 	i, n := &identity{}, &node{}
 	flags.StringVar(&i.name, "name", "csi.orlop", "`name` of the CSIDriver")
-	flags.StringVar(&i.socket, "socket", "", "`path` of a socket in the kubelet's plugins_registry, as the kubelet sees it")
+	flags.StringVar(&i.socket, "socket", "", "`path` of a socket in the kubelet's plugins_registry, as the kubelet sees it (default: from CSI_ENDPOINT)")
 	flags.StringVar(&n.id, "node", "", "`name` of this Kubernetes node")
 	flags.StringVar(&n.state, "state", defaultState, "`directory` for tokens, which is shared with the mounter")
 	endpoint := flags.String("endpoint", "", "`URL` of the Orlop cluster")
-	caFile := flags.String("ca-file", "", "`file` with the CA certificate of that cluster")
-	parse(flags, args, "name", "socket", "node", "state", "endpoint")
+	flags.StringVar(&n.caFile, "ca-file", "", "`file` with the CA certificate of that cluster")
+	flags.StringVar(&n.events.api, "kubernetes-api", "", "`URL` of the API server, for warnings as events of pods (default: they are only logged)")
+	flags.StringVar(&n.events.account, "service-account", "/var/run/secrets/kubernetes.io/serviceaccount", "`directory` with the token and ca.crt for that server")
+	parse(flags, args, "name", "node", "state", "endpoint")
+	i.socket, i.state = driverSocket(flags, i.socket), n.state
 
 	n.options = []string{"--endpoint=" + *endpoint}
 	if err := os.MkdirAll(n.state, 0o700); err != nil {
 		return err
 	}
-	if *caFile != "" { // the mounter's pod has only the state directory
-		ca, err := os.ReadFile(*caFile)
-		copied := filepath.Join(n.state, "ca.crt")
-		if err == nil {
-			err = replaceFile(copied, string(ca))
-		}
-		if err != nil {
-			return err
-		}
-		n.options = append(n.options, "--ca-file="+copied)
+	if err := n.copyCA(); err != nil {
+		return err
+	}
+	if n.caFile != "" {
+		n.options = append(n.options, "--ca-file="+n.caCopy())
 	}
 
 	server := grpc.NewServer(grpc.UnaryInterceptor(logFailure))

@@ -13,15 +13,17 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 )
 
-const usage = `usage: orlop-csi driver|mounter [OPTION...]
+const usage = `usage: orlop-csi driver|mounter|probe [OPTION...]
 
   driver    serves the kubelet's CSI calls
   mounter   runs the orlop-mount processes for the driver
+  probe     exits with 0 if the driver or the mounter works
 
-"orlop-csi driver --help" and "orlop-csi mounter --help" list the options.
+"orlop-csi COMMAND --help" lists the options.
 `
 
 // The build sets the version with -ldflags "-X main.version=…".
@@ -38,6 +40,27 @@ func listen(path string) (net.Listener, error) {
 	return net.Listen("unix", path)
 }
 
+func exitWithUsage(flags *flag.FlagSet, problem string) {
+	fmt.Fprintf(os.Stderr, "%s: %s\n", flags.Name(), problem)
+	os.Exit(2)
+}
+
+// driverSocket prefers --socket to the variable that the CSI specification defines.
+func driverSocket(flags *flag.FlagSet, option string) string {
+	if option != "" {
+		return option
+	}
+	endpoint := os.Getenv("CSI_ENDPOINT")
+	if endpoint == "" {
+		exitWithUsage(flags, "--socket or CSI_ENDPOINT is required")
+	}
+	path, isUnix := strings.CutPrefix(endpoint, "unix://")
+	if !isUnix || !filepath.IsAbs(path) {
+		exitWithUsage(flags, fmt.Sprintf("CSI_ENDPOINT: expected an address such as unix:///csi/csi.sock, not %q", endpoint))
+	}
+	return path
+}
+
 // parse exits with 2 if the arguments are wrong or a required option is empty.
 func parse(flags *flag.FlagSet, args []string, required ...string) {
 	_ = flags.Parse(args)
@@ -51,8 +74,7 @@ func parse(flags *flag.FlagSet, args []string, required ...string) {
 		}
 	}
 	if problem != "" {
-		fmt.Fprintf(os.Stderr, "%s: %s\n", flags.Name(), problem)
-		os.Exit(2)
+		exitWithUsage(flags, problem)
 	}
 }
 
@@ -67,6 +89,8 @@ func main() {
 		run = runDriver
 	case "mounter":
 		run = runMounter
+	case "probe":
+		run = runProbe
 	case "--help":
 		fmt.Print(usage)
 		return

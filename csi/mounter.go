@@ -1,11 +1,11 @@
 package main
 
 // Both ends of the protocol between the driver and the mounter. A mounter stays for as long as its
-// node has pods, so later drivers must keep this protocol.
+// node has pods, so later drivers must keep this protocol. An older orlop-mount would refuse a new option, so the
+// mounter adds those, and a request has them as fields that an older mounter ignores.
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -32,50 +33,59 @@ const (
 
 // A connection carries one request and one result.
 type mountRequest struct {
-	Label string   `json:"label"` // for the log
-	Args  []string `json:"args"`  // of orlop-mount
+	Label   string   `json:"label"` // for the log
+	Args    []string `json:"args"`  // of orlop-mount
+	AnyUser bool     `json:"anyUser"`
 }
 
 type mountResult struct {
-	Status  int    `json:"status"` // 0: mounted; otherwise the exit code of orlop-mount, or -1
-	Message string `json:"message"`
+	Status   int      `json:"status"` // 0: mounted; otherwise the exit code of orlop-mount, or -1
+	Message  string   `json:"message"`
+	Warnings []string `json:"warnings"`
 }
 
-func requestMount(ctx context.Context, state string, request mountRequest) (mountResult, error) {
+func askMounter(ctx context.Context, state string, request any) (mountResult, error) {
 	var result mountResult
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(state, mounterSocket))
-	if err != nil {
-		return result, err
+	if err == nil {
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { conn.Close() })()
+		err = json.NewEncoder(conn).Encode(request)
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if err = json.NewEncoder(conn).Encode(request); err == nil {
+	if err == nil {
 		err = json.NewDecoder(conn).Decode(&result)
 	}
-	return result, err
+	if err != nil {
+		return result, fmt.Errorf("the mounter on this node does not respond; check its pod: %w", err)
+	}
+	return result, nil
 }
 
-// mountLog logs a mount's messages, and retains the first ones for the result.
-type mountLog struct {
-	label string
-	first bytes.Buffer
+// pingMounter sends something that is no request. Mounters of all releases refuse it without starting a process.
+func pingMounter(ctx context.Context, state string) error {
+	_, err := askMounter(ctx, state, "ping")
+	return err
 }
 
-func (l *mountLog) Write(p []byte) (int, error) {
-	if l.first.Len() < messageMax {
-		l.first.Write(p)
+// logUntil logs a mount's output up to the line for which isLast is true, and reports whether there was one.
+func logUntil(output *bufio.Reader, label string, isLast func(line string) bool) bool {
+	for {
+		line, err := output.ReadString('\n')
+		if line != "" {
+			log.Printf("%s: %s", label, line)
+		}
+		if last := isLast(line); last || err != nil {
+			return last
+		}
 	}
-	for line := range strings.Lines(string(p)) {
-		log.Printf("%s: %s", l.label, line)
-	}
-	return len(p), nil
 }
 
 // serveMount returns when the mount's process has exited.
-func serveMount(ctx context.Context, conn net.Conn, program, scratch string) {
+func serveMount(ctx context.Context, conn net.Conn, program string, options []string) {
 	defer conn.Close()
+	var warnings []string
 	reply := func(status int, message string) {
-		_ = json.NewEncoder(conn).Encode(mountResult{status, strings.TrimSpace(message)})
+		_ = json.NewEncoder(conn).Encode(mountResult{status, strings.TrimSpace(message), warnings})
 		conn.Close()
 	}
 	var request mountRequest
@@ -85,13 +95,21 @@ func serveMount(ctx context.Context, conn net.Conn, program, scratch string) {
 		return
 	}
 
-	messages := &mountLog{label: request.Label}
-	cmd := exec.CommandContext(ctx, program, append(request.Args, "--foreground", "--scratch="+scratch)...)
+	if len(request.Args) == 0 {
+		reply(-1, "the request names no bucket")
+		return
+	}
+
+	args := slices.Concat(request.Args, options)
+	if request.AnyUser {
+		args = append(args, "--any-user")
+	}
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = []string{"HOME=/nonexistent"} // no credentials of this process
-	cmd.Stderr = messages
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	stdout, err := cmd.StdoutPipe()
 	if err == nil {
+		cmd.Stderr = cmd.Stdout // one pipe keeps the warnings before the line that reports the mount
 		err = cmd.Start()
 	}
 	if err != nil {
@@ -105,22 +123,31 @@ func serveMount(ctx context.Context, conn net.Conn, program, scratch string) {
 		_, _ = io.Copy(io.Discard, conn)
 		starting.Do(func() { _ = cmd.Process.Kill() })
 	}()
-	line, err := bufio.NewReader(stdout).ReadString('\n')
+	output, messages := bufio.NewReader(stdout), ""
+	reported := logUntil(output, request.Label, func(line string) bool {
+		if len(messages) < messageMax {
+			messages += line
+			if warning, found := strings.CutPrefix(line, "orlop-mount: warning: "); found {
+				warnings = append(warnings, strings.TrimSpace(warning))
+			}
+		}
+		return strings.HasPrefix(line, args[0]+" mounted at ")
+	})
 	mounted := false
-	starting.Do(func() { mounted = err == nil })
+	starting.Do(func() { mounted = reported })
 	if mounted {
-		log.Printf("%s: %s", request.Label, line)
 		reply(0, "")
 	}
+	logUntil(output, request.Label, func(string) bool { return false })
 	err = cmd.Wait()
 	log.Printf("%s: orlop-mount has ended: %v", request.Label, cmd.ProcessState)
 	if !mounted {
 		status := cmd.ProcessState.ExitCode()
 		if status <= 0 {
 			status = -1
-			fmt.Fprintf(&messages.first, "orlop-mount was stopped before it had mounted: %v", err)
+			messages += fmt.Sprintf("orlop-mount was stopped before it had mounted: %v", err)
 		}
-		reply(status, messages.first.String())
+		reply(status, messages)
 	}
 }
 
@@ -128,7 +155,11 @@ func runMounter(ctx context.Context, flags *flag.FlagSet, args []string) error {
 	state := flags.String("state", defaultState, "`directory` that is shared with the driver")
 	scratch := flags.String("scratch", "/var/tmp", "`directory` for files that are being written")
 	program := flags.String("program", "/usr/bin/orlop-mount", "`path` of orlop-mount")
-	parse(flags, args, "state", "scratch", "program")
+	limit := flags.String("scratch-limit", "10%", "`size`, or share of the disk, that all mounts together may use there")
+	// By default, the kubelet evicts pods when less than 15% of a disk with images is free.
+	reserve := flags.String("scratch-reserve", "16%", "`size`, or share of the disk, that the mounts leave free")
+	parse(flags, args, "state", "scratch", "program", "scratch-limit", "scratch-reserve")
+	options := []string{"--foreground", "--auth-exit-codes", "--scratch=" + *scratch, "--scratch-limit=" + *limit, "--scratch-reserve=" + *reserve}
 	for _, path := range []string{*scratch, *program} {
 		if _, err := os.Stat(path); err != nil {
 			return err
@@ -155,7 +186,7 @@ func runMounter(ctx context.Context, flags *flag.FlagSet, args []string) error {
 		mounts.Add(1)
 		go func() {
 			defer mounts.Done()
-			serveMount(ctx, conn, *program, *scratch)
+			serveMount(ctx, conn, *program, options)
 		}()
 	}
 }

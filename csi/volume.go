@@ -49,6 +49,10 @@ type volume struct {
 	options  []string
 	readOnly bool
 	token    string
+	anyUser  bool              // the volume names no owner and no permissions
+	given    map[string]string // its attributes, without those of the kubelet
+	pod      pod
+	warnings []string
 }
 
 func parseVolume(r *csi.NodePublishVolumeRequest) (volume, error) {
@@ -57,23 +61,33 @@ func parseVolume(r *csi.NodePublishVolumeRequest) (volume, error) {
 	if mount == nil {
 		return v, errors.New("the volume requires the mode Filesystem: a bucket cannot be a block device")
 	}
-	access := r.GetVolumeCapability().GetAccessMode().GetMode()
-	v.readOnly = r.GetReadonly() || access == csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY ||
-		access == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY
+	v.readOnly = r.GetReadonly()
 	for _, option := range mount.GetMountFlags() {
 		if option != "ro" {
 			return v, fmt.Errorf("the mount option %q is not supported: use volumeAttributes", option)
 		}
 		v.readOnly = true
 	}
+	access := r.GetVolumeCapability().GetAccessMode().GetMode()
+	if !v.readOnly && (access == csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY ||
+		access == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY) {
+		v.readOnly = true
+		v.warnings = append(v.warnings, "it is read-only, because Kubernetes passes only the first of a PersistentVolume's accessModes, "+
+			"which is ReadOnlyMany. To write, put ReadWriteMany first. Otherwise set readOnly: true in the pod's persistentVolumeClaim")
+	}
+
+	about := r.GetVolumeContext()
+	v.pod = pod{about[kubeletPrefix+"pod.namespace"], about[kubeletPrefix+"pod.name"], about[kubeletPrefix+"pod.uid"]}
+	v.given = maps.Clone(about)
+	maps.DeleteFunc(v.given, func(name, _ string) bool { return strings.HasPrefix(name, kubeletPrefix) })
+	v.anyUser = v.given["uid"]+v.given["gid"]+v.given["fileMode"]+v.given["dirMode"] == ""
 
 	// Only its pod can reach the mount, and that pod can have any user ID.
 	values := map[string]string{"fileMode": "666", "dirMode": "777"}
-	maps.Copy(values, r.GetVolumeContext())
+	maps.Copy(values, v.given)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		a, known := attributes[name]
 		switch value := values[name]; {
-		case strings.HasPrefix(name, kubeletPrefix):
 		case !known:
 			return v, fmt.Errorf("unknown volume attribute %q: choose from %s", name,
 				strings.Join(slices.Sorted(maps.Keys(attributes)), ", "))

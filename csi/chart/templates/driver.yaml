@@ -1,8 +1,8 @@
 {{- if not .Values.endpoint }}
 {{- fail "endpoint is required: the URL of the Orlop cluster's native API, such as http://store-orlop.default.svc:8080" }}
 {{- end }}
-{{- if and .Values.caSecret (contains "http://" .Values.endpoint) }}
-{{- fail "caSecret requires an https:// endpoint: with http://, the pods' tokens would be sent unencrypted" }}
+{{- if and .Values.caSecret (or (not (contains "https://" .Values.endpoint)) (regexMatch ".http://" .Values.endpoint)) }}
+{{- fail "caSecret requires an https:// endpoint: with http://, the pods' tokens would be sent unencrypted. Only a gateway may precede it, as in http://GATEWAY:8080,https://NODES:8080" }}
 {{- end }}
 apiVersion: storage.k8s.io/v1
 kind: CSIDriver
@@ -16,78 +16,84 @@ spec:
   requiresRepublish: true
   tokenRequests:
     - audience: {{ .Values.audience | quote }}
-{{- $state := printf "/run/orlop-csi/%s" .Values.driverName }}
+{{- $name := print .Release.Name "-driver" }}
+{{- $state := include "csi.state" . }}
 {{- $kubelet := .Values.kubeletDir | clean }}
-{{- range $role := list "driver" "mounter" }}
-{{- with $ }}
+{{- $socket := printf "--socket=%s/plugins_registry/%s.sock" $kubelet .Values.driverName }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+---
+# The driver gives pods warnings about their volumes.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: orlop-csi.{{ .Values.driverName }}
+rules:
+  - {apiGroups: [""], resources: [events], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: orlop-csi.{{ .Values.driverName }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: orlop-csi.{{ .Values.driverName }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }}}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
-  name: {{ .Release.Name }}-{{ $role }}
+  name: {{ $name }}
 spec:
-  # Replacing a mounter ends the mounts of its node.
-  updateStrategy:
-    type: {{ eq $role "mounter" | ternary "OnDelete" "RollingUpdate" }}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 10%}}
   selector:
-    matchLabels: &labels
-      app.kubernetes.io/name: orlop-csi
-      app.kubernetes.io/instance: {{ .Release.Name | quote }}
-      app.kubernetes.io/component: {{ $role }}
+    matchLabels: {{ include "csi.labels" (list . "driver") }}
   template:
     metadata:
-      labels: *labels
+      labels: {{ include "csi.labels" (list . "driver") }}
     spec:
-      automountServiceAccountToken: false
-      priorityClassName: system-node-critical
-      terminationGracePeriodSeconds: 150
-      imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+      {{- include "csi.pod" . | nindent 6 }}
+      serviceAccountName: {{ $name }}
       containers:
-        - name: {{ $role }}
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
+        - name: driver
+          image: {{ include "csi.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           securityContext: {privileged: true, runAsUser: 0}
           command: [/usr/bin/orlop-csi]
           args:
-            - {{ $role }}
+            - driver
             - --state={{ $state }}
-            {{- if eq $role "mounter" }}
-            - --scratch=/scratch
-          resources: {{ toJson .Values.mounterResources }}
-            {{- else }}
             - --name={{ .Values.driverName }}
-            - --socket={{ $kubelet }}/plugins_registry/{{ .Values.driverName }}.sock
+            - {{ $socket }}
             - --node=$(NODE)
+            - --kubernetes-api=https://kubernetes.default.svc
             - {{ printf "--endpoint=%s" .Values.endpoint | quote }}
             {{- if .Values.caSecret }}
             - --ca-file=/ca/ca.crt
             {{- end }}
           env:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-            {{- end }}
+          resources: {{ .Values.driverResources | default (fromYaml "requests: {cpu: 10m, memory: 32Mi}") | toJson }}
+          livenessProbe:
+            exec: {command: [/usr/bin/orlop-csi, probe, {{ $socket }}, --alive]}
+            periodSeconds: 30
+            timeoutSeconds: 30
+          readinessProbe:
+            exec: {command: [/usr/bin/orlop-csi, probe, {{ $socket }}]}
+            timeoutSeconds: 30
           volumeMounts:
             - {name: state, mountPath: {{ $state }}}
             - {name: pods, mountPath: {{ $kubelet }}/pods, mountPropagation: Bidirectional}
-            {{- if eq $role "mounter" }}
-            - {name: scratch, mountPath: /scratch}
-            {{- else }}
             - {name: registry, mountPath: {{ $kubelet }}/plugins_registry}
             {{- if .Values.caSecret }}
             - {name: ca, mountPath: /ca, readOnly: true}
             {{- end }}
-            {{- end }}
       volumes:
         - {name: state, hostPath: {path: {{ $state }}, type: DirectoryOrCreate}}
         - {name: pods, hostPath: {path: {{ $kubelet }}/pods, type: Directory}}
-        {{- if eq $role "mounter" }}
-        - {{ merge (dict "name" "scratch") (.Values.scratch | default (dict "emptyDir" dict)) | toJson }}
-        {{- else }}
         - {name: registry, hostPath: {path: {{ $kubelet }}/plugins_registry, type: Directory}}
         {{- if .Values.caSecret }}
         - {name: ca, secret: {secretName: {{ .Values.caSecret | quote }}, items: [{key: ca.crt, path: ca.crt}]}}
         {{- end }}
-        {{- end }}
-{{- end }}
-{{- end }}

@@ -1,6 +1,7 @@
-# A gateway with a cache on each GPU host. Root on these hosts can read and change all data. See docs/deploy/gateways.md.
+# A gateway with a cache on each GPU host. These hosts get no secret. See docs/deploy/gateways.md.
 gateway:
   enabled: true
+  trusted: false
   nodeSelector: {nvidia.com/gpu.present: "true"}
   tolerations:
     - {key: nvidia.com/gpu, operator: Exists}

@@ -58,16 +58,19 @@ etl:
   pods: false
 
 # A gateway on each selected host, for the pods and mounts on that host (docs/deploy/gateways.md).
-# Root on these hosts can read the release's keys, and so read and change all data.
 gateway:
   enabled: false
+  # false is recommended: the gateways get no Secret, and serve plain HTTP on their hosts. With true, root on these hosts
+  # can read the release's keys, and so read and change all data. The default keeps existing releases as they are.
+  trusted: true
+  caConfigMap: ""               # with tls and trusted: false: a ConfigMap whose key ca.crt verifies the nodes; "": public CAs
   nodeSelector: {}              # such as nvidia.com/gpu.present: "true"
   tolerations: []               # such as [{key: nvidia.com/gpu, operator: Exists}]
   affinity: {}
   cache:
     hostPath: ""                # such as /mnt/nvme; the release gets a subdirectory, which uninstalling leaves. "": no cache on disk
     size: ""                    # such as 2Ti; "": half of the free space
-  # Gateways have the nodes' `options`, except those that they refuse, and loops, memory, cache_size, log_dir and cloud_ca.
+  # Trusted gateways have the nodes' `options`, except those that they refuse, and loops, memory, cache_size, log_dir and cloud_ca.
   # These options take precedence, and "" removes one.
   options: {}
   # As the nodes' values of these names, which do not apply to gateways. Mount the files that options name here too.
@@ -89,7 +92,7 @@ masterKeys:
   secretName: ""
 tls:                            # for example from cert-manager
   secretName: ""                # of type kubernetes.io/tls, for the names *.RELEASE-nodes.NAMESPACE.svc and RELEASE.NAMESPACE.svc,
-                                # and with gateways RELEASE-gateway.NAMESPACE.svc
+                                # and with trusted gateways RELEASE-gateway.NAMESPACE.svc
 
 service:
   type: ClusterIP
@@ -103,7 +106,7 @@ ingress:
   s3Host: ""                    # "": no ingress for S3
   apiHost: ""                   # "": none for the native API
   tlsSecretName: ""
-# Who may use S3 and the native API, as `from` of a NetworkPolicy; []: everybody. Only nodes and gateways can reach the cluster port.
+# Who may use S3 and the native API, as `from` of a NetworkPolicy; []: everybody. Only nodes and trusted gateways can reach the cluster port.
 networkPolicy:
   enabled: true
   clients: []
@@ -127,6 +130,9 @@ nodeSelector: {}
 tolerations: []
 affinity: {}
 priorityClassName: ""
+# Nodes and gateways without a priorityClassName get a PriorityClass that outranks ordinary pods. Creating it requires rights
+# outside the namespace. Recommended.
+createPriorityClass: false
 podAnnotations: {}
 podLabels: {}
 # More `volumes` and `containers` of each pod, and more `volumeMounts` of orlopd.

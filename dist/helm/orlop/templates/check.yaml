@@ -52,7 +52,9 @@
 {{- $_ := set $container "terminationMessagePolicy" "FallbackToLogsOnError" }}
 
 {{- /* Both Jobs run where nodes do, because there may be no host for gateways at the moment. */}}
-{{- $spec := pick $nodes.spec.template.spec "securityContext" "imagePullSecrets" "priorityClassName" "tolerations" "nodeSelector" }}
+{{- $spec := pick $nodes.spec.template.spec "securityContext" "imagePullSecrets" "tolerations" "nodeSelector" }}
+{{- /* The release's own PriorityClass may not exist yet. */}}
+{{- with .Values.priorityClassName }}{{ $_ := set $spec "priorityClassName" . }}{{ end }}
 {{- $_ := set $spec "affinity" (pick ($nodes.spec.template.spec.affinity | default dict) "nodeAffinity") }}
 {{- $_ := unset ($spec.nodeSelector | default dict) "topology.kubernetes.io/zone" }}
 {{- $_ := set $spec "automountServiceAccountToken" false }}

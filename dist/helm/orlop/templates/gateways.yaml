@@ -9,7 +9,16 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ merge (include "orlop.gateway.selector" . | fromYaml) (include "orlop.labels" . | fromYaml) | toYaml }}
 {{- end }}
 
-{{- /* The nodes' options, except those that a gateway refuses and those that depend on the machine, and then gateway.options. */}}
+{{- /* Empty for gateways without secrets. `helm upgrade --reuse-values` may lack the value. */}}
+{{- define "orlop.gateway.trusted" -}}
+{{ if ne (toString (.Values.gateway | default dict).trusted) "false" }}true{{ end }}
+{{- end }}
+
+{{- define "orlop.gateway.scheme" -}}
+{{ if include "orlop.gateway.trusted" . }}{{ include "orlop.scheme" . }}{{ else }}http{{ end }}
+{{- end }}
+
+{{- /* For trusted gateways, the nodes' options, except those that a gateway refuses and those that depend on the machine, and then gateway.options. */}}
 {{- define "orlop.gateway.files" -}}
 {{- $refused := list "attach_empty_disks" "weight" "non_electable" "peers" "feature_level" "authn_listen" "provision" "s3_webhook" "s3_webhook_token_file" "s3_redirect" "s3_day" "ui_client" "cloud_identity" "cluster_tokens" "download_from" "etl" "local_config" "daemon_id" }}
 {{- $options := dict }}
@@ -17,6 +26,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- $key = replace "-" "_" $key }}
 {{- if not (has $key (concat $refused (list "loops" "memory" "cache_size" "log_dir" "cloud_ca"))) }}{{ $_ := set $options $key $value }}{{ end }}
 {{- end }}
+{{- if not (include "orlop.gateway.trusted" .) }}{{ $options = pick $options "log_level" "log_format" }}{{ end }}
 {{- range $key, $value := .Values.gateway.options }}{{ $_ := set $options (replace "-" "_" $key) $value }}{{ end }}
 {{- $all := include "orlop.options" (dict "Values" (dict "options" $options)) | fromJson }}
 options.json: {{ omit $all "cluster" | toJson | quote }}
@@ -36,7 +46,19 @@ options.json: {{ omit $all "cluster" | toJson | quote }}
 {{- if and $cache.size (not $cache.hostPath) }}
 {{- fail "gateway.cache.size requires gateway.cache.hostPath" }}
 {{- end }}
-{{- $secrets := list "secret" "tls" "master-keys" }}
+{{- $trusted := include "orlop.gateway.trusted" . }}
+{{- if and $gateway.caConfigMap (or $trusted (not .Values.tls.secretName)) }}
+{{- fail "gateway.caConfigMap requires tls.secretName and gateway.trusted=false" }}
+{{- end }}
+{{- $secrets := list }}
+{{- $variables := "CONFIG|LISTEN|S3_LISTEN" }}
+{{- if $trusted }}
+{{- $secrets = list "secret" "tls" "master-keys" }}
+{{- $variables = print $variables "|JOIN_SECRET|TOKEN_KEY|ACCESS_KEY|SECRET_KEY|TLS_CERT|TLS_KEY|S3_SEAL_KEYS" }}
+{{- end }}
+{{- range list $node.startupProbe $node.livenessProbe $node.readinessProbe }}
+{{- $_ := set .httpGet "scheme" (include "orlop.gateway.scheme" $ | upper) }}
+{{- end }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -57,7 +79,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 45
       {{- pick $nodes "securityContext" "imagePullSecrets" | toYaml | nindent 6 }}
-      {{- range $key := list "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+      {{- with $gateway.priorityClassName | default (include "orlop.priorityClass" .) }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      {{- range $key := list "nodeSelector" "tolerations" "affinity" }}
       {{- with get $gateway $key }}
       {{ $key }}: {{ toJson . }}
       {{- end }}
@@ -89,10 +114,18 @@ spec:
             - --cache-size={{ . }}
             {{- end }}
           env:
-            - {name: ORLOP_PUBLIC_URL, value: "{{ include "orlop.scheme" . }}://{{ $name }}-gateway.{{ .Release.Namespace }}.svc:8080"}
+            - {name: ORLOP_PUBLIC_URL, value: "{{ include "orlop.gateway.scheme" . }}://{{ $name }}-gateway.{{ .Release.Namespace }}.svc:8080"}
+            - {name: ORLOP_GATEWAY_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            {{- if $trusted }}
             - {name: ORLOP_DISCOVER, value: "{{ $name }}-nodes.{{ .Release.Namespace }}.svc:9080"}
+            {{- else }}
+            - {name: ORLOP_GATEWAY_ENDPOINT, value: "{{ include "orlop.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:8080"}
+            {{- end }}
+            {{- if $gateway.caConfigMap }}
+            - {name: ORLOP_GATEWAY_CA_FILE, value: /etc/orlop/ca/ca.crt}
+            {{- end }}
             {{- range $node.env }}
-            {{- if regexMatch "^ORLOP_(CONFIG|LISTEN|S3_LISTEN|JOIN_SECRET|TOKEN_KEY|ACCESS_KEY|SECRET_KEY|TLS_CERT|TLS_KEY|S3_SEAL_KEYS)$" .name }}
+            {{- if regexMatch (printf "^ORLOP_(%s)$" $variables) .name }}
             - {{ toJson . }}
             {{- end }}
             {{- end }}
@@ -104,6 +137,9 @@ spec:
           volumeMounts:
             - {name: options, mountPath: /etc/orlop/options}
             - {name: tmp, mountPath: /tmp}
+            {{- if $gateway.caConfigMap }}
+            - {name: ca, mountPath: /etc/orlop/ca}
+            {{- end }}
             {{- if $cache.hostPath }}
             - {name: cache, mountPath: /var/cache/orlop}
             {{- end }}
@@ -115,6 +151,9 @@ spec:
       volumes:
         - {name: options, configMap: {name: {{ $name }}-gateway}}
         - {name: tmp, emptyDir: {}}
+        {{- with $gateway.caConfigMap }}
+        - {name: ca, configMap: {name: {{ . | quote }}}}
+        {{- end }}
         {{- with $cache.hostPath }}
         - name: cache
           hostPath: {path: {{ printf "%s/%s.%s" . $name $.Release.Namespace | clean | quote }}, type: DirectoryOrCreate}

@@ -19,11 +19,13 @@ spec:
   endpoints:
     - port: {{ .port }}
       path: /metrics
-      scheme: {{ include "orlop.scheme" $ }}
-      {{- if $.Values.tls.secretName }}
+      {{- $scheme := include (print .helpers ".scheme") $ }}
+      scheme: {{ $scheme }}
+      {{- if eq $scheme "https" }}
       tlsConfig: {insecureSkipVerify: true}
       {{- end }}
-      {{- with $.Values.monitoring.tokenSecret }}
+      {{- /* A gateway without secrets needs no token, and its host must not get one. */}}
+      {{- with and (or (eq .job "orlop") (include "orlop.gateway.trusted" $)) $.Values.monitoring.tokenSecret }}
       authorization: {type: Bearer, credentials: {name: {{ . | quote }}, key: token}}
       {{- end }}
       relabelings: [{targetLabel: job, replacement: {{ .job }}}]

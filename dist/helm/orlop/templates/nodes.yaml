@@ -65,7 +65,7 @@ spec:
         - name: {{ . }}
         {{- end }}
       {{- end }}
-      {{- with $.Values.priorityClassName }}
+      {{- with $.Values.priorityClassName | default (include "orlop.priorityClass" $) }}
       priorityClassName: {{ . }}
       {{- end }}
       {{- with $.Values.tolerations }}

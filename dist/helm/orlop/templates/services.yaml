@@ -55,6 +55,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "orlop.selector" $ | nindent 14 }}
+        {{- if and ($.Values.gateway | default dict).enabled (not (include "orlop.gateway.trusted" $)) }}
+        - podSelector:
+            matchLabels: {{- include "orlop.gateway.selector" $ | nindent 14 }}
+        {{- end }}
         {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- with .Values.networkPolicy.monitoring }}
@@ -65,7 +69,7 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "orlop.selector" . | nindent 14 }}
-        {{- if (.Values.gateway | default dict).enabled }}
+        {{- if and (.Values.gateway | default dict).enabled (include "orlop.gateway.trusted" .) }}
         - podSelector:
             matchLabels: {{- include "orlop.gateway.selector" . | nindent 14 }}
         {{- end }}
