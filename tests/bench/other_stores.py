@@ -10,6 +10,7 @@ import subprocess
 import time
 import urllib.parse
 
+from lib.cluster import Member
 from lib.minio import isolate
 from lib.model_disk import Store
 from lib.network import Network
@@ -128,3 +129,26 @@ def start_aistore(c: Cluster, programs: pathlib.Path, stack: contextlib.ExitStac
             return bool(w.expect(w.create_bucket("bench")))
     until("AIStore's bucket", create_bucket, 180, every=0.5, despite=AssertionError)
     return pids
+
+
+def start_nginx(gateway: Member, stack: contextlib.ExitStack) -> int:
+    """A stock proxy in a gateway's place. It knows no placement, so it sends everything to the first node.
+    Its cache, if the gateway has one, neither asks a node about a hit nor verifies it."""
+    node = gateway.cluster.members[0]
+    caching = f"""proxy_cache_path {gateway.cache} keys_zone=objects:8m use_temp_path=off; proxy_cache objects; sendfile on;
+        proxy_cache_key $request_method$request_uri$http_range; proxy_cache_convert_head off; proxy_cache_valid 200 206 1h;"""
+    gateway.dir.mkdir()
+    (gateway.dir / "nginx.conf").write_text(f"""user root; daemon off; master_process off; pid pid; events {{}}
+        http {{
+            access_log off; client_max_body_size 0; client_body_buffer_size 256k; client_body_temp_path body; proxy_temp_path temp;
+            {caching if gateway.cache else "proxy_buffering off;"}
+            upstream node {{ server {node.host}:{node.port}; keepalive 32; }}
+            server {{ listen {gateway.host}:{gateway.port}; location / {{
+                proxy_pass http://node; proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $http_host;
+                proxy_set_header Range $http_range; proxy_request_buffering off; proxy_buffer_size 256k; proxy_buffers 4 256k;
+            }} }}
+        }}""")
+    pid = start(stack, gateway.dir, "ip", "netns", "exec", gateway.ns, "nginx", "-p", gateway.dir, "-c", "nginx.conf", "-e", "stderr")
+    with gateway.wire() as w:
+        until("nginx", lambda: w.request("GET", "/v1/health"))
+    return pid

@@ -146,16 +146,22 @@ def test_no_route_lets_everybody_in(guarded):
     """Who has no token gets nowhere; a good one without any permission does nothing."""
     nobody, without = guarded.wire(guarded.token()), guarded.wire()
     below = {"objects": ["mine/o"], "buckets": ["", "mine"], "ml": ["moss/mine"], "orlop": ["cluster", "s3-keys", "members/x"], "daemon": ["", "mountpaths"],
-             "settings": ["mine"], "replication": ["mine"], "versions": ["mine"]}
+             "settings": ["mine"], "replication": ["mine"], "versions": ["mine"], "etl": ["name"], "replicated": ["mine"]}
     # These handlers derive the permission from the request, so the request has to be valid.
     valid = {"settings": ({"name": "tags"}, {"name": "tags", "value": {"TagSet": []}}),
-             "versions": ({"object": "o", "version": "null"}, {})}
+             "versions": ({"object": "o", "version": "null"}, {}), "stop": ({}, {"value": {"Kind": "rebalance"}})}
+    sort = {"input_bck": {"name": "mine"}, "input_extension": ".tar", "input_format": {"template": "in-{0..1}"},
+            "output_format": "out-{0..9}", "output_shard_size": "1MB"}
+    # Every user may list the ETLs that they can apply, but this node has ETL disabled.
+    assert (without.request("GET", "/v1/etl").status_code, nobody.request("GET", "/v1/etl").status_code) == (401, 501)
     for method, resource, action in routes():
+        if (method, resource) == ("POST", "gateways"):  # A gateway has no credentials; see tests/gateway/test_reports.py.
+            continue
         for path in below.get(resource, [""]):
             where = f"/v1/{resource}/{path}".rstrip("/")
             body = {"action": action, "name": "mine", "value": {}, "in": [{"objname": "o"}], "tokens": []}
-            params, fields = valid.get(resource, ({"what": "smap"}, {}))
-            body |= fields
+            params, fields = valid.get(action) or valid.get(resource, ({"what": "smap"}, {}))
+            body = sort if (method, resource) == ("POST", "sort") else body | fields
             r = without.request(method, where, params=params, json=body)
             assert r.status_code == 401, (method, where, action, r.status_code, r.text)
             r = nobody.request(method, where, params=params, json=body)

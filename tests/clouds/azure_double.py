@@ -14,7 +14,7 @@ from double import Blob, Refused, Request, page, slash_first
 ACCOUNT, KEY = "acct1", b"0123456789abcdef" * 4
 # What a list tells of each blob beside its size, and nobody here asks for.
 USUAL = ("<Creation-Time>Thu, 01 Jan 2026 00:00:00 GMT</Creation-Time><Content-Type>application/octet-stream</Content-Type><Content-Encoding/>"
-         "<Content-Language/><Content-CRC64/><Content-MD5>AAAAAAAAAAAAAAAAAAAAAA==</Content-MD5><Cache-Control/><Content-Disposition/>"
+         "<Content-Language/><Content-CRC64/><Cache-Control/><Content-Disposition/>"
          "<BlobType>BlockBlob</BlobType><AccessTier>Hot</AccessTier><AccessTierInferred>true</AccessTierInferred><LeaseStatus>unlocked</LeaseStatus>"
          "<LeaseState>available</LeaseState><ServerEncrypted>true</ServerEncrypted>")
 CONTENT = ("cache-control", "content-disposition", "content-encoding", "content-language", "content-type")
@@ -93,7 +93,8 @@ class Azure(Request):
             b = blobs[n]
             meta = "".join(f"<{k}>{escape(v)}</{k}>" for k, v in b.meta.items())
             out.append(f"<Blob><Name>{escape(n)}</Name><Properties><Last-Modified>{b.date}</Last-Modified><Etag>{b.etag}</Etag>"
-                       f"<Content-Length>{len(b.data)}</Content-Length>{USUAL}</Properties><Metadata>{meta}</Metadata><OrMetadata/></Blob>")
+                       f"<Content-Length>{len(b.data)}</Content-Length><Content-MD5>{base64.b64encode(b.md5).decode()}</Content-MD5>"
+                       f"{USUAL}</Properties><Metadata>{meta}</Metadata><OrMetadata/></Blob>")
         more = f"<NextMarker>{escape(self.cloud.mark(following))}</NextMarker>" if following else "<NextMarker/>"
         return f"<?xml version='1.0'?><EnumerationResults><Blobs>{''.join(out)}</Blobs>{more}</EnumerationResults>"
 

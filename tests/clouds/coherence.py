@@ -483,11 +483,14 @@ def synced(s: Place) -> None:
     for name in ("a", "b"):
         s.cloud.put("synced", name, Blob(b"old", when=time.time() - 7200))
         assert orlop(s, "cat", f"{source}/{name}") == "old"
+        if name == "a":  # This copy will be younger than the cloud's object, but stale.
+            s.wire.expect(s.wire.request("PUT", s.at("synced", "a") + "&object_to=ais/@%23/synced-here/a"))
         s.cloud.put("synced", name, Blob(b"new", when=time.time() - 3600))
-    orlop(s, "cp", source + "/a", "ais://synced-here/a")  # younger than the cloud's object, but stale
     orlop(s, "sync", source, "ais://synced-here")
     assert [s.wire.get("synced-here", name)[2] for name in ("a", "b")] == [b"new", b"new"]
     assert "0 copied" in orlop(s, "sync", source, "ais://synced-here")
+    s.wire.expect(s.wire.put("synced-here", "b", b"own"))
+    assert "1 copied" in orlop(s, "sync", source, "ais://synced-here")
     s.cloud.put("synced", "a", Blob(b"3rd"))
     orlop(s, "sync", source, str(folder))
     assert (folder / "a").read_bytes() == b"3rd"

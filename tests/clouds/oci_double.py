@@ -73,7 +73,7 @@ class Oci(Request):
         start = q.get("start", "") or (q["startAfter"] + "\0" if "startAfter" in q else "")
         names, following = page(blobs, q.get("prefix", ""), q.get("delimiter", ""), start, int(q["limit"]))
         dirs = [n for n in names if q.get("delimiter") and n.endswith("/") and n != q.get("prefix")]
-        items = [{"name": n, "size": len(blobs[n].data), "etag": blobs[n].etag,
+        items = [{"name": n, "size": len(blobs[n].data), "etag": blobs[n].etag, "md5": b64(blobs[n].md5),
                   "timeModified": datetime.fromtimestamp(blobs[n].when, UTC).isoformat()} for n in names if n not in dirs]
         return {"objects": items, "prefixes": dirs, **({"nextStartWith": following} if following else {})}
 

@@ -372,23 +372,30 @@ def check_versions(c: Cluster, r: Recorder) -> None:
 
 
 def check_listing(c: Cluster, r: Recorder) -> None:
-    """The list has what the last reads found."""
+    """The listing must fit each key's history, between two reads of that key.
+
+    It can differ from the read before it only if a write with an unknown outcome took effect in between."""
 
     def once() -> tuple[list[str]]:
         with c.wire(timeout=30) as w:
             return (w.names(r.bucket, 100),)
 
+    began = time.monotonic()
     names = set(until("a whole listing", once)[0])
+    ended = time.monotonic()
     listed = {n for n in names if not n.startswith(SPARE)}
     there = {
         k
         for k in r.keys
         if r.ops[k] and r.ops[k][-1].kind == "get" and r.ops[k][-1].value is not None
     }
-    if listed != there:
-        r.complain(
-            f"the listing: missing {sorted(there - listed)}, too many {sorted(listed - there)}"
-        )
+    if unknown := sorted(listed - set(r.keys)):
+        r.complain(f"the listing has names that nobody wrote: {unknown}")
+    elif listed != there:
+        print(f"the listing differs from the last reads: {sorted(listed ^ there)}", flush=True)
+        for key in listed ^ there:
+            r.note(key, Op(began, ended, "exists" if key in listed else "get", None, "listing"))
+        final_reads(c, r)
     back = sorted(names & set(r.renamed))
     if back:
         r.complain(f"renamed, and there again: {back}")

@@ -36,7 +36,7 @@ class Bed:
         self.folder, self.token = scratch("orlop-console-"), ""
         (self.folder / "keys").touch(0o600)
         (self.folder / "keys").write_text("ab" * 32 + "\n")
-        (self.folder / "etl.json").write_text(json.dumps(etl_rules("tr", "false")))
+        (self.folder / "etl.json").write_text(json.dumps(etl_rules("tr", "false", "sleep")))
         args = ["--loops", 1, "--s3-seal-keys", self.folder / "keys", "--etl", self.folder / "etl.json"]
         self.cluster = Cluster(proxies=0, targets=0, both=3, args=args, root=self.folder).start()
         self.cluster.rebalanced()

@@ -1,6 +1,7 @@
 """Browsing, uploading, downloading, sharing, deleting, tags, versions and previews."""
 
 import gzip
+import json
 import os
 import random
 import subprocess
@@ -210,7 +211,7 @@ def test_previews(admin, bed):
     show("dataset.json").sees('"seed": 18446744073709551615,')
     admin.check("json")
     show("labels.csv").sees("18 rows and 5 columns")
-    expect(admin.row("0001.png").get_by_role("cell")).to_have_text(["0001.png", "coast", "192", "144", "wide, calm"])
+    expect(admin.row("0001.png").locator("bdi")).to_have_text(["0001.png", "coast", "192", "144", "wide, calm"])
     admin.check("csv")
     show("index.bin").sees("0040  40 41 42", "the first 512 B of 2.0 KiB")
     admin.requests.clear()
@@ -248,11 +249,17 @@ def test_etl_beside_its_input(admin, bed, tabs):
     bed.s3("GET", "landscapes", "shards/train-000.tar", query="?x-orlop-etl=capitals&x-orlop-archpath=000000.txt", status=400)
     alice = {"Authorization": f"Bearer {bed.login('alice')}"}
     bed.s3("GET", "teams", "speech/notes.txt", headers=alice, query="?x-orlop-etl=capitals", status=403)
-    tab = tabs(bed.url).sign_in(bed.login("alice"))  # may apply ETLs, but not list them
-    tab.open("object", bucket="teams", key="vision/notes.txt", tab="etl").sees("No ETL is chosen")
-    tab.fill({"ETL": "capitals"})
-    tab.page.keyboard.press("Enter")
+    tab = tabs(bed.url).sign_in(bed.login("alice"))
+    tab.open("object", bucket="teams", key="vision/notes.txt", tab="etl")
     expect(tab.main.locator("pre")).to_contain_text(["ours", "OURS"])
+
+    bed.orlop("etl", "add", "slow", "--object-timeout=10m", "--", "sleep", "600")
+    job = {"id": "slow", "prefix": "vision/notes", "prepend": "vision/out/", "relative": True}
+    wire = bed.cluster.members[0].node.wire()
+    wire.expect(wire.request("POST", "/v1/buckets/teams?bck_to=ais/@%23/teams/", json.dumps({"action": "etl-bck", "value": job}), alice))
+    tab.open("jobs").click("Stop…")
+    tab.submit("Stop", "Job stopped")
+    expect(tab.row("etl-bck")).to_contain_text("stopped", ignore_case=True)
 
 
 def test_content_encoding(admin, bed):

@@ -171,7 +171,7 @@ def test_helpers_agree_with_python_and_bash(admin):
     files = [io.StringIO() for _ in tables]
     for file, table in zip(files, tables):
         csv.writer(file).writerows(table)
-    assert call("csv", "text => m.parseCsv(text, ',', 9)", [file.getvalue() for file in files]) == tables
+    assert call("../tables/csv", "text => m.parseCsv(text, ',', 'double', true)", [file.getvalue() for file in files]) == tables
 
     words = ["a" + text("a '\"\\$`!*~#;&|<>(){}\n\x1b\u202eé", 12) for _ in range(200)]
     script = "printf '%s\\0' " + " ".join(call("format", "word => m.quote(word)", words))

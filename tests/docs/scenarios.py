@@ -61,7 +61,7 @@ SCENARIOS = {
         OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store images/train/a tables/a paid/a open/a; "
         "AWS_ENDPOINT_URL=http://127.0.0.1:8081/s3 STORAGE_EMULATOR_HOST=http://127.0.0.1:8081 orlopd data",
         "orlop cat ais://images/train/a ais://@far/tables/a",
-        {"s3://NAME": "s3://paid", "buckets/NAME": "buckets/open", "gateway:8080": "127.0.0.1:8081"}),
+        {"s3://NAME": "s3://paid", "buckets/NAME": "buckets/open", "far.example.org:8080": "127.0.0.1:8081"}),
     "train/batches-and-shards": Scenario(
         "orlopd --download-from 127.0.0.1/32 data; mkdir in; for i in {0000..0099}; do echo $i >in/train-$i.jpg; done; "
         "store {images,shards,train}/x; orlop put -r in ais://images/; orlop shard create in ais://shards/shard-%03d.tar",
@@ -83,7 +83,11 @@ SCENARIOS = {
     "deploy/running-a-node": Scenario(
         "", "orlop config show | has 'out_of_space.*97'",
         {"[options] DIR [DIR...]": "--config example.json", '"/data/': '"data'}, {"orlop.local": "requires the wheels; python/tests/test_local.py covers it"}),
-    "deploy/networking": Scenario(NODE, "orlop config show | has app.example"),
+    "deploy/networking": Scenario(
+        NODE + "(umask 077; openssl rand -base64 32 >token.key)",
+        "orlop config show | has app.example; curl http://127.0.2.1:8080/v1/health",
+        {"10.0.1.1:8080 --cluster-listen 10.0.3.1": "127.0.1.2:8080 --cluster-listen 127.0.3.2", "10.0.": "127.0.",
+         "/srv/disk1": "$(mktemp -d -p .)"}),
     "secure/users-and-keys": Scenario(
         NODE + """store data/a; echo correct horse >password
         echo '{"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}' >home.json""",

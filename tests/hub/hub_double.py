@@ -215,13 +215,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         hub, status, headers = self.hub, 200, {**headers, "ETag": f'"{tag}"'}
         if self.command == "HEAD":
             return self.start(200, len(data), headers)
-        if hub.corrupt[tag] > 0:
-            hub.corrupt[tag] -= 1
-            data = bytes([data[0] ^ 1]) + data[1:]
         if wanted := self.headers.get("Range"):
             first, last = wanted.removeprefix("bytes=").split("-")
             first, last = int(first), min(int(last or len(data)), len(data) - 1)
             status, headers["Content-Range"], data = 206, f"bytes {first}-{last}/{len(data)}", data[first:last + 1]
+        if hub.corrupt[tag] > 0:
+            hub.corrupt[tag] -= 1
+            data = bytes([data[0] ^ 1]) + data[1:]
         with hub.lock:
             hub.transfers[tag] += 1
         self.start(status, len(data), headers)

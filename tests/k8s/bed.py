@@ -1,4 +1,4 @@
-"""A Kubernetes of one machine: control plane, kubelet, containerd and runc in namespaces of their own, which take all of it
+"""A Kubernetes of one machine: control plane, kubelet, kube-proxy, containerd and runc in namespaces of their own, which take all of it
 along when they end. Pods have addresses and names; volumes are folders. Nothing leaves the machine, nor is anything installed.
 
     with Bed(folder, programs) as bed:      # as root, in the namespaces that enter() makes
@@ -14,6 +14,7 @@ import io
 import json
 import os
 import pathlib
+import re
 import socketserver
 import ssl
 import subprocess
@@ -28,7 +29,7 @@ from typing import Any, ClassVar
 from lib.orlop import until
 
 NODE = "10.88.0.1"  # of the machine, on the bridge of the pods
-API = "10.0.0.1"  # of the service "kubernetes", as pods are told
+SERVICES = "10.0.0.0/24"
 DOMAIN = "cluster.local"
 TOKEN = "of-the-bed"
 PAUSE = "bed/pause:1"
@@ -64,7 +65,7 @@ class Names(socketserver.BaseRequestHandler):
     cache: ClassVar[dict[str, tuple[float, list[str] | None]]] = {}
 
     def look_up(self, name: str) -> list[str] | None:
-        """The names of services are not cached, because they stand in for kube-proxy."""
+        """The names of services are not cached, because a new installation gives them other addresses."""
         expires, found = self.cache.get(name, (0.0, None))
         if time.monotonic() >= expires or "-nodes." not in name:
             found = self.table.get(name)
@@ -134,6 +135,8 @@ class Bed:
                     "KUBECONFIG": str(folder / "kubeconfig"), "TMPDIR": str(folder / "tmp")}
         self.processes: list[subprocess.Popen[bytes]] = []
         self.volumes = 0
+        self.disk = folder / "disk"  # of the kubelet and the images
+        self.ca = folder / "ca.crt"
 
     def file(self, name: str, content: object, mode: int = 0o600) -> pathlib.Path:
         path = self.dir / name
@@ -167,12 +170,29 @@ class Bed:
             c.request("POST", path, body, headers)
             return c.getresponse().status
 
+    def issue_certificate(self, secret: str, names: list[str]) -> None:
+        """Creates a private CA, and a Secret with its certificate for these names."""
+        new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2"]
+        ca_key, cert, key = (self.dir / name for name in ("ca.key", "tls.crt", "tls.key"))
+        run(*new, "-subj", "/CN=bed", "-addext", "keyUsage=keyCertSign", "-keyout", ca_key, "-out", self.ca)
+        run(*new, "-subj", f"/CN={secret}", "-CA", self.ca, "-CAkey", ca_key, "-addext", "basicConstraints=CA:FALSE",
+            "-addext", f"subjectAltName=DNS:{',DNS:'.join(names)}", "-keyout", key, "-out", cert)
+        self.kubectl("create", "secret", "tls", secret, "--cert", cert, "--key", key)
+
+    def tls(self) -> ssl.SSLContext:
+        """For clients that trust that CA."""
+        return ssl.create_default_context(cafile=self.ca)
+
     # -- life
 
     def __enter__(self) -> Bed:
         (self.dir / "tmp").mkdir(parents=True, exist_ok=True)
         # A CSI driver has its state in /run, and its mounts must propagate to the kubelet.
         run("mount", "-t", "tmpfs", "none", "/run")
+        # The kubelet's default thresholds are percentages, so it gets a small disk that does not depend on the machine's.
+        self.disk.mkdir()
+        run("mkfs.ext4", "-q", "-m0", "-O", "^has_journal", self.dir / "disk.img", "4G")
+        run("mount", "-o", "loop", self.dir / "disk.img", self.disk)
         run("mount", "--make-rshared", "/")
         self.network()
         self.control_plane()
@@ -186,17 +206,18 @@ class Bed:
         for p in self.processes:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 p.wait(10)
+        run("umount", "--lazy", self.disk)
 
     def network(self) -> None:
         for c in ("link set lo up", "link add cni0 type bridge", f"addr add {NODE}/16 dev cni0", "link set cni0 up"):
             run("ip", *c.split())
         # Else the bridge takes that of a pod, and is not reached for seconds when that one goes.
         run("ip", "link", "set", "cni0", "address", "02:00:0a:58:00:01")
-        run("ip", "addr", "add", API, "dev", "lo")
+        run("ip", "route", "add", SERVICES, "dev", "cni0")
         search = " ".join(f"{s}{DOMAIN}" for s in ("default.svc.", "svc.", ""))
         resolv = self.file("resolv.conf", f"nameserver {NODE}\nsearch {search}\noptions ndots:5 timeout:2\n", 0o644)
         run("mount", "--bind", resolv, "/etc/resolv.conf")
-        bridge = {"type": "bridge", "bridge": "cni0", "isGateway": True,
+        bridge = {"type": "bridge", "bridge": "cni0", "isGateway": True, "hairpinMode": True,
                   "ipam": {"type": "host-local", "dataDir": str(self.dir / "addresses"), "routes": [{"dst": "0.0.0.0/0"}],
                            "ranges": [[{"subnet": "10.88.0.0/16"}]]}}
         self.file("cni/pods.conflist", {"cniVersion": "0.4.0", "name": "pods", "plugins": [bridge]})
@@ -212,8 +233,8 @@ class Bed:
             "contexts": [{"name": "bed", "context": {"cluster": "bed", "user": "bed"}}]})
         self.start("etcd", "--data-dir", self.dir / "etcd", "--unsafe-no-fsync", "--log-level=warn")
         self.start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address=0.0.0.0", f"--advertise-address={NODE}",
-                   "--secure-port=443", f"--cert-dir={self.dir}/certs", "--service-cluster-ip-range=10.0.0.0/24",
-                   "--endpoint-reconciler-type=none", "--authorization-mode=RBAC", f"--token-auth-file={self.dir}/tokens.csv",
+                   "--secure-port=443", f"--cert-dir={self.dir}/certs", f"--service-cluster-ip-range={SERVICES}",
+                   "--authorization-mode=RBAC", f"--token-auth-file={self.dir}/tokens.csv",
                    "--service-account-issuer=https://kubernetes.default.svc", f"--service-account-key-file={key}",
                    f"--service-account-signing-key-file={key}", "--kubelet-preferred-address-types=InternalIP", "--allow-privileged")
         until("the API server", lambda: self.kubectl("get", "--raw", "/readyz") == "ok", 180, despite=AssertionError)
@@ -226,15 +247,18 @@ class Bed:
         threading.Thread(target=self.follow_names, daemon=True).start()
 
     def follow_names(self) -> None:
-        """What a cluster's DNS tells: pods with a subdomain by name, services by those of their pods that are ready."""
+        """What a cluster's DNS tells: pods with a subdomain by name, headless services by their ready pods, and other services by their own address."""
         pause = threading.Event()
         while not pause.wait(0.5):
-            table: dict[str, list[str]] = {f"kubernetes.default.svc.{DOMAIN}": [NODE]}
+            table: dict[str, list[str]] = {}
             with contextlib.suppress(OSError, ValueError):
                 pods = [p for p in self.get("/api/v1/pods")["items"] if p["status"]["phase"] not in ("Succeeded", "Failed")]
                 for s in self.get("/api/v1/services")["items"]:
                     spec, where = s["spec"], s["metadata"]["namespace"]
                     name = f"{s['metadata']['name']}.{where}.svc.{DOMAIN}"
+                    if spec["clusterIP"] != "None":
+                        table[name] = [spec["clusterIP"]]
+                        continue
                     for p in pods:
                         ip, labels = p["status"].get("podIP"), p["metadata"].get("labels", {})
                         mine = spec.get("selector") and spec["selector"].items() <= labels.items() and p["metadata"]["namespace"] == where
@@ -254,7 +278,7 @@ class Bed:
         cri = 'plugins."io.containerd.grpc.v1.cri"'
         off = ",".join(f'"io.containerd.snapshotter.v1.{s}"' for s in ("devmapper", "btrfs", "zfs", "aufs"))
         self.file("containerd.toml", f"""version = 2
-root = "{self.dir}/containerd"
+root = "{self.disk}/containerd"
 state = "{self.dir}/containerd.state"
 disabled_plugins = [{off}]
 [grpc]
@@ -280,16 +304,22 @@ disabled_plugins = [{off}]
             "enforceNodeAllocatable": [], "failSwapOn": False, "makeIPTablesUtilChains": False, "oomScoreAdj": 0,
             "clusterDNS": [NODE], "clusterDomain": DOMAIN, "resolvConf": "", "podLogsDir": f"{self.dir}/logs",
             "containerRuntimeEndpoint": f"unix://{self.dir}/containerd.sock", "volumePluginDir": f"{self.dir}/plugins",
-            "evictionHard": {"memory.available": "100Mi", "nodefs.available": "1Gi", "imagefs.available": "1Gi"},
-            "imageGCHighThresholdPercent": 99, "imageGCLowThresholdPercent": 98,
             # Without cgroups kubelet crashes when it thinks that a pod is to be resized.
             "featureGates": {"InPlacePodVerticalScaling": False}})
         self.start("containerd", "-c", self.dir / "containerd.toml")
         until("containerd", lambda: self.ctr("version"), despite=AssertionError)
         self.load(self.pause_image())
         self.start("kubelet", "--config", self.dir / "kubelet.json", "--kubeconfig", self.dir / "kubeconfig", "--root-dir",
-                   self.dir / "kubelet", "--cert-dir", self.dir / "kubelet-certs", "--hostname-override", "bed", "--node-ip", NODE)
+                   self.disk / "kubelet", "--cert-dir", self.dir / "kubelet-certs", "--hostname-override", "bed", "--node-ip", NODE)
         until("the node", lambda: " Ready " in self.kubectl("get", "nodes"), 180, despite=AssertionError)
+        # The size of the connection table is a setting of the whole machine: 0 leaves it alone.
+        self.start("kube-proxy", "--kubeconfig", self.dir / "kubeconfig", "--hostname-override=bed", "--proxy-mode=iptables",
+                   "--conntrack-max-per-core=0", "--oom-score-adj=0")
+        until("kube-proxy", lambda: self.routes("kubernetes"), 180)
+
+    def routes(self, service: str) -> set[str]:
+        """The addresses to which kube-proxy sends the connections of a Service in the default namespace."""
+        return set(re.findall(rf'"default/{service}:\w+ -> ([\d.]+):', self.run("iptables-save", "-t", "nat")))
 
     def ctr(self, *args: object) -> str:
         return self.run("ctr", "-a", self.dir / "containerd.sock", "-n", "k8s.io", *args)

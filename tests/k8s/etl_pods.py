@@ -10,6 +10,7 @@ from typing import Any
 from bed import Bed
 from lib.node import WrongResult
 from lib.orlop import Follower, until
+from lib.wire import Access
 
 IMAGE = "bed/upper:1"
 THEIRS = "app.kubernetes.io/managed-by=orlop"
@@ -30,12 +31,12 @@ spec:
 class Store:
     """The native API of the chart's nodes."""
 
-    def __init__(self, host: str, headers: dict[str, str]):
-        self.host, self.headers = host, headers
+    def __init__(self, host: str, access: Access):
+        self.host, self.access = host, access
 
     def request(self, method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
-        with Follower(8080, 200, self.host) as wire:
-            status, _, data = wire.request(method, path, body, self.headers)
+        with Follower(8080, 200, self.host, self.access) as wire:
+            status, _, data = wire.request(method, path, body)
         return status, data
 
     def ask(self, method: str, path: str, body: bytes | None = None) -> bytes:

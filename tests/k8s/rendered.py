@@ -34,6 +34,8 @@ REFUSED_BY_DRIVER = {
     "endpoint=": "endpoint is required", "endpoint=store:8080": "endpoint", "caSecret=ca": "requires an https://",
     "scratch.hostPath=/a": "hostPath", "scratch.path=/a": "path", "scratch.emptyDir.sizeLimit=1Gi": "sizeLimit",
     "mounterResources.memory=1Gi": "memory", "image.pullSecrets={a}": "pullSecrets", "nodeSelector.gpu=true": "nodeSelector",
+    "scratchLimit=63Mi": "scratchLimit", "scratchReserve=20": "scratchReserve", "image.digest=latest": "digest",
+    r"caSecret=ca,endpoint=https://a\,http://b": "requires an https://",
 }
 REFUSED_BY_HOOK = {
     "options.log_levl=debug": 'unknown option "log_levl"', "options.log_level=degub": "--log-level", "options.sandbox=false": "sandbox",
@@ -223,7 +225,7 @@ def check_gateways() -> None:
     assert "gateway" not in str([d for d in render(*MONITORING) if "dashboard" not in d["metadata"]["name"] and d["kind"] != "PrometheusRule"])
     examples = [word for name in ("public", "gateways") for word in ("--values", CHART.parent / f"examples/{name}.yaml")]
     values = ["--set", "masterKeys.secretName=master,config.redundancy.copies=1,options.s3-redirect=1Mi,options.weight=equal,options.memory=1Gi,options.s3-no-v2=true"]
-    docs = render(*examples, *values, *MONITORING, "--set", "gateway.enabled=true,gateway.options.log-format=text")
+    docs = render(*examples, *values, *MONITORING, "--set", "gateway.enabled=true,gateway.trusted=true,gateway.options.log-format=text")
     assert of_kind(docs, "StatefulSet") == of_kind(render(*examples, *values, "--set", "gateway.enabled=false"), "StatefulSet")
     own = {d["kind"]: d for d in docs if d["metadata"]["name"] == "store-orlop-gateway"}
     nodes = {d["kind"]: d for d in docs if d["metadata"]["name"] == "store-orlop"}
@@ -256,11 +258,29 @@ def check_gateways() -> None:
     assert refused and all(re.search(f'["|]{name.replace("-", "_")}["|]', known) for name in refused), "gateways would inherit an option that they refuse"
 
 
-def check_gateway_serves(docs: list[dict[str, Any]]) -> None:
+def check_gateways_without_secrets() -> None:
+    """The example's gateways get no Secret and no token, and reach only the client port. Without the value, gateways stay trusted."""
+    examples = [word for name in ("public", "gateways") for word in ("--values", CHART.parent / f"examples/{name}.yaml")]
+    values = "masterKeys.secretName=master,config.redundancy.copies=1,options.s3-no-v2=true,monitoring.tokenSecret=scraper,gateway.caConfigMap=ca"
+    docs = render(*examples, *MONITORING, "--set", values)
+    assert not re.search("secret|scraper|HTTPS", str([d for d in docs if d["metadata"]["name"].startswith("store-orlop-gateway")]))
+    (policy,) = (d for d in of_kind(docs, "NetworkPolicy") if d["metadata"]["name"] == "store-orlop")
+    assert [rule["ports"][0]["port"] for rule in policy["spec"]["ingress"] if "orlop-gateway" in str(rule)] == ["api"]
+    check_gateway_serves(docs, "http")
+    status, said = run_hook(render("--set", "gateway.enabled=true,gateway.trusted=false"), job="store-orlop-gateway-check")
+    assert status == 0 and "are valid" in said, said
+    for values in ("gateway.enabled=true", "gateway.enabled=true,gateway.trusted=null"):
+        assert "ORLOP_JOIN_SECRET" in str(of_kind(render("--set", values), "DaemonSet"))
+
+
+def check_gateway_serves(docs: list[dict[str, Any]], scheme: str = "https") -> None:
     """With the options of their pods, a gateway joins a node, and stores an encrypted object with the release's S3 key."""
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as running:
         top, key, first = pathlib.Path(folder), 4 * "0123456789abcdef", free_port(6)
         cert, cert_key = make_cert(top)
+
+        def url_of(port: int) -> str:
+            return f"{scheme if port >= first + 3 else 'https'}://127.0.0.1:{port}"
         for name in ("join", "token-key", "keys"):
             (top / name).write_text(key)
             (top / name).chmod(0o600)
@@ -270,7 +290,8 @@ def check_gateway_serves(docs: list[dict[str, Any]]) -> None:
             (files,) = (d["data"] for d in of_kind(docs, "ConfigMap") if d["metadata"]["name"] == owner["metadata"]["name"])
             for name, text in files.items():
                 (top / name).write_text(text)
-            local = {"LISTEN": f"127.0.0.1:{port}", "S3_LISTEN": f"127.0.0.1:{port + 2}", "PUBLIC_URL": f"https://127.0.0.1:{port}", "EXPECT": "1",
+            local = {"LISTEN": f"127.0.0.1:{port}", "S3_LISTEN": f"127.0.0.1:{port + 2}", "PUBLIC_URL": url_of(port), "EXPECT": "1",
+                     "GATEWAY_ENDPOINT": url_of(first), "GATEWAY_CA_FILE": cert,
                      "TLS_CERT": cert, "TLS_KEY": cert_key, **dict.fromkeys(("CLUSTER_LISTEN", "CLUSTER_URL", "DISCOVER"), f"127.0.0.1:{first + 1}")}
             env = {e["name"]: str(local.get(e["name"].removeprefix("ORLOP_")) or re.sub("^/etc/orlop/[^/]+", folder, e.get("value", key[:20])))
                    for e in container["env"]}
@@ -278,18 +299,18 @@ def check_gateway_serves(docs: list[dict[str, Any]]) -> None:
             running.callback(daemon.terminate)
             curl = ["curl", "--silent", "--fail", "--noproxy", "*", "--cacert", str(cert)]
 
-            def is_ready(daemon: subprocess.Popen[bytes] = daemon, url: str = f"https://127.0.0.1:{port}", curl: list[str] = curl) -> bool:
+            def is_ready(daemon: subprocess.Popen[bytes] = daemon, port: int = port, curl: list[str] = curl) -> bool:
                 assert daemon.poll() is None, "it has exited"
-                return subprocess.run([*curl, f"{url}/v1/health?readiness=true"], capture_output=True).returncode == 0
+                return subprocess.run([*curl, f"{url_of(port)}/v1/health?readiness=true"], capture_output=True).returncode == 0
             until(f"the {kind}'s pod to be ready", is_ready)
 
         def s3(port: int, path: str, *more: str) -> str:
             signed = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", f"{key[:20]}:{key[:20]}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
-            return subprocess.check_output([*curl, *signed, *more, f"https://127.0.0.1:{port}/{path}"], text=True)
+            return subprocess.check_output([*curl, *signed, *more, f"{url_of(port)}/{path}"], text=True)
         s3(first + 2, "data", "-X", "PUT")
         s3(first + 5, "data/a", "-X", "PUT", "--data", "secret", "-H", "x-amz-server-side-encryption: AES256")
         assert s3(first + 2, "data/a") == s3(first + 5, "data/a") == "secret"
-        assert subprocess.run([*curl, f"https://127.0.0.1:{first + 3}/v1/objects/data/a"]).returncode == 22, "served without credentials"
+        assert subprocess.run([*curl, f"{url_of(first + 3)}/v1/objects/data/a"]).returncode == 22, "served without credentials"
 
 
 def check_alerts() -> None:
@@ -302,14 +323,37 @@ def check_alerts() -> None:
     subprocess.run([tools / "promtool", "check", "rules", "/dev/stdin"], input=yaml.safe_dump(spec), text=True, check=True, stdout=subprocess.DEVNULL)
 
 
+def check_priority() -> None:
+    """The hook's Jobs run before the release's PriorityClass exists."""
+    own = "orlop.data.store-orlop"
+    assert not of_kind(render(), "PriorityClass"), "the defaults need rights only in the namespace"
+    for values, nodes, gateways, jobs in (("replicas=3", own, own, None), ("createPriorityClass=false", None, None, None),
+                                          ("priorityClassName=a", "a", own, "a"), ("priorityClassName=a,gateway.priorityClassName=b", "a", "b", "a")):
+        docs = render("--set", f"gateway.enabled=true,createPriorityClass=true,{values}")
+        for kind, expected in ("StatefulSet", nodes), ("DaemonSet", gateways), ("Job", jobs):
+            assert {d["spec"]["template"]["spec"].get("priorityClassName") for d in of_kind(docs, kind)} == {expected}, (values, kind)
+        assert {d["metadata"]["name"] for d in of_kind(docs, "PriorityClass")} == {own} & {nodes, gateways}, values
+
+
 def check_driver() -> None:
     def template(values: str) -> subprocess.CompletedProcess[str]:
         return helm("template", "csi", ROOT / "csi/chart", "--set", "endpoint=http://store:8080", "--set", values)
 
-    done = template("endpoint=https://store:8080,caSecret=ca,scratch.hostPath.path=/a,mounterResources.requests.memory=1Gi")
-    assert done.returncode == 0, done.stderr
-    _, mounter = of_kind(list(yaml.safe_load_all(done.stdout)), "DaemonSet")
-    assert {"name": "scratch", "hostPath": {"path": "/a"}} in mounter["spec"]["template"]["spec"]["volumes"]
+    def pods(values: str) -> list[Any]:
+        done = template(values)
+        assert done.returncode == 0, done.stderr
+        return [d["spec"]["template"]["spec"] for d in of_kind(list(yaml.safe_load_all(done.stdout)), "DaemonSet")]
+
+    _, mounter = pods("endpoint=https://store:8080,caSecret=ca,scratch.hostPath.path=/a,mounterResources.limits.memory=256Mi")
+    assert {"name": "scratch", "hostPath": {"path": "/a"}} in mounter["volumes"]
+    assert mounter["containers"][0]["resources"] == {"limits": {"memory": "256Mi"}}, "a default request would exceed the limit"
+    digest = "sha256:" + 64 * "a"
+    for pod in pods(rf"image.digest={digest},caSecret=ca,endpoint=http://gateway:8080\,https://store:8080"):
+        (container,) = pod["containers"]
+        assert container["image"].endswith(f"@{digest}") and container["readinessProbe"] and container["resources"]["requests"]
+        assert ("livenessProbe" in container) == (container["name"] == "driver"), "a restart of the mounter ends all mounts"
+    old, new = (pods(f"mounterImage=csi:1,image.tag={tag}") for tag in ("one", "two"))
+    assert old[0] != new[0] and old[1] == new[1]
     for value, reason in REFUSED_BY_DRIVER.items():
         done = template(value)
         assert done.returncode != 0 and reason in done.stderr, f"{value}: {done.stderr or 'taken'}"
@@ -329,6 +373,8 @@ def main() -> None:
     check_hook()
     check_extras()
     check_gateways()
+    check_gateways_without_secrets()
+    check_priority()
     check_driver()
     check_alerts()
     check_etl()

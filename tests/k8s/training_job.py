@@ -1,5 +1,6 @@
-"""The Job of examples/training/on_kubernetes.yaml, with the CSI driver's chart and a gateway. The driver and the gateway are
-restarted under the Job, and then a pod is evicted. The pods get PyTorch from this machine, through a host path."""
+"""The Job of examples/training/on_kubernetes.yaml, with the CSI driver's chart and a gateway. Under the Job, the driver is
+upgraded, and the gateway is restarted while another pod writes a large file. Then one of the Job's pods is evicted.
+The pods get PyTorch from this machine, through a host path."""
 
 from __future__ import annotations
 
@@ -12,12 +13,14 @@ import sys
 import urllib.request
 from typing import Any
 
+import shared_host
 from bed import Bed, extend_image, is_ready, run
 from lib.orlop import ROOT, until
 
 EXAMPLES = ROOT / "examples/training"
 TORCH = (ROOT / "build/conda-torch").resolve()
 GATEWAY = "http://store-orlop-gateway.default.svc:8080"
+NODES = "https://store-orlop.default.svc:8080"
 STEPS_PER_EPOCH = 7  # 200 pictures, 16 for each of two ranks
 PATIENCE = 300
 
@@ -41,19 +44,33 @@ def restart(bed: Bed, namespace: str, selector: str) -> None:
     until(f"another pod with {selector}", lambda: any(map(is_ready, pods(bed, namespace, selector))), PATIENCE, 1)
 
 
+def helm_driver(bed: Bed, tag: str) -> None:
+    values = {"endpoint": f"{GATEWAY},{NODES}", "caSecret": "ca", "kubeletDir": f"{bed.disk}/kubelet",
+              "image": {"tag": tag, "pullPolicy": "Never"}, "scratchLimit": f"{shared_host.LIMIT_MIB}Mi"}
+    bed.run("helm", "upgrade", "--install", "orlop-csi", ROOT / "csi/chart", "--namespace=kube-system", "--wait", "--values=-", stdin=json.dumps(values))
+
+
 def install_driver(bed: Bed, image: pathlib.Path) -> None:
     extended = bed.dir / "csi.tar"
     extend_image(image, extended, "localhost/orlop-csi:latest", {"usr/bin/orlop-csi": ROOT / "build/csi/orlop-csi"})
     bed.load(extended)
-    bed.run("helm", "upgrade", "--install", "orlop-csi", ROOT / "csi/chart", "--namespace=kube-system",
-            f"--set=endpoint={GATEWAY},kubeletDir={bed.dir}/kubelet,image.pullPolicy=Never")
+    bed.kubectl("create", "secret", "generic", "ca", "-n", "kube-system", f"--from-file={bed.ca}")
+    helm_driver(bed, "latest")
+
+
+def upgrade_driver(bed: Bed) -> None:
+    """`helm upgrade --wait` to a new image succeeds, and replaces only the driver."""
+    bed.ctr("images", "tag", "localhost/orlop-csi:latest", "localhost/orlop-csi:next")
+    helm_driver(bed, "next")
+    containers = [p["spec"]["containers"][0] for p in pods(bed, "kube-system", "app.kubernetes.io/name=orlop-csi")]
+    assert sorted((c["name"], c["image"].split(":")[1]) for c in containers) == [("driver", "next"), ("mounter", "latest")], containers
 
 
 def fill_cluster(bed: Bed, node: str, token: str) -> None:
     def orlop(*words: str, stdin: str | None = None) -> None:
-        bed.kubectl("exec", "-i", node, "--", "sh", "-c", f'ORLOP_TOKEN={token} exec orlop "$@"', "sh", *words, stdin=stdin or "")
-    run(TORCH / "bin/python", "-B", EXAMPLES / "pictures.py", env={"ORLOP_ENDPOINT": "http://store-orlop.default.svc:8080", "ORLOP_TOKEN": token,
-                                                                   "HOME": str(bed.dir)})
+        bed.kubectl("exec", "-i", node, "--", "env", f"ORLOP_TOKEN={token}", "orlop", f"--endpoint={NODES}", "--insecure", *words, stdin=stdin or "")
+    run(TORCH / "bin/python", "-B", EXAMPLES / "pictures.py",
+        env={"ORLOP_ENDPOINT": NODES, "ORLOP_CA_FILE": str(bed.ca), "ORLOP_TOKEN": token, "HOME": str(bed.dir)})
     orlop("bucket", "create", "ais://runs")
     orlop("issuer", "add", "prod", "https://kubernetes.default.svc", "--audience=orlop", "--client", "", "--keys-file=/dev/stdin",
           stdin=bed.kubectl("get", "--raw", "/openid/v1/jwks"))
@@ -62,14 +79,15 @@ def fill_cluster(bed: Bed, node: str, token: str) -> None:
 
 def start_job(bed: Bed) -> None:
     bed.kubectl("create", "namespace", "ml")
-    bed.kubectl("create", "configmap", "train", "-n", "ml", "--from-literal=epochs=1000000",
+    bed.kubectl("create", "configmap", "train", "-n", "ml", "--from-literal=epochs=1000000", f"--from-file={bed.ca}",
                 *(f"--from-file={EXAMPLES}/{name}.py" for name in ("pictures", "on_kubernetes")))
     listed = bed.kubectl("create", "--dry-run=client", "--output=jsonpath={@}{'\\n'}", "-f", EXAMPLES / "on_kubernetes.yaml")
-    *others, job = map(json.loads, listed.splitlines())
+    *others, job = map(json.loads, listed.replace(NODES.replace("https", "http"), NODES).splitlines())
     pod = job["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     container |= {"image": "localhost/orlop:latest", "imagePullPolicy": "Never"}
-    container["env"] += [{"name": "PATH", "value": f"{TORCH}/bin:/usr/bin"}, {"name": "OMP_NUM_THREADS", "value": "1"}]
+    container["env"] += [{"name": "PATH", "value": f"{TORCH}/bin:/usr/bin"}, {"name": "OMP_NUM_THREADS", "value": "1"},
+                         {"name": "ORLOP_CA_FILE", "value": "/code/ca.crt"}]
     container["volumeMounts"].append({"name": "torch", "mountPath": str(TORCH), "readOnly": True})
     pod["volumes"].append({"name": "torch", "hostPath": {"path": str(TORCH)}})
     bed.apply(*others, job)
@@ -115,9 +133,42 @@ def evict_and_resume(bed: Bed, first: str) -> None:
     print(f"k8s: train: resumed at step {step}, and finished at step {epochs * STEPS_PER_EPOCH}", flush=True)
 
 
-def read(url: str, token: str) -> bytes:
-    with urllib.request.urlopen(urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"}), timeout=30) as response:
+def request(bed: Bed, url: str, token: str, body: bytes | None = None) -> bytes:
+    message = urllib.request.Request(url, body, {"Authorization": f"Bearer {token}"}, method="PUT" if body else "GET")
+    with urllib.request.urlopen(message, timeout=30, context=bed.tls()) as response:
         return bytes(response.read())
+
+
+def served(bed: Bed, token: str) -> float:
+    """The bytes that the present gateway has read from its cache, which keeps some data only in memory."""
+    metrics = request(bed, f"{GATEWAY}/metrics", token).decode()
+    return sum(map(float, re.findall(r'^orlop_host_cache_read_bytes_total.*"(?:disk|memory)".* (\S+)$', metrics, re.M)))
+
+
+def restart_gateway(bed: Bed, token: str) -> None:
+    """Only the Job reads meanwhile."""
+    restart(bed, "default", "app.kubernetes.io/name=orlop-gateway")
+    until("the running Job to use the new gateway's cache", lambda: served(bed, token), PATIENCE, 1)
+
+
+def await_cached_volume(bed: Bed, token: str) -> None:
+    """The Job must have ended, so that only the neighbor reads."""
+    before = served(bed, token)
+
+    def is_cached() -> bool:
+        shared_host.read_large_file(bed, 4)
+        return served(bed, token) > before
+    until("the neighbor's mount to use the new gateway's cache", is_cached, PATIENCE, 1)
+
+
+def start_neighbor(bed: Bed, token: str) -> None:
+    """A file that it mounts by subPath follows its object."""
+    url = f"{NODES}/s3/runs/settings/rate"
+    request(bed, url, token, b"0.1")
+    shared_host.start(bed)
+    assert shared_host.shell(bed, "cat /rate") == "0.1"
+    request(bed, url, token, b"0.02")
+    until("the new file", lambda: shared_host.shell(bed, "cat /rate") == "0.02", PATIENCE, 1)
 
 
 def try_training(bed: Bed, image: pathlib.Path, node: str, token: str) -> None:
@@ -125,17 +176,18 @@ def try_training(bed: Bed, image: pathlib.Path, node: str, token: str) -> None:
     install_driver(bed, image)
     fill_cluster(bed, node, token)
     start_job(bed)
+    start_neighbor(bed, token)
     first = rank(bed, 0, "Running")
     await_checkpoints(bed, first, "at the start")
-    restart(bed, "kube-system", "app.kubernetes.io/component=driver")
-    await_checkpoints(bed, first, "after the driver's restart")
-    restart(bed, "default", "app.kubernetes.io/name=orlop-gateway")
+    upgrade_driver(bed)
+    await_checkpoints(bed, first, "after the driver's upgrade")
+    shared_host.write_large_file(bed, lambda: restart_gateway(bed, token))
     await_checkpoints(bed, first, "after the gateway's restart")
     evict_and_resume(bed, first)
+    await_cached_volume(bed, token)
+    shared_host.lose_mount(bed)
 
-    metrics = re.findall(r"^orlop_host_cache_read_bytes_total.*", read(f"{GATEWAY}/metrics", token).decode(), re.M)
-    assert any('"disk"' in line and float(line.split()[-1]) > 0 for line in metrics), f"the new gateway has not read the host's cache: {metrics}"
     bed.kubectl("delete", "-f", EXAMPLES / "on_kubernetes.yaml", "--cascade=foreground")
-    assert read("http://store-orlop.default.svc:9000/runs/train/checkpoint.pt", token).startswith(b"PK"), "the checkpoint must outlive its claim"
-    assert "fuse.orlop" not in pathlib.Path("/proc/self/mounts").read_text()
+    assert request(bed, f"{NODES}/s3/runs/train/checkpoint.pt", token).startswith(b"PK"), "the checkpoint must outlive its claim"
+    assert "kubernetes.io~csi" not in pathlib.Path("/proc/self/mounts").read_text()
     bed.run("helm", "uninstall", "orlop-csi", "--namespace=kube-system", "--wait")

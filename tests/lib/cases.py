@@ -34,6 +34,14 @@ def _run_one(case: Case, args: tuple[object, ...]) -> str:
     return outcome
 
 
+def require(names: Iterable[str], cases: Iterable[Case], matches: Callable[[str, str], bool] = str.__eq__) -> None:
+    """Exits unless each name selects a case. `matches` gets a case's name without "test_", and the given name."""
+    known = [case.__name__.removeprefix("test_") for case in cases]
+    for name in names:
+        if not any(matches(case, name) for case in known):
+            sys.exit(f"no case {name}; choose from {', '.join(known)}")
+
+
 def run(cases: Iterable[Case], names: Collection[str], *args: object) -> None:
     """Calls the named cases, or all, with `args`, and exits unless they pass. The cases must be
     independent, because the runner's second try repeats only those that did not pass."""

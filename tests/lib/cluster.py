@@ -151,7 +151,7 @@ class Member:
 
 
 class Gateway(Member):
-    """A gateway, with a cache in `cache` unless that is None. It is not among the cluster's members."""
+    """A trusted gateway, with a cache in `cache` unless that is None. It is not among the cluster's members."""
 
     def __init__(self, cluster: Cluster, number: int, token: str):
         super().__init__(cluster, number, "gateway")
@@ -163,6 +163,25 @@ class Gateway(Member):
         insecure = ["--insecure"] if self.cluster.netns else []
         no_weight = ["--weight", ""]  # loopfs.py sets one in the environment
         return ["--role", "gateway", "--join", self.token, *no_weight, *cache, *insecure, *self.cluster.args, *more]
+
+
+class Forwarder(Gateway):
+    """A gateway without secrets. Its S3 port is `cluster_port`. By default it has TLS if the nodes do, so that the same clients work."""
+
+    def __init__(self, cluster: Cluster, number: int):
+        super().__init__(cluster, number, "")
+        first, self.tls = cluster.proxies[0], cluster.access is not None
+        self.endpoint = f"{'https' if cluster.access else 'http'}://{first.host}:{first.port}"
+
+    def args(self, *more: str) -> list[str]:
+        given = self.cluster.args
+        a = ["--role", "gateway", "--endpoint", self.endpoint, "--s3-listen", f"{self.host}:{self.cluster_port}", "--weight", ""]
+        if self.cluster.access:
+            cert, key = (given[given.index(option) + 1] for option in ("--tls-cert", "--tls-key"))
+            a += ["--ca-file", cert, *(["--tls-cert", cert, "--tls-key", key] if self.tls else [])]
+        elif self.cluster.netns:
+            a.append("--insecure")
+        return [*a, *(["--cache", str(self.cache)] if self.cache else []), *more]
 
 
 class Cluster:
@@ -296,10 +315,13 @@ class Cluster:
         until(f"{m.name} in the map", m.ids)
         return m
 
-    def add_gateway(self) -> Gateway:
-        """One more gateway with a token of its own, not started yet."""
-        token = until("a gateway token", lambda: self.admin("orlop-token", {"role": "gateway"}, method="POST"))
-        g = Gateway(self, len(self.members) + len(self.gateways), token)
+    def add_gateway(self, trusted: bool = True) -> Gateway:
+        """One more gateway, not started yet. A trusted one has a token of its own."""
+        number = len(self.members) + len(self.gateways)
+        if trusted:
+            g = Gateway(self, number, until("a gateway token", lambda: self.admin("orlop-token", {"role": "gateway"}, method="POST")))
+        else:
+            g = Forwarder(self, number)
         self.gateways.append(g)
         if self.network:
             self.network.add(g)

@@ -26,7 +26,7 @@ def require_fuse():
 
 
 @contextlib.contextmanager
-def mounted(url, bucket, *options, contained=False):
+def mounted(url, bucket, *options, contained=False, status=0):
     """A contained mount has its own PID namespace, as in a sidecar or a CSI driver's pod, and an empty /proc."""
     at = scratch("orlop-mount-")
     program = pathlib.Path(BINARY).with_name("orlop-mount")
@@ -43,7 +43,7 @@ def mounted(url, bucket, *options, contained=False):
         finally:
             if subprocess.run(["umount", at], check=False).returncode:
                 p.send_signal(signal.SIGKILL if contained else signal.SIGINT)
-            assert p.wait(600) == 0  # the mount asserts that it has freed all names and buffers
+            assert p.wait(600) == status  # the mount asserts that it has freed all names and buffers
             if contained:
                 subprocess.run(["umount", at], check=True)
             at.rmdir()

@@ -72,6 +72,8 @@ faulthandler.register(signal.SIGUSR2, file=2)
 
 def skip(reason: str) -> NoReturn:
     """Ends a test that this machine can not do."""
+    if "lib.fixtures" in sys.modules:
+        sys.modules["pytest"].skip(reason, allow_module_level=True)
     results.skipped(reason)
     sys.exit(77)
 

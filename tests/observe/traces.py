@@ -21,6 +21,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span, Status
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS), str(TESTS / "clouds")]
+from lib.cases import require
 from lib.orlop import Cluster, Node, free_port, make_cert, scratch, until
 from lib.signer import Request
 from place import Place, of_machine
@@ -300,7 +301,9 @@ def cloud():
         place.close()
 
 
-for case in (one_node, refused_settings, bad_receivers, tls_and_token, aistore_files, three_nodes, calls_of_a_small_put, cloud):
+CASES = (one_node, refused_settings, bad_receivers, tls_and_token, aistore_files, three_nodes, calls_of_a_small_put, cloud)
+require(sys.argv[1:], CASES)
+for case in CASES:
     if case.__name__ in sys.argv or len(sys.argv) == 1:
         case()
         print(f"ok {case.__name__}", flush=True)

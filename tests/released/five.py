@@ -25,6 +25,7 @@ from nodes import finish_upgrade, lose
 
 WORK = ROOT / "build/released-cluster"
 ACCESS, SECRET, PASSWORD = "releasedaccess000000", "releasedsecret0000000000", "a password of alice"
+KEYS = {"ORLOP_ACCESS_KEY": ACCESS, "ORLOP_SECRET_KEY": SECRET}
 NODES = 5
 NATIVE, S3, BETWEEN = 24650, 24660, 24670  # the first node's ports; the cluster remembers them
 SIZES = {"zero": 0, "one": 1, "small": 4096, "edge": 32769, "mid": 300_001,
@@ -51,9 +52,9 @@ def orlop(*args: str, stdin: str | None = None) -> str:
     return until(f"orlop {' '.join(args)}", once, every=0.5, despite=AssertionError).stdout
 
 
-def s3(access: str = ACCESS, secret: str = SECRET) -> Any:
+def s3(access: str = ACCESS, secret: str = SECRET, endpoint: str = f"http://127.0.0.1:{S3}") -> Any:
     config = Config(s3={"addressing_style": "path"}, retries={"max_attempts": 12, "mode": "standard"})
-    return boto3.client("s3", endpoint_url=f"http://127.0.0.1:{S3}", config=config,
+    return boto3.client("s3", endpoint_url=endpoint, config=config,
                         aws_access_key_id=access, aws_secret_access_key=secret,
                         region_name="us-east-1")
 
@@ -63,9 +64,8 @@ def cluster(new: bool) -> Iterator[list[Node]]:
     def start(i: int, *how: str) -> Node:
         args = [*how, "--s3-listen", f"127.0.0.1:{S3 + i}", "--s3-seal-keys", WORK / "seal",
                 "--cluster-listen", f"127.0.0.1:{BETWEEN + i}"]
-        keys = {"ORLOP_ACCESS_KEY": ACCESS, "ORLOP_SECRET_KEY": SECRET}
         second = [disk for disk in [WORK / f"nodes/{i}-second"] if disk.exists()]
-        return Node([*second, WORK / f"nodes/{i}"], NATIVE + i, keys, args).start()
+        return Node([*second, WORK / f"nodes/{i}"], NATIVE + i, KEYS, args).start()
     if new:
         nodes = [start(0, "--init")]
         nodes += [start(i, "--join", orlop("cluster", "token").split()[-1]) for i in range(1, NODES)]

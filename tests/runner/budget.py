@@ -1,6 +1,6 @@
 """Keeps a whole run within the budgets of tests/steps.txt. It uses recorded times, and never the clock.
 
-The peripheral scripts are divided into turns, each of at most half of their budget. A run has the
+The peripheral scripts are divided into turns, each one script or at most a third of their budget. A run has the
 seed's turn, so consecutive seeds reach every script whatever changes. Scripts whose folders have
 changed get the rest of the budget, and the following turns get what they leave."""
 
@@ -12,6 +12,8 @@ from collections.abc import Iterable
 from runner import table, times
 from runner.table import PERIPHERAL, Script
 
+WHOLE_RUN_MINUTES = 70
+OVERHEAD_MINUTES = 5  # for installing packages, and for idle cores
 SHORT_RUN_MINUTES = 10  # for `./dev test` after `./dev demo`
 
 
@@ -33,7 +35,7 @@ def turns(peripheral: list[Script]) -> list[list[Script]]:
     packed: list[list[Script]] = []
     needed = {name for s in peripheral for name in s.needs}
     for script in sorted((s for s in peripheral if s.name not in needed), key=lambda s: -_cost(peripheral, [s])):
-        fitting = (turn for turn in packed if _cost(peripheral, [*turn, script]) <= script.group.minutes / 2)
+        fitting = (turn for turn in packed if _cost(peripheral, [*turn, script]) <= script.group.minutes / 3)
         if turn := next(fitting, None):
             turn.append(script)
         else:
@@ -42,12 +44,14 @@ def turns(peripheral: list[Script]) -> list[list[Script]]:
 
 
 def _affected(candidates: list[Script], changed: list[str]) -> list[Script]:
-    """The scripts for the changed files. A file that has few scripts gets them before a file that has many."""
+    """The scripts for the changed files. The most specific come first: those with the fewest rivals that match
+    one of the files at least as closely."""
     rivals: dict[Script, float] = dict.fromkeys(candidates, math.inf)
     for file in changed:
-        affected = [s for s in candidates if table.is_affected(s, file)]
-        for script in affected:
-            rivals[script] = min(rivals[script], len(affected))
+        depths = {s: depth for s in candidates if (depth := table.specificity(s, file))}
+        as_close = {depth: sum(other >= depth for other in depths.values()) for depth in set(depths.values())}
+        for script, depth in depths.items():
+            rivals[script] = min(rivals[script], as_close[depth])
     return sorted((s for s in candidates if rivals[s] < math.inf), key=rivals.__getitem__)
 
 
@@ -79,6 +83,8 @@ def check(scripts: list[Script]) -> tuple[list[str], list[str]]:
     parts = [(group.name, _minutes(s for s in scripts if s.group == group), group.minutes)
              for group in dict.fromkeys(s.group for s in scripts) if group.name != PERIPHERAL]
     parts.append(("the short run", _minutes(s for s in scripts if s.smoke and not s.cached), SHORT_RUN_MINUTES))
+    groups = {s.group for s in scripts if s.group.name}
+    parts.append(("a whole run", sum(group.minutes for group in groups) + OVERHEAD_MINUTES, WHOLE_RUN_MINUTES))
     lines = [f"{name:14} {used:5.1f} of {limit:g} minutes" for name, used, limit in parts]
     faults += [f"{name}: {used:.1f} minutes exceed the budget of {limit:g}; pay for a new test with a saving"
                for name, used, limit in parts if used > limit]

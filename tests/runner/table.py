@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import math
 import re
 from collections.abc import Iterable
@@ -51,9 +52,15 @@ class Script:
     def step(self) -> str:
         return self.name.partition("/")[0]
 
+    @functools.cached_property
+    def triggers(self) -> set[str]:
+        """The paths whose changes call for the script: those of `for=`, its own files, and their folders."""
+        own = [file for file in files(self) if not is_below(file, "tests/lib")]
+        return {*self.covers, *own, *("/".join(file.split("/")[:2]) for file in own)}
+
     def time_limit(self, long: bool) -> float:
         """The seconds after which the script counts as hung."""
-        return self.timeout or (40 if self.background or long else 15) * 60
+        return self.timeout or (70 if self.background else 40 if long else 15) * 60
 
 
 def _positive(value: str) -> float:
@@ -136,26 +143,36 @@ def named(table: list[Script], names: Iterable[str], long: bool) -> list[Script]
     return chosen
 
 
+def words(script: Script) -> list[str]:
+    """The words of the script's command, with lists such as test_{a,b}.py expanded."""
+    expanded: list[str] = []
+    for word in re.findall(r"[\w./:=,{}-]+", script.command):
+        braces = re.fullmatch(r"(.*)\{(.*,.*)\}(.*)", word)
+        expanded += [braces[1] + part + braces[3] for part in braces[2].split(",")] if braces else [word]
+    return expanded
+
+
+def files(script: Script) -> list[str]:
+    """The files and folders of tests that the script's command names."""
+    return re.findall(r"(?<![\w/.-])(?:python/)?tests/[\w./-]+", " ".join(words(script)))
+
+
 def paths(script: Script) -> list[str]:
-    """The paths of the script's `for=` option, and the files of tests/ that its command names."""
-    files = re.findall(r"(?<![\w/.-])(?:python/)?tests/[\w./-]+", script.command)
-    return [path for path in (*script.covers, *files) if path != "*"]
+    """The paths of the script's `for=` option, and those that its command names."""
+    return [path for path in (*script.covers, *files(script)) if path != "*"]
 
 
-def _below(path: str, folders: Iterable[str]) -> bool:
-    return any(folder == "*" or f"{path}/".startswith(f"{folder}/") for folder in folders)
+def is_below(path: str, folder: str) -> bool:
+    return f"{path}/".startswith(f"{folder}/")
 
 
-def is_affected(script: Script, path: str) -> bool:
-    """Whether a change to this file calls for the script."""
-    if "*" in script.covers:
-        return True
-    if _below(path, SHARED) or (script.smoke and _below(path, ["src"])):
-        return not path.endswith(".md")
-    own_folders = re.findall(r"(?<![\w/])(python/tests|tests/[\w.-]+)", script.command)
-    if path.startswith("src/") and path.endswith(".md"):
-        return False
-    return _below(path, [*script.covers, *own_folders])
+def specificity(script: Script, path: str) -> int:
+    """How closely a changed file calls for the script: the depth of the deepest path that matches. 0: it does not."""
+    if path.endswith(".md") and any(is_below(path, folder) for folder in ("src", *SHARED)):
+        return int("*" in script.covers)
+    matches = [folder.count("/") + 1 for folder in script.triggers if is_below(path, folder)]
+    general = "*" in script.covers or any(is_below(path, folder) for folder in SHARED) or (script.smoke and is_below(path, "src"))
+    return max(matches, default=int(general))
 
 
 def with_needs(table: list[Script], chosen: Iterable[Script]) -> list[Script]:

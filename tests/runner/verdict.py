@@ -37,9 +37,14 @@ def excuse(failures: list[str]) -> str:
     types = {re.sub(r'^failed on \w+ with "', "", f).partition(":")[0].rpartition(".")[2] for f in failures}
     if types == {"SetupFailed"}:
         return "its set-up failed"
+    return starvation() if types and types <= DELAYS else ""
+
+
+def starvation() -> str:
+    """What the machine has recently lacked; empty if nothing."""
     for resource, limit in STARVED_PERCENT.items():
         file = pathlib.Path(os.environ.get("TEST_PRESSURE", "/proc/pressure"), resource)
-        if types and types <= DELAYS and file.exists():
+        if file.exists():
             if (percent := max(map(float, re.findall(r"avg\d+=(\S+)", file.read_text())))) >= limit:
                 return f"processes waited for {resource} {percent:.0f}% of the time"
     return ""

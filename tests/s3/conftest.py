@@ -1,7 +1,7 @@
 """Three servers, and a client of each: one node's S3 port, /s3 of its public port, and /s3 of a proxy whose cluster has two targets.
 
 The two endpoints of the single node share all but their routing, so the seed selects one of them. LONG=1 selects both,
-and adds a gateway of the cluster."""
+and adds both kinds of gateway. ENDPOINTS=NAME,… selects others."""
 
 import http.server
 import json
@@ -22,6 +22,7 @@ if os.environ.get("LONG") != "1":
 ACCESS, SECRET = "AKTESTTESTTEST", "a-secret/of+tests"
 os.environ.update(ORLOP_ACCESS_KEY=ACCESS, ORLOP_SECRET_KEY=SECRET)
 
+from lib.fixtures import Account  # noqa: E402
 from lib.orlop import Cluster, Node, free_port  # noqa: E402
 
 
@@ -107,8 +108,23 @@ def gateway(cluster):
     return url
 
 
-@pytest.fixture(scope="session", params=[*ON_ONE_NODE, "cluster", *(["gateway"] if os.environ.get("LONG") == "1" else [])])
+@pytest.fixture(scope="session")
+def forwarder(options):
+    """A gateway without secrets on loopback, in front of three nodes with TLS and tokens."""
+    with Cluster(0, 0, both=3, args=options, secure=True) as c:
+        g = c.rebalanced().add_gateway(trusted=False)
+        g.tls = False
+        Account(c, "admin", c.access.token).orlop("s3", "kms", "add", "clay", "glaze")  # for test_kms.py
+        yield g.start()
+
+
+ENDPOINTS = [*ON_ONE_NODE, "cluster", *(["gateway", "forwarder"] if os.environ.get("LONG") == "1" else [])]
+
+
+@pytest.fixture(scope="session", params=os.environ["ENDPOINTS"].split(",") if "ENDPOINTS" in os.environ else ENDPOINTS)
 def endpoint(request):
+    if request.param == "forwarder":
+        return f"http://127.0.0.1:{request.getfixturevalue('forwarder').cluster_port}"
     if request.param == "gateway":
         return request.getfixturevalue("gateway") + "/s3"
     if request.param == "cluster":

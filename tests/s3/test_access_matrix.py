@@ -128,7 +128,9 @@ def test_a_job_cannot_leave_its_prefix(site):  # noqa: F811
         assert job(site, token, "POST", "copy-listrange", "pen", template="a.1/", **here, **value) == 403, value
     assert job(site, token, "POST", "copy-listrange", "pen", objnames=["a.1/o.x"], ext={"x": "y"}, **here) == 200
     assert [o["Key"] for o in site.owner.list_objects_v2(Bucket="pen")["Contents"]] == ["a.1/o.x", "a.1/o.y", "b/o"]
-    assert site.ask(token, "GET", "/v1/cluster?what=qryxstats", {})[0] == site.ask(token, "GET", "/v1/cluster?what=smap")[0] == 403
+    own = json.loads(site.ask(token, "GET", "/v1/cluster?what=qryxstats", {})[1])
+    assert {part["kind"] for parts in own.values() for part in parts} == {"copy-listrange"}
+    assert site.ask(token, "GET", "/v1/cluster?what=smap")[0] == 403
     assert "no permission for ais://pen/b/o: GET" in site.orlop("cat", "ais://pen/b/o", token=token, check=False).stderr
 
 

@@ -30,7 +30,7 @@ ACTIONS = {"READ": "s3:GetObject", "WRITE": "s3:PutObject", "DELETE": "s3:Delete
 # "@B" stands for the bucket, "@V" for the version of its object "o", and "@U" for an upload to "new".
 PATHS = {"objects": "/v1/objects/@B/o", "buckets": "/v1/buckets/@B?bck_to=ais/@%23/@B-to/", "ml": "/v1/ml/moss/@B", "orlop": "/v1/orlop",
          "versions": "/v1/versions/@B?object=o&version=@V", "settings": "/v1/settings/@B?name=tags", "replication": "/v1/replication/@B",
-         "sort": "/v1/sort", "download": "/v1/download", "PUT objects": "/v1/objects/@B/o?object_to=ais/@%23/@B/new"}
+         "replicated": "/v1/replicated/@B", "sort": "/v1/sort", "download": "/v1/download", "PUT objects": "/v1/objects/@B/o?object_to=ais/@%23/@B/new"}
 SOME = {"objnames": ["o"], "tobck": {"name": "@B-to"}}
 MESSAGES = {
     "GET ml": {"in": [{"objname": "o"}]},

@@ -110,15 +110,19 @@ def test_deletes(s3, bucket):
     assert refusal(s3.delete_bucket, Bucket=bucket) == ("BucketNotEmpty", 409)
 
 
-def test_both_apis(endpoint, node, proxy, s3, bucket):
+def test_both_apis(request, endpoint, node, proxy, s3, bucket):
     """What either API writes the other reads, and its metadata."""
     native = node[0] if endpoint == node[1] else endpoint.removesuffix("/s3")
+    token = {}
+    if request.node.callspec.params["endpoint"] == "forwarder":
+        g = request.getfixturevalue("forwarder")
+        native, token = g.node.url, {"Authorization": f"Bearer {g.cluster.access.token}"}
 
     def ask(method, key, body=None, headers=None):
         url = f"{native}/v1/objects/{bucket}/{key}?provider=ais"
         for _ in range(2):
             try:
-                with urllib.request.urlopen(urllib.request.Request(url, body, headers or {}, method=method)) as r:
+                with urllib.request.urlopen(urllib.request.Request(url, body, token | (headers or {}), method=method)) as r:
                     return r.read(), r.headers
             except urllib.error.HTTPError as e:
                 assert e.code in (301, 307)

@@ -134,9 +134,13 @@ def test_slow_uploads_hold_no_worker(s3, endpoint, bucket):
     for _ in range(3):
         s3.put_object(Bucket=bucket, Key="quick", Body=b"q" * 200000)
         assert len(s3.get_object(Bucket=bucket, Key="quick")["Body"].read()) == 200000
+    left = {s: size - 5000 for s, size in slow}
     for at in range(0, len(slow), 50):
-        for s, size in slow[at:at + 50]:
-            s.sendall(b"x" * (size - 5000))
+        for s, _ in slow[at:at + 50]:
+            s.sendall(b"x" * left.pop(s))
+        for s in left:  # storing all can take over 10 s, after which less than 1 KiB/s rightly gets 408
+            s.sendall(b"x" * 5800)
+            left[s] -= 5800
         for s, _ in slow[at:at + 50]:
             got = s.recv(1000)
             assert got.startswith(b"HTTP/1.1 200 "), got

@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 ORDER = [
-    "base", "os", "net", "meta", "archive", "ec", "s3", "auth", "store", "backend", "cluster", "flow", "etl", "jobs", "api",
+    "base", "os", "net", "meta", "archive", "ec", "host", "gateway", "s3", "auth", "store", "backend", "cluster", "flow", "etl", "jobs", "api",
     "daemon", "client", "mount", "cli", "bench",
 ]
 
@@ -25,6 +25,7 @@ def below(folder):
 MAY = {
     "base": set(), "os": {"base"}, "net": {"base", "os"}, "meta": {"base"}, "auth": {"base", "os", "net", "meta", "s3"},
     "archive": {"base", "os", "meta"}, "ec": {"base"}, "s3": {"base", "os", "net", "meta"},
+    "host": {"base", "os", "meta"}, "gateway": {"base", "os", "net", "meta", "archive", "host"},
     "store": {"base", "os", "meta"},
     "backend": {"base", "os", "net", "meta", "s3"}, "cluster": {"base", "os", "net", "meta"},
     "flow": below("flow"), "etl": below("etl"), "jobs": below("jobs"), "api": below("api"), "daemon": below("daemon"),
@@ -41,7 +42,7 @@ ROOMS = {
     "store": ["records", "content", "chunk commit disks mirror upload .", "fsck"],
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
-    "flow": ["crypt", "own", "single", "replica layout", "migrate", "protocol", "list", "cloud", "host", "object changes",
+    "flow": ["crypt", "own", "single", "replica layout", "migrate", "protocol", "list", "cloud", "read object changes",
              "accounts", "site", "hub", "shard", "batch", "."],
 }
 

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Nodes run only at the newest feature level and at that of the previous release (docs/design/cluster.md#upgrades).
-So only the code that meets an older cluster may compare a level with anything but the newest."""
+"""Nodes run only at feature level 8 or higher (docs/design/cluster.md#upgrades).
+So only the code that meets an older cluster may compare a level with 8 or less."""
 
 import pathlib
 import re
 import sys
 
-NEWEST = "FEATURE_LEVEL_9"
-OLDER = re.compile(rf"\b(?!{NEWEST}\b)FEATURE_LEVEL_\w+|\bfeature_level *[<>=!]=? *[1-9]")
+NEWER = "FEATURE_LEVEL_(9|10)"
+OLDER = re.compile(rf"\b(?!{NEWER}\b)FEATURE_LEVEL_\w+|\bfeature_level *[<>=!]=? *[1-9]")
 ALLOWED = {
     "cluster/control.h": "defines the levels",
     "cluster/control.c": "the lowest value of --feature-level",
@@ -20,7 +20,7 @@ ALLOWED = {
 
 
 def main() -> int:
-    found = [f"{path}:{number}: {match[0]}: no node serves below the previous release's level; remove the check"
+    found = [f"{path}:{number}: {match[0]}: no node serves below level 8; remove the check"
              for path in sorted(pathlib.Path("src").rglob("*.[ch]"))
              if str(path.relative_to("src")) not in ALLOWED and not re.search(r"_test\.c$|^test_", path.name)
              for number, line in enumerate(path.read_text().splitlines(), 1) if (match := OLDER.search(line))]

@@ -1,0 +1,80 @@
+/* A library for LD_PRELOAD that counts a daemon's work in the file $COUNT_WORK/PID, for test_work_per_byte.py. */
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { COPIED, SUMMED, ENCRYPTED, CACHED, FILE_CALLS, SOCKET_CALLS, HUGE, PAUSES, COUNTERS };
+static _Atomic uint64_t early[COUNTERS], *counts = early;
+
+__attribute__((constructor)) static void map_counts(void)
+{
+        char path[4096];
+        snprintf(path, sizeof(path), "%s/%d", getenv("COUNT_WORK"), getpid());
+        int fd = open(path, O_CREAT | O_RDWR, 0600);
+        if (fd < 0 || ftruncate(fd, sizeof(early)) != 0)
+                abort();
+        counts = mmap(NULL, sizeof(early), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+        close(fd);
+}
+
+/* Short pieces belong to headers and heartbeats, whose number depends on the time. The store
+ * checksums a direct read in steps of 1 KiB. */
+static void count_bytes(int counter, int64_t n)
+{
+        if (n >= (counter == SUMMED ? 1024 : 2048))
+                counts[counter] += n;
+}
+
+static void count_file(int fd, ssize_t n)
+{
+        counts[FILE_CALLS] += n > 4096;
+        if (n > 0 && !(fcntl(fd, F_GETFL) & O_DIRECT))
+                count_bytes(CACHED, n);
+}
+
+/* A full socket takes a part of the bytes. Only the call that sends their end counts. */
+static void count_send(const struct iovec *iov, size_t count, ssize_t sent)
+{
+        ssize_t n = 0;
+        for (size_t i = 0; i < count; i++)
+                n += iov[i].iov_len;
+        counts[SOCKET_CALLS] += sent == n && n > 4096;
+}
+
+#define WRAP(type, name, parameters, arguments, count)                                             \
+        type name parameters                                                                       \
+        {                                                                                          \
+                static type(*real) parameters;                                                     \
+                if (real == NULL)                                                                  \
+                        real = dlsym(RTLD_NEXT, #name);                                            \
+                type result = real arguments;                                                      \
+                count;                                                                             \
+                return result;                                                                     \
+        }
+
+WRAP(void *, memcpy, (void *to, const void *p, size_t n), (to, p, n), count_bytes(COPIED, n))
+WRAP(unsigned, crc32_iscsi, (void *p, int n, unsigned crc), (p, n, crc), count_bytes(SUMMED, n))
+WRAP(int, EVP_EncryptUpdate, (void *c, void *to, int *k, void *p, int n), (c, to, k, p, n),
+     count_bytes(ENCRYPTED, n))
+WRAP(ssize_t, pread64, (int fd, void *p, size_t n, off_t at), (fd, p, n, at),
+     count_file(fd, result))
+WRAP(ssize_t, pwrite64, (int fd, const void *p, size_t n, off_t at), (fd, p, n, at),
+     count_file(fd, result))
+WRAP(ssize_t, pread, (int fd, void *p, size_t n, off_t at), (fd, p, n, at), count_file(fd, result))
+WRAP(ssize_t, pwrite, (int fd, const void *p, size_t n, off_t at), (fd, p, n, at),
+     count_file(fd, result))
+WRAP(ssize_t, send, (int fd, const void *p, size_t n, int flags), (fd, p, n, flags),
+     count_send(&(struct iovec){ (void *)p, n }, 1, result))
+WRAP(ssize_t, sendmsg, (int fd, const struct msghdr *m, int flags), (fd, m, flags),
+     count_send(m->msg_iov, m->msg_iovlen, result))
+WRAP(int, madvise, (void *p, size_t n, int advice), (p, n, advice),
+     counts[HUGE] += advice == MADV_HUGEPAGE ? n : 0)
+/* A worker waits 20 ms for more of a body (net/receive.c). */
+WRAP(int, poll, (void *fds, unsigned long n, int ms), (fds, n, ms),
+     counts[PAUSES] += result == 0 && ms > 0 && ms <= 21)

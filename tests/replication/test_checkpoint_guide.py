@@ -1,0 +1,115 @@
+"""Runs docs/train/checkpoints-in-the-cloud.md through an outage of the cloud and the loss of the cluster.
+
+With ARCHIVE=ceph, the cloud is Debian's Ceph."""
+
+import contextlib
+import os
+import random
+import re
+import subprocess
+import time
+
+import pytest
+
+from lib.cluster import Cluster
+from lib.fixtures import Account
+from lib.node import PATIENCE, ROOT, free_port, until
+from sites import KEY, Link
+
+GUIDE = (ROOT / "docs/train/checkpoints-in-the-cloud.md").read_text()
+SET_UP, JOB, WAIT = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.M | re.S)
+RIGHTS = re.search(r"`(--bucket .*?)`", GUIDE)[1].split()
+FILES = {"__0_0.distcp", "__1_0.distcp", ".metadata"}
+
+
+class SlowLink(Link):
+    def alter(self, data):
+        time.sleep(len(data) / 2e6)  # a marker would overtake the weights
+        return data
+
+
+@pytest.fixture
+def link(cloud, tmp_path, monkeypatch):
+    with contextlib.ExitStack() as stack:
+        port, key = cloud.port, KEY
+        if os.environ.get("ARCHIVE") == "ceph":
+            monkeypatch.syspath_prepend(ROOT / "tests/clouds")
+            from servers import KEYS, Ceph
+            port, key = stack.enter_context(contextlib.closing(Ceph(free_port()))).port, KEYS
+        slow = SlowLink([port])
+        (tmp_path / "credentials").write_text(f"[default]\nendpoint_url = http://127.0.0.1:{slow.port}\nregion = us-east-1\n"
+                                              f"aws_access_key_id = {key[0]}\naws_secret_access_key = {key[1]}\n")
+        monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(tmp_path / "credentials"))
+        yield slow
+
+
+def shell(account, commands):
+    return subprocess.run(["bash", "-ec", commands], env=account.env(), check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+@contextlib.contextmanager
+def site(*args):
+    with Cluster(0, 0, both=3, mountpaths=1, secure=True, args=args) as cluster:
+        admin = Account(cluster.rebalanced(), "admin", cluster.access.token)
+        shell(admin, SET_UP)
+        yield cluster, admin, admin.add_user(*RIGHTS)
+
+
+@contextlib.contextmanager
+def job(user, package):
+    python = os.environ.get("TORCH_PYTHON") or subprocess.check_output([ROOT / "python/tests/environment"], text=True).strip()
+    env = user.env() | {"PYTHONPATH": str(package), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(free_port()), "WORLD_SIZE": "2",
+                        "GLOO_SOCKET_IFNAME": "lo", "OMP_NUM_THREADS": "1"}
+    ranks = [subprocess.Popen([python, ROOT / "tests/replication/guide_rank.py", JOB], env=env | {"RANK": str(rank)}, text=True,
+                              stdin=subprocess.DEVNULL if rank else subprocess.PIPE, stdout=subprocess.PIPE) for rank in range(2)]
+    try:
+        yield ranks
+    finally:
+        for rank in ranks:
+            rank.kill()
+            rank.wait()
+
+
+def checkpoints(user, bucket):
+    """The files of each step that has a marker."""
+    found = {}
+    for step, file in re.findall(r"step-(\d+)/([\w.]+)", user.orlop("ls", "-r", f"{bucket}/llm/").stdout):
+        found.setdefault(int(step), set()).add(file)
+    return {step: files & FILES for step, files in found.items() if ".metadata" in files}
+
+
+def test_another_cluster_resumes_with_equal_weights(link, tmp_path, seed):
+    subprocess.run([ROOT / "python/build-in-place", tmp_path], check=True)
+    rng, weights = random.Random(seed), {}
+    with site("--s3-day", "1s") as (cluster, admin, user), job(user, tmp_path) as (first, _):
+        def begin_saves(count):
+            for _ in range(count):
+                _, step, digest = first.stdout.readline().split()
+                weights[int(step)] = digest
+                print(file=first.stdin, flush=True)
+
+        begin_saves(2)
+        until("two checkpoints in the cloud", lambda: set(checkpoints(user, "s3://archive")) == {1, 2}, every=0.5)
+        until("their local expiry", lambda: "step-" not in user.orlop("ls", "-r", "ais://runs").stdout, every=0.5)
+        link.open.clear()
+        begin_saves(3)
+        until("three overdue checkpoints", lambda: "ais://runs: 9 object(s)" in admin.orlop("health", status=None).stdout, every=0.5)
+        assert checkpoints(user, "ais://runs") == dict.fromkeys((3, 4, 5), FILES)
+        link.open.set()
+        assert "all earlier writes have been replicated" in shell(user, WAIT)
+        begin_saves(rng.randint(1, 4))
+        time.sleep(rng.uniform(0, 2))
+        for member in cluster.members:
+            member.kill()
+
+    with site() as (_, _, user):
+        survivors = checkpoints(user, "s3://archive")
+        assert survivors == dict.fromkeys({*survivors, 1, 2, 3, 4, 5}, FILES)
+        newest = max(survivors)
+        print(f"{max(weights)} saves had begun, and the newest marker is that of step {newest}")
+        with job(user, tmp_path) as ranks:
+            for rank in ranks:
+                output = rank.communicate(timeout=10 * PATIENCE)[0]
+                assert rank.returncode == 0
+                assert output.startswith(f"loaded {newest} {weights[newest]}\nresumed from s3://archive/llm/step-{newest:08}\n")
+        assert checkpoints(user, "s3://archive") == dict.fromkeys({*survivors, *range(newest, 11)}, FILES)
