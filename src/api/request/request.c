@@ -25,6 +25,10 @@
 
 #define UNSHARED_MAX ((size_t)1 << 20) /* of a request's memory that counts for no address */
 #define BODY_STEP ((size_t)256 * 1024)
+/* For so long after an outage, requests from before it can still begin. They wait in sockets and queues, and Linux
+ * retransmits the data of a closed connection at intervals of up to 51 s. */
+#define BACKLOG_NS (60 * NS_PER_SEC)
+bool cluster_has_steady_lease(struct cluster *c, int64_t now_mono_ns, int64_t span_ns); //TEMP
 
 struct api_req *api__request_new(struct api *a, struct http_req *rq, struct http_resp *rs, const struct snapshot *snap)
 {
@@ -40,8 +44,10 @@ struct api_req *api__request_new(struct api *a, struct http_req *rq, struct http
         r->rs = rs;
         r->snap = snap;
         r->by_gateway = cluster_id_is_gateway(rq->peer_id);
-        /* Without a lease the node may have been paused, so the request can be of any age. So may a gateway. */
-        bool is_timely = !a->is_gateway && !r->by_gateway && cluster_has_lease(a->node->cluster, clock_mono_ns());
+        /* Around a gap in its lease the node may have been paused or cut off, so the request can be of any age. That
+         * is always so for a gateway. */
+        bool is_timely = !a->is_gateway && !r->by_gateway &&
+                         cluster_has_steady_lease(a->node->cluster, clock_mono_ns(), BACKLOG_NS);
         r->map = is_timely ? snap->smap_version : 0;
         r->arena = rq->arena;
         r->caller = "";

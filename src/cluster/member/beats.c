@@ -103,8 +103,12 @@ static void lease_got(struct many *m, int64_t sent_ns, int64_t length_ns, uint64
                 cluster__clock_follow(m, time_ns);
         observe_stamp(m, observe);
         cluster__gate_open(&c->gate, open);
-        if (!atomic_load(&m->broken) && !atomic_load(&m->c->ending) && !cluster_has_unrecorded_crash(c))
+        if (!atomic_load(&m->broken) && !atomic_load(&m->c->ending) && !cluster_has_unrecorded_crash(c)) {
+                if (m->had_lease && !before) /* first, so that a thread that sees the lease also sees the gap */
+                        atomic_store(&c->gate.regained_ns, clock_mono_ns());
                 cluster__gate_lease(&c->gate, cluster__lease_end(sent_ns, length_ns));
+                m->had_lease = true;
+        }
         if (m->lost_since_ns)
                 log_info("lease renewed after a gap of %lld ms", (long long)((clock_mono_ns() - m->lost_since_ns) / NS_PER_MS));
         m->lost_since_ns = 0;

@@ -138,6 +138,7 @@ struct many {
         uint64_t (*stamps_largest)(void *arg);
         void (*stamps_observe)(void *arg, uint64_t hlc);
         void *stamps_arg;
+        bool had_lease;                /* the beater's */
         int64_t lost_since_ns;         /* the beater's: for one line of log */
         _Atomic uint64_t authority;    /* version of the document "ca" that the credentials follow */
         int64_t authority_again_ns;    /* local_state's: when it tries again to */

@@ -12,6 +12,7 @@ void cluster__gate_init(struct gate *g)
         atomic_init(&g->inside[1], 0);
         atomic_init(&g->open, 0);
         atomic_init(&g->lease_until_ns, INT64_MIN);
+        atomic_init(&g->regained_ns, INT64_MIN);
 }
 
 void cluster__gate_move(struct gate *g, uint64_t epoch)

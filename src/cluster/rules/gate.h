@@ -17,6 +17,7 @@ struct gate {
         _Atomic uint64_t inside[2];
         _Atomic uint64_t open;   /* newest epoch that the leader has opened */
         _Atomic int64_t lease_until_ns; /* clock_mono */
+        _Atomic int64_t regained_ns;    /* clock_mono: the end of the last gap between two leases; INT64_MIN: none */
 };
 
 /* Closed: no epoch, no lease. */
