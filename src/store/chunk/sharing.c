@@ -148,6 +148,15 @@ static struct err *link_by_origin(struct wanted *w)
 
 enum likeness { UNREADABLE, DIFFERENT, EQUAL };
 
+static enum likeness compare_sample(const struct wanted *w, struct content_file *f)
+{
+        char here[SAMPLE_SIZE];
+        AUTO_ERR struct err *damage = content_file_read(f, w->sample_at, here, w->sample_size);
+        if (damage)
+                return UNREADABLE;
+        return memcmp(here, w->sample, w->sample_size) == 0 ? EQUAL : DIFFERENT;
+}
+
 /* Only errors of the source are errors. */
 static struct err *compare(const struct wanted *w, struct content_file *f, enum likeness *ret)
 {
@@ -155,15 +164,14 @@ static struct err *compare(const struct wanted *w, struct content_file *f, enum 
         if (!here)
                 return err_static(ERR_NO_MEMORY);
         char *there = here + COMPARE_STEP;
-        AUTO_ERR struct err *damage = content_file_read(f, w->sample_at, here, w->sample_size);
-        bool equal = !damage && memcmp(here, w->sample, w->sample_size) == 0;
-        for (uint64_t at = 0; equal && at < w->file.size; at += COMPARE_STEP) {
+        enum likeness likeness = compare_sample(w, f);
+        for (uint64_t at = 0; likeness == EQUAL && at < w->file.size; at += COMPARE_STEP) {
                 size_t n = (size_t)MIN(w->file.size - at, (uint64_t)COMPARE_STEP);
                 TRY(w->of->read(w->of->arg, w->offset + at, there, n));
-                damage = content_file_read(f, at, here, n);
-                equal = !damage && memcmp(here, there, n) == 0;
+                AUTO_ERR struct err *damage = content_file_read(f, at, here, n);
+                likeness = damage ? UNREADABLE : memcmp(here, there, n) == 0 ? EQUAL : DIFFERENT;
         }
-        *ret = equal ? EQUAL : damage ? UNREADABLE : DIFFERENT;
+        *ret = likeness;
         return NULL;
 }
 
@@ -214,6 +222,13 @@ static void add_similar(void *sharing, struct mountpath *home, struct str k)
         x->home = home;
         buf_adds(&x->files, record_files(&r, &memory));
         x->rest = x->files.bad ? STR_NONE : buf_str(&x->files);
+}
+
+static void search_similar(struct sharing *sh)
+{
+        if (!sh->searched)
+                hints_each_similar(sh->home->store, sh->key, sh->record, add_similar, sh);
+        sh->searched = true;
 }
 
 /* Finds the record's file with the same bounds. */
@@ -271,9 +286,7 @@ struct err *sharing_add(struct sharing *sh, struct record_chunk file, uint64_t o
         if (w.linked)
                 return NULL;
         TRY(take_sample(&w));
-        if (!sh->searched)
-                hints_each_similar(s, sh->key, sh->record, add_similar, sh);
-        sh->searched = true;
+        search_similar(sh);
         struct hint_claim claim = { .key = w.by_sample };
         hints_claim(s->hints, &claim);
         struct err *e = add_claimed(&w);
@@ -290,16 +303,40 @@ static bool is_hinted(struct store *s, struct hint_key key)
         return false;
 }
 
+/* `x` is a copy, so that the record's files can still be linked afterwards. */
+static bool has_sample(struct similar x, const struct wanted *w)
+{
+        struct record_chunk file;
+        struct content_file *f;
+        AUTO_MOUNTPATH struct mountpath *disk =
+                advance(&x, w, &file) ? chunk_disk_enter(x.home, file.id) : NULL;
+        if (!disk)
+                return false;
+        AUTO_ERR struct err *gone = content_file_open(disk->contents, file.id, file.size, &f);
+        if (gone)
+                return false;
+        enum likeness likeness = compare_sample(w, f);
+        content_file_close(f);
+        return likeness == EQUAL;
+}
+
 bool sharing_knows(struct sharing *sh, struct record_chunk file, uint64_t offset)
 {
         struct store *s = sh->home->store;
         struct wanted w = { .of = sh, .file = file, .offset = offset };
-        if (file.size == 0 || !hints_have_files(s->hints))
+        if (file.size == 0)
                 return false;
         if (is_hinted(s, origin_key(file.id)))
                 return true;
+        if (!sh->distrusts) /* a repair would find the damaged copy */
+                search_similar(sh);
+        if (sh->nsimilar == 0 && !hints_have_files(s->hints))
+                return false;
         AUTO_ERR struct err *e = take_sample(&w);
-        return !e && is_hinted(s, w.by_sample);
+        bool known = !e && is_hinted(s, w.by_sample);
+        for (unsigned i = 0; !e && !known && i < sh->nsimilar; i++)
+                known = has_sample(sh->similar[i], &w);
+        return known;
 }
 
 void sharing_fini(struct sharing *sh)

@@ -32,7 +32,8 @@ struct sharing {
                 uint64_t offset;
         } similar[SHARING_SIMILAR_MAX];
 };
-/* Whether a file of the source, which begins at `offset`, was linked or written here recently. */
+/* Whether this node probably has the bytes of the source's file that begins at `offset`: it has linked or written them
+ * recently, or a similar record has the same sample. */
 bool sharing_knows(struct sharing *sh, struct record_chunk file, uint64_t offset);
 /* Adds the next file: a link to a file with the same bytes, or else a new one. file.id is the source's, or all zero if
  * the source has no file with these bounds. */

@@ -192,6 +192,18 @@ static void test_only_equal_bytes(void **state)
         assert_content(t.s, "same", data);
 }
 
+/* The source has only one of two copies, so it cannot know that they share a file. This node has the other one. */
+static void test_source_has_one_name(void **state)
+{
+        (void)state;
+        static char other[SIZE];
+        assert_ok(test_put(t.s, "here", data));
+        assert_err(receive("other", other, 1, false), ERR_UNSUPPORTED);
+        assert_ok(receive("copy", bytes, 2, false));
+        assert_content(t.s, "copy", data);
+        assert_int_equal(count_files(NULL, NULL), 1);
+}
+
 static void test_damaged_file_is_replaced_once(void **state)
 {
         (void)state;
@@ -262,6 +274,7 @@ int main(void)
                 CASE(test_rechunk),
                 CASE(test_arrival),
                 CASE(test_only_equal_bytes),
+                CASE(test_source_has_one_name),
                 CASE(test_damaged_file_is_replaced_once),
                 CASE(test_malformed_list),
                 CASE(test_growth_without_spreading),
