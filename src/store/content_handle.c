@@ -753,7 +753,7 @@ static struct err *verify_blocks(struct content *c, struct err *e, uint64_t offs
                 size_t n = (size_t)MIN(length - done, FETCH_STEP);
                 struct err *e2 = content_read(c, offset + done, block, n);
                 if (e2)
-                        return store_is_vanished(e2) ? err_first(e2, e) : err_first(e, e2);
+                        return e2->code == ERR_UNAVAILABLE ? err_first(e2, e) : err_first(e, e2);
                 done += n;
         }
         err_free(e);

@@ -4,6 +4,7 @@
 #include "store/chunk/disks.h"
 #include "store/chunk/plan.h"
 #include "store/fsck/fsck.h"
+#include "store/names.h"
 #include "store/slices.h"
 #include "store/test_child.h"
 #include "store/test_store.h"
@@ -278,6 +279,23 @@ static void test_missing_chunks_are_damage(void **state)
         assert_false(store_lacks_chunks(t.s, &key));
         await_files(CHUNKS + EACH);
         assert_content(t.s, "o", data);
+}
+
+/* Other nodes drop the version that a write replaces, so a reader's missing chunks are no loss then. */
+static void test_replaced_while_it_lacks_chunks(void **state)
+{
+        (void)state;
+        static char back[SIZE];
+        struct content *c;
+        assert_ok(store_set_replicated(t.s, &key.bid, 1));
+        assert_ok(test_put(t.s, "o", data));
+        take_away(guest_disk());
+        assert_ok(store_open_object(t.s, &key, &c));
+        assert_err(content_read(c, 0, back, SIZE), ERR_CORRUPT);
+        assert_ok(test_put(t.s, "o", other_data));
+        assert_err(content_read(c, 0, back, SIZE), ERR_UNAVAILABLE);
+        assert_err(content_verify(c, 0, SIZE), ERR_UNAVAILABLE);
+        content_unref(c);
 }
 
 static void test_corrupt_chunk(void **state)
@@ -607,6 +625,7 @@ int main(int argc, char **argv)
                 CASE(test_synced_before_the_record),
                 CASE(test_held_chunks_stay),
                 CASE(test_missing_chunks_are_damage),
+                CASE(test_replaced_while_it_lacks_chunks),
                 CASE(test_corrupt_chunk),
                 CASE(test_detach_moves_guests),
                 CASE(test_detach_during_a_write),
