@@ -342,6 +342,8 @@ bool cluster_member_votes(struct cluster *c, const struct cluster_member *m);
 /* Whether this process may act on keys at this moment (clock_mono): it holds a lease. Always true for a cluster of one. One atomic
  * load: loops too. */
 bool cluster_has_lease(struct cluster *c, int64_t now_mono_ns);
+/* Whether it holds a lease, and has not regained one within the last span_ns. Its first lease counts as steady at once. */
+bool cluster_has_steady_lease(struct cluster *c, int64_t now_mono_ns, int64_t span_ns);
 /* Before cluster_start(): this target's previous run did not end in order (member/crash.h). */
 void cluster_note_crash(struct cluster *c);
 /* Whether the cluster metadata lacks that crash. The target has no lease then. Any thread. */

@@ -28,7 +28,6 @@
 /* For so long after an outage, requests from before it can still begin. They wait in sockets and queues, and Linux
  * retransmits the data of a closed connection at intervals of up to 51 s. */
 #define BACKLOG_NS (60 * NS_PER_SEC)
-bool cluster_has_steady_lease(struct cluster *c, int64_t now_mono_ns, int64_t span_ns); //TEMP
 
 struct api_req *api__request_new(struct api *a, struct http_req *rq, struct http_resp *rs, const struct snapshot *snap)
 {

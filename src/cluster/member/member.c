@@ -641,7 +641,6 @@ bool cluster_has_lease(struct cluster *c, int64_t now_mono_ns)
         return now_mono_ns < atomic_load_explicit(&c->gate.lease_until_ns, memory_order_relaxed);
 }
 
-bool cluster_has_steady_lease(struct cluster *c, int64_t now_mono_ns, int64_t span_ns); //TEMP
 bool cluster_has_steady_lease(struct cluster *c, int64_t now_mono_ns, int64_t span_ns)
 {
         return now_mono_ns < atomic_load(&c->gate.lease_until_ns) &&
