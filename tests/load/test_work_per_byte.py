@@ -130,7 +130,7 @@ def test_a_put_through_a_gateway(folder, trusted):
             direct.expect(direct.create_bucket("slices", {"redundancy": "2+1"}))
             with counted(folder, [gateway]) as works:
                 w.expect(w.request("PUT", "/s3/slices/a", DATA))
-            assert works[0].socket_calls < 13  # 1.5 times the data, in sends of 128 KiB
+            assert works[0].socket_calls < 25  # 1.5 times the data, in sends of 64 KiB
 
             with counted(folder, c.members) as reads:
                 assert_body(w.request("GET", "/s3/copies1/a"), DATA)

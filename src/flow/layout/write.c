@@ -16,7 +16,6 @@
 #include "store/unstored.h"
 
 #define OPEN_WAIT_NS (10 * NS_PER_SEC)
-#define GATHERED_MAX 4u /* pieces; a target receives 256 KiB at a time */
 
 struct output {
         unsigned index;
@@ -24,8 +23,6 @@ struct output {
         struct put *put; /* if that is this target; else: */
         struct rpc_peer peer;
         struct http_reply *call;
-        char *gathered; /* pieces that wait to be sent together; null: each is sent at once */
-        size_t fill;
         uint32_t crc;
         bool failed;
 };
@@ -37,7 +34,6 @@ struct filling {
         uint64_t epoch; /* of a plan that replaces slices, or 0 */
         const struct layout_ref *ref;
         bool streamed, moves;
-        size_t gather; /* the size of an output's `gathered` */
         unsigned n, failed;
         struct output out[LAYOUT_SLICES_MAX];
 };
@@ -79,7 +75,6 @@ static struct err *begin(struct filling *f, const struct snapshot *s, struct out
                 buf_adds(&target, STR("&streamed=1"));
         TRY(buf_err(&target));
         struct rpc_request rq = flow__data_request(buf_str(&target), f->segments.slice_size);
-        o->gathered = f->gather > 0 ? malloc(f->gather) : NULL;
         o->peer = cluster_peer_of(o->to);
         return flow__write_step(f->node, rpc_begin(cluster_rpc(f->node->cluster), &o->peer, &rq, &o->call), o->to->target);
 }
@@ -88,9 +83,6 @@ static void drop(struct output *o)
 {
         store_put_abort(o->put);
         http_reply_close(o->call);
-        free(o->gathered);
-        o->gathered = NULL;
-        o->fill = 0;
         o->put = NULL;
         o->call = NULL;
 }
@@ -109,29 +101,12 @@ static struct err *tolerate(struct filling *f, struct output *o, struct err *e)
         return NULL;
 }
 
-static struct err *send_bytes(struct filling *f, struct output *o, const void *p, size_t n)
-{
-        return flow__write_step(f->node, http_client_push(o->call, p, n), o->to->target);
-}
-
-static struct err *send_gathered(struct filling *f, struct output *o)
-{
-        size_t n = o->fill;
-        o->fill = 0;
-        return n > 0 ? send_bytes(f, o, o->gathered, n) : NULL;
-}
-
 static struct err *push(struct filling *f, struct output *o, const void *p, size_t n)
 {
         if (o->call == NULL)
                 return o->put != NULL ? store_put_write(o->put, p, n) : NULL;
         o->crc = hash_crc32c(o->crc, p, n);
-        if (o->gathered == NULL)
-                return send_bytes(f, o, p, n);
-        ASSERT(n <= f->gather - o->fill); /* only a stream's last piece is short */
-        memcpy(o->gathered + o->fill, p, n);
-        o->fill += n;
-        return o->fill == f->gather ? send_gathered(f, o) : NULL;
+        return flow__write_step(f->node, http_client_push(o->call, p, n), o->to->target);
 }
 
 static struct err *push_stripe(struct filling *f, unsigned char *const *pieces, size_t piece)
@@ -276,14 +251,6 @@ struct slice_stream {
         uint64_t size;
 };
 
-/* Each send wakes a target, which costs more than copying the pieces. A target waits for a slow
- * client only as long as the widest stripe takes, so no more data than that is held back. */
-static size_t gather_size(const struct segments *s)
-{
-        unsigned pieces = MIN(GATHERED_MAX, BUCKET_DATA_SLICES_MAX / s->data);
-        return pieces > 1 ? (size_t)MIN((uint64_t)pieces * EC_UNIT, s->slice_size) : 0;
-}
-
 static struct err *begin_stream(struct slice_stream *x, const struct snapshot *s, const struct bucket *b, uint64_t size)
 {
         struct filling *f = &x->filling;
@@ -292,7 +259,6 @@ static struct err *begin_stream(struct slice_stream *x, const struct snapshot *s
         if (t.n < layout_width(f->ref->layout))
                 return err_new(ERR_UNAVAILABLE, "a target has left the cluster");
         TRY(flow__segments_init(f->ref->layout, size, STR_NONE, &f->segments));
-        f->gather = gather_size(&f->segments);
         plan(f, s, &t, NULL);
         for (unsigned i = 0; i < f->n; i++)
                 TRY(begin(f, s, &f->out[i]));
@@ -332,8 +298,6 @@ struct err *flow__slice_stream_end(struct slice_stream *x, unsigned *ret_stored)
         size_t piece = ec_cutter_end(x->cutter, &pieces);
         if (piece > 0)
                 TRY(push_stripe(&x->filling, pieces, piece));
-        for (struct output *o = x->filling.out; o < x->filling.out + x->filling.n; o++)
-                TRY(tolerate(&x->filling, o, send_gathered(&x->filling, o)));
         TRY(commit(&x->filling));
         stat_activity(&x->filling.node->stats, x->filling.bid, ACTIVITY_EC_PUT, 1, x->size);
         *ret_stored = x->filling.n - x->filling.failed;
