@@ -684,15 +684,9 @@ static bool was_replaced(const struct content *c)
         AUTO_MOUNTPATH struct mountpath *home = mountpath_enter(c->mp) ? c->mp : NULL;
         if (!home)
                 return false;
-        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
-        char memory[RECORD_KEY_MAX];
-        struct str k;
+        AUTO_BUF struct buf b = BUF_INIT;
         struct record now;
-        AUTO_ERR struct err *e = record_key(&c->key, memory, &k);
-        if (!e)
-                e = disk_get(home, RECORDS_OBJECTS, k, &v);
-        if (!e)
-                e = record_decode(k, v.data, &now);
+        AUTO_ERR struct err *e = store__record_here(home, &c->key, &b, &now);
         return e ? e->code == ERR_NOT_FOUND : stamp_cmp(now.stamp, c->record.stamp) != 0;
 }
 

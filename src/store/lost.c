@@ -4,10 +4,10 @@
  * so writes and deletes need not know about notes. */
 #include "store/lost.h"
 
+#include "store/disks/reads.h"
 #include "store/find.h"
 #include "store/lost_row.h"
 #include "store/mirror/mirror.h"
-#include "store/mirror/move.h"
 #include "store/upload/upload.h"
 
 static bool may_have_notes(const struct mountpath *mp)

@@ -8,11 +8,11 @@
 #include "store/chunk/disks.h"
 #include "store/content_load.h"
 #include "store/disks/background.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/lost.h"
 #include "store/mirror/mirror.h"
-#include "store/mirror/move.h"
 #include "store/mirror/read.h"
 
 #define TRIES_MAX 1000

@@ -8,9 +8,9 @@
 #include "store/commit/commit.h"
 #include "store/content_load.h"
 #include "store/describe.h"
+#include "store/disks/reads.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
-#include "store/mirror/move.h"
 #include "store/slices.h"
 #include "store/upload/upload.h"
 

@@ -355,6 +355,19 @@ struct err *disk_get(struct mountpath *mp, enum records_family f, struct str key
         return NULL;
 }
 
+struct err *store__record_here(struct mountpath *mp, const struct obj_key *key, struct buf *b,
+                               struct record *ret)
+{
+        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+        char kb[RECORD_KEY_MAX];
+        struct str k;
+        TRY(record_key(key, kb, &k));
+        TRY(disk_get(mp, RECORDS_OBJECTS, k, &v));
+        buf_adds(b, v.data);
+        TRY(buf_err(b));
+        return record_decode(k, buf_str(b), ret);
+}
+
 struct disk_iter {
         struct mountpath *mp;
         struct records_iter *rows; /* null: a helper has kept it */

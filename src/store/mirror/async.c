@@ -4,9 +4,9 @@
  * step is the completion of the one before, so the syncs of one mountpath are shared by all keys that pass it. */
 #include "store/commit/commit.h"
 #include "store/disks/background.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
-#include "store/mirror/move.h"
 
 struct following {
         struct commit_op *op; /* the caller's, at home */

@@ -7,6 +7,7 @@
  * Nothing is removed before a content that stays has been read and found whole. */
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
+#include "store/disks/reads.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/find.h"

@@ -8,6 +8,7 @@
  * known, as after any I/O error, and the copies are put right later (mend.c), at the latest by the next start. A
  * crash leaves the same. If home is lost at that moment, the copies hold what was acknowledged before. */
 #include "store/commit/commit.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
 

@@ -1,10 +1,10 @@
 /* Objects with copies on different mountpaths: every change reaches all of them; any one disk may be lost, and any byte of
  * one copy be flipped, and nothing is missing, old or back from the dead. */
 #include "store/commit/commit.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/fsck/fsck.h"
 #include "store/mirror/mirror.h"
-#include "store/mirror/move.h"
 #include "store/put.h"
 #include "store/test_store.h"
 

@@ -143,18 +143,6 @@ static struct err *get_small(struct mountpath *mp, const struct obj_key *key, co
         return buf_err(b);
 }
 
-struct err *store__record_here(struct mountpath *mp, const struct obj_key *key, struct buf *b, struct record *ret)
-{
-        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
-        char kb[RECORD_KEY_MAX];
-        struct str k;
-        TRY(record_key(key, kb, &k));
-        TRY(disk_get(mp, RECORDS_OBJECTS, k, &v));
-        buf_adds(b, v.data);
-        TRY(buf_err(b));
-        return record_decode(k, buf_str(b), ret);
-}
-
 /* A disk that returns can have the same version, without the chunks that were released or lost meanwhile. */
 static bool has_incomplete_twin(struct mountpath *mp, const struct obj_key *key, const struct record *r)
 {

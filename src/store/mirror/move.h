@@ -10,9 +10,6 @@
  * (may be null) is what was copied. Caller is in the set. */
 MUST_CHECK struct err *store__move(struct mountpath *from, struct mountpath *to, const struct obj_key *key,
                                    uint64_t *ret_bytes);
-/* The record that `mp` itself holds, dead ones too; texts in b. NOT_FOUND. */
-MUST_CHECK struct err *store__record_here(struct mountpath *mp, const struct obj_key *key, struct buf *b,
-                                          struct record *ret);
 struct placing {
         bool again;                  /* also in place of a record with the same stamp */
         bool fast;                   /* without waiting for stable storage */

@@ -10,7 +10,6 @@
 #include "store/faults.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
-#include "store/mirror/move.h"
 
 #define POLL_NS (200 * NS_PER_US)
 
