@@ -8,6 +8,7 @@
 
 #define BUFFERS_MIN 4u
 #define BUFFERS_MAX 4096u
+#define SPARE_GROWTH_MAX 16u
 
 struct buffers {
         unsigned max;
@@ -76,6 +77,17 @@ char *buffers_take(struct buffers *b)
                 b->taken--;
         }
         return p;
+}
+
+static bool can_spare(struct buffers *b)
+{
+        LOCK_SCOPE(&b->lock);
+        return b->taken < b->max / 2 && (b->nspare > 0 || b->taken < SPARE_GROWTH_MAX);
+}
+
+char *buffers_take_spare(struct buffers *b)
+{
+        return can_spare(b) ? buffers_take(b) : NULL;
 }
 
 void buffers_give(struct buffers *b, char *p)

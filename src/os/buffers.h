@@ -15,6 +15,9 @@ struct buffers *buffers_new(uint64_t bytes);
 void buffers_free(struct buffers *b);
 /* A buffer with arbitrary bytes, or null. */
 char *buffers_take(struct buffers *b);
+/* The same for a caller that needs only a part of a buffer, and has another way. Such callers leave
+ * half of the pool to the others, and do not make it grow beyond 32 MiB. */
+char *buffers_take_spare(struct buffers *b);
 /* Gives one back. Null is fine. */
 void buffers_give(struct buffers *b, char *p);
 /* How many more buffers may be taken. */

@@ -256,3 +256,13 @@ void large_read_free(struct large_read *r)
         buffers_give(r->c->store->buffers, r->buffer);
         free(r);
 }
+
+char *large_read_borrow(struct store *s)
+{
+        return buffers_take_spare(s->buffers);
+}
+
+void large_read_return(struct store *s, char *buffer)
+{
+        buffers_give(s->buffers, buffer);
+}

@@ -37,4 +37,9 @@ bool large_read_caches(const struct content *c, uint64_t offset, uint64_t end);
 /* As content_verify(), for such a range. sendfile() takes less CPU time for large pages. */
 MUST_CHECK struct err *large_read_verify(struct content *c, uint64_t offset, uint64_t end);
 
+/* A pooled buffer of LARGE_IO_SIZE bytes for content_collect(). Null: the store has none to spare. */
+char *large_read_borrow(struct store *s);
+/* Gives it back. Any thread. */
+void large_read_return(struct store *s, char *buffer);
+
 #endif

@@ -142,11 +142,6 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
         return NULL;
 }
 
-static void release_bulk(void *p)
-{
-        bulk_give(p);
-}
-
 struct whole_range {
         struct content *content;
         struct large_read *reader;
@@ -182,22 +177,61 @@ static bool send_whole(struct api_req *r, struct content *c, uint64_t offset, ui
         return true;
 }
 
+/* The memory of one direct read, and how it is released. */
+struct range_memory {
+        struct read_buffer buffer;
+        void (*release)(void *arg);
+        void *arg;
+};
+
+struct borrowed {
+        struct store *store;
+        char *p;
+};
+
+static void release_bulk(void *p)
+{
+        bulk_give(p);
+}
+
+static void release_borrowed(void *arg)
+{
+        const struct borrowed *b = arg;
+        large_read_return(b->store, b->p);
+}
+
+/* Prefers reused memory, because each fresh page costs a fault. */
+static struct range_memory take_memory(struct api_req *r, size_t room)
+{
+        if (room <= BULK_SIZE) {
+                char *p = bulk_take();
+                return (struct range_memory){ { p, room }, release_bulk, p };
+        }
+        struct borrowed *b = room <= LARGE_IO_SIZE ? arena_new(r->arena, struct borrowed) : NULL;
+        char *p = b != NULL ? large_read_borrow(r->node->store) : NULL;
+        if (p != NULL) {
+                *b = (struct borrowed){ r->node->store, p };
+                return (struct range_memory){ { p, room }, release_borrowed, b };
+        }
+        p = aligned_alloc(FILE_ALIGN, room);
+        return (struct range_memory){ { p, room }, free, p };
+}
+
 /* Reads and verifies a range. *ret_sent: it arrived in a buffer, which is now the response's body. */
 static struct err *read_range(struct api_req *r, struct content *c, uint64_t offset, uint64_t length, bool *ret_sent)
 {
         size_t room = content_request(c, &(struct read_ahead){ .end = offset + length }, offset);
         AUTO_ERR struct err *refused = room > 0 ? api__reserve_held(r, MAX(room, BULK_SIZE)) : NULL;
-        void (*release)(void *) = room <= BULK_SIZE ? release_bulk : free;
-        struct read_buffer buffer = { NULL, 0 };
+        struct range_memory m = { .release = free };
         char *data = NULL;
         if (room > 0 && refused == NULL)
-                buffer = (struct read_buffer){ room <= BULK_SIZE ? bulk_take() : aligned_alloc(FILE_ALIGN, room), room };
-        struct err *e = content_collect(c, offset, length, buffer, &data);
+                m = take_memory(r, room);
+        struct err *e = content_collect(c, offset, length, m.buffer, &data);
         *ret_sent = data != NULL;
         if (data != NULL)
-                http_resp_mem(r->rs, (struct str){ data, length }, release, buffer.p);
+                http_resp_mem(r->rs, (struct str){ data, length }, m.release, m.arg);
         else
-                release(buffer.p);
+                m.release(m.arg);
         return e;
 }
 
