@@ -11,17 +11,24 @@
 #define MADV_POPULATE_READ 22 /* Linux 5.14 */
 #endif
 
-/* A file system refuses O_DIRECT when the flag is set, or with EINVAL when it needs a larger alignment. */
-static struct err *write_direct(int fd, const void *p, size_t n, int64_t offset, size_t *ret_n)
+bool large_io_set_direct(int fd, bool direct)
 {
         int r;
 
-        *ret_n = 0;
+        if (!direct)
+                return fcntl(fd, F_SETFL, 0) == 0;
         CALL(r, "direct", false, NULL, fcntl(fd, F_SETFL, O_DIRECT));
-        if (r != 0)
+        return r == 0;
+}
+
+/* A file system refuses O_DIRECT when the flag is set, or with EINVAL when it needs a larger alignment. */
+static struct err *write_direct(int fd, const void *p, size_t n, int64_t offset, size_t *ret_n)
+{
+        *ret_n = 0;
+        if (!large_io_set_direct(fd, true))
                 return NULL;
         struct err *e = file_pwrite_full(fd, p, n, offset);
-        if (fcntl(fd, F_SETFL, 0) != 0)
+        if (!large_io_set_direct(fd, false))
                 return err_first(e, err_sys(errno, "clear O_DIRECT"));
         if (e == NULL)
                 *ret_n = n;

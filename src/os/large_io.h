@@ -17,6 +17,8 @@ MUST_CHECK struct err *large_io_write(int fd, const void *p, size_t n, int64_t o
 /* Opens the file of fd once more, for direct reads. -1: that is impossible. file_read_direct() does this
  * for each read, unless it is given such a descriptor; it then has no fallback. */
 int large_io_reopen(int fd);
+/* Sets or clears O_DIRECT on a descriptor that no other thread uses. False: it is unchanged. */
+bool large_io_set_direct(int fd, bool direct);
 /* As file_allocate(), for a range. */
 MUST_CHECK struct err *large_io_allocate(int fd, int64_t offset, int64_t n);
 /* As file_will_need() for LARGE_IO_SIZE bytes at a multiple of that size, but it asks for one huge

@@ -283,6 +283,13 @@ struct content *cache_peek(struct cache *c, const struct obj_key *key, uint64_t 
         return x ? content_ref(x) : NULL;
 }
 
+bool cache_was_requested(struct cache *c, uint64_t digest)
+{
+        struct shard *sh = shard_of(c, digest);
+        LOCK_SCOPE(&sh->lock);
+        return asked(sh, digest) > 1;
+}
+
 uint64_t cache_ticket(struct cache *c, uint64_t digest)
 {
         struct shard *sh = shard_of(c, digest);

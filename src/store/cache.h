@@ -49,6 +49,8 @@ struct content {
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */
         _Atomic bool continued;  /* other nodes have sent some of its bytes, so its readers wait for no further repair */
         bool may_pass;           /* its bucket is larger than memory: see content_passing() */
+        bool unshared;           /* only its opener has it, until content_pass() has read it: see store_open_download() */
+        uint64_t ticket;         /* with which an unshared content is then cached */
         bool watched_whole;      /* it counts in store.watched_bytes; under lock */
         uint64_t nblocks;
         _Atomic uint64_t *verified;       /* a bit per block */
@@ -85,6 +87,8 @@ void cache_free(struct cache *c);
 struct content *cache_get(struct cache *c, const struct obj_key *key, uint64_t digest, bool wait);
 /* As cache_get for the commit thread: neither counted nor a reason to keep it. */
 struct content *cache_peek(struct cache *c, const struct obj_key *key, uint64_t digest);
+/* Whether the key was requested before the last cache_get(), as far as the cache remembers. */
+bool cache_was_requested(struct cache *c, uint64_t digest);
 /* What cache_insert wants, taken before the record is loaded. */
 uint64_t cache_ticket(struct cache *c, uint64_t digest);
 /* Caches a content (with a reference of its own) unless its key changed since the ticket. ahead: somebody will ask for

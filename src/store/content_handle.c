@@ -350,11 +350,19 @@ bool content_range_ready(const struct content *c, uint64_t offset, uint64_t leng
         return true;
 }
 
+/* The first footer is awaited, so that a failed disk shows while the reader can still choose another holder. */
+static enum content_opening opening_of(const struct content *c, const struct content_slot *s)
+{
+        if (s != c->slots)
+                return CONTENT_DEFERRED;
+        if (c->unshared)
+                return CONTENT_WHOLE;
+        return c->may_pass && c->nslots == 1 ? CONTENT_PASSING : CONTENT_CHECKED;
+}
+
 struct err *content__open_slot(struct content *c, struct content_slot *s, struct content_file **ret)
 {
         struct store *st = c->store;
-        /* The first footer is awaited, so that a failed disk shows while the reader can still choose another holder. */
-        enum content_opening how = s != c->slots ? CONTENT_DEFERRED : c->may_pass && c->nslots == 1 ? CONTENT_PASSING : CONTENT_CHECKED;
         struct err *e = NULL;
         AUTO_MOUNTPATH struct mountpath *guest_on = s->id.disk ? chunk_disk_enter(c->mp, s->id) : NULL;
         if (s->id.disk && !guest_on)
@@ -363,7 +371,7 @@ struct err *content__open_slot(struct content *c, struct content_slot *s, struct
                 e = err_new(ERR_BUSY, "%u data files are already open", st->content_files_max);
         const struct mountpath *disk = guest_on ? guest_on : c->mp;
         if (!e)
-                e = content_file_open_as(disk->contents, s->id, s->size, how, ret);
+                e = content_file_open_as(disk->contents, s->id, s->size, opening_of(c, s), ret);
         if (err_code(e) == ERR_NOT_FOUND && store__contents_missing(disk))
                 e = store_vanished(err_wrap(e, "the files of mountpath %s have vanished", disk->path));
         if (!e) {
@@ -797,10 +805,16 @@ char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to
         const struct content_slot *s = &c->slots[slot_at(c, offset)];
         bool keep = c->may_pass ? recent_keeps(c->digest)
                                 : !recent_note(c->store->recent, c->slots[0].id.lo, offset, length);
-        AUTO_ERR struct err *e =
-                content_file_pass(atomic_load(&s->file), offset - s->offset, length, keep, to);
+        struct content_file *f = atomic_load(&s->file);
+        bool alone = c->unshared && !keep && length == c->record.size && content_file_is_unread(f);
+        AUTO_ERR struct err *e = alone ? content_file_pass_alone(f, to)
+                                       : content_file_pass(f, offset - s->offset, length, keep, to);
         if (e)
                 return NULL;
+        if (alone) {
+                c->unshared = false;
+                cache_insert(c->store->cache, c, c->ticket, false);
+        }
         atomic_fetch_add(&c->store->stat_verify_bytes, length);
         atomic_fetch_add(&c->store->stat_passed, 1);
         return to + (offset - s->offset) % CONTENT_BLOCK;

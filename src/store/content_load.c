@@ -35,7 +35,7 @@ static struct err *load_first_file(struct content *c, bool *ret_stale)
 }
 
 struct err *content__load(struct mountpath *mp, const struct obj_key *key, const struct record *r,
-                          bool may_pass, struct content **ret, bool *ret_stale)
+                          struct load_options o, struct content **ret, bool *ret_stale)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
         char kb[RECORD_KEY_MAX];
@@ -48,7 +48,8 @@ struct err *content__load(struct mountpath *mp, const struct obj_key *key, const
         if (*ret_stale)
                 return NULL;
         TRY(content__new(mp->store, mp, key, obj_key_digest(key), r, small, &c));
-        c->may_pass = may_pass;
+        c->may_pass = o.may_pass;
+        c->unshared = o.unshared;
         struct err *e = c->nslots ? load_first_file(c, ret_stale) : NULL;
         if (e || *ret_stale)
                 content__free(c);
@@ -68,6 +69,6 @@ struct err *store__content_open(struct mountpath *mp, const struct obj_key *key,
                                 const struct record *r, struct content **ret)
 {
         bool stale;
-        TRY(content__load(mp, key, r, false, ret, &stale));
+        TRY(content__load(mp, key, r, (struct load_options){ 0 }, ret, &stale));
         return stale ? content__lost(mp, key) : NULL;
 }

@@ -4,10 +4,15 @@
 
 #include "store/cache.h"
 
+/* The fields of struct content that decide how its first file is opened. */
+struct load_options {
+        bool may_pass, unshared;
+};
+
 /* Sets *ret, or sets *ret_stale if the data is missing or belongs to another version. */
 MUST_CHECK struct err *content__load(struct mountpath *mp, const struct obj_key *key,
-                                     const struct record *r, bool may_pass, struct content **ret,
-                                     bool *ret_stale);
+                                     const struct record *r, struct load_options o,
+                                     struct content **ret, bool *ret_stale);
 /* Counts missing data as corrupt, and returns the error for it. */
 MUST_CHECK struct err *content__lost(struct mountpath *mp, const struct obj_key *key);
 

@@ -6,6 +6,7 @@
 #include "os/fault.h"
 #include "store/content/content_priv.h"
 #include "store/disks/background.h"
+#include "store/disks/reads.h"
 #include "store/large_read.h"
 #include "store/put_direct.h"
 #include "store/read_ahead.h"
@@ -351,6 +352,99 @@ static void test_verify_into_the_page_cache(void **state)
         content_unref(c);
 }
 
+#define SHORT (RECENT_UNIT + 12345)
+
+/* Each call has a key that the cache has not seen. Returns the file. */
+static int store_short(struct obj_key *ret_key)
+{
+        static char name[2] = "a";
+        struct put *p = NULL;
+        struct record r;
+        AUTO_BUF struct buf b = BUF_INIT;
+        char path[CONTENT_PATH];
+        int fd = -1;
+        name[0]++;
+        *ret_key = test_key(name);
+        assert_ok(store_put_begin(t.s, ret_key, SHORT, &p));
+        assert_ok(finish(p, 0, SHORT));
+        assert_ok(store__record_here(t.s->mp[0], ret_key, &b, &r));
+        content__path(r.id, "", path);
+        assert_ok(file_open(t.s->mp[0]->contents->content_fd, path, O_RDWR, 0, &fd));
+        evict(fd);
+        return fd;
+}
+
+/* Reads all data as a GET does. *ret_direct: it has arrived in the buffer. */
+static struct err *collect(struct content *c, bool *ret_direct)
+{
+        struct read_buffer buffer = { large_read_borrow(t.s), LARGE_IO_SIZE };
+        char *got = NULL;
+        struct err *e = content_collect(c, 0, SHORT, buffer, &got);
+        *ret_direct = got != NULL;
+        if (e == NULL && got == NULL)
+                e = content_read(c, 0, buffer.p, SHORT);
+        if (e == NULL)
+                assert_int_equal(memcmp(buffer.p, data, SHORT), 0);
+        large_read_return(t.s, buffer.p);
+        assert_int_equal(fcntl(content_file_fd(c->slots[0].file), F_GETFL) & O_DIRECT, 0);
+        return e;
+}
+
+static void test_download_is_shared_after_its_read(void **state)
+{
+        static const char *const faults[] = { "", "direct:1:EINVAL", "pread:1:EINVAL",
+                                              "pread:1:short" };
+        (void)state;
+        for (unsigned i = 0; i < ARRAY_LEN(faults); i++) {
+                struct obj_key key;
+                AUTO_FD int fd = store_short(&key);
+                struct content *c = NULL;
+                bool direct;
+                assert_ok(store_open_download(t.s, &key, &c));
+                assert_true(c->unshared && !c->cached);
+                assert_ok(fault_set(str_of(faults[i])));
+                assert_ok(collect(c, &direct));
+                assert_ok(fault_set(STR_NONE));
+                assert_true(i > 0 ? fault_was() : direct && c->cached);
+                assert_true(c->unshared != c->cached);
+                content_unref(c);
+        }
+}
+
+static void test_download_of_a_damaged_file(void **state)
+{
+        static const int64_t places[] = { 0, SHORT - 1, SHORT, SHORT + 40 };
+        (void)state;
+        for (unsigned i = 0; i < ARRAY_LEN(places); i++) {
+                struct obj_key key;
+                AUTO_FD int fd = store_short(&key);
+                struct content *c = NULL;
+                bool direct;
+                flip(fd, places[i]);
+                assert_ok(store_open_download(t.s, &key, &c));
+                assert_err(collect(c, &direct), ERR_CORRUPT);
+                assert_false(c->cached);
+                content_unref(c);
+        }
+}
+
+/* The cache must not get a version that was replaced between its open and its read. */
+static void test_download_of_a_replaced_version(void **state)
+{
+        struct obj_key key;
+        AUTO_FD int fd = store_short(&key);
+        struct content *c = NULL;
+        struct put *p = NULL;
+        bool direct;
+        (void)state;
+        assert_ok(store_open_download(t.s, &key, &c));
+        assert_ok(store_put_begin(t.s, &key, 1, &p));
+        assert_ok(finish(p, 0, 1));
+        assert_ok(collect(c, &direct));
+        assert_true(direct && !c->cached);
+        content_unref(c);
+}
+
 /* What the page cache could not have kept counts as a first read again. */
 static void test_old_reads_are_forgotten(void **state)
 {
@@ -437,6 +531,9 @@ int main(void)
                 TEST(test_read_stops_before_damage),
                 TEST(test_read_whole),
                 TEST(test_verify_into_the_page_cache),
+                TEST(test_download_is_shared_after_its_read),
+                TEST(test_download_of_a_damaged_file),
+                TEST(test_download_of_a_replaced_version),
                 TEST(test_old_reads_are_forgotten),
                 TEST(test_stalled_reader_releases_its_disk),
                 TEST(test_range_with_its_own_checksum),

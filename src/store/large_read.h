@@ -37,6 +37,11 @@ bool large_read_caches(const struct content *c, uint64_t offset, uint64_t end);
 /* As content_verify(), for such a range. sendfile() takes less CPU time for large pages. */
 MUST_CHECK struct err *large_read_verify(struct content *c, uint64_t offset, uint64_t end);
 
+/* As store_open_object(), for a caller that has no other source, and will probably content_collect()
+ * all data. One read may then get the data and its checksums, so damage may show only there.
+ * Only one thread at a time may use the caller's reference. */
+MUST_CHECK struct err *store_open_download(struct store *s, const struct obj_key *key,
+                                           struct content **ret);
 /* A pooled buffer of LARGE_IO_SIZE bytes for content_collect(). Null: the store has none to spare. */
 char *large_read_borrow(struct store *s);
 /* Gives it back. Any thread. */

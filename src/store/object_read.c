@@ -11,11 +11,16 @@
 #include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
+#include "store/large_read.h"
 #include "store/lost.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/read.h"
+#include "store/recent.h"
 
 #define TRIES_MAX 1000
+#define WHOLE_MAX (READ_LARGE_MAX - CONTENT_BLOCK) /* one read has room for the footer too */
+
+enum purpose { FOR_READER, FOR_DOWNLOAD, FOR_LATER };
 
 /* Reads of files are spread over the copies, so that their disks share them. */
 static void spread(struct mp_set *set, const struct obj_key *key, struct buf *b, struct record *r,
@@ -50,15 +55,25 @@ static bool exceeds_memory(const struct mp_set *set, struct mountpath *mp, uint6
         return mp->store->o.page_cache > 0 && held.bytes > mp->store->o.page_cache / set->n;
 }
 
+/* Whether a download will probably be one direct read. A repeated request may want no data, as a HEAD
+ * does, and then gains from the cache. With a mirror, the open has to show which copy is readable. */
+static bool reads_whole(struct mp_set *set, const struct obj_key *key, uint64_t digest, const struct record *r)
+{
+        struct store *s = set->mp[0]->store;
+        return r->where == RECORD_FILE && !r->layout && r->size > RECENT_UNIT && r->size <= WHOLE_MAX &&
+               !recent_has(s->recent, r->id.lo, 0) && !cache_was_requested(s->cache, digest) &&
+               mirror__number(set, key->bid).most <= 1;
+}
+
 /* Such a content has nothing that is worth a place in the cache. */
 static bool is_unread(const struct content *c)
 {
-        const struct content_file *f = c->may_pass && c->nslots == 1 ? atomic_load(&c->slots[0].file) : NULL;
+        const struct content_file *f = (c->may_pass || c->unshared) && c->nslots == 1 ? atomic_load(&c->slots[0].file) : NULL;
         return f && content_file_is_unread(f);
 }
 
-static struct err *load(struct store *s, struct mp_set *set, const struct obj_key *key, uint64_t digest, bool ahead,
-                        struct content **ret)
+static struct err *load(struct store *s, struct mp_set *set, const struct obj_key *key, uint64_t digest,
+                        enum purpose purpose, struct content **ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct stamp last = { 0, 0 };
@@ -77,16 +92,22 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                     mirror__number(set, key->bid).most <= 1 && chunks_are_lacking(mp, r.chunks))
                         return err_new(set->unopened ? ERR_UNAVAILABLE : ERR_CORRUPT,
                                        "some chunks of " STR_FMT " are on a disk that is not in service", STR_ARG(object_name_of(key->name)));
-                bool may_pass = (r.where == RECORD_FILE || r.where == RECORD_CHUNKS) && !r.layout && exceeds_memory(set, mp, key->bid);
-                struct err *e = content__load(mp, key, &r, may_pass, ret, &stale);
+                const struct load_options o = {
+                        .may_pass = (r.where == RECORD_FILE || r.where == RECORD_CHUNKS) && !r.layout && exceeds_memory(set, mp, key->bid),
+                        .unshared = purpose == FOR_DOWNLOAD && reads_whole(set, key, digest, &r),
+                };
+                struct err *e = content__load(mp, key, &r, o, ret, &stale);
                 if (!e && stale && last_mp && last_mp == mp && stamp_cmp(r.stamp, last) == 0 &&
                     content_id_eq(record_first_id(&r), last_id))
                         e = content__lost(mp, key);
                 TRY(e ? mirror__open_other(set, mp, key, r.stamp, e, ret) : NULL);
                 if (e || !stale) {
                         (*ret)->may_mend = !(key->bid & BID_SLICES);
-                        if (!is_unread(*ret))
-                                cache_insert(s->cache, *ret, ticket, ahead);
+                        (*ret)->ticket = ticket;
+                        if (!is_unread(*ret)) {
+                                (*ret)->unshared = false;
+                                cache_insert(s->cache, *ret, ticket, purpose == FOR_LATER);
+                        }
                         return NULL;
                 }
                 last = r.stamp;
@@ -96,16 +117,16 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
         return err_new(ERR_BUSY, "the object changes faster than it can be read");
 }
 
-static struct err *load_in_set(struct store *s, const struct obj_key *key, uint64_t digest, bool ahead,
+static struct err *load_in_set(struct store *s, const struct obj_key *key, uint64_t digest, enum purpose purpose,
                                struct content **ret)
 {
         struct mp_set *set = store__set_enter(s);
-        struct err *e = load(s, set, key, digest, ahead, ret);
+        struct err *e = load(s, set, key, digest, purpose, ret);
         store__set_leave(set);
         return e;
 }
 
-struct err *store_open_object(struct store *s, const struct obj_key *key, struct content **ret)
+static struct err *open_object(struct store *s, const struct obj_key *key, enum purpose purpose, struct content **ret)
 {
         ASSERT_MAY_BLOCK();
         uint64_t digest = obj_key_digest(key);
@@ -116,7 +137,7 @@ struct err *store_open_object(struct store *s, const struct obj_key *key, struct
                 c = NULL;
         }
         if (!c) {
-                struct err *e = load_in_set(s, key, digest, false, &c);
+                struct err *e = load_in_set(s, key, digest, purpose, &c);
                 if (mirror__is_bad(e) && !(key->bid & BID_SLICES)) {
                         enum err_code failure = mirror__make_anew(s, key);
                         if (e->code == ERR_CORRUPT && store__is_beyond_repair(failure))
@@ -124,7 +145,7 @@ struct err *store_open_object(struct store *s, const struct obj_key *key, struct
                         if (failure != ERR_NONE)
                                 return e;
                         err_free(e);
-                        e = load_in_set(s, key, digest, false, &c);
+                        e = load_in_set(s, key, digest, FOR_READER, &c);
                 }
                 if (e)
                         return e;
@@ -133,12 +154,22 @@ struct err *store_open_object(struct store *s, const struct obj_key *key, struct
         return NULL;
 }
 
+struct err *store_open_object(struct store *s, const struct obj_key *key, struct content **ret)
+{
+        return open_object(s, key, FOR_READER, ret);
+}
+
+struct err *store_open_download(struct store *s, const struct obj_key *key, struct content **ret)
+{
+        return open_object(s, key, FOR_DOWNLOAD, ret);
+}
+
 void store_read_ahead(struct store *s, const struct obj_key *key)
 {
         ASSERT_MAY_BLOCK();
         uint64_t digest = obj_key_digest(key);
         struct content *c = cache_peek(s->cache, key, digest); /* it is not asked for yet, so it is not counted */
-        struct err *e = c ? NULL : load_in_set(s, key, digest, true, &c);
+        struct err *e = c ? NULL : load_in_set(s, key, digest, FOR_LATER, &c);
         err_free(e); /* whoever reads it is told */
         if (!e)
                 content_unref(c);

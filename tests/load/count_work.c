@@ -2,14 +2,31 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
-enum { COPIED, SUMMED, ENCRYPTED, CACHED, FILE_CALLS, SOCKET_CALLS, HUGE, PAUSES, COUNTERS };
+enum {
+        COPIED,
+        SUMMED,
+        ENCRYPTED,
+        CACHED,
+        FILE_CALLS,
+        SOCKET_CALLS,
+        HUGE,
+        PAUSES,
+        ALLOCATED,
+        OPENS,
+        READS,
+        COUNTERS
+};
 static _Atomic uint64_t early[COUNTERS], *counts = early;
 
 __attribute__((constructor)) static void map_counts(void)
@@ -38,6 +55,21 @@ static void count_file(int fd, ssize_t n)
                 count_bytes(CACHED, n);
 }
 
+static int is_data_file(int fd)
+{
+        char link[32], path[4096] = "";
+        struct stat st;
+        snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+        return fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
+               readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, "/content/") != NULL;
+}
+
+static void count_read(int fd, ssize_t n)
+{
+        count_file(fd, n);
+        counts[READS] += n > 0 && is_data_file(fd);
+}
+
 /* A full socket takes a part of the bytes. Only the call that sends their end counts. */
 static void count_send(const struct iovec *iov, size_t count, ssize_t sent)
 {
@@ -63,18 +95,42 @@ WRAP(unsigned, crc32_iscsi, (void *p, int n, unsigned crc), (p, n, crc), count_b
 WRAP(int, EVP_EncryptUpdate, (void *c, void *to, int *k, void *p, int n), (c, to, k, p, n),
      count_bytes(ENCRYPTED, n))
 WRAP(ssize_t, pread64, (int fd, void *p, size_t n, off_t at), (fd, p, n, at),
-     count_file(fd, result))
+     count_read(fd, result))
 WRAP(ssize_t, pwrite64, (int fd, const void *p, size_t n, off_t at), (fd, p, n, at),
      count_file(fd, result))
-WRAP(ssize_t, pread, (int fd, void *p, size_t n, off_t at), (fd, p, n, at), count_file(fd, result))
+WRAP(ssize_t, pread, (int fd, void *p, size_t n, off_t at), (fd, p, n, at), count_read(fd, result))
 WRAP(ssize_t, pwrite, (int fd, const void *p, size_t n, off_t at), (fd, p, n, at),
      count_file(fd, result))
 WRAP(ssize_t, send, (int fd, const void *p, size_t n, int flags), (fd, p, n, flags),
      count_send(&(struct iovec){ (void *)p, n }, 1, result))
 WRAP(ssize_t, sendmsg, (int fd, const struct msghdr *m, int flags), (fd, m, flags),
      count_send(m->msg_iov, m->msg_iovlen, result))
+WRAP(void *, aligned_alloc, (size_t alignment, size_t n), (alignment, n), count_bytes(ALLOCATED, n))
 WRAP(int, madvise, (void *p, size_t n, int advice), (p, n, advice),
      counts[HUGE] += advice == MADV_HUGEPAGE ? n : 0)
 /* A worker waits 20 ms for more of a body (net/receive.c). */
 WRAP(int, poll, (void *fds, unsigned long n, int ms), (fds, n, ms),
      counts[PAUSES] += result == 0 && ms > 0 && ms <= 21)
+
+static int count_open(int dir, const char *path, int flags, va_list rest)
+{
+        int has_mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE;
+        int fd = syscall(SYS_openat, dir, path, flags, has_mode ? va_arg(rest, int) : 0);
+        counts[OPENS] += is_data_file(fd);
+        return fd;
+}
+
+#define WRAP_OPEN(name, parameters, dir)                                                           \
+        int name parameters                                                                        \
+        {                                                                                          \
+                va_list rest;                                                                      \
+                va_start(rest, flags);                                                             \
+                int fd = count_open(dir, path, flags, rest);                                       \
+                va_end(rest);                                                                      \
+                return fd;                                                                         \
+        }
+
+WRAP_OPEN(open, (const char *path, int flags, ...), AT_FDCWD)
+WRAP_OPEN(open64, (const char *path, int flags, ...), AT_FDCWD)
+WRAP_OPEN(openat, (int dir, const char *path, int flags, ...), dir)
+WRAP_OPEN(openat64, (int dir, const char *path, int flags, ...), dir)

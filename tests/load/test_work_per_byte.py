@@ -20,7 +20,8 @@ SIZE = 40 * MIB + 12345
 DATA = random.Random(1).randbytes(SIZE)
 # Bytes for each byte of the object, and calls for each MiB. `cached` bytes were copied to or from the page cache, and
 # `huge` bytes were requested as huge pages. After each of the `pauses` of a body, a daemon passes on an incomplete piece.
-Work = collections.namedtuple("Work", "copied summed encrypted cached file_calls socket_calls huge pauses")
+# `allocated` bytes are in new aligned buffers. The `opens` and `reads` of data files are totals.
+Work = collections.namedtuple("Work", "copied summed encrypted cached file_calls socket_calls huge pauses allocated opens reads")
 
 
 @pytest.fixture
@@ -37,18 +38,25 @@ def folder(monkeypatch):
 def counted(folder, daemons, size=SIZE):
     """Yields a list, which afterwards has the work of each daemon."""
     def read(daemon):
-        return struct.unpack("8Q", (folder / str(daemon.pid)).read_bytes())
+        return struct.unpack(f"{len(Work._fields)}Q", (folder / str(daemon.pid)).read_bytes())
 
     before, works = [read(d) for d in daemons], []
+    units = 1, 1, 1, 1, MIB, MIB, 1, MIB, 1, size, size
     yield works
     for daemon, old in zip(daemons, before):
-        works.append(Work(*(round((b - a) / size * unit, 3) for a, b, unit in zip(old, read(daemon), (1, 1, 1, 1, MIB, MIB, 1, MIB)))))
+        works.append(Work(*(round((b - a) / size * unit, 3) for a, b, unit in zip(old, read(daemon), units))))
     print(*works, sep="\n")
 
 
 def assert_body(response, data):
     body = Wire.expect(response)[2]
     assert (len(body), zlib.crc32(body)) == (len(data), zlib.crc32(data))
+
+
+def evict(paths):
+    for path in paths:
+        with path.open("rb") as f:
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def assert_not_copied(work):
@@ -86,6 +94,21 @@ def test_only_the_second_read_loads_the_page_cache(folder):
                 assert works[0].huge > 0.5, "sendfile is slower with small pages"
 
 
+def test_a_first_get_is_one_open_and_one_read(folder):
+    with Node([folder / "data"]) as node, node.wire() as w:
+        w.expect(w.create_bucket("data"))
+        for prefix, size in ("/s3", 315 << 10), ("/v1/objects", MIB):
+            path = f"{prefix}/data/{size}"
+            w.expect(w.request("PUT", path, DATA[:size]))
+            evict(folder.glob("data/**/content/*/*"))
+            with counted(folder, [node], size) as first:
+                assert_body(w.request("GET", path), DATA[:size])
+            assert (first[0].opens, first[0].reads, first[0].cached) == (1, 1, 0) and first[0].allocated < 0.9
+            with counted(folder, [node], size) as second:
+                assert_body(w.request("GET", path), DATA[:size])
+            assert second[0].opens == 0
+
+
 def test_a_batch_reads_each_small_object_once(folder):
     """The first batches fill the cache, and each is larger than the cache's usual share for reading ahead."""
     size, names = 20 << 10, [str(i) for i in range(800)]
@@ -94,9 +117,7 @@ def test_a_batch_reads_each_small_object_once(folder):
         for name in names:
             w.expect(w.put("data", name, DATA[:size]))
         assert node.stop() == 0
-    for path in folder.rglob("*.blob"):
-        with path.open("rb") as f:
-            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    evict(folder.rglob("*.blob"))
     with Node([folder / "data"], args=["--cache-size", "8MiB"]) as node, node.wire() as w:
         for name in names[::20]:  # otherwise several helpers could load the same block of metadata at once
             w.expect(w.request("HEAD", f"/v1/objects/data/{name}"))

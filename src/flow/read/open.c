@@ -20,6 +20,7 @@
 #include "meta/evictable.h"
 #include "meta/validation.h"
 #include "os/clock.h"
+#include "store/large_read.h"
 #include "store/slices.h"
 #include "store/space.h"
 
@@ -41,12 +42,17 @@ static struct err *verify_if_full(struct node *n, struct content *c)
 
 /* ---- at the owner ---- */
 
+/* `whole`: a client wants all data. If there is another source, the open must show a failed disk. */
 static struct err *open_confirmed(struct node *n, const struct flow_ownership *own,
-                                  const struct bucket *b, struct str name, struct content **ret)
+                                  const struct bucket *b, struct str name, bool whole,
+                                  struct content **ret)
 {
         struct obj_key key = { b->bid, name };
         struct content *c = NULL;
-        struct err *e = store_open_object(n->store, &key, &c);
+        bool is_only_source = !bck_is_remote(&b->bck) &&
+                              !flow__is_replicated(own->snap, flow__bucket_now(own->snap, b));
+        struct err *e = whole && is_only_source ? store_open_download(n->store, &key, &c)
+                                                : store_open_object(n->store, &key, &c);
         if (e == NULL && flow__is_replicated(own->snap, b))
                 e = verify_if_full(n, c);
         if (e == NULL || e->code == ERR_NOT_FOUND)
@@ -101,7 +107,7 @@ static struct err *fail_over(struct node *n, const struct flow_ownership *own,
 }
 
 static struct err *open_read(struct node *n, const struct flow_ownership *own,
-                             const struct bucket *b, struct str name, struct arena *a,
+                             const struct bucket *b, struct str name, bool whole, struct arena *a,
                              const struct cluster_member *source, struct flow_object *ret)
 {
         struct flow_object o = { .content = NULL };
@@ -114,7 +120,7 @@ static struct err *open_read(struct node *n, const struct flow_ownership *own,
                         return e;
                 }
         } else {
-                struct err *e = open_confirmed(n, own, b, name, &o.content);
+                struct err *e = open_confirmed(n, own, b, name, whole, &o.content);
                 if (e != NULL)
                         return fail_over(n, own, b, name, a, e, ret);
                 o.meta = *content_meta(o.content);
@@ -126,7 +132,7 @@ static struct err *open_read(struct node *n, const struct flow_ownership *own,
 }
 
 static struct err *open_stored(struct node *n, const struct bucket *b, struct str name,
-                               bool validate, struct arena *a, struct flow_object *ret)
+                               bool validate, bool whole, struct arena *a, struct flow_object *ret)
 {
         int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
         for (;;) {
@@ -138,7 +144,7 @@ static struct err *open_stored(struct node *n, const struct bucket *b, struct st
                      validate)) /* a target that is down may have changed a cloud's object */
                         e = flow_refresh(n, b, name);
                 if (e == NULL)
-                        e = open_read(n, &own, b, name, a, source, ret);
+                        e = open_read(n, &own, b, name, whole, a, source, ret);
                 if (!flow__read_again(n, &own, deadline, &e))
                         return flow__object_err(e, b, name);
         }
@@ -154,11 +160,12 @@ static struct err *open_owned(struct node *n, const struct bucket *b, struct str
         }
         if (bck_is_hub(&b->bck) && !o->unaliased)
                 return flow__aliases(n)->open(n, b, name, o->arriving, a, ret);
+        bool whole = o->download && o->arriving != NULL && !o->arriving->partial;
         for (unsigned fetches = 0;; fetches++) {
                 /* A copy that this read has just fetched is current. */
                 struct err *e = open_stored(
                         n, b, name, !o->cached && fetches == 0 && bucket_validates_reads(&b->props),
-                        a, ret);
+                        whole, a, ret);
                 if (e == NULL)
                         flow__cache_hit(n, b, name, &ret->meta);
                 if (e == NULL || o->cached || fetches == FETCHES_MAX)

@@ -82,6 +82,7 @@ MUST_CHECK struct err *content_file_open(struct content_dir *d, struct content_i
 enum content_opening {
         CONTENT_CHECKED,  /* it waits for the footer */
         CONTENT_PASSING,  /* the same, but nothing is read of a file up to 256 KiB: see content_file_pass() */
+        CONTENT_WHOLE,    /* nothing is read of a file that is not all cached: see content_file_pass_alone() */
         CONTENT_DEFERRED, /* it starts to read the footer, and the first read of data checks it */
 };
 /* As content_file_open(), which uses CONTENT_CHECKED. */
@@ -127,6 +128,9 @@ size_t content_file_passing(const struct content_file *f, uint64_t offset, uint6
 /* Reads and checks the blocks of a range by one read past the page cache, or (keep) through it.
  * `to` is a multiple of FILE_ALIGN, and gets the first block from its start. */
 MUST_CHECK struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t length, bool keep, char *to);
+/* The same for all data of an unread file that was opened as CONTENT_WHOLE, and that no other thread uses.
+ * The read includes the footer, and needs no second descriptor. */
+MUST_CHECK struct err *content_file_pass_alone(struct content_file *f, char *to);
 /* The self-description, in b: the replaced one if there is one. Only while the content_dir is open. */
 MUST_CHECK struct err *content_file_self(struct content_file *f, struct buf *b);
 /* The same for the footer of a copy. A long list of chunks, which does not fit there, is left out. */

@@ -5,6 +5,7 @@
  * counts as corrupt too, an error of the disk is ERR_IO. Nothing is tried again. Any number of
  * threads may read from an open file. */
 #include <endian.h>
+#include <errno.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
@@ -28,6 +29,7 @@ struct content_file {
         uint64_t size;
         struct timespec modified; /* when it was opened */
         size_t footer_n;
+        bool reads_whole; /* a direct read of its last block includes the footer */
         _Atomic(char *) footer; /* checked; set once. It begins with the sums, one for each block */
 };
 
@@ -106,18 +108,25 @@ static struct err *check_footer(const struct content_file *f, const char *footer
         return content__footer_parse((struct str){ footer, f->footer_n }, origin_of(f, footer), f->size, &sums, &self);
 }
 
-/* Of threads that read it at the same time the first one counts. */
+/* Takes a checked footer. Of threads that read it at the same time the first one counts. */
+static void keep_footer(struct content_file *f, char *footer)
+{
+        char *none = NULL;
+
+        if (!atomic_compare_exchange_strong(&f->footer, &none, footer))
+                free(footer);
+}
+
 static struct err *read_footer(struct content_file *f)
 {
         AUTO_FREE char *p = malloc(f->footer_n);
-        char *none = NULL;
 
         if (!p)
                 return err_static(ERR_NO_MEMORY);
         TRY(read_at(f, p, f->footer_n, (int64_t)f->size));
         TRY(check_footer(f, p));
-        if (atomic_compare_exchange_strong(&f->footer, &none, p))
-                p = NULL;
+        keep_footer(f, p);
+        p = NULL;
         return NULL;
 }
 
@@ -134,6 +143,10 @@ static struct err *open_file(struct content_file *f, enum content_opening how)
         TRY(f->io.open ? f->io.open(f->io.arg, f->dir->content_fd, path, &f->fd)
                        : file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
         TRY(measure_footer(f));
+        if (how == CONTENT_WHOLE) {
+                f->reads_whole = !file_is_cached(f->fd, 0, (int64_t)(f->size + f->footer_n));
+                return f->reads_whole ? NULL : read_footer(f);
+        }
         uint64_t from = f->size <= READ_WHOLE ? 0 : f->size, n = f->size + f->footer_n - from;
         /* An awaited footer within one page skips the read queue, where it would make its slot's
          * next holder open this file again. */
@@ -408,10 +421,13 @@ bool content_file_is_unread(const struct content_file *f)
         return !atomic_load(&f->footer);
 }
 
-/* Where one read for the bytes before `end` stops. It includes the footer of a small file. */
+/* Where one read for the bytes before `end` stops. It includes the footer of a small or unread file. */
 static uint64_t pass_end(const struct content_file *f, uint64_t end)
 {
-        return f->size <= READ_WHOLE ? f->size + f->footer_n : MIN(content__blocks(end) * CONTENT_BLOCK, f->size);
+        end = MIN(content__blocks(end) * CONTENT_BLOCK, f->size);
+        bool with_footer = f->size <= READ_WHOLE || (end == f->size && f->reads_whole && content_file_is_unread(f));
+
+        return with_footer ? f->size + f->footer_n : end;
 }
 
 size_t content_file_passing(const struct content_file *f, uint64_t offset, uint64_t length)
@@ -433,6 +449,21 @@ struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t 
         TRY(n > data ? in_its_file(f, check_footer(f, to + data)) : need_footer(f));
         return check_blocks(f, n > data ? to + data : atomic_load(&f->footer), from / CONTENT_BLOCK,
                             to, data, crc_prefetching);
+}
+
+struct err *content_file_pass_alone(struct content_file *f, char *to)
+{
+        ASSERT(f->reads_whole && content_file_is_unread(f));
+        bool direct = large_io_set_direct(f->fd, true);
+        struct err *e = content_file_pass(f, 0, f->size, false, to);
+
+        if (direct && !large_io_set_direct(f->fd, false))
+                return err_first(e, err_sys(errno, "clear O_DIRECT"));
+        TRY(e);
+        char *footer = malloc(f->footer_n);
+        if (footer) /* or it is read again when it is needed */
+                keep_footer(f, memcpy(footer, to + f->size, f->footer_n));
+        return NULL;
 }
 
 struct err *content_file_self(struct content_file *f, struct buf *b)
