@@ -16,6 +16,7 @@
 #define WINDOWS_PART 16u
 #define DATABASE_FILES_PART 16u
 #define DATABASE_FILES_MAX 32768u
+#define TABLES_MEMORY_MIN ((uint64_t)256 << 20) /* for resident records, which are built before the blocks make room */
 #define IDLE_BYTES ((size_t)16 << 20) /* below RECORDS_CACHE_LEAST, so that lookups alone can make the caches grow */
 
 size_t store__memory_share(size_t least, uint64_t unused, size_t taken)
@@ -66,6 +67,8 @@ static void share_fixed(struct store *s)
         if (quarter > RECORDS_CACHE_LEAST) {
                 records_env_resize(s->env, quarter);
                 databases = MIN(records_env_used(s->env), quarter);
+        } else if (s->o.page_cache >= TABLES_MEMORY_MIN) {
+                records_env_resize(s->env, RECORDS_CACHE_LEAST);
         }
         (void)resize_both(s, s->o.cache_bytes - databases);
 }

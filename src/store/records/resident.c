@@ -231,7 +231,7 @@ void resident_tend(struct resident *r, uint64_t stored, size_t room)
                         return;
                 resident_drop(r);
         }
-        if (pays && 2 * stored < room) {
+        if (pays && stored < room) { /* usually, more than half of the records then fit */
                 r->unserved = 0;
                 begin(r, stored, room);
         }

@@ -132,7 +132,7 @@ static void test_only_when_it_pays(void **state)
         resident_tend(&own, ROOM / 4, ROOM); /* a long scan wants more of them */
         resident_tend(&own, STORED, STORED);
         assert_null(own.table);
-        resident_tend(&own, STORED, ROOM);
+        resident_tend(&own, STORED, STORED + 1);
         assert_non_null(own.table);
 }
 
@@ -228,7 +228,7 @@ static void test_in_the_database(void **state)
         char from[16], to[16];
         bool resident;
         (void)state;
-        records_env_resize(env, ROOM);
+        records_env_resize(env, RECORDS_CACHE_LEAST);
         read_until_resident();
         change(1, 2);
         assert_int_equal(get(1, &resident), acknowledged[1]);

@@ -194,9 +194,9 @@ size_t records_env_used(const struct records_env *e)
 
 void records_env_resize(struct records_env *e, size_t cache_bytes)
 {
-        size_t blocks = cache_bytes - MIN(cache_bytes, atomic_load(&e->resident_bytes));
-        e->resident_room = cache_bytes > 2 * RECORDS_CACHE_LEAST ? cache_bytes / 2 : 0;
-        rocksdb_cache_set_capacity(e->cache, MAX(blocks, RECORDS_CACHE_LEAST));
+        size_t both = MAX(cache_bytes, RECORDS_CACHE_LEAST);
+        e->resident_room = cache_bytes >= RECORDS_CACHE_LEAST ? cache_bytes / 2 : 0;
+        rocksdb_cache_set_capacity(e->cache, both - MIN(both / 2, atomic_load(&e->resident_bytes)));
 }
 
 void records_env_free(struct records_env *e)
