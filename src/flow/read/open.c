@@ -17,6 +17,7 @@
 #include "flow/replica/alone.h"
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
+#include "flow/replica/spare.h"
 #include "meta/evictable.h"
 #include "meta/validation.h"
 #include "os/clock.h"
@@ -49,7 +50,7 @@ static struct err *open_confirmed(struct node *n, const struct flow_ownership *o
 {
         struct obj_key key = { b->bid, name };
         struct content *c = NULL;
-        bool is_only_source = !bck_is_remote(&b->bck) &&
+        bool is_only_source = !flow__has_cloud(b) &&
                               !flow__is_replicated(own->snap, flow__bucket_now(own->snap, b));
         struct err *e = whole && is_only_source ? store_open_download(n->store, &key, &c)
                                                 : store_open_object(n->store, &key, &c);
