@@ -43,6 +43,7 @@
 #include "store/atime.h"
 #include "store/faults.h"
 #include "store/bucket_names.h"
+#include "store/lost.h"
 #include "store/purge.h"
 
 #define SETTLED_DELAY_NS (30 * NS_PER_SEC)
@@ -147,6 +148,13 @@ static struct err *sweep_slices(void *arg)
         return e;
 }
 
+/* Readers have found these copies corrupt while no intact one was available. */
+static struct err *repair_corrupt(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return snapshot_misses_target(s) ? NULL : store_repair_postponed(n->store, go_on, n);
+}
+
 /* A repair that keeps failing rests nine times as long as it works. */
 static struct err *repair_copies(void *arg)
 {
@@ -155,6 +163,7 @@ static struct err *repair_copies(void *arg)
         if (n->store == NULL || began < *next_ns)
                 return TASK_SKIPPED;
         struct err *e = flow__repair_due(n, go_on_sweeping, n);
+        e = err_first(e, repair_corrupt(n));
         int64_t now = clock_mono_ns();
         *next_ns = e != NULL ? now + backoff_rest(now - began, 9, REPAIR_REST_MAX_NS) : 0;
         return e;

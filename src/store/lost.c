@@ -10,6 +10,8 @@
 #include "store/mirror/mirror.h"
 #include "store/upload/upload.h"
 
+#define REPAIRS_MAX 4096u /* in one call; their keys are held in memory */
+
 static bool may_have_notes(const struct mountpath *mp)
 {
         return mp->lost_changes != mp->lost_none_at;
@@ -26,11 +28,11 @@ void store__note_intact(struct mountpath *mp, const struct obj_key *key)
         if (gone)
                 return;
         struct str row = lost_row_key(key, &r, memory);
-        if (lost_is_noted(mp, row, &r))
+        if (lost_note_of(mp, row, &r) != NOTE_NONE)
                 lost_row_write(mp, row, STR_NONE);
 }
 
-void store__note_if_corrupt(struct store *s, const struct obj_key *key)
+void store__note_if_corrupt(struct store *s, const struct obj_key *key, enum err_code failure)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         AUTO_SET struct mp_set *set = store__set_enter(s);
@@ -39,11 +41,14 @@ void store__note_if_corrupt(struct store *s, const struct obj_key *key)
         AUTO_ERR struct err *gone = store__record_get(set, key, false, &b, &r, &mp);
         AUTO_ERR struct err *damage = gone ? NULL : mirror__check(mp, key);
         if (!gone && err_code(damage) == ERR_CORRUPT)
-                store__note_lost(mp, key, &r);
+                store__note_corrupt(mp, key, &r, failure);
+        else if (!gone && !damage)
+                store__note_intact(mp, key);
 }
 
-/* NOT_FOUND: the note is outdated. */
-static struct err *check_note(struct mountpath *mp, const struct obj_key *version, struct str note)
+/* Finds the key under which the noted version is now. NOT_FOUND: the note is outdated. */
+static struct err *check_note(struct mountpath *mp, const struct obj_key *version, struct str note,
+                              struct obj_key *ret)
 {
         const struct obj_key places[] = { { version->bid, object_name_of(version->name) },
                                           *version };
@@ -51,6 +56,7 @@ static struct err *check_note(struct mountpath *mp, const struct obj_key *versio
                 AUTO_BUF struct buf b = BUF_INIT;
                 struct record r;
                 struct err *e = store__record_here(mp, &places[i], &b, &r);
+                *ret = places[i];
                 if (e ? e->code != ERR_NOT_FOUND : lost_row_describes(mp, note, &r))
                         return e;
                 err_free(e);
@@ -60,18 +66,32 @@ static struct err *check_note(struct mountpath *mp, const struct obj_key *versio
 
 struct visit {
         struct str from, to;
-        store_lost_fn *fn;
+        store_lost_fn *fn; /* gets the final notes; if it is null, the provisional ones are counted */
         void *arg;
         bool stopped;
+        uint64_t postponed;
+        struct buf *keys; /* null, or gets the first of those: the bucket ID and the name */
 };
+
+static void add_postponed(struct visit *v, const struct obj_key *key)
+{
+        if (++v->postponed > REPAIRS_MAX || !v->keys)
+                return;
+        buf_add_u64(v->keys, key->bid);
+        buf_add_lstr(v->keys, key->name);
+}
 
 static struct err *visit_row(struct visit *v, struct mountpath *mp, struct str row, struct str note)
 {
-        struct obj_key version;
+        struct obj_key version, key;
+        if (lost_note_is_provisional(note) != (v->fn == NULL))
+                return NULL;
         TRY(record_key_parse(str_skip(row, LOST_PREFIX_SIZE), &version));
-        struct err *e = check_note(mp, &version, note);
-        if (!e)
+        struct err *e = check_note(mp, &version, note, &key);
+        if (!e && v->fn)
                 v->stopped = !v->fn(v->arg, object_name_of(version.name));
+        else if (!e)
+                add_postponed(v, &key);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         lost_row_write(mp, row, STR_NONE);
@@ -109,7 +129,7 @@ static struct err *visit_disks(struct store *s, struct visit *v)
 struct err *store_each_lost(struct store *s, uint64_t bid, store_lost_fn *fn, void *arg)
 {
         char from[LOST_KEY_MAX], to[LOST_KEY_MAX];
-        struct visit v = { STR(LOST_PREFIX), STR(LOST_PREFIX_END), fn, arg, false };
+        struct visit v = { .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END), .fn = fn, .arg = arg };
         if (bid != 0) {
                 v.from = lost_row_bound(bid, STR_NONE, from);
                 v.to = lost_row_bound(bid + 1, STR_NONE, to);
@@ -132,4 +152,30 @@ bool store_is_lost(struct store *s, const struct obj_key *name)
         to[v.to.n++] = '\1';          /* the keys of its versions continue with NUL */
         err_free(visit_disks(s, &v)); /* health reports a failing disk anyway */
         return v.stopped;
+}
+
+uint64_t store_count_postponed(struct store *s)
+{
+        struct visit v = { .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END) };
+        err_free(visit_disks(s, &v)); /* health reports a failing disk anyway */
+        return v.postponed;
+}
+
+struct err *store_repair_postponed(struct store *s, bool (*go_on)(void *arg), void *arg)
+{
+        AUTO_BUF struct buf keys = BUF_INIT;
+        struct visit v = { .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END), .keys = &keys };
+        TRY(visit_disks(s, &v));
+        TRY(buf_err(&keys));
+        for (struct buf_reader in = buf_reader_of(buf_str(&keys)); in.p != in.end && go_on(arg);) {
+                struct obj_key key = { .bid = buf_get_u64(&in) };
+                key.name = buf_get_lstr(&in);
+                enum err_code failure = mirror__make_anew(s, &key);
+                if (!store__repair_can_pass(failure))
+                        store__note_if_corrupt(s, &key, failure);
+        }
+        uint64_t left = v.postponed > 0 ? store_count_postponed(s) : 0;
+        return left == 0 ? NULL
+                         : err_new(ERR_UNAVAILABLE, "%lu corrupt copies still wait for their repair",
+                                   (unsigned long)left);
 }

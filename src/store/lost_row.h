@@ -41,10 +41,16 @@ static inline uint64_t lost_data_hash(struct mountpath *mp, const struct record 
                        : r->id.hi ^ r->id.lo;
 }
 
+/* A row's value is that hash. A provisional note has one more byte. */
+static inline bool lost_note_is_provisional(struct str note)
+{
+        return note.n > sizeof(uint64_t);
+}
+
 static inline bool lost_row_describes(struct mountpath *mp, struct str note, const struct record *r)
 {
         uint64_t hash = lost_data_hash(mp, r);
-        return record_alive(r) && str_eq(note, (struct str){ (char *)&hash, sizeof(hash) });
+        return record_alive(r) && str_starts(note, (struct str){ (char *)&hash, sizeof(hash) });
 }
 
 /* A null value deletes the row. */
@@ -56,11 +62,16 @@ static inline void lost_row_write(struct mountpath *mp, struct str key, struct s
                         "%s: update the list of lost objects", mp->path);
 }
 
-static inline bool lost_is_noted(struct mountpath *mp, struct str row, const struct record *r)
+enum lost_note { NOTE_NONE, NOTE_PROVISIONAL, NOTE_FINAL };
+
+static inline enum lost_note lost_note_of(struct mountpath *mp, struct str row,
+                                          const struct record *r)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
         AUTO_ERR struct err *e = disk_get(mp, RECORDS_META, row, &v);
-        return !e && lost_row_describes(mp, v.data, r);
+        if (e || !lost_row_describes(mp, v.data, r))
+                return NOTE_NONE;
+        return lost_note_is_provisional(v.data) ? NOTE_PROVISIONAL : NOTE_FINAL;
 }
 
 #endif

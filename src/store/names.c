@@ -175,6 +175,6 @@ struct err *store_name_replace(struct store *s, uint64_t bid, struct revision ex
                                         joined_first(&rows[i].data->joined), false);
         for (size_t i = 0; !e && i < n; i++)
                 if (rows[i].data && rows[i].data->lost)
-                        store__note_if_corrupt(s, &(struct obj_key){ bid, rows[i].key });
+                        store__note_if_corrupt(s, &(struct obj_key){ bid, rows[i].key }, ERR_CORRUPT);
         return e;
 }

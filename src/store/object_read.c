@@ -140,8 +140,8 @@ static struct err *open_object(struct store *s, const struct obj_key *key, enum 
                 struct err *e = load_in_set(s, key, digest, purpose, &c);
                 if (mirror__is_bad(e) && !(key->bid & BID_SLICES)) {
                         enum err_code failure = mirror__make_anew(s, key);
-                        if (e->code == ERR_CORRUPT && store__is_beyond_repair(failure))
-                                store__note_if_corrupt(s, key);
+                        if (e->code == ERR_CORRUPT && failure != ERR_NONE)
+                                store__note_if_corrupt(s, key, failure);
                         if (failure != ERR_NONE)
                                 return e;
                         err_free(e);

@@ -69,12 +69,6 @@ static struct err *repair(struct scrub *w, struct mp_set *set, struct mountpath 
         return NULL;
 }
 
-/* Whether a repair that failed with this code may succeed later. */
-static bool can_pass(enum err_code code)
-{
-        return code != ERR_CORRUPT && code != ERR_IO && code != ERR_UNSUPPORTED && code != ERR_NOT_FOUND;
-}
-
 /* No other copy is whole here. Outside of the set. */
 static void make_anew(struct scrub *w, const struct mountpath *mp, const struct obj_key *key, bool disk_away, struct err *e)
 {
@@ -91,7 +85,7 @@ static void make_anew(struct scrub *w, const struct mountpath *mp, const struct 
                         store__object_text(w->store, key, &text));
                 return;
         }
-        if (can_pass(failure)) {
+        if (store__repair_can_pass(failure)) {
                 w->postponed++;
                 log_err(LOG_WARN, LOG_FOLDER, e, "%s: %s is corrupt here, and its repair has to be repeated", mp->path,
                         store__object_text(w->store, key, &text));
@@ -99,7 +93,7 @@ static void make_anew(struct scrub *w, const struct mountpath *mp, const struct 
         }
         w->unrepaired++;
         if (store__is_beyond_repair(failure))
-                store__note_if_corrupt(w->store, key);
+                store__note_if_corrupt(w->store, key, failure);
         log_err(LOG_ERROR, LOG_FOLDER, e, "%s: %s is corrupt, and no intact copy exists", mp->path,
                 store__object_text(w->store, key, &text));
 }

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lib.node import until
 from lib.sick import damage_data
 from soak.gauges import metric
 from soak.test_history import fill
@@ -49,6 +50,31 @@ def test_a_read_that_finds_no_intact_copy_is_remembered(cluster, admin):
         w.expect(w.put(bucket, "a", b"new"))
         w.expect(w.delete(bucket, "b"))
     assert health(cluster, "one")[0]["problems"] == []
+
+
+@pytest.mark.own_cluster
+def test_damage_that_a_read_finds_while_the_other_holders_are_away_is_repaired(cluster, admin, bucket):
+    """Every copy on two nodes is corrupt, and the third node is stopped."""
+    objects = {"a": os.urandom(40_000), "b": os.urandom(2_000_000)}
+    with admin.wire() as w:
+        for name, data in objects.items():
+            w.expect(w.put(bucket, name, data))
+    *damaged, intact = cluster.members
+    restart_all(cluster, lambda member: member is intact or damage(member))
+    cluster.rebalanced()
+    assert intact.stop() == 0
+    cluster.wait_map(lambda smap: len(smap["tmap"]) == 2, "the failover")
+    with damaged[0].wire() as w:
+        assert all(w.get(bucket, name)[0] in (500, 503) for name in objects)
+    assert sum("2 corrupt objects" in problem for problem in health(cluster, bucket)[0]["problems"]) == 2
+    intact.start()
+    cluster.settle().rebalanced()
+    until("the repair", lambda: health(cluster, bucket)[0]["healthy"], every=1)
+    assert intact.stop() == 0
+    cluster.wait_map(lambda smap: len(smap["tmap"]) == 2, "the failover")
+    with damaged[0].wire() as w:
+        assert all(w.expect(w.get(bucket, name))[2] == data for name, data in objects.items())
+    assert "corrupt" not in str(health(cluster, bucket)[0]["problems"])
 
 
 def test_partial_scans_add_up_and_continue(cluster, bucket):

@@ -39,7 +39,8 @@ static struct err *add_disks(struct store *store, json_t *share)
                 return err_static(ERR_NO_MEMORY);
         TRY(store_mountpaths(store, disks, CLUSTER_MOUNTPATHS_MAX, &n));
         json_t *down = json_array(), *disabled = json_array();
-        uint64_t unrepaired = 0;
+        uint64_t unrepaired = 0, by_scrub = store_scrub_postponed(store), by_reads = store_count_postponed(store);
+        uint64_t postponed = MAX(by_scrub, by_reads); /* both may have found the same objects */
         for (unsigned i = 0; i < n; i++) {
                 const struct mountpath_info *d = &disks[i];
                 enum disk_fault fault = d->unopened && d->hangs_ns > 0 ? DISK_HUNG : store_mountpath_fault(store, d->index);
@@ -54,7 +55,7 @@ static struct err *add_disks(struct store *store, json_t *share)
         json_object_set_new(share, "disks", down);
         json_object_set_new(share, "disabled", disabled);
         json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
-        json_object_set_new(share, "postponed", json_integer((json_int_t)store_scrub_postponed(store)));
+        json_object_set_new(share, "postponed", json_integer((json_int_t)postponed));
         json_object_set_new(share, "full", json_boolean(store_is_full(store)));
         json_object_set_new(share, "lost_chunks", json_boolean(store_has_homeless_chunks(store)));
         json_object_set_new(share, "refuses_moves", json_boolean(store_refuses_moves(store)));

@@ -168,9 +168,8 @@ static bool read_spare(struct content *c, struct err *(*read)(void *arg, struct 
 static bool repair_for_reader(struct content *c, const struct err *damage)
 {
         enum err_code failure = mirror__make_anew(c->store, &c->key);
-        if (damage->code == ERR_CORRUPT && store__is_beyond_repair(failure) &&
-            mountpath_enter(c->mp)) {
-                store__note_lost(c->mp, &c->key, &c->record);
+        if (damage->code == ERR_CORRUPT && failure != ERR_NONE && mountpath_enter(c->mp)) {
+                store__note_corrupt(c->mp, &c->key, &c->record, failure);
                 mountpath_leave(c->mp);
         }
         return failure == ERR_NONE;

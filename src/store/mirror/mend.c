@@ -348,17 +348,22 @@ void mirror__recover(struct store *s, struct mountpath *mp)
                 log_err(LOG_ERROR, LOG_FOLDER, e, "%s: copies that an interrupted change did not reach", mp->path);
 }
 
-void store__note_lost(struct mountpath *mp, const struct obj_key *key, const struct record *r)
+void store__note_corrupt(struct mountpath *mp, const struct obj_key *key, const struct record *r, enum err_code failure)
 {
-        char memory[LOST_KEY_MAX];
+        char memory[LOST_KEY_MAX], value[sizeof(uint64_t) + 1] = { 0 };
         uint64_t hash = lost_data_hash(mp, r);
-        /* Other slices, the cloud or a disk that may return can still have the data. */
-        if (key->bid & BID_SLICES || store__refetches(mp->store, key->bid) ||
-            atomic_load(&mp->store->may_return))
+        /* Other slices or the cloud can still have the data. */
+        if (key->bid & BID_SLICES || store__refetches(mp->store, key->bid))
                 return;
+        enum lost_note note = NOTE_NONE;
+        if (store__is_beyond_repair(failure) && !atomic_load(&mp->store->may_return)) /* so can a disk that returns */
+                note = NOTE_FINAL;
+        else if (store__repair_can_pass(failure) && !lost_lacks_chunks(mp, r)) /* a rebalance fetches those */
+                note = NOTE_PROVISIONAL;
         struct str row = lost_row_key(key, r, memory);
-        if (lost_is_noted(mp, row, r))
+        if (note == NOTE_NONE || lost_note_of(mp, row, r) >= note)
                 return;
-        lost_row_write(mp, row, (struct str){ (char *)&hash, sizeof(hash) });
+        memcpy(value, &hash, sizeof(hash));
+        lost_row_write(mp, row, (struct str){ value, note == NOTE_FINAL ? sizeof(hash) : sizeof(value) });
         mp->lost_changes++;
 }
