@@ -22,7 +22,32 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
 {
         if (!mount__upload_is_evicted(f->draft.upload, start, end))
                 return 0;
-        return path[0] ? mount__store(f, path) : EIO;
+        if (!path[0] || f->state == FILE_CLEAN) /* it was deleted or discarded */
+                return EIO;
+        if (!mount__draft_overwrites(f))
+                return mount__store_early(f, path);
+        mount__say(f->m,
+                   "%s: data that has left the scratch space is unavailable until its writer "
+                   "closes or syncs it, because the unfinished file would replace the old one: "
+                   "write it under a new name and rename it, or provide more scratch space",
+                   path);
+        return ENOSPC;
+}
+
+static void note_broken(struct file *f, const char *path, int error)
+{
+        mount__save_failed(f, path, strerror(error));
+        LOCK_SCOPE(&f->m->lock);
+        f->error = error;
+        mount__step_locked(f, EVENT_WRITE_FAILED);
+}
+
+int mount__draft_recall_or_break(struct file *f, const char *path, uint64_t start, uint64_t end)
+{
+        int error = mount__draft_recall(f, path, start, end);
+        if (error == ENOSPC || error == ESTALE)
+                note_broken(f, path, error);
+        return error;
 }
 
 /* A program that rewrites a file under a lock expects that nobody else has written it, so that save is conditional. */
@@ -64,7 +89,7 @@ int mount__draft_resize(struct file *f, const char *path, uint64_t size)
         if (size == f->inode->size)
                 return f->state == FILE_CLEAN && path[0] ? check_unchanged(f, path) : 0;
         if (size < mount__upload_extent(d->upload)) { /* an upload cannot drop parts */
-                int error = mount__draft_recall(f, path, 0, UINT64_MAX);
+                int error = mount__draft_recall_or_break(f, path, 0, UINT64_MAX);
                 if (error)
                         return error;
                 mount__upload_drop(d);
@@ -82,6 +107,16 @@ int mount__draft_resize(struct file *f, const char *path, uint64_t size)
         return 0;
 }
 
+/* An archive's writer completes the header of a member, and then begins the next header at the end
+ * of the file. Completing a header can take several writes. Call it before the range is added. */
+static void note_order(struct draft *d, uint64_t start, uint64_t end)
+{
+        bool returns = d->written.n > 0 && end <= d->written.v[d->written.n - 1].end;
+        if (d->returned && !returns)
+                d->resumed = start;
+        d->returned = returns;
+}
+
 /* EDQUOT: the quota is used up. ENOSPC: the disk is full. */
 static int write_once(const struct mount_handle *h, const char *p, size_t n, uint64_t at)
 {
@@ -96,6 +131,7 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
         uint64_t growth = mount__ranges_growth(&d->written, at, at + n);
         if (!mount__room_take(f, growth))
                 return EDQUOT;
+        note_order(d, at, at + n);
         error = mount__scratch_write(d->fd, p, n, at);
         if (!error && !mount__ranges_add(&d->written, at, at + n))
                 error = ENOMEM;
@@ -160,7 +196,7 @@ static int write_with_room(const struct mount_handle *h, const char *path, const
                         if (!path[0] || !must_store_early(f, error, growth))
                                 return mount__room_refuse(f->m, error);
                 }
-                error = mount__store(f, path);
+                error = mount__store_early(f, path);
                 if (error)
                         return error;
                 w.pause.failures = 0;
@@ -184,12 +220,8 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
                         mount__room_spare(f, path);
         }
         mount__room_note_write(f, n, began_ns);
-        if (error && error != EINTR) {
-                mount__save_failed(f, path, strerror(error));
-                LOCK_SCOPE(&f->m->lock);
-                f->error = error;
-                mount__step_locked(f, EVENT_WRITE_FAILED);
-        }
+        if (error && error != EINTR)
+                note_broken(f, path, error);
         return error;
 }
 

@@ -133,7 +133,7 @@ int mount__retain(struct file *f, const char *path)
 {
         if (f->readers == 0 || f->inode->abandoned)
                 return 0;
-        int error = mount__draft_recall(f, path, 0, UINT64_MAX);
+        int error = f->state == FILE_CLEAN ? 0 : mount__draft_recall(f, path, 0, UINT64_MAX);
         if (!error && f->retained_fd < 0 && f->draft.keep > 0) {
                 f->retained_size = f->draft.keep;
                 error = mount__download(f->m, path, &f->inode->stored, f->retained_size,
@@ -300,18 +300,10 @@ int mount_open_name(struct mount *m, struct mount_inode *folder, const char *lea
 
 /* ---- data ---- */
 
-/* A limit frees parts routinely, so a mere reader must not replace an object by recalling them. */
-static int check_recall(const struct mount_handle *h, const char *path)
+static int recall_for(const struct mount_handle *h, const char *path, uint64_t start, uint64_t end)
 {
-        const struct file *f = h->file;
-        if (writes(h->flags) || !mount__draft_overwrites(f) ||
-            !mount__quota_is_bounded(f->m->quota))
-                return 0;
-        mount__say(f->m,
-                   "cannot read %s until its writer closes or syncs it: "
-                   "the data has left the scratch space",
-                   path);
-        return ENOSPC;
+        return writes(h->flags) ? mount__draft_recall_or_break(h->file, path, start, end)
+                                : mount__draft_recall(h->file, path, start, end);
 }
 
 /* EAGAIN: it requires an exclusive claim. */
@@ -326,9 +318,7 @@ static int read_as(const struct mount_handle *h, enum claim_mode mode, void *p, 
         offset = MIN(offset, f->inode->size);
         n = MIN(n, f->inode->size - offset);
         if (mount__upload_is_evicted(f->draft.upload, offset, offset + n))
-                error = mode == CLAIM_SHARED ? EAGAIN : check_recall(h, c.path.text);
-        if (!error)
-                error = mount__draft_recall(f, c.path.text, offset, offset + n);
+                error = mode == CLAIM_SHARED ? EAGAIN : recall_for(h, c.path.text, offset, offset + n);
         if (!error)
                 error = mount__draft_read(f, c.path.text, p, n, offset);
         if (!error)

@@ -112,6 +112,8 @@ struct draft {
         uint64_t id;
         uint64_t total;    /* bytes in all writes */
         uint64_t space;    /* its share of the quota: the written blocks that are not evicted */
+        uint64_t resumed;  /* where the writer continued after it last returned to earlier data */
+        bool returned;     /* it has not continued yet */
         struct facts sent; /* the last attempt, which may have taken effect */
         struct upload *upload;
 };
@@ -437,6 +439,8 @@ int mount__body_prepare(struct body *b);
 
 /* ---- room.c ---- */
 
+/* If positive, so many bytes of this file's sent parts should be freed. */
+int64_t mount__room_excess(const struct file *f, const struct quota_state *s);
 /* Waits until n more bytes leave enough space for another file's progress. It can evict parts. */
 void mount__room_await(struct file *f, const char *path, uint64_t n, int64_t began_ns);
 /* Adds n bytes to the draft's space. False: the quota does not allow it. */
@@ -475,8 +479,11 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
 int mount__draft_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
 /* Whether storing the draft would discard all data of an existing object. */
 bool mount__draft_overwrites(const struct file *f);
-/* Makes a range available that has left the scratch file, by storing the file. */
+/* Makes a range available that has left the scratch file, by storing the file early.
+ * ENOSPC: that would replace an old object. */
 int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end);
+/* The same for a writer. It cannot finish the file after a refusal, so its close() must fail too. */
+int mount__draft_recall_or_break(struct file *f, const char *path, uint64_t start, uint64_t end);
 
 /* ---- store.c ---- */
 
@@ -484,6 +491,9 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
 void mount__draft_reset(struct file *f);
 /* Stores the draft, unless the file is clean or its name was removed. */
 int mount__store(struct file *f, const char *path);
+/* The same for an unfinished file. It requires that mount__draft_overwrites() is false.
+ * ESTALE: another client has written the name meanwhile. */
+int mount__store_early(struct file *f, const char *path);
 /* Logs that the file was not stored, and keeps its name from being renamed. */
 void mount__save_failed(struct file *f, const char *path, const char *why);
 
@@ -502,11 +512,12 @@ uint64_t mount__upload_extent(const struct upload *u);
 int64_t mount__upload_evict(struct upload *u, int64_t wanted);
 /* Sends revised parts again, waits for all parts, and frees them. False: nothing was freed. */
 bool mount__upload_make_room(struct upload *u);
-/* Sends and frees all that a file without gaps holds, even its first part and an incomplete part.
- * False: nothing was freed. */
+/* Sends and frees what a file without gaps holds, even its first part and an incomplete part.
+ * The headers of a file that overwrites an object stay. False: nothing was freed. */
 bool mount__upload_squeeze(struct file *f, const char *path);
-/* Sends the rest, and creates the object that `draft.sent` describes. */
-int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
+/* Sends the rest, and creates the object that `draft.sent` describes.
+ * `condition` is that of client_upload_complete(). */
+int mount__upload_finish(struct file *f, const char *path, const char *condition, struct facts *ret,
                          struct orlop_error *ret_error);
 /* Frees the draft's upload, and aborts it unless it is finished. */
 void mount__upload_drop(struct draft *d);

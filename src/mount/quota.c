@@ -126,10 +126,11 @@ static struct quota_state state_locked(const struct quota *q)
         if (is_set(q->reserve))
                 s.allowed = MIN(s.allowed, used + available - bytes_of(q->reserve, size));
         s.allowed = MAX(s.allowed, (int64_t)MOUNT_SCRATCH_MIN);
-        s.excess = MIN(FREE_MIN, size / 2) - available;
-        int64_t retained = MIN(SENT_MAX, s.allowed / 2);
-        if (mount__quota_is_bounded(q))
-                s.excess = MAX(s.excess, used - retained);
+        s.excess = s.shortage = MIN(FREE_MIN, size / 2) - available;
+        if (mount__quota_is_bounded(q)) {
+                s.shortage = MAX(s.shortage, used - s.allowed / 2);
+                s.excess = MAX(s.shortage, used - SENT_MAX);
+        }
         s.is_short = MIN(available, s.allowed - used) < QUOTA_HEADROOM;
         s.is_full = MIN(available, s.allowed - used) < QUOTA_WRITE_MAX;
         return s;

@@ -15,6 +15,7 @@ struct quota_state {
         int64_t own, others; /* the bytes that this mount and the other mounts hold */
         int64_t allowed;     /* for all mounts together */
         int64_t excess;      /* if positive, so many bytes of sent parts should be freed */
+        int64_t shortage;    /* the same for files that cannot get their parts back; <= excess */
         bool is_short;       /* less than QUOTA_HEADROOM is left, of `allowed` or of the disk */
         bool is_full;        /* the next write may not fit */
 };

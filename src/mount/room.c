@@ -34,16 +34,22 @@ static void drop_idle_leader_locked(struct mount *m, const struct name *claimed)
         drop_leader_locked(m);
 }
 
-/* No claim can begin while the lock is held. A deleted file could not get its parts back. */
-static bool reclaim_locked(struct mount *m, int64_t wanted)
+int64_t mount__room_excess(const struct file *f, const struct quota_state *s)
+{
+        return mount__draft_overwrites(f) ? s->shortage : s->excess;
+}
+
+/* Frees the excess of `s`, or all sent parts if it is null.
+ * No claim can begin while the lock is held. A deleted file could not get its parts back. */
+static bool reclaim_locked(struct mount *m, const struct quota_state *s)
 {
         int64_t freed = 0;
         LIST_FOREACH (l, &m->files) {
                 struct file *f = LIST_ENTRY(l, struct file, link);
                 const struct name *name = f->inode->name;
                 if (name->users == 0 && !mount__is_covered(name) && mount__is_within(name, &m->top))
-                        freed += mount__upload_evict(f->draft.upload,
-                                                     wanted == EVICT_ALL ? wanted : wanted - freed);
+                        freed += mount__upload_evict(
+                                f->draft.upload, s ? mount__room_excess(f, s) - freed : EVICT_ALL);
         }
         return freed > 0;
 }
@@ -51,7 +57,7 @@ static bool reclaim_locked(struct mount *m, int64_t wanted)
 static bool reclaim(struct mount *m)
 {
         LOCK_SCOPE(&m->lock);
-        return reclaim_locked(m, EVICT_ALL);
+        return reclaim_locked(m, NULL);
 }
 
 bool mount__room_make(struct file *f, const char *path)
@@ -70,8 +76,8 @@ static void monitor(struct pool_task *task)
                         drop_idle_leader_locked(m, NULL);
                 else
                         drop_leader_locked(m);
-                if (s.excess > 0 && !reclaim_locked(m, s.excess) && s.is_full && m->sending == 0)
-                        (void)reclaim_locked(m, EVICT_ALL);
+                if (s.excess > 0 && !reclaim_locked(m, &s) && s.is_full && m->sending == 0)
+                        (void)reclaim_locked(m, NULL);
                 m->monitoring = m->leader || s.own >= (int64_t)PROGRESS;
                 if (m->monitoring)
                         (void)cond_wait_until(&m->ended, &m->lock, clock_mono_ns() + POLL_NS);

@@ -20,6 +20,7 @@
 struct storing {
         struct file *file;
         const char *path;
+        bool replaces; /* any version */
         struct facts result;
         struct orlop_error why;
         char mtime[TIME_TEXT], appends[APPENDS_TEXT];
@@ -146,6 +147,13 @@ static const char *appends_of(const struct orlop_info *info)
         return list[0] ? list : mount__custom(info, AS_HEADER APPENDS);
 }
 
+static int refuse_conflict(struct storing *s)
+{
+        str_copy(s->why.message, sizeof(s->why.message),
+                 STR("another client has written or deleted it since it was opened"));
+        return s->file->draft.intent == DRAFT_CREATES ? EEXIST : ESTALE;
+}
+
 static int edit_once(struct storing *s)
 {
         struct file *f = s->file;
@@ -172,9 +180,7 @@ static int edit_once(struct storing *s)
                 if (same || mount__is_result(&now, &d->sent) ||
                     (d->intent == DRAFT_EDITS && f->inode->size == 0 && !exists))
                         return send_edit(s, &now, &edit, &changes);
-                str_copy(s->why.message, sizeof(s->why.message),
-                         STR("another client has written or deleted it since it was opened"));
-                return d->intent == DRAFT_CREATES ? EEXIST : ESTALE;
+                return refuse_conflict(s);
         }
         const struct byte_range tail = { record_append(s, exists ? appends_of(&info) : ""),
                                          f->inode->size };
@@ -190,6 +196,25 @@ static int edit_once(struct storing *s)
         return error;
 }
 
+/* An early store may replace an empty object, such as the one that a shell's "> file" creates. */
+static int finish_upload(struct storing *s)
+{
+        struct file *f = s->file;
+        const char *condition = s->replaces ? "any" : EDIT_ABSENT;
+        struct orlop_info info;
+        if (!s->replaces && f->draft.intent == DRAFT_REPLACES) {
+                struct facts now;
+                int error = mount__head(f->m, s->path, &now, &info);
+                if (error)
+                        return error;
+                if (now.kind != KIND_ABSENT && now.size == 0)
+                        condition = info.etag;
+        }
+        note_attempt(f);
+        int error = mount__upload_finish(f, s->path, condition, &s->result, &s->why);
+        return error == EBUSY && s->why.status == 412 ? refuse_conflict(s) : error;
+}
+
 static int send_draft(struct storing *s)
 {
         struct file *f = s->file;
@@ -202,8 +227,7 @@ static int send_draft(struct storing *s)
                                                    f->m->o.patience_ms * NS_PER_MS };
         int error;
         if (d->upload) {
-                note_attempt(f);
-                error = mount__upload_finish(f, s->path, &s->result, &s->why);
+                error = finish_upload(s);
                 if (!error || mount__upload_is_evicted(d->upload, 0, UINT64_MAX))
                         return error;
                 mount__upload_drop(d);
@@ -211,7 +235,7 @@ static int send_draft(struct storing *s)
                         return error;
         }
         do
-                error = d->intent == DRAFT_REPLACES ? put(s, d->fd, f->inode->size) : edit_once(s);
+                error = s->replaces ? put(s, d->fd, f->inode->size) : edit_once(s);
         while (error == EAGAIN ? backoff_wait(&conflict) : mount__again(f->m, &away, &error));
         return error == EAGAIN ? EBUSY : error;
 }
@@ -253,13 +277,13 @@ static void stored(struct file *f, const struct facts *result)
                 inode->name->inode = result->unmatched ? NULL : inode;
 }
 
-int mount__store(struct file *f, const char *path)
+static int store(struct file *f, const char *path, bool replaces)
 {
         if (f->state == FILE_CLEAN || !path[0])
                 return 0;
         if (f->state == FILE_BROKEN)
                 return f->error;
-        struct storing s = { .file = f, .path = path };
+        struct storing s = { .file = f, .path = path, .replaces = replaces };
         mount__time_text(f->inode->mtime_ns, s.mtime);
         s.custom[0] = s.mtime;
         s.custom[1] = f->inode->kind == KIND_LINK ? FILE_LINK "=1" : NULL;
@@ -288,4 +312,15 @@ int mount__store(struct file *f, const char *path)
                 mount__note(f->m, f->inode->name, NOTE_NONE);
         }
         return error;
+}
+
+int mount__store(struct file *f, const char *path)
+{
+        return store(f, path, f->draft.intent == DRAFT_REPLACES);
+}
+
+int mount__store_early(struct file *f, const char *path)
+{
+        ASSERT(!mount__draft_overwrites(f));
+        return store(f, path, false);
 }

@@ -3,6 +3,10 @@
  * Sent parts stay in the scratch file while space is plentiful, so the program can read and change them, and a failed
  * upload can be repeated as one PUT. The first part stays, because many formats write their header last.
  *
+ * An evicted part comes back only if the upload is completed, which a file that overwrites an object
+ * must not do early. Such a file never evicts the headers that its writer is expected to complete:
+ * HEADER bytes at its start, and at `draft.resumed`.
+ *
  * An upload that cannot get the space for two parts is squeezed: its first part leaves too, and its
  * current part is cut short. Unlike S3, the native API has no minimum size for a part. */
 #include <fcntl.h>
@@ -14,6 +18,7 @@
 #define PARTS_MAX 10000u
 #define IN_TRANSIT_MAX 4u
 #define CUT_UNIT ((uint64_t)4096) /* two parts must not share a disk block */
+#define HEADER ((uint64_t)64 << 10)
 
 enum part_state { PART_NEW, PART_SENDING, PART_SENT, PART_EVICTED, PART_REVISED };
 
@@ -58,6 +63,18 @@ static unsigned index_at(const struct upload *u, uint64_t offset)
                         high = middle;
         }
         return low;
+}
+
+/* Makes an unsent part end at `end` or earlier. False: the largest file would no longer fit. */
+static bool cut(struct upload *u, unsigned index, uint64_t end)
+{
+        ASSERT(index >= u->parts && end > start_of(u, index));
+        uint64_t n = start_of(u, index + 1) - MIN(end, start_of(u, index + 1));
+        if (start_of(u, PARTS_MAX) - n <= FILE_MAX)
+                return false;
+        for (unsigned i = index + 1; i <= PARTS_MAX; i++)
+                u->shortfall[i] += n;
+        return true;
 }
 
 static void send_part(struct pool_task *task)
@@ -115,9 +132,22 @@ static int start_part(struct upload *u, unsigned index, uint64_t end)
         return 0;
 }
 
-static unsigned evictable_start(const struct upload *u)
+static struct byte_range last_header(const struct draft *d)
 {
-        return u && u->squeezed ? 0 : 1;
+        uint64_t start = d->resumed / CUT_UNIT * CUT_UNIT;
+        return (struct byte_range){ start, start + HEADER };
+}
+
+/* Whether the writer is expected to return to a part, so that it has to stay. */
+static bool stays(const struct upload *u, unsigned index, int64_t wanted)
+{
+        uint64_t start = start_of(u, index), end = start_of(u, index + 1);
+        struct byte_range header = last_header(&u->file->draft);
+        if (start < PART_MIN && !u->squeezed)
+                return true;
+        if (wanted == EVICT_ALL && !mount__draft_overwrites(u->file))
+                return false;
+        return start < HEADER || (start < header.end && end > header.start);
 }
 
 /* The end of the parts that may leave. The last part may still grow. The newest whole part stays if
@@ -139,9 +169,8 @@ static int64_t space_of(const struct upload *u, unsigned index)
 int64_t mount__upload_evict(struct upload *u, int64_t wanted)
 {
         int64_t freed = 0;
-        for (unsigned i = evictable_start(u), end = evictable_end(u, wanted);
-             i < end && freed < wanted; i++)
-                if (u->states[i] == PART_SENT &&
+        for (unsigned i = 0, end = evictable_end(u, wanted); i < end && freed < wanted; i++)
+                if (u->states[i] == PART_SENT && !stays(u, i, wanted) &&
                     fallocate(u->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                               (off_t)start_of(u, i),
                               (off_t)(start_of(u, i + 1) - start_of(u, i))) == 0) {
@@ -156,10 +185,11 @@ int64_t mount__upload_evict(struct upload *u, int64_t wanted)
 /* Sends revised parts again, so that they can leave. A failure stays in the upload. */
 static void resend(struct upload *u, int64_t wanted)
 {
-        for (unsigned i = evictable_start(u), end = evictable_end(u, wanted); i < end && wanted > 0;
-             i++)
-                if (u->states[i] == PART_REVISED && start_part(u, i, start_of(u, i + 1)) == 0)
-                        wanted -= space_of(u, i);
+        int64_t sent = 0;
+        for (unsigned i = 0, end = evictable_end(u, wanted); i < end && sent < wanted; i++)
+                if (u->states[i] == PART_REVISED && !stays(u, i, wanted) &&
+                    start_part(u, i, start_of(u, i + 1)) == 0)
+                        sent += space_of(u, i);
 }
 
 /* A failure is kept in the upload, so that it is not tried again for each part. */
@@ -173,6 +203,9 @@ static struct upload *begin(struct file *f, const char *path)
         u->m = m;
         u->file = f;
         u->fd = f->draft.fd;
+        /* The first header gets its own part, so that a squeeze can free the data after it. */
+        if (mount__draft_overwrites(f) && mount__quota_is_bounded(m->quota) && cut(u, 0, HEADER))
+                (void)cut(u, 1, PART_MIN);
         int error = mount__require_edits(m);
         if (!error) {
                 do
@@ -190,24 +223,32 @@ static bool can_upload(const struct file *f)
                (f->inode->stored.kind == KIND_ABSENT && f->draft.intent != DRAFT_APPENDS);
 }
 
+static bool is_written(const struct draft *d, unsigned index)
+{
+        struct byte_range written = mount__ranges_next(&d->written, start_of(d->upload, index));
+        return written.start <= start_of(d->upload, index) &&
+               written.end >= start_of(d->upload, index + 1);
+}
+
 int mount__upload_advance(struct file *f, const char *path, uint64_t start, uint64_t end)
 {
         struct draft *d = &f->draft;
         if (!can_upload(f))
                 return 0;
-        for (unsigned i = index_at(d->upload, start); start_of(d->upload, i) < end; i++) {
-                struct byte_range written = mount__ranges_next(&d->written, start_of(d->upload, i));
-                if (written.start > start_of(d->upload, i) ||
-                    written.end < start_of(d->upload, i + 1))
-                        continue;
-                if (!d->upload)
+        for (unsigned i = index_at(NULL, start); !d->upload && start_of(NULL, i) < end; i++)
+                if (is_written(d, i)) {
+                        start = start_of(NULL, i); /* begin() can divide this part */
                         d->upload = begin(f, path);
-                if (!d->upload || d->upload->states[i] != PART_NEW)
+                }
+        for (unsigned i = index_at(d->upload, start); d->upload && start_of(d->upload, i) < end;
+             i++) {
+                if (d->upload->states[i] != PART_NEW || !is_written(d, i))
                         continue;
                 int error = start_part(d->upload, i, start_of(d->upload, i + 1));
                 if (error)
                         return mount__upload_is_evicted(d->upload, 0, UINT64_MAX) ? error : 0;
-                int64_t excess = mount__quota_state(f->m->quota).excess;
+                struct quota_state s = mount__quota_state(f->m->quota);
+                int64_t excess = mount__room_excess(f, &s);
                 resend(d->upload, excess - mount__upload_evict(d->upload, excess));
         }
         return 0;
@@ -249,18 +290,12 @@ bool mount__upload_make_room(struct upload *u)
         return u && (send_and_evict(u, QUOTA_HEADROOM) || send_and_evict(u, EVICT_ALL));
 }
 
-/* Ends the first unsent part at `end`, if the remaining parts can still hold the largest file. */
-static bool cut(struct upload *u, uint64_t end)
+/* Sends the parts from the first unsent one up to `end`, and ends the last of them there. */
+static void send_up_to(struct upload *u, uint64_t end)
 {
-        if (end <= start_of(u, u->parts) || end >= start_of(u, u->parts + 1))
-                return false;
-        uint64_t n = start_of(u, u->parts + 1) - end;
-        if (start_of(u, PARTS_MAX) - n <= FILE_MAX)
-                return false;
-        for (unsigned i = u->parts + 1; i <= PARTS_MAX; i++)
-                u->shortfall[i] += n;
-        ASSERT(start_of(u, u->parts + 1) == end);
-        return true;
+        while (start_of(u, u->parts) < end)
+                if (!cut(u, u->parts, end) || start_part(u, u->parts, start_of(u, u->parts + 1)))
+                        return;
 }
 
 bool mount__upload_squeeze(struct file *f, const char *path)
@@ -276,8 +311,11 @@ bool mount__upload_squeeze(struct file *f, const char *path)
                 return false;
         u->squeezed = true;
         uint64_t end = d->written.v[0].end / CUT_UNIT * CUT_UNIT;
-        if (cut(u, end) && start_part(u, u->parts, end) != 0)
-                return false;
+        if (mount__draft_overwrites(f)) {
+                send_up_to(u, MIN(end, last_header(d).start));
+                send_up_to(u, MIN(end, last_header(d).end));
+        }
+        send_up_to(u, end);
         return send_and_evict(u, EVICT_ALL);
 }
 
@@ -294,7 +332,7 @@ static int send_rest(struct upload *u, uint64_t size, struct orlop_error *ret_er
         return atomic_exchange(&u->error, 0); /* the next fsync() tries again */
 }
 
-int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
+int mount__upload_finish(struct file *f, const char *path, const char *condition, struct facts *ret,
                          struct orlop_error *ret_error)
 {
         struct draft *d = &f->draft;
@@ -308,9 +346,8 @@ int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
                 return error;
         mount__time_text(d->sent.mtime_ns, mtime);
         do
-                error = mount__errno(client_upload_complete(
-                        u->remote, u->parts, d->intent == DRAFT_REPLACES ? "any" : EDIT_ABSENT,
-                        custom, &info, ret_error));
+                error = mount__errno(client_upload_complete(u->remote, u->parts, condition, custom,
+                                                            &info, ret_error));
         while (mount__again(f->m, &p, &error));
         if (!error)
                 u->remote = NULL;

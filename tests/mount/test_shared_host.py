@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import hashlib
+import io
 import os
 import pathlib
 import random
@@ -72,6 +73,11 @@ def write(file, data, disk):
         file.write(data[start : start + MIB])
         peak = max(peak, used(disk))
     return peak
+
+
+def kill(at):
+    os.kill(PIDS[at], signal.SIGKILL)
+    os.waitid(os.P_PID, PIDS[at], os.WEXITED | os.WNOWAIT)
 
 
 def test_mounts_take_turns(node, disk):
@@ -171,11 +177,103 @@ def test_short_space_replaces_no_object_early(node, disk, capfd):
 def test_a_mount_that_is_killed_while_space_is_short_keeps_the_old_objects(node, disk):
     with limited(node, disk, status=-signal.SIGKILL) as at, contextlib.ExitStack() as stack:
         write_in_turn(node, at, disk, stack)
-        os.kill(PIDS[at], signal.SIGKILL)
-        os.waitid(os.P_PID, PIDS[at], os.WEXITED | os.WNOWAIT)
+        kill(at)
         assert outcome(stack.close) == "ENOTCONN"
     assert stored(node, "a") == stored(node, "b") == digest(b"old")
     assert used(disk) == 0
+
+
+@contextlib.contextmanager
+def crowded(user, bucket, disk, mib, status=0):
+    """A user's mount, in which a deleted file holds so much of the limit of 64 MiB."""
+    token = disk / "token"
+    token.write_text(user.token)
+    options = f"--token-file={token}", f"--ca-file={user.ca_file}", f"--scratch={disk}", "--scratch-limit=64MiB"
+    with mounted(user.env()["ORLOP_ENDPOINT"], bucket, *options, status=status) as at:
+        hog = open(at / "hog", "w+b", buffering=0)
+        try:
+            os.unlink(hog.name)
+            write(hog, DATA[: mib * MIB], disk)
+            yield at
+        finally:
+            outcome(hog.close)
+
+
+def fetched(user, bucket, name):
+    wire = user.wire()
+    return wire.expect(wire.get(bucket, name))[2]
+
+
+def members(data):
+    with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        return [digest(archive.read(name)) for name in archive.namelist()]
+
+
+def write_zip(path, parts, stack):
+    archive = stack.enter_context(zipfile.ZipFile(path, "w"))
+    for i, data in enumerate(parts):
+        archive.writestr(str(i), data)
+
+
+def test_a_zip_replaces_its_object_only_when_it_is_closed(user, bucket, disk):
+    """The second header is in the second part, which is the oldest part that could be freed."""
+    parts = DATA[: 9 * MIB], DATA[1 : 25 * MIB], b"end"
+    user.wire().put(bucket, "a.zip", b"old")
+    with crowded(user, bucket, disk, 30, -signal.SIGKILL) as at, contextlib.ExitStack() as stack:
+        write_zip(at / "a.zip", parts, stack)
+        assert digest(fetched(user, bucket, "a.zip")) == digest(b"old")
+        stack.close()
+        write_zip(at / "a.zip", (parts[0], parts[1][1:]), stack)
+        kill(at)
+        assert outcome(stack.close) == "ENOTCONN"
+    assert members(fetched(user, bucket, "a.zip")) == list(map(digest, parts))
+
+
+def test_a_zip_is_sent_in_shorter_parts(admin, user, bucket, disk):
+    """Each member is larger than the free space, which is less than one part."""
+    parts = DATA[: 5 * MIB], DATA[1 : 5 * MIB]
+    with crowded(user, bucket, disk, 60) as at, contextlib.ExitStack() as stack:
+        for name, redundancy in ("copies", "3"), ("slices", "2+1"):
+            admin.orlop("bucket", "props", "set", f"ais://{bucket}", f"redundancy={redundancy}")
+            user.wire().put(bucket, name, b"old")
+            write_zip(at / name, parts, stack)
+            assert digest(fetched(user, bucket, name)) == digest(b"old")
+            stack.close()
+            assert members(fetched(user, bucket, name)) == list(map(digest, parts))
+
+
+def write_until_freed(file, disk):
+    """Beside a deleted file of 30 MiB, the part from 8 to 16 MiB leaves the scratch space."""
+    write(file, DATA[: 24 * MIB], disk)
+    until("a part is freed", lambda: used(disk) < (30 + 17) * MIB)
+    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def test_a_return_to_a_freed_part_replaces_no_data(node, disk, capfd):
+    wire = node.wire()
+    wire.put("b", "old", b"old")
+    wire.put("b", "empty", b"")
+    with limited(node, disk) as at, open(at / "hog", "w+b", buffering=0) as hog:
+        os.unlink(hog.name)
+        write(hog, DATA[: 30 * MIB], disk)
+        for call, *args in (os.pwrite, b"x", 9 * MIB), (os.pread, 1, 9 * MIB), (os.ftruncate, 9 * MIB):
+            with open(at / "old", "w+b", buffering=0) as f:
+                write_until_freed(f, disk)
+                assert outcome(os.unlink, f.name) == "ENOSPC"
+                assert outcome(call, f.fileno(), *args) in ("ENOSPC", "EIO")
+                assert outcome(f.close) == "ENOSPC"
+            assert "under a new name" in capfd.readouterr().err
+            assert stored(node, "old") == digest(b"old")
+            until("the release", lambda: used(disk) == 30 * MIB)
+        with open(at / "contested", "wb", buffering=0) as f:
+            write_until_freed(f, disk)
+            wire.put("b", "contested", b"theirs")
+            assert outcome(os.pwrite, f.fileno(), b"x", 9 * MIB) == outcome(f.close) == "ESTALE"
+        until("the release", lambda: used(disk) == 30 * MIB)
+        with open(at / "empty", "wb", buffering=0) as f:
+            write_until_freed(f, disk)
+            f.truncate(9 * MIB)
+    assert [stored(node, "contested"), stored(node, "empty")] == [digest(b"theirs"), digest(DATA[: 9 * MIB])]
 
 
 def test_a_rewrite_that_cannot_be_sent_in_parts_is_refused(node, disk):
