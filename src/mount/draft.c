@@ -13,11 +13,6 @@ static void changed(struct file *f, uint64_t size, enum file_event event)
         mount__step_locked(f, event);
 }
 
-bool mount__draft_overwrites(const struct file *f)
-{
-        return f->draft.keep == 0 && f->inode->stored.size > 0;
-}
-
 int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end)
 {
         if (!mount__upload_is_evicted(f->draft.upload, start, end))
@@ -27,9 +22,9 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
         if (!mount__draft_overwrites(f))
                 return mount__store_early(f, path);
         mount__say(f->m,
-                   "%s: data that has left the scratch space is unavailable until its writer "
-                   "closes or syncs it, because the unfinished file would replace the old one: "
-                   "write it under a new name and rename it, or provide more scratch space",
+                   "%s: the data has left the scratch space, and storing the unfinished file would "
+                   "replace the old one: wait until its writer closes it, write it under a new "
+                   "name and rename it, or provide more scratch space",
                    path);
         return ENOSPC;
 }

@@ -143,6 +143,12 @@ struct file {
         uint64_t data_id; /* of earlier responses without a checksum */
 };
 
+/* Whether storing the draft would discard all data of an existing object. */
+static inline bool mount__draft_overwrites(const struct file *f)
+{
+        return f->draft.keep == 0 && f->draft.intent != DRAFT_APPENDS && f->inode->stored.size > 0;
+}
+
 struct mount_handle {
         struct file *file;
         int flags;         /* with O_PATH, it neither reads nor writes */
@@ -439,8 +445,6 @@ int mount__body_prepare(struct body *b);
 
 /* ---- room.c ---- */
 
-/* If positive, so many bytes of this file's sent parts should be freed. */
-int64_t mount__room_excess(const struct file *f, const struct quota_state *s);
 /* Waits until n more bytes leave enough space for another file's progress. It can evict parts. */
 void mount__room_await(struct file *f, const char *path, uint64_t n, int64_t began_ns);
 /* Adds n bytes to the draft's space. False: the quota does not allow it. */
@@ -477,8 +481,6 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
                        uint64_t at);
 /* Reads exactly n bytes of the changed file. */
 int mount__draft_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
-/* Whether storing the draft would discard all data of an existing object. */
-bool mount__draft_overwrites(const struct file *f);
 /* Makes a range available that has left the scratch file, by storing the file early.
  * ENOSPC: that would replace an old object. */
 int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end);
@@ -507,6 +509,8 @@ void mount__upload_revise(struct upload *u, uint64_t start, uint64_t end);
 bool mount__upload_is_evicted(const struct upload *u, uint64_t start, uint64_t end);
 /* The end of the last part that was begun. */
 uint64_t mount__upload_extent(const struct upload *u);
+/* If positive, so many bytes of this file's sent parts should be freed. */
+int64_t mount__upload_excess(const struct file *f, const struct quota_state *s);
 #define EVICT_ALL INT64_MAX
 /* Frees about `wanted` bytes of the parts that have arrived, and returns how many it has freed. */
 int64_t mount__upload_evict(struct upload *u, int64_t wanted);

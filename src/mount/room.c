@@ -34,11 +34,6 @@ static void drop_idle_leader_locked(struct mount *m, const struct name *claimed)
         drop_leader_locked(m);
 }
 
-int64_t mount__room_excess(const struct file *f, const struct quota_state *s)
-{
-        return mount__draft_overwrites(f) ? s->shortage : s->excess;
-}
-
 /* Frees the excess of `s`, or all sent parts if it is null.
  * No claim can begin while the lock is held. A deleted file could not get its parts back. */
 static bool reclaim_locked(struct mount *m, const struct quota_state *s)
@@ -48,8 +43,9 @@ static bool reclaim_locked(struct mount *m, const struct quota_state *s)
                 struct file *f = LIST_ENTRY(l, struct file, link);
                 const struct name *name = f->inode->name;
                 if (name->users == 0 && !mount__is_covered(name) && mount__is_within(name, &m->top))
-                        freed += mount__upload_evict(
-                                f->draft.upload, s ? mount__room_excess(f, s) - freed : EVICT_ALL);
+                        freed += mount__upload_evict(f->draft.upload,
+                                                     s ? mount__upload_excess(f, s) - freed
+                                                       : EVICT_ALL);
         }
         return freed > 0;
 }

@@ -166,6 +166,11 @@ static int64_t space_of(const struct upload *u, unsigned index)
                                             start_of(u, index + 1));
 }
 
+int64_t mount__upload_excess(const struct file *f, const struct quota_state *s)
+{
+        return mount__draft_overwrites(f) ? s->shortage : s->excess;
+}
+
 int64_t mount__upload_evict(struct upload *u, int64_t wanted)
 {
         int64_t freed = 0;
@@ -248,7 +253,7 @@ int mount__upload_advance(struct file *f, const char *path, uint64_t start, uint
                 if (error)
                         return mount__upload_is_evicted(d->upload, 0, UINT64_MAX) ? error : 0;
                 struct quota_state s = mount__quota_state(f->m->quota);
-                int64_t excess = mount__room_excess(f, &s);
+                int64_t excess = mount__upload_excess(f, &s);
                 resend(d->upload, excess - mount__upload_evict(d->upload, excess));
         }
         return 0;
