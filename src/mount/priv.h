@@ -112,6 +112,8 @@ struct draft {
         uint64_t id;
         uint64_t total;    /* bytes in all writes */
         uint64_t space;    /* its share of the quota: the written blocks that are not evicted */
+        uint64_t resumed;  /* where the writer continued after it last returned to earlier data */
+        bool returned;     /* it has not continued yet */
         struct facts sent; /* the last attempt, which may have taken effect */
         struct upload *upload;
 };
@@ -140,6 +142,12 @@ struct file {
         } streams[STREAMS];
         uint64_t data_id; /* of earlier responses without a checksum */
 };
+
+/* Whether storing the draft would discard all data of an existing object. */
+static inline bool mount__draft_overwrites(const struct file *f)
+{
+        return f->draft.keep == 0 && f->draft.intent != DRAFT_APPENDS && f->inode->stored.size > 0;
+}
 
 struct mount_handle {
         struct file *file;
@@ -473,10 +481,11 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
                        uint64_t at);
 /* Reads exactly n bytes of the changed file. */
 int mount__draft_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
-/* Whether storing the draft would discard all data of an existing object. */
-bool mount__draft_overwrites(const struct file *f);
-/* Makes a range available that has left the scratch file, by storing the file. */
+/* Makes a range available that has left the scratch file, by storing the file early.
+ * ENOSPC: that would replace an old object. */
 int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end);
+/* The same for a writer. It cannot finish the file after a refusal, so its close() must fail too. */
+int mount__draft_recall_or_break(struct file *f, const char *path, uint64_t start, uint64_t end);
 
 /* ---- store.c ---- */
 
@@ -484,6 +493,9 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
 void mount__draft_reset(struct file *f);
 /* Stores the draft, unless the file is clean or its name was removed. */
 int mount__store(struct file *f, const char *path);
+/* The same for an unfinished file. It requires that mount__draft_overwrites() is false.
+ * ESTALE: another client has written the name meanwhile. */
+int mount__store_early(struct file *f, const char *path);
 /* Logs that the file was not stored, and keeps its name from being renamed. */
 void mount__save_failed(struct file *f, const char *path, const char *why);
 
@@ -497,16 +509,19 @@ void mount__upload_revise(struct upload *u, uint64_t start, uint64_t end);
 bool mount__upload_is_evicted(const struct upload *u, uint64_t start, uint64_t end);
 /* The end of the last part that was begun. */
 uint64_t mount__upload_extent(const struct upload *u);
+/* If positive, so many bytes of this file's sent parts should be freed. */
+int64_t mount__upload_excess(const struct file *f, const struct quota_state *s);
 #define EVICT_ALL INT64_MAX
 /* Frees about `wanted` bytes of the parts that have arrived, and returns how many it has freed. */
 int64_t mount__upload_evict(struct upload *u, int64_t wanted);
 /* Sends revised parts again, waits for all parts, and frees them. False: nothing was freed. */
 bool mount__upload_make_room(struct upload *u);
-/* Sends and frees all that a file without gaps holds, even its first part and an incomplete part.
- * False: nothing was freed. */
+/* Sends and frees what a file without gaps holds, even its first part and an incomplete part.
+ * The headers of a file that overwrites an object stay. False: nothing was freed. */
 bool mount__upload_squeeze(struct file *f, const char *path);
-/* Sends the rest, and creates the object that `draft.sent` describes. */
-int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
+/* Sends the rest, and creates the object that `draft.sent` describes.
+ * `condition` is that of client_upload_complete(). */
+int mount__upload_finish(struct file *f, const char *path, const char *condition, struct facts *ret,
                          struct orlop_error *ret_error);
 /* Frees the draft's upload, and aborts it unless it is finished. */
 void mount__upload_drop(struct draft *d);
