@@ -482,7 +482,7 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
 /* Reads exactly n bytes of the changed file. */
 int mount__draft_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
 /* Makes a range available that has left the scratch file, by storing the file early.
- * ENOSPC: that would replace an old object. */
+ * ENOSPC: the mount has a limit or a reserve, and that would replace an old object. */
 int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end);
 /* The same for a writer. It cannot finish the file after a refusal, so its close() must fail too. */
 int mount__draft_recall_or_break(struct file *f, const char *path, uint64_t start, uint64_t end);
