@@ -8,6 +8,7 @@ import random
 import re
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -88,10 +89,16 @@ class MeasuredLink(sites.Link):
         self.streams[threading.current_thread()].append(data)
         return data
 
+    def texts(self):
+        return (b"".join(chunks).decode(errors="replace") for chunks in list(self.streams.values()))
+
+    def pages(self):
+        """The number of messages with removals that have passed."""
+        return sum(text.count('"removals":') for text in self.texts())
+
     def items(self):
         """The settings and accounts of each message that has passed."""
-        for chunks in list(self.streams.values()):
-            text = b"".join(chunks).decode(errors="replace")
+        for text in self.texts():
             for found in re.finditer('"items":', text):
                 with contextlib.suppress(json.JSONDecodeError):  # It is still in transit.
                     yield json.JSONDecoder().raw_decode(text, found.end())[0]
@@ -153,3 +160,52 @@ def test_a_site_gets_removals_in_pages(tmp_path, seed):
             sites.orlop(replica.port, "replication", "failback", "ais://data", "s3://data", "--aws-profile", "back")
         assert len(state(w)["removals"]) == count + 101
         assert {} in back.items(), "further pages must not repeat the accounts"
+
+
+@pytest.mark.parametrize("users", [True, False])
+def test_failback_steps_are_bounded_and_can_be_repeated(tmp_path, seed, users):
+    """Without `users`, the former source has never sent its replication, so none is restored."""
+    port, back_port = free_port(), free_port()
+    link, back = MeasuredLink([port]), MeasuredLink([back_port])
+    sites.use_profiles(tmp_path, other=link.port, back=back.port)
+    source, replica = (Node(args=["--s3-listen", f"127.0.0.1:{p}"]) for p in (back_port, port))
+    with source, replica, source.wire() as w, replica.wire() as there, ThreadPoolExecutor() as pool:
+        w.expect(w.create_bucket("data"))
+        there.expect(there.create_bucket("data"))
+        if users:
+            for node, wire, name in (replica, there, "site"), (source, w, "ann"):
+                sites.orlop(node.port, "user", "add", name, "--admin")
+                add_key_to_next_profile(wire, name, tmp_path)
+            sites.orlop(source.port, "user", "add", "leaver")
+            add_history(w, seed, 5000, removed_users(200))
+            sites.orlop(source.port, "replication", "set", "ais://data", "s3://data", "--aws-profile", "other", "--users")
+            sites.orlop(source.port, "replication", "wait", "ais://data")
+        else:
+            sites.orlop(replica.port, "replication", "demote", "ais://data", "--force")
+        sites.orlop(replica.port, "replication", "promote", "ais://data")
+        there.expect(there.put("data", "new", b"data"))
+        if users:
+            for node in source, replica:
+                sites.orlop(node.port, "user", "rm", "leaver")
+            add_history(there, seed + 1, 100, {"authn/removed:last": {"keys": []}})
+
+        def take(step):
+            with replica.wire(timeout=PATIENCE) as own:
+                value = {"profile": "back", "bucket": "data", "state": step}
+                return json.loads(own.expect(own.action("POST", "/v1/replication/data", "failback", value))[2])
+
+        step = {}
+        while step.get("step") != "done":
+            pages = back.pages()
+            list(pool.map(take, [step, step]))  # A client repeats a step that is still running, and loses both responses.
+            step = take(step)
+            assert back.pages() - pages <= 3, "each attempt may send one page of removals"
+        assert step["was_writable"]
+        assert w.get("data", "new")[2] == b"data"
+        w.expect(w.put("data", "later", b"data"))
+        assert there.put("data", "refused", b"data")[0] == 403
+        if users:
+            assert state(w)["removals"].keys() >= state(there)["removals"].keys()
+            assert state(w)["documents"].keys() >= {"authn/removed:last", "authn/removed:leaver"}
+            assert max(sum("former" in key for key in items) for items in back.items()) < 20, "the names that both sites have must be omitted"
+            until("the replication", lambda: there.get("data", "later")[0] == 200)

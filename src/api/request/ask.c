@@ -170,9 +170,10 @@ static struct err *pass_on(struct api_req *r, const struct cluster_member *m, st
         if (r->api->is_gateway)
                 buf_adds(&head, STR("Orlop-Client: yes\r\n"));
         struct str path = str_printf(r->arena, "/api" STR_FMT, STR_ARG(target));
-        /* A transformer may take minutes to start, and so may the restore of many accounts. */
+        /* A transformer may take minutes to start, and so may a restore or failback of many accounts. */
         bool slow = (r->nitems > 0 && str_eq(r->items[0], STR("etl"))) ||
-                    str_eq(r->env.action, STR("restore-state"));
+                    str_eq(r->env.action, STR("restore-state")) ||
+                    str_eq(r->env.action, STR("failback"));
         int64_t patience_ns = slow ? 30 * API_CALL_NS : API_CALL_NS;
         struct rpc_request rq = { .method = http_method_name(r->rq->method),
                                   .target = path,

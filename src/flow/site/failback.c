@@ -5,11 +5,15 @@
  *   begin    makes both buckets read-only
  *   merge    sends this site's changes, until a pass finds nothing more to send
  *   drain    replaces plan and merge if the other site is already this bucket's replica
- *   finish   sends the settings, and has the other site replicate and take writes again */
+ *   finish   sends the settings and one page of removals at a time, and then has the other site
+ *            replicate and take writes again
+ *
+ * A step can outlast its client's patience. Its repetition waits for it, and then reads what it has done. */
 #include "flow/site/failback.h"
 
 #include "cluster/replication.h"
 #include "flow/accounts/names.h"
+#include "flow/own/claim.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
 #include "flow/site/removal_pages.h"
@@ -20,6 +24,7 @@
 
 #define PASSES_MAX 4
 #define DRAIN_NS (120 * NS_PER_SEC)
+#define TURN_NS (30 * NS_PER_SEC) /* half of the command's default timeout */
 
 struct failback {
         struct node *node;
@@ -33,6 +38,7 @@ struct failback {
         json_t *state, *config; /* borrowed; config: of the former replication, or null */
         int64_t skew_ns;        /* the clocks of the sites differ by at least this much */
         bool sends;             /* `own` leads to the other site */
+        bool more_removals;     /* the last page has left some that the other site may lack */
         bool handed_over;       /* the other site may take writes */
 };
 
@@ -49,6 +55,13 @@ static struct err *go_to(struct failback *f, const char *step)
         bool ok = json_object_set_new(f->state, "step", json_string(step)) == 0 &&
                   json_object_set_new(f->state, "pass", json_object()) == 0;
         return ok ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* A repeated "begin" finds the bucket read-only, so the step before it notes what it was. */
+static struct err *go_to_begin(struct failback *f)
+{
+        json_object_set(f->state, "was_promoted", json_boolean(site_flag(f->replica, "promoted")));
+        return go_to(f, "begin");
 }
 
 static bool is_peer(const struct failback *f, struct str id)
@@ -109,21 +122,29 @@ static struct err *load(struct failback *f)
         return flow__site_config_parse(f->config, &f->arena, &f->merge.rules);
 }
 
-/* The caller json_decref()s *ret_message, also after an error. */
-static struct err *send_items(struct failback *f, bool dry, json_t **ret_message)
+static json_t *new_merge_message(const struct failback *f, bool dry)
 {
-        AUTO_JSON json_t *response = NULL;
-        bool users = site_flag(json_object_get(f->history, "config"), "users");
-        *ret_message = json_pack("{s:s, s:O*, s:b, s:b}", "name", f->bucket->bck.name, "config",
-                                 f->config, "users", users, "dry", dry);
+        return json_pack("{s:s, s:O*, s:b, s:b}", "name", f->bucket->bck.name, "config", f->config,
+                         "users", site_flag(json_object_get(f->history, "config"), "users"), "dry",
+                         dry);
+}
+
+/* Adds the settings and accounts to a new message, and sends it. */
+static struct err *send_items(struct failback *f, json_t *message)
+{
+        AUTO_JSON json_t *response = NULL, *marks = NULL;
+        bool users = site_flag(message, "users"), dry = site_flag(message, "dry");
+        if (users)
+                TRY(flow__site_peer_marks(&f->link, &marks));
         TRY(flow__standby_changes(f->node, f->bucket, f->merge.rebuilt || f->merge.rolled_back != 0,
-                                  *ret_message));
+                                  marks, message));
         if (!f->merge.rules.settings)
-                json_object_clear(json_object_get(*ret_message, "items"));
-        TRY(users && !dry
-                    ? flow__send_with_removals(&f->link, "merge", *ret_message, true, &response)
-                    : flow__link_message(&f->link, "merge", *ret_message, &response));
-        if (dry == site_flag(f->state, "dry_run"))
+                json_object_clear(json_object_get(message, "items"));
+        TRY(users && !dry ? flow__send_with_removals(&f->link, "merge", message, &response,
+                                                     &f->more_removals)
+                          : flow__link_message(&f->link, "merge", message, &response));
+        bool reported = json_object_get(f->state, "removals") != NULL;
+        if (dry == site_flag(f->state, "dry_run") && !reported)
                 json_object_set(f->state, "differences", json_object_get(response, "differences"));
         return NULL;
 }
@@ -193,26 +214,34 @@ static struct err *check_without_bucket(const struct failback *f)
                        f->bucket->props.object_lock[0] != '\0' ? " with Object Lock" : "");
 }
 
+/* Does what is left after an earlier run or attempt has handed the bucket over. */
+static struct err *conclude(struct failback *f)
+{
+        AUTO_JSON json_t *message = json_pack("{s:O*}", "config", f->config);
+        ASSERT(!site_flag(f->replica, "promoted"));
+        f->handed_over = true;
+        if (names_us(f, "returning"))
+                TRY(flow__link_message(&f->link, "finish", message, NULL));
+        TRY(flow__standby_suspend(f->node, f->bucket));
+        return go_to(f, "done");
+}
+
 static struct err *check(struct failback *f)
 {
-        AUTO_JSON json_t *message = NULL;
         bool dry = site_flag(f->state, "dry_run");
         json_object_set_new(f->state, "replicates", json_boolean(f->config != NULL));
-        if (is_peer(f, site_text(f->replica, "source"))) { /* an earlier run came this far */
-                message = json_pack("{s:O*}", "config", f->config);
-                if (!dry && names_us(f, "returning"))
-                        TRY(flow__link_message(&f->link, "finish", message, NULL));
-                if (!dry)
-                        TRY(flow__standby_suspend(f->node, f->bucket));
-                return go_to(f, "done");
-        }
+        if (is_peer(f, site_text(f->replica, "source")))
+                return dry ? go_to(f, "done") : conclude(f);
         TRY(check_roles(f));
         TRY(check_clocks(f));
         if (f->link.absent && !dry)
                 TRY(flow__link_create(&f->link));
-        TRY(f->link.absent && dry ? check_without_bucket(f) : send_items(f, true, &message));
+        AUTO_JSON json_t *message = new_merge_message(f, true);
+        TRY(f->link.absent && dry ? check_without_bucket(f) : send_items(f, message));
         report_refusals(f);
-        return go_to(f, !f->sends ? "plan" : dry ? "done" : "begin");
+        if (!f->sends)
+                return go_to(f, "plan");
+        return dry ? go_to(f, "done") : go_to_begin(f);
 }
 
 /* Compares or merges one page. report: the names that deserve a look are listed. */
@@ -267,7 +296,7 @@ static struct err *plan(struct failback *f)
                 flow__site_count(pass, "conflicts", (uint64_t)site_number(pass, "deleted_there"));
         }
         json_object_set(f->state, "counts", pass);
-        return go_to(f, dry ? "done" : "begin");
+        return dry ? go_to(f, "done") : go_to_begin(f);
 }
 
 static struct err *begin(struct failback *f)
@@ -277,8 +306,8 @@ static struct err *begin(struct failback *f)
         AUTO_JSON json_t *message = json_pack("{s:O}", "names", names);
         TRY(check_roles(f));
         TRY(check_clocks(f));
-        json_object_set_new(f->state, "was_writable",
-                            json_boolean(site_flag(f->replica, "promoted")));
+        bool writable = site_flag(f->replica, "promoted") || site_flag(f->state, "was_promoted");
+        json_object_set_new(f->state, "was_writable", json_boolean(writable));
         TRY(flow_replica_demote(f->node, f->bucket));
         TRY(flow__link_message(&f->link, "begin", message, NULL));
         json_object_set_new(f->state, "frozen", json_integer(cluster_time_ns(f->node->cluster)));
@@ -317,10 +346,9 @@ static struct err *drain(struct failback *f)
         return NULL;
 }
 
-static struct err *finish(struct failback *f)
+static struct err *hand_over(struct failback *f, const json_t *message)
 {
-        AUTO_JSON json_t *message = NULL;
-        TRY(send_items(f, false, &message));
+        ASSERT(!site_flag(f->replica, "promoted") && !f->more_removals);
         if (f->sends)
                 TRY(flow_site_remove(f->node, f->bucket->bid));
         TRY(flow__standby_returned(f->node, f->bucket, message));
@@ -330,6 +358,37 @@ static struct err *finish(struct failback *f)
         TRY(flow__link_message(&f->link, "finish", message, NULL));
         TRY(flow__standby_suspend(f->node, f->bucket));
         return go_to(f, "done");
+}
+
+static struct err *note_removals(struct failback *f)
+{
+        json_t *sent = flow__removals_sent_save(&f->flow.removals);
+        bool ok = json_object_set_new(f->state, "removals", sent) == 0 &&
+                  json_object_set(f->state, "more_removals", json_boolean(f->more_removals)) == 0;
+        return ok ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* The accounts go with the first page of removals. If further pages were needed, they go again with
+ * a last one, because they may have changed meanwhile. */
+static struct err *finish(struct failback *f)
+{
+        AUTO_JSON json_t *message = new_merge_message(f, false);
+        flow__removals_sent_load(json_object_get(f->state, "removals"), &f->flow.removals);
+        if (site_flag(f->state, "more_removals")) {
+                TRY(flow__send_further_removals(&f->link, "merge", message, &f->more_removals));
+                return note_removals(f);
+        }
+        TRY(send_items(f, message));
+        return f->more_removals ? note_removals(f) : hand_over(f, message);
+}
+
+/* Without a replication to restore, the other site does not become this bucket's source. */
+static bool was_handed_over(const struct failback *f)
+{
+        return is_peer(f, site_text(f->replica, "source")) ||
+               (f->config == NULL && is_peer(f, site_text(f->history, "successor")) &&
+                !site_flag(f->replica, "promoted") &&
+                json_object_get(f->peer, "replica_of") == NULL);
 }
 
 static struct err *step(struct failback *f)
@@ -342,8 +401,13 @@ static struct err *step(struct failback *f)
                 return plan(f);
         if (str_eq(name, STR("begin")))
                 return begin(f);
-        if (f->replica == NULL || site_flag(f->replica, "promoted") || !names_us(f, "returning"))
-                return err_new(ERR_INVALID, "a site was promoted meanwhile");
+        if (str_eq(name, STR("finish")) && was_handed_over(f))
+                return conclude(f);
+        if (f->replica == NULL || site_flag(f->replica, "promoted"))
+                return err_new(ERR_INVALID, "this bucket takes writes again, because it was "
+                                            "promoted or an earlier step has failed");
+        if (!names_us(f, "returning"))
+                return err_new(ERR_INVALID, "the other site was promoted meanwhile");
         if (str_eq(name, STR("merge")))
                 return merge(f);
         if (str_eq(name, STR("drain")))
@@ -351,14 +415,20 @@ static struct err *step(struct failback *f)
         return str_eq(name, STR("finish")) ? finish(f) : err_new(ERR_INVALID, "unknown step");
 }
 
-/* After an error, this site takes writes again, unless the other site may already do so. */
+/* After an error, this site takes writes again, unless the other site may already do so. The
+ * documents are read again, because a former primary may have handed over during this step. */
 static bool resume_writes(const struct failback *f)
 {
-        if (!site_flag(f->state, "was_writable") || f->replica == NULL ||
-            site_text(f->replica, "source").n > 0 || site_text(f->history, "successor").n > 0 ||
-            f->handed_over)
+        AUTO_JSON json_t *replica = NULL, *history = NULL;
+        if (!site_flag(f->state, "was_writable") || f->handed_over)
                 return false;
-        AUTO_ERR struct err *e = flow_replica_promote(f->node, f->bucket);
+        AUTO_ERR struct err *e = flow__site_history(f->node, f->bucket->bid, &history);
+        if (e == NULL)
+                e = flow_replica_state(f->node, f->bucket->bid, &replica);
+        if (replica == NULL || site_flag(replica, "promoted") ||
+            site_text(replica, "source").n > 0 || site_text(history, "successor").n > 0)
+                return false;
+        e = flow_replica_promote(f->node, f->bucket);
         return e == NULL;
 }
 
@@ -373,9 +443,17 @@ struct err *flow_site_failback(struct node *n, const struct bucket *b, const str
         if (!flow__site_is_mirror(to) ||
             json_object_set_new(state, "differences", json_array()) != 0)
                 return err_new(ERR_INVALID, "a failback requires a state, and takes no filters");
+        /* No object has the empty name, so the claim holds up no write. */
+        struct flow_claim turn;
+        AUTO_ERR struct err *busy =
+                flow__claim(n, b->bid, STR(""), clock_mono_ns() + TURN_NS, &turn);
+        if (busy != NULL)
+                return err_new(ERR_UNAVAILABLE, "an earlier step of a failback is still running");
         struct err *e = step(&f);
-        return e == NULL ? NULL
-                         : err_recode(e, ERR_INVALID, "cannot fail back to s3://" STR_FMT "%s",
-                                      STR_ARG(to->rules.bucket),
-                                      resume_writes(&f) ? " (this bucket takes writes again)" : "");
+        if (e != NULL)
+                e = err_recode(e, ERR_INVALID, "cannot fail back to s3://" STR_FMT "%s",
+                               STR_ARG(to->rules.bucket),
+                               resume_writes(&f) ? " (this bucket takes writes again)" : "");
+        flow__unclaim(n, &turn);
+        return e;
 }

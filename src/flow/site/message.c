@@ -54,6 +54,15 @@ struct err *flow__site_peer(const struct site_link *l, json_t **ret)
         return flow__link_message(l, "state", empty, ret);
 }
 
+struct err *flow__site_peer_marks(const struct site_link *l, json_t **ret)
+{
+        AUTO_JSON json_t *peer = NULL, *request = json_pack("{s:b}", "marks", true);
+        if (flow__marks_are_many(l->node->cluster))
+                TRY(flow__link_message(l, "state", request, &peer));
+        *ret = json_incref(json_object_get(peer, "marks"));
+        return NULL;
+}
+
 static bool replicates_all_deletes(const struct s3_replication *r)
 {
         for (unsigned i = 0; i < r->n; i++)
@@ -80,24 +89,25 @@ static json_t *new_position(struct node *n)
                          (json_int_t)date_now_ns());
 }
 
-struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret)
+struct err *flow__site_heartbeat(const struct site_link *l, enum site_heartbeat kind, json_t **ret)
 {
         AUTO_JSON json_t *items = NULL, *progress = NULL, *config = NULL, *response = NULL;
         const struct site_config *c = l->config;
+        bool fresh = kind != HEARTBEAT_ROUTINE;
         *ret = NULL;
         TRY(flow__link_check(l, c->to_orlop && !fresh && !l->dry));
         if (!c->to_orlop)
                 return NULL;
-        AUTO_JSON json_t *peer = NULL, *request = json_pack("{s:b}", "marks", true);
-        if (c->settings && c->users && flow__marks_are_many(l->node->cluster))
-                TRY(flow__link_message(l, "state", request, &peer));
+        AUTO_JSON json_t *marks = NULL;
+        if (c->settings && c->users)
+                TRY(flow__site_peer_marks(l, &marks));
         AUTO_JSON json_t *context = new_position(l->node), *names = NULL;
-        bool removals = false;
+        bool removals = false, more = false;
         TRY(add_past(l, context, &removals));
         if (c->settings)
                 TRY(flow__standby_settings(l->node, l->bucket, c->users, &items));
         if (c->settings && c->users)
-                TRY(flow__accounts_to_send(l->node, json_object_get(peer, "marks"), items));
+                TRY(flow__accounts_to_send(l->node, marks, items));
         if (!replicates_all_deletes(&c->rules))
                 json_object_del(items, "lifecycle");
         TRY(flow_names_of(l->node->cluster, true, &names));
@@ -119,8 +129,10 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
         if (json_object_update(message, context) != 0)
                 return err_static(ERR_NO_MEMORY);
         TRY(removals && !l->dry
-                    ? flow__send_with_removals(l, "heartbeat", message, fresh, &response)
+                    ? flow__send_with_removals(l, "heartbeat", message, &response, &more)
                     : flow__link_message(l, "heartbeat", message, &response));
+        while (more && kind == HEARTBEAT_COMPLETE)
+                TRY(flow__send_further_removals(l, "heartbeat", message, &more));
         json_t *differences = json_object_get(response, "differences");
         if (!l->dry)
                 TRY(record_refusals(l->node, l->bucket->bid, "refused_there", differences));

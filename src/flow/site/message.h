@@ -6,9 +6,18 @@
 #include "flow/site/link.h"
 #include "flow/site/standby.h"
 
+enum site_heartbeat {
+        HEARTBEAT_ROUTINE,
+        HEARTBEAT_FRESH,    /* all targets are asked for their progress */
+        HEARTBEAT_COMPLETE, /* fresh, and followed by all further pages of removals */
+};
 /* Checks that the destination still has the bucket, and sends it the settings and the progress.
- * fresh: all targets are asked for their progress. *ret: the items that differ, or null. */
-MUST_CHECK struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret);
+ * *ret: the items that differ, or null. */
+MUST_CHECK struct err *flow__site_heartbeat(const struct site_link *l, enum site_heartbeat kind,
+                                            json_t **ret);
+/* The destination's digests of name marks (name_marks.h). Null if it reports none, or this site has
+ * too few marks to ask. The caller json_decref()s. */
+MUST_CHECK struct err *flow__site_peer_marks(const struct site_link *l, json_t **ret);
 /* The destination's history and role. The caller json_decref()s. */
 MUST_CHECK struct err *flow__site_peer(const struct site_link *l, json_t **ret);
 /* Handles a message of the bucket `source` at another site. The caller json_decref()s. */

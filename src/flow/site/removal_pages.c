@@ -41,13 +41,15 @@ static struct err *fill(struct cluster *c, struct removals_sent *sent, struct pa
         return NULL;
 }
 
-static struct err *send_page(const struct site_link *l, const char *kind, json_t *message,
-                             struct removals_sent *sent, json_t **ret, bool *ret_more)
+struct err *flow__send_with_removals(const struct site_link *l, const char *kind, json_t *message,
+                                     json_t **ret, bool *ret_more)
 {
+        struct removals_sent *sent = &l->flow->removals;
         struct page p = { .records = json_object() };
         if (json_object_set_new(message, "removals", p.records) != 0)
                 return err_static(ERR_NO_MEMORY);
         TRY(fill(l->node->cluster, sent, &p));
+        ASSERT(!p.more || is_full(&p)); /* so a sender that continues makes progress */
         TRY(flow__link_message(l, kind, message, ret));
         for (unsigned range = 0; range < REMOVAL_RANGES; range++)
                 if (p.counts[range] > 0)
@@ -56,22 +58,32 @@ static struct err *send_page(const struct site_link *l, const char *kind, json_t
         return NULL;
 }
 
-struct err *flow__send_with_removals(const struct site_link *l, const char *kind, json_t *message,
-                                     bool all, json_t **ret)
+struct err *flow__send_further_removals(const struct site_link *l, const char *kind,
+                                        json_t *message, bool *ret_more)
 {
-        AUTO_JSON json_t *first = NULL;
-        struct removals_sent none = { .next_repeat = 0 }, *sent = all ? &none : &l->flow->removals;
-        bool more = false;
-        TRY(send_page(l, kind, message, sent, &first, &more));
         AUTO_JSON json_t *further = json_copy(message);
         json_object_del(further, "items"); /* these can have megabytes */
         json_object_del(further, "names");
         json_object_del(further, "base");
-        json_object_set(further, "continued", json_true());
-        if (strcmp(kind, "merge") == 0) /* earlier releases require the member */
-                json_object_set_new(further, "items", json_object());
-        while (all && more)
-                TRY(send_page(l, kind, further, sent, NULL, &more));
-        *ret = json_incref(first);
-        return NULL;
+        if (json_object_set(further, "continued", json_true()) != 0)
+                return err_static(ERR_NO_MEMORY);
+        /* Earlier releases require the member. */
+        if (strcmp(kind, "merge") == 0 && json_object_set_new(further, "items", json_object()) != 0)
+                return err_static(ERR_NO_MEMORY);
+        return flow__send_with_removals(l, kind, further, NULL, ret_more);
+}
+
+json_t *flow__removals_sent_save(const struct removals_sent *sent)
+{
+        AUTO_JSON json_t *counts = json_array();
+        for (unsigned range = 0; range < REMOVAL_RANGES; range++)
+                if (json_array_append_new(counts, json_integer((json_int_t)sent->counts[range])))
+                        return NULL;
+        return json_incref(counts);
+}
+
+void flow__removals_sent_load(const json_t *saved, struct removals_sent *ret)
+{
+        for (unsigned range = 0; range < REMOVAL_RANGES; range++)
+                ret->counts[range] = (size_t)json_integer_value(json_array_get(saved, range));
 }

@@ -568,15 +568,30 @@ struct err *flow__standby_promote(struct node *n, const struct bucket *b, bool u
         return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
 }
 
+/* An account in the ledger that has become a mark is never omitted, since it would count as removed. */
+static struct err *add_accounts_to_return(struct node *n, const json_t *ledger, const json_t *marks,
+                                          json_t *items)
+{
+        AUTO_JSON json_t *in_ledger = json_object();
+        TRY(flow__accounts_to_send(n, marks, items));
+        if (marks == NULL)
+                return NULL;
+        TRY(flow__accounts_to_compare(n, json_object_get(ledger, "promoted"),
+                                      json_object_get(ledger, "received"), in_ledger));
+        return json_object_update_missing(items, in_ledger) == 0 ? NULL : err_static(ERR_NO_MEMORY);
+}
+
 struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool rebuilt,
-                                  json_t *message)
+                                  const json_t *marks, json_t *message)
 {
         AUTO_JSON json_t *ledger = NULL, *have = NULL, *items = json_object();
         bool users = site_flag(message, "users");
         const char *key;
         json_t *value;
         TRY(read_ledger(n, b, &ledger));
-        TRY(all_items(n, b, users, &have));
+        TRY(flow__standby_settings(n, b, users, &have));
+        if (users)
+                TRY(add_accounts_to_return(n, ledger, marks, have));
         json_t *base = json_object_get(ledger, "promoted"),
                *received = json_object_get(ledger, "received");
         json_t *const lists[] = { have, base, received };
@@ -678,7 +693,7 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                     !flow_account_is_person(key))
                         report(differences, "conflict", key,
                                "both sites have changed it; the promoted site's value is used");
-                else
+                else if (!flow__is_name_mark(key, value)) /* these could overflow the response */
                         report(differences, "setting", key,
                                json_is_null(value) ? "removed" : "copied");
                 json_object_set(changes, key, value);

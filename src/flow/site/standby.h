@@ -30,9 +30,10 @@ MUST_CHECK struct err *flow__standby_follow(struct node *n, const struct bucket 
 /* Applies the settings that wait for a promotion, and records the state of all items. */
 MUST_CHECK struct err *flow__standby_promote(struct node *n, const struct bucket *b, bool users);
 /* Adds `items` and `base` to the message of a failback: what has changed since the promotion, and
- * for a `rebuilt` site also what was received before. */
+ * for a `rebuilt` site also what was received before. It omits the name marks that a site with the
+ * digests `marks` has (name_marks.h). */
 MUST_CHECK struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool rebuilt,
-                                             json_t *message);
+                                             const json_t *marks, json_t *message);
 /* Applies such a message, and appends the conflicts. ACCESS, before any change. */
 MUST_CHECK struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                                            const struct site_sender *by, const json_t *message,

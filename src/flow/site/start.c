@@ -263,9 +263,9 @@ static struct err *prepare_destination(struct starting *s, enum site_start how)
                         s->link.node, s->link.bucket->bid,
                         json_pack("{s:O*}", "announced", json_object_get(s->peer, "checkpoint"))));
         /* Policy and encryption go ahead of the first object. If this fails, the bucket's thread
- * repeats it and reports the error. */
+         * repeats it and reports the error. */
         if (s->old.xml.p == NULL)
-                err_free(flow__site_heartbeat(&s->link, true, &differences));
+                err_free(flow__site_heartbeat(&s->link, HEARTBEAT_FRESH, &differences));
         return NULL;
 }
 

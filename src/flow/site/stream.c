@@ -553,7 +553,7 @@ static struct err *heartbeat(struct running *r, const struct snapshot *snap)
                 return NULL;
         if (makes_comparisons(r, snap)) {
                 atomic_compare_exchange_strong(&s->asked_ns, &none, clock_mono_ns());
-                TRY(flow__site_heartbeat(&r->link, false, &differences));
+                TRY(flow__site_heartbeat(&r->link, HEARTBEAT_ROUTINE, &differences));
         }
         atomic_store(&s->asked_ns, 0);
         r->heartbeat_due_ns =

@@ -337,7 +337,7 @@ struct err *flow_site_confirm(struct node *n, const struct bucket *b, struct jso
         if (config.xml.p == NULL)
                 return not_replicated(b);
         TRY(flow__link_init(&link, n, s, b, &config, &flow));
-        AUTO_ERR struct err *e = flow__site_heartbeat(&link, true, &differences);
+        AUTO_ERR struct err *e = flow__site_heartbeat(&link, HEARTBEAT_COMPLETE, &differences);
         struct flow_gap gap;
         TRY(flow__gap_get(n, b->bid, &gap));
         if (e == NULL && flow__gap_is_open(&gap))
@@ -368,7 +368,7 @@ struct err *flow_site_verify(struct node *n, const struct bucket *b, struct str 
         link.dry = true;
         AUTO_JSON json_t *settings = NULL;
         if (after.n == 0)
-                TRY(flow__site_heartbeat(&link, false, &settings));
+                TRY(flow__site_heartbeat(&link, HEARTBEAT_ROUTINE, &settings));
         TRY(flow__site_page_after(&link, after, &page));
         TRY(flow__site_sync(&link, &page));
         jw_object(w, NULL);
