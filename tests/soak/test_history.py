@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib.cluster import Cluster
-from lib.node import PATIENCE, Node, free_port, until
+from lib.node import PATIENCE, Node, WrongResult, free_port, until
 from replication import sites
 from soak.gauges import count_entries, metric
 
@@ -83,6 +83,24 @@ def test_more_uploads_than_fit_into_one_arena_are_listed_and_expire(nodes):
         sites.s3(w, "PUT", "data?lifecycle", ABORT_UPLOADS)
         until("the expiry", lambda: b"<Upload>" not in sites.s3(w, "GET", "data?uploads&max-uploads=1&prefix=00")[2], 3 * PATIENCE, 1)
         assert count_entries(cluster.members[0], "data?uploads", "Upload") == len(keys) + 1 - 100
+
+
+def test_pages_of_uploads_stop_reading_finished_uploads():
+    with Cluster(proxies=0, targets=0, both=1, mountpaths=1) as cluster, cluster.rebalanced().wire() as w:
+        w.expect(w.create_bucket("data"))
+        sites.s3(w, "POST", "data/stays?uploads")
+        for _ in range(300):
+            upload = sites.xml(sites.s3(w, "POST", "data/aborted?uploads")[2]).findtext("UploadId")
+            sites.s3(w, "DELETE", f"data/aborted?uploadId={upload}")
+
+        def skipped_by_pages(pages):
+            before = metric(cluster.members[0], "store_skipped_records_total")
+            for _ in range(pages):
+                if [key.text for key in sites.xml(sites.s3(w, "GET", "data?uploads")[2]).iter("Key")] != ["stays"]:
+                    raise WrongResult("the listing of uploads")
+            return metric(cluster.members[0], "store_skipped_records_total") - before
+        assert skipped_by_pages(1) > 0
+        until("the compaction", lambda: skipped_by_pages(20) == 0)
 
 
 def test_new_buckets_cause_no_scan_of_the_change_log(tmp_path):

@@ -67,22 +67,32 @@ static void remove_keys(struct reclaim *r, struct mountpath *mp, enum space_stat
         r->compacted = true;
 }
 
-/* Compacts the deleted keys that slow down listings, in about a fiftieth of the time. */
-static void close_gap(struct reclaim *r, struct mountpath *mp)
+/* Returns whether the family had a gap, and the disk has space to compact it. */
+static bool close_gap(struct mountpath *mp, enum records_family f)
 {
         AUTO_BUF struct buf from = BUF_INIT, to = BUF_INIT;
-        struct gaps *gaps = records_gaps(mp->records);
-        int64_t began = clock_mono_ns();
-        if (gaps == NULL || began < r->gap_due_ns || !gaps_take(gaps, &from, &to))
-                return;
-        uint64_t tables = records_space(mp->records, RECORDS_OBJECTS).tables;
+        struct gaps *gaps = records_gaps(mp->records, f);
+        if (gaps == NULL || !gaps_take(gaps, &from, &to))
+                return false;
+        uint64_t tables = records_space(mp->records, f).tables;
         if (MIN(tables, COMPACTION_BYTES) + records_unflushed(mp->records) >= free_bytes(mp))
-                return;
+                return false;
         AUTO_ERR struct err *e = records_sync(mp->records);
         if (e == NULL)
-                records_compact(mp->records, RECORDS_OBJECTS, buf_str(&from), buf_str(&to));
+                records_compact(mp->records, f, buf_str(&from), buf_str(&to));
+        return true;
+}
+
+/* Compacts the deleted keys that slow down listings, in about a fiftieth of the time. */
+static void close_gaps(struct reclaim *r, struct mountpath *mp)
+{
+        int64_t began = clock_mono_ns();
+        if (began < r->gap_due_ns)
+                return;
+        bool objects = close_gap(mp, RECORDS_OBJECTS), uploads = close_gap(mp, RECORDS_UPLOADS);
         int64_t now = clock_mono_ns();
-        r->gap_due_ns = now + backoff_rest(now - began, 49, GAP_REST_MAX_NS);
+        if (objects || uploads)
+                r->gap_due_ns = now + backoff_rest(now - began, 49, GAP_REST_MAX_NS);
 }
 
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state)
@@ -93,7 +103,7 @@ bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state stat
         state = starved ? SPACE_OUT : state;
         remove_keys(r, mp, state);
         if (state != SPACE_OUT)
-                close_gap(r, mp);
+                close_gaps(r, mp);
         struct records_space small = records_space(mp->records, RECORDS_SMALL);
         if (r->to_rewrite == 0 && small.garbage >= threshold(state, small.blobs))
                 r->to_rewrite = small.blobs;

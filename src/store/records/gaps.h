@@ -24,8 +24,8 @@ void gaps_note(struct gaps *g, struct str from, struct str to, uint64_t found, u
 bool gaps_take(struct gaps *g, struct buf *ret_from, struct buf *ret_to);
 /* Frees the bounds. */
 void gaps_fini(struct gaps *g);
-/* The gaps of RECORDS_OBJECTS; null if the database retains no deleted keys. */
-struct gaps *records_gaps(struct records *r);
+/* The gaps of a family; null if no request scans it, or the database retains no deleted keys. */
+struct gaps *records_gaps(struct records *r, enum records_family f);
 /* Adds to store_skipped_records(). */
 void gaps_count(uint64_t skipped);
 

@@ -460,9 +460,10 @@ void records_tend(struct records *r)
         (void)r;
 }
 
-struct gaps *records_gaps(struct records *r)
+struct gaps *records_gaps(struct records *r, enum records_family f)
 {
         (void)r;
+        (void)f;
         return NULL;
 }
 

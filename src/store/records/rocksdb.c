@@ -59,7 +59,7 @@ struct records {
         rocksdb_readoptions_t *read, *read_cached;
         rocksdb_writeoptions_t *write;
         struct resident resident;
-        struct gaps gaps;
+        struct gaps object_gaps, upload_gaps;
         size_t resident_bytes; /* as the env knows them */
         bool gap;        /* see records_repair() */
         _Atomic bool twice;                        /* records_keep_twice() */
@@ -319,7 +319,8 @@ static void free_records(struct records *r)
         if (r->write)
                 rocksdb_writeoptions_destroy(r->write);
         journal_close(r->journal);
-        gaps_fini(&r->gaps);
+        gaps_fini(&r->object_gaps);
+        gaps_fini(&r->upload_gaps);
         count_database(r->env, -1);
         cond_fini(&r->wake);
         cond_fini(&r->room);
@@ -980,15 +981,18 @@ static uint64_t thread_skipped(struct records_iter *it)
 
 static void report_gap(struct records_iter *it)
 {
-        if (it->family == RECORDS_OBJECTS && it->skipped > 0)
-                gaps_note(&it->records->gaps, it->sought.n ? buf_str(&it->sought) : (struct str){ it->lower, it->lower_n },
+        struct gaps *gaps = records_gaps(it->records, it->family);
+        if (gaps != NULL && it->skipped > 0)
+                gaps_note(gaps, it->sought.n ? buf_str(&it->sought) : (struct str){ it->lower, it->lower_n },
                           rocksdb_iter_valid(it->it) ? key_at(it->it) : (struct str){ it->upper, it->upper_n }, it->found, it->skipped);
         it->found = it->skipped = 0;
 }
 
-struct gaps *records_gaps(struct records *r)
+struct gaps *records_gaps(struct records *r, enum records_family f)
 {
-        return &r->gaps;
+        if (f == RECORDS_OBJECTS)
+                return &r->object_gaps;
+        return f == RECORDS_UPLOADS ? &r->upload_gaps : NULL;
 }
 
 void records_iter_seek(struct records_iter *it, struct str key)
