@@ -185,8 +185,7 @@ def test_failback_steps_are_bounded_and_can_be_repeated(tmp_path, seed, users):
         sites.orlop(replica.port, "replication", "promote", "ais://data")
         there.expect(there.put("data", "new", b"data"))
         if users:
-            for node in source, replica:
-                sites.orlop(node.port, "user", "rm", "leaver")
+            sites.orlop(replica.port, "user", "rm", "leaver")
             add_history(there, seed + 1, 100, {"authn/removed:last": {"keys": []}})
 
         def take(step):
