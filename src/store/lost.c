@@ -154,6 +154,11 @@ bool store_is_lost(struct store *s, const struct obj_key *name)
         return v.stopped;
 }
 
+void store_postpone_repair(struct store *s, const struct obj_key *key)
+{
+        store__note_if_corrupt(s, key, ERR_UNAVAILABLE);
+}
+
 uint64_t store_count_postponed(struct store *s)
 {
         struct visit v = { .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END) };

@@ -15,6 +15,8 @@ typedef bool store_lost_fn(void *arg, struct str name);
 MUST_CHECK struct err *store_each_lost(struct store *s, uint64_t bid, store_lost_fn *fn, void *arg);
 /* Whether a version of this name is known to be lost. It reads only the disks that have notes. */
 bool store_is_lost(struct store *s, const struct obj_key *name);
+/* Leaves a provisional note if the key's data is corrupt, without trying a repair. */
+void store_postpone_repair(struct store *s, const struct obj_key *key);
 /* The number of corrupt copies with a provisional note. */
 uint64_t store_count_postponed(struct store *s);
 /* Repeats the repair of some of those. An error says that some remain. */

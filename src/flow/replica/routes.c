@@ -16,6 +16,7 @@
 #include "flow/replica/placeholder.h"
 #include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
+#include "store/lost.h"
 
 #define EPOCH_WAIT_NS NS_PER_SEC
 #define LOCK_WAIT_NS (5 * NS_PER_SEC)
@@ -86,8 +87,10 @@ static struct err *do_check(struct rpc_req *rq)
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(store_check(n->store, &key));
-        return rpc_reply_bytes(rq, STR(""));
+        struct err *e = store_check(n->store, &key);
+        if (err_code(e) == ERR_CORRUPT) /* a repair from here could wait for the caller's */
+                store_postpone_repair(n->store, &key);
+        return e != NULL ? e : rpc_reply_bytes(rq, STR(""));
 }
 
 static struct err *do_repair(struct rpc_req *rq)
