@@ -190,6 +190,11 @@ static int write_with_room(const struct mount_handle *h, const char *path, const
                         if (mount__room_wait(f->m, &w, growth) ||
                             (error == EDQUOT && mount__upload_squeeze(f, path)))
                                 continue;
+                        if (path[0] && mount__draft_overwrites(f))
+                                mount__say(f->m,
+                                           "%s needs more scratch space because it overwrites an "
+                                           "object: write it under a new name and rename it",
+                                           path);
                         if (!path[0] || !must_store_early(f, error, growth))
                                 return mount__room_refuse(f->m, error);
                 }

@@ -64,13 +64,14 @@ static struct err *check_note(struct mountpath *mp, const struct obj_key *versio
         return err_static(ERR_NOT_FOUND);
 }
 
+/* `fn` gets the final notes. If it is null, the provisional ones are counted instead. */
 struct visit {
         struct str from, to;
-        store_lost_fn *fn; /* gets the final notes; if it is null, the provisional ones are counted */
+        store_lost_fn *fn;
         void *arg;
         bool stopped;
         uint64_t postponed;
-        struct buf *keys; /* null, or gets the first of those: the bucket ID and the name */
+        struct buf *keys; /* null, or gets the bucket IDs and names of the first ones */
 };
 
 static void add_postponed(struct visit *v, const struct obj_key *key)
@@ -129,7 +130,9 @@ static struct err *visit_disks(struct store *s, struct visit *v)
 struct err *store_each_lost(struct store *s, uint64_t bid, store_lost_fn *fn, void *arg)
 {
         char from[LOST_KEY_MAX], to[LOST_KEY_MAX];
-        struct visit v = { .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END), .fn = fn, .arg = arg };
+        struct visit v = {
+                .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END), .fn = fn, .arg = arg
+        };
         if (bid != 0) {
                 v.from = lost_row_bound(bid, STR_NONE, from);
                 v.to = lost_row_bound(bid + 1, STR_NONE, to);
@@ -180,7 +183,8 @@ struct err *store_repair_postponed(struct store *s, bool (*go_on)(void *arg), vo
                         store__note_if_corrupt(s, &key, failure);
         }
         uint64_t left = v.postponed > 0 ? store_count_postponed(s) : 0;
-        return left == 0 ? NULL
-                         : err_new(ERR_UNAVAILABLE, "%lu corrupt copies still wait for their repair",
-                                   (unsigned long)left);
+        return left == 0
+                       ? NULL
+                       : err_new(ERR_UNAVAILABLE, "%lu corrupt copies still wait for their repair",
+                                 (unsigned long)left);
 }

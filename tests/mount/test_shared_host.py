@@ -276,13 +276,14 @@ def test_a_return_to_a_freed_part_replaces_no_data(node, disk, capfd):
     assert [stored(node, "contested"), stored(node, "empty")] == [digest(b"theirs"), digest(DATA[: 9 * MIB])]
 
 
-def test_a_rewrite_that_cannot_be_sent_in_parts_is_refused(node, disk):
+def test_a_rewrite_that_cannot_be_sent_in_parts_is_refused(node, disk, capfd):
     node.wire().put("b", "locked", b"old")
     with limited(node, disk) as at, open(at / "locked", "r+b", buffering=0) as f:
         fcntl.flock(f, fcntl.LOCK_EX)
         f.truncate(0)
         assert outcome(write, f, DATA[: 65 * MIB], disk) == outcome(f.close) == "ENOSPC"
     assert stored(node, "locked") == digest(b"old")
+    assert "under a new name" in capfd.readouterr().err
 
 
 def test_a_writer_that_is_killed_before_its_rename_keeps_the_old_checkpoint(node, disk):
