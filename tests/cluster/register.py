@@ -41,6 +41,7 @@ class Recorder:
         self.renamed: list[str] = []  # names that are gone
         self.hot = False  # whether GETs go to any target, as those of hot objects do
         self.everywhere = False  # whether some reads go to any member, through S3 or in a batch
+        self.through_gateways = True  # whether new connections go to the cluster's gateways too
         self.uploads = False  # whether some writes are multipart uploads
         self.versions: list[tuple[str, str, int]] = []  # key, version ID, generation
         self.outcomes: collections.Counter[str] = collections.Counter()
@@ -171,9 +172,10 @@ class Client(threading.Thread):
         at: Member | None = None,
     ) -> tuple[int, Mapping[str, str], bytes]:
         """Status (0: no answer), headers, body. `at` is the member for a new connection."""
+        gateways = self.cluster.gateways if self.r.through_gateways else []
         try:
             self.wire = self.wire or self.cluster.wire(
-                at or self.rng.choice([*self.cluster.proxies, *self.cluster.gateways * 3]), timeout=12
+                at or self.rng.choice([*self.cluster.proxies, *gateways * 3]), timeout=12
             )
             status, head, self.body = self.wire.request(method, path, body, headers)
             return status, head, self.body
