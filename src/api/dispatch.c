@@ -198,6 +198,7 @@ static enum api_op op_of(struct api_req *r, const struct api_route *row)
 static struct err *run(struct api_req *r, const struct api_route *row)
 {
         r->cause = (struct change_cause){ .user = api__asker(r), .address = api__asker_address(r), .request = r->rq->id,
+                                          .narrowing = r->grant != NULL ? r->grant->narrowing : 0,
                                           .client = row->needs & NEED_OBJECT ? r->rq : NULL, .map = r->map };
         if (r->relayed)
                 (void)str_u64(http_req_header(r->rq, STR("Orlop-Epoch")), &r->cause.sent);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "s3/policy.h"
 
 /* Permissions are texts of digits (wire: 64 bits do not fit a JSON number). */
@@ -139,12 +140,29 @@ static struct auth_grant *narrow(const json_t *claims, struct auth_grant *whole)
                 return NULL;
         }
         g->whole = whole;
+        g->narrowing = whole->narrowing;
         g->size += whole->size;
         memcpy(g->user, whole->user, sizeof(g->user));
         if (read_policy(g, json_object_get(claims, AUTH_CLAIM_LIMIT), &g->limit))
                 return g;
         auth_grant_unref(g);
         return NULL;
+}
+
+/* The digest is cryptographic, because the bearer of a session chooses its limit. */
+static bool read_narrowing(const json_t *claims, uint64_t *ret)
+{
+        const json_t *limit = json_object_get(claims, AUTH_CLAIM_LIMIT);
+        struct str role = json_str(json_object_get(claims, AUTH_CLAIM_ROLE));
+        unsigned char digest[HASH_SHA256_BYTES];
+        if (limit == NULL && role.n == 0)
+                return true;
+        AUTO_FREE char *text = limit != NULL ? json_dumps(limit, JSON_COMPACT) : strdup("");
+        if (text == NULL)
+                return false;
+        hash_hmac_sha256(role.n > 0 ? role.p : "", role.n, text, strlen(text), digest);
+        memcpy(ret, digest, sizeof(*ret));
+        return true;
 }
 
 struct auth_grant *auth_grant_new(const json_t *claims)
@@ -158,7 +176,8 @@ struct auth_grant *auth_grant_new(const json_t *claims)
                 return NULL;
         g->clusters = (unsigned)nc;
         g->buckets = (unsigned)nb;
-        if (read_grant(claims, clusters, buckets, g) && read_extras(claims, g) && sort_rules(g))
+        if (read_grant(claims, clusters, buckets, g) && read_extras(claims, g) && sort_rules(g) &&
+            read_narrowing(claims, &g->narrowing))
                 return json_object_get(claims, AUTH_CLAIM_LIMIT) != NULL ? narrow(claims, g) : g;
         auth_grant_unref(g);
         return NULL;

@@ -44,6 +44,7 @@ struct auth_grant {
          * refuses. Both are null otherwise. */
         const struct s3_policy *limit;
         struct auth_grant *whole;
+        uint64_t narrowing;            /* a digest of the limit and the assumed role; 0 without either */
         struct arena arena;            /* of what the pointers here lead to */
         struct str *roles, assumed;
         struct auth_policy *policies;

@@ -115,6 +115,11 @@ def test_every_way_agrees(site, grid, kind):  # noqa: F811
             assert {200 if status == 204 else status for status in got} == {200 if p[0] in places else 403}, (ways.__name__, p, got)
 
 
+def kinds_of_jobs(s, token):
+    seen = json.loads(s.ask(token, "GET", "/v1/cluster?what=qryxstats", {})[1])
+    return {part["kind"] for parts in seen.values() for part in parts}
+
+
 def test_a_job_cannot_leave_its_prefix(site):  # noqa: F811
     site.bucket("pen", "a.1/o.x", "b/o")
     token = ":".join(site.key("pen-key", "--prefix", "pen/a.1/=rw"))  # no role: it cannot even see the cluster
@@ -128,10 +133,19 @@ def test_a_job_cannot_leave_its_prefix(site):  # noqa: F811
         assert job(site, token, "POST", "copy-listrange", "pen", template="a.1/", **here, **value) == 403, value
     assert job(site, token, "POST", "copy-listrange", "pen", objnames=["a.1/o.x"], ext={"x": "y"}, **here) == 200
     assert [o["Key"] for o in site.owner.list_objects_v2(Bucket="pen")["Contents"]] == ["a.1/o.x", "a.1/o.y", "b/o"]
-    own = json.loads(site.ask(token, "GET", "/v1/cluster?what=qryxstats", {})[1])
-    assert {part["kind"] for parts in own.values() for part in parts} == {"copy-listrange"}
+    assert kinds_of_jobs(site, token) == {"copy-listrange"}
     assert site.ask(token, "GET", "/v1/cluster?what=smap")[0] == 403
     assert "no permission for ais://pen/b/o: GET" in site.orlop("cat", "ais://pen/b/o", token=token, check=False).stderr
+
+
+def test_a_narrow_key_keeps_its_finished_jobs(site):  # noqa: F811
+    site.bucket("yard", "a/o", "b/o")
+    login = site.member("yara", "--bucket", "yard=rw")
+    starter, wider, other = (":".join(site.key("yara", "--prefix", f"yard/{prefix}=rw")) for prefix in ("a/", "a", "b/"))
+    assert job(site, starter, "DELETE", "delete-listrange", "yard", template="a/") == 200
+    assert "delete-listrange" not in kinds_of_jobs(site, other)
+    until("the job's stored permissions to go", lambda: "delete-listrange" not in kinds_of_jobs(site, wider))
+    assert "delete-listrange" in kinds_of_jobs(site, starter) & kinds_of_jobs(site, login)
 
 
 def test_counts_and_lists_of_a_prefix(site):  # noqa: F811

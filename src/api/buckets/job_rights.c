@@ -179,8 +179,9 @@ bool job_rights_is_own(struct api_req *r, const struct job_snap *job)
         const struct auth_grant *g = r->grant;
         if (g == NULL || strcmp(g->user, job->user) != 0)
                 return false;
-        AUTO_ERR struct err *e =
-                g->limit != NULL || g->assumed.n > 0 ? could_start(r, job->id) : NULL;
+        if (g->narrowing == 0 || g->narrowing == job->narrowing)
+                return true;
+        AUTO_ERR struct err *e = could_start(r, job->id);
         return e == NULL;
 }
 

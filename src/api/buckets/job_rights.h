@@ -13,8 +13,8 @@
 MUST_CHECK struct err *job_rights_start(struct api *a);
 /* Stores the document of the job that this request has started. A failure is logged, because the job runs already. Workers. */
 void job_rights_record(struct api_req *r, const char *id);
-/* Whether the requester started this job. A key or session with fewer permissions than its user must also have those
- * that the job requires. Workers. */
+/* Whether the requester started this job. A key or session with fewer permissions than its user owns the jobs that were
+ * started with the same limit and role. It owns the user's other jobs while they run, if it could have started them. Workers. */
 bool job_rights_is_own(struct api_req *r, const struct job_snap *job);
 /* Sets q->id to the IDs of the requester's own jobs that match q. An administrator's query stays as it is.
  * FORBIDDEN: there are none. Workers. */

@@ -18,6 +18,7 @@ enum change_via {
 struct change_cause {
         enum change_via via;
         struct str user, address; /* borrowed */
+        uint64_t narrowing; /* of the user's grant, for the jobs that the request starts */
         uint64_t request;
         uint64_t fence; /* if not 0, changes are refused unless this is snapshot_owners_epoch() */
         uint64_t sent;  /* if not 0, the epoch in which another node has sent the request here */

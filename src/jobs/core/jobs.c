@@ -192,6 +192,7 @@ static struct err *make_job(struct jobs *js, const struct job_spec *spec, struct
         j->snap.start_ns = date_now_ns();
         j->snap.workers = spec->workers;
         str_copy(j->snap.user, sizeof(j->snap.user), spec->user);
+        j->snap.narrowing = spec->narrowing;
         j->reach = spec->reach;
         j->held = spec->held;
         if (spec->message.n > 0)

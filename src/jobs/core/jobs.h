@@ -81,6 +81,7 @@ struct job_spec {
         uint64_t workers; /* that the client has asked for; 0: none */
         char ctlmsg[256]; /* free text shown in snapshots */
         struct str user;  /* see job_snap */
+        uint64_t narrowing; /* see job_snap */
         struct job_reach reach;
 };
 /* Starts a job; CONFLICT when one that excludes it runs. ret_id: at least 40 bytes. On error arg is freed. */
@@ -114,6 +115,7 @@ struct job_snap {
         bool aborted, idle;
         char abort_err[256], err[256], ctlmsg[256];
         char user[JOB_USER_MAX + 1]; /* who started it, if it is a job on one bucket; else empty */
+        uint64_t narrowing;          /* of the grant with which they did (auth/grant.h) */
 };
 struct job_query {
         struct str id, kind;           /* empty: any; id may be several joined by commas */

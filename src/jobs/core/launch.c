@@ -276,8 +276,10 @@ struct err *jobs__launch(struct jobs *js, struct job_plan *plan, char ret_id[sta
 
                 plan->epoch = snapshot_owners_epoch(snap);
         }
-        if (plan->kind->scope == JOB_BUCKET && plan->start_ns == 0)
+        if (plan->kind->scope == JOB_BUCKET && plan->start_ns == 0) {
                 str_copy(plan->user, sizeof(plan->user), flow_cause().user);
+                plan->narrowing = flow_cause().narrowing;
+        }
         plan->start_ns = date_now_ns();
         memcpy(id, plan->id, sizeof(id));
         if (js->peers) {

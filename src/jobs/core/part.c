@@ -30,6 +30,7 @@ struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
                                  .dst = plan->dst,
                                  .id = plan->id,
                                  .user = str_of(plan->user),
+                                 .narrowing = plan->narrowing,
                                  .reach = job__plan_reach(plan),
                                  .again = again,
                                  .epoch = plan->epoch,

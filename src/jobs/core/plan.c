@@ -126,6 +126,7 @@ void job__plan_write(struct json_w *w, const char *key, const struct job_plan *p
         write_text(w, "node", str_of(p->node));
         jw_cstr(w, "ctlmsg", p->ctlmsg);
         write_text(w, "user", str_of(p->user));
+        write_number(w, "narrowing", p->narrowing);
         jw_i64s(w, "start", p->start_ns);
         jw_u64s(w, "epoch", p->epoch);
         write_number(w, "since", p->since);
@@ -168,7 +169,7 @@ void job__plan_write(struct json_w *w, const char *key, const struct job_plan *p
 struct raw {
         struct str kind, id, bck, src, dst, node, ctlmsg, template_text, prefix, prepend, source, object, under;
         struct str user;
-        uint64_t bid, to_bid, epoch, count, since, round, stored_names;
+        uint64_t bid, to_bid, epoch, count, since, round, stored_names, narrowing;
         bool resumes, unsettled;
         int64_t start_ns, workers;
         bool spread, level, coer, dry_run, synchronize, latest, recursive, overwrite, delete_source, has_template, has_prefix;
@@ -185,6 +186,7 @@ static const struct json_field raw_fields[] = {
         JSON_FIELD(struct raw, "node", JSON_F_STR, node),
         JSON_FIELD(struct raw, "ctlmsg", JSON_F_STR, ctlmsg),
         JSON_FIELD(struct raw, "user", JSON_F_STR, user),
+        JSON_FIELD(struct raw, "narrowing", JSON_F_U64S, narrowing),
         JSON_FIELD(struct raw, "start", JSON_F_I64S, start_ns),
         JSON_FIELD(struct raw, "epoch", JSON_F_U64S, epoch),
         JSON_FIELD(struct raw, "since", JSON_F_U64S, since),
@@ -324,6 +326,7 @@ static struct err *read_into(struct job_plan *p, const struct raw *r)
                 return err_new(ERR_INVALID, "not a node's id");
         str_copy(p->ctlmsg, sizeof(p->ctlmsg), r->ctlmsg);
         str_copy(p->user, sizeof(p->user), r->user);
+        p->narrowing = r->narrowing;
         TRY(job__bck_read(r->bck, &p->bck));
         TRY(job__bck_read(r->src, &p->src));
         TRY(job__bck_read(r->dst, &p->dst));
@@ -527,7 +530,7 @@ void job__doc_snap(const struct job_doc *d, struct job_snap *ret)
         const struct job_plan *p = d->plan;
 
         *ret = (struct job_snap){ .kind = p->kind, .bck = p->bck, .src = p->src, .dst = p->dst,
-                                  .start_ns = p->start_ns };
+                                  .start_ns = p->start_ns, .narrowing = p->narrowing };
         memcpy(ret->id, p->id, sizeof(ret->id));
         memcpy(ret->ctlmsg, p->ctlmsg, sizeof(ret->ctlmsg));
         memcpy(ret->user, p->user, sizeof(ret->user));

@@ -18,6 +18,7 @@ struct job_plan {
         char node[NODE_ID_MAX + 1]; /* the only target that takes part; "": all */
         char ctlmsg[256];
         char user[JOB_USER_MAX + 1]; /* see job_snap */
+        uint64_t narrowing;          /* see job_snap */
         int64_t start_ns;
         uint64_t epoch;            /* of the target set at the start */
         uint64_t since;            /* the cluster's time at the start; 0: an earlier release started it */

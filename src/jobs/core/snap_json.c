@@ -56,6 +56,7 @@ void jobs__snap_write(struct json_w *w, const struct job_snap *s)
         jw_cstr(w, "err", s->err);
         jw_cstr(w, "ctlmsg", s->ctlmsg);
         jw_cstr(w, "user", s->user);
+        jw_u64s(w, "narrowing", s->narrowing);
         jw_object_end(w);
 }
 
@@ -89,6 +90,7 @@ struct err *jobs__snap_read(const struct job_table *t, const json_t *doc, struct
                 JSON_FIELD(struct raw, "err", JSON_F_STR, err),
                 JSON_FIELD(struct raw, "ctlmsg", JSON_F_STR, ctlmsg),
                 JSON_FIELD(struct raw, "user", JSON_F_STR, user),
+                JSON_FIELD(struct raw, "narrowing", JSON_F_U64S, s.narrowing),
         };
 
         if (!json_is_object(doc))
