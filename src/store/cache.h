@@ -107,9 +107,10 @@ void cache_drop_content(struct cache *c, struct content *x);
 /* Numbers. */
 void cache_stats(struct cache *c, struct store_stats *ret);
 
-/* content_handle.c: makes a content of a record; strings are copied, small bytes too. */
+/* content_handle.c: makes a content of a record; strings are copied. It takes `small`, the allocated
+ * data of a RECORD_SMALL, also on failure. */
 MUST_CHECK struct err *content__new(struct store *s, struct mountpath *mp, const struct obj_key *key, uint64_t digest,
-                                    const struct record *r, struct str small, struct content **ret);
+                                    const struct record *r, char *small, struct content **ret);
 /* Frees it, closing descriptors: not on a loop. */
 void content__free(struct content *c);
 /* Opens a slot's file, within the bound of all: BUSY. The content's mountpath is held. */

@@ -87,11 +87,15 @@ static struct err *copy_texts(struct content *c, const struct obj_key *key, cons
 }
 
 struct err *content__new(struct store *s, struct mountpath *mp, const struct obj_key *key, uint64_t digest,
-                         const struct record *r, struct str small, struct content **ret)
+                         const struct record *r, char *small, struct content **ret)
 {
         struct content *c = calloc(1, sizeof *c);
-        if (!c)
+        if (!c) {
+                free(small);
                 return err_static(ERR_NO_MEMORY);
+        }
+        ASSERT((small != NULL) == (r->where == RECORD_SMALL));
+        c->mem = small;
         mutex_init(&c->lock, "content", RANK_OS - 1); /* its holder submits reads to a pool */
         list_init(&c->clock);
         list_init(&c->reader);
@@ -105,12 +109,9 @@ struct err *content__new(struct store *s, struct mountpath *mp, const struct obj
         struct err *e = copy_texts(c, key, r);
         if (!e)
                 e = make_slots(c, r);
-        if (!e && (r->where == RECORD_SMALL || (r->where == RECORD_EMPTY && !r->layout))) {
-                c->mem = malloc(small.n + 1);
-                if (!c->mem)
-                        e = err_static(ERR_NO_MEMORY);
-                else if (small.n)
-                        memcpy(c->mem, small.p, small.n);
+        if (!e && r->where == RECORD_EMPTY && !r->layout) {
+                c->mem = malloc(1);
+                e = c->mem ? NULL : err_static(ERR_NO_MEMORY);
         }
         if (e) {
                 content__free(c);
@@ -119,7 +120,7 @@ struct err *content__new(struct store *s, struct mountpath *mp, const struct obj
         store__meta_of(&c->record, mp, &c->meta);
         if (s->o.render)
                 s->o.render(&c->key, &c->meta, &c->rendered);
-        c->cost = sizeof *c + key->name.n + r->custom.n + r->chunks.n + c->rendered.cap + (c->mem ? small.n : 0) +
+        c->cost = sizeof *c + key->name.n + r->custom.n + r->chunks.n + c->rendered.cap + (small ? r->size : 0) +
                   c->nslots * sizeof *c->slots + c->nblocks / 8 + r->size / CONTENT_BLOCK * 4 * (c->nslots > 0);
         readers_enter(&s->readers, c);
         *ret = c;

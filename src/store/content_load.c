@@ -5,21 +5,37 @@
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/move.h"
+#include "store/recent.h"
 
-/* STALE: the content belongs to another version than the record. */
-static struct err *load_small(struct mountpath *mp, struct str k, const struct record *r,
-                              struct records_value *v, struct str *ret, bool *ret_stale)
+/* *ret stays null if the data is missing, or belongs to another version than the record. */
+static struct err *get_small(struct mountpath *mp, struct str k, const struct record *r, char **ret)
 {
+        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
         struct content_id id;
-        struct err *e = disk_get(mp, RECORDS_SMALL, k, v);
-        if (err_code(e) == ERR_NOT_FOUND) {
-                *ret_stale = true;
+        struct str data;
+        struct err *e = disk_get(mp, RECORDS_SMALL, k, &v);
+        if (err_code(e) == ERR_NOT_FOUND)
                 return NULL;
-        }
         TRY(e);
-        TRY(record_small_decode(k, v->data, &id, ret));
-        *ret_stale = !content_id_eq(id, r->id) || ret->n != r->size;
-        return NULL;
+        TRY(record_small_decode(k, v.data, &id, &data));
+        if (!content_id_eq(id, r->id) || data.n != r->size)
+                return NULL;
+        *ret = str_dup(data);
+        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* The same, but from the blob file if the data's address is known. */
+static struct err *load_small(struct mountpath *mp, struct str k, const struct record *r,
+                              struct load_options o, char **ret)
+{
+        struct blob_read read = { .id = r->id, .size = (size_t)r->size };
+        if (o.by_address && r->size >= BLOB_MIN && r->size <= BLOB_READ_MAX)
+                read.address = records_blob_address(mp->records, k);
+        if (read.address != 0) {
+                read.direct = o.may_pass && !recent_keeps(r->id.lo);
+                TRY(disk_read_blob(mp, k, &read, ret));
+        }
+        return *ret != NULL ? NULL : get_small(mp, k, r, ret);
 }
 
 static struct err *load_first_file(struct content *c, bool *ret_stale)
@@ -37,18 +53,18 @@ static struct err *load_first_file(struct content *c, bool *ret_stale)
 struct err *content__load(struct mountpath *mp, const struct obj_key *key, const struct record *r,
                           struct load_options o, struct content **ret, bool *ret_stale)
 {
-        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
-        char kb[RECORD_KEY_MAX];
-        struct str k, small = STR_NONE;
+        char kb[RECORD_KEY_MAX], *small = NULL;
+        struct str k;
         struct content *c;
         *ret_stale = false;
         TRY(record_key(key, kb, &k));
         if (r->where == RECORD_SMALL)
-                TRY(load_small(mp, k, r, &v, &small, ret_stale));
+                TRY(load_small(mp, k, r, o, &small));
+        *ret_stale = r->where == RECORD_SMALL && small == NULL;
         if (*ret_stale)
                 return NULL;
         TRY(content__new(mp->store, mp, key, obj_key_digest(key), r, small, &c));
-        c->may_pass = o.may_pass;
+        c->may_pass = o.may_pass && c->nslots > 0;
         c->unshared = o.unshared;
         struct err *e = c->nslots ? load_first_file(c, ret_stale) : NULL;
         if (e || *ret_stale)

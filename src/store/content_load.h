@@ -4,9 +4,9 @@
 
 #include "store/cache.h"
 
-/* The fields of struct content that decide how its first file is opened. */
 struct load_options {
-        bool may_pass, unshared;
+        bool may_pass, unshared; /* see struct content */
+        bool by_address; /* small data may be read without the database, whose rows then stay unchecked */
 };
 
 /* Sets *ret, or sets *ret_stale if the data is missing or belongs to another version. */

@@ -508,7 +508,7 @@ static void test_large_object_is_cached_at_once(void **state)
                 const struct obj_key other = { i + 1, key.name };
                 const struct record r = { .where = RECORD_FILE, .size = i < 2 ? 300000 : 64 << 20 };
                 struct content *c = NULL;
-                assert_ok(content__new(t.s, t.s->mp[0], &other, digest, &r, STR_NONE, &c));
+                assert_ok(content__new(t.s, t.s->mp[0], &other, digest, &r, NULL, &c));
                 cache_insert(cache, c, cache_ticket(cache, digest), false);
                 assert_int_equal(c->cached, i != 1);
                 content_unref(c);

@@ -1,7 +1,8 @@
 /* store/memory.c: what the caches may take of the memory that nobody uses: half, so that as much again stays free. When others need
  * it the caches shrink, down to the least that was configured.
  *
- * A quarter of it goes to the databases: with their blocks in memory a small object is found without the disk. */
+ * A quarter of it goes to the databases: with their blocks in memory a small object is found without the disk.
+ * Resident records can borrow half of the rest, because a byte of theirs saves far more than one of a cached object. */
 #include <malloc.h>
 
 #include "os/buffers.h"
@@ -52,25 +53,28 @@ void store_share_memory(struct store *s, store_resize_fn *resize, void *arg)
         (void)resize_other(s, s->o.cache_bytes);
 }
 
-/* Returns what cache_resize() does. */
-static uint64_t resize_both(struct store *s, size_t limit)
+static void resize_both(struct store *s, size_t limit)
 {
         s->other_bytes = resize_other(s, limit);
-        return cache_resize(s->cache, limit - s->other_bytes);
+        uint64_t let_go = cache_resize(s->cache, limit - s->other_bytes);
+        if (let_go - s->let_go < TRIM_BYTES)
+                return;
+        s->let_go = let_go;
+        (void)malloc_trim(0);
 }
 
 /* Of a fixed size, the databases get a quarter too, if that is more than they always have. Contents keep what the databases
  * do not use. */
 static void share_fixed(struct store *s)
 {
-        size_t quarter = s->o.cache_bytes / 4, databases = 0;
+        size_t all = s->o.cache_bytes, quarter = all / 4, databases = 0;
         if (quarter > RECORDS_CACHE_LEAST) {
-                records_env_resize(s->env, quarter);
-                databases = MIN(records_env_used(s->env), quarter);
+                size_t borrowed = records_env_resize(s->env, quarter, (all - quarter) / 2);
+                databases = MIN(records_env_used(s->env), quarter + borrowed);
         } else if (s->o.page_cache >= TABLES_MEMORY_MIN) {
-                records_env_resize(s->env, RECORDS_CACHE_LEAST);
+                databases = records_env_resize(s->env, RECORDS_CACHE_LEAST, all / 2);
         }
-        (void)resize_both(s, s->o.cache_bytes - databases);
+        resize_both(s, all - databases);
 }
 
 void store__memory_tick(struct store *s)
@@ -84,16 +88,12 @@ void store__memory_tick(struct store *s)
         size_t taken = st.cache_bytes + s->other_bytes + records_env_used(s->env);
         if (taken <
             MIN(s->o.cache_bytes / 4, IDLE_BYTES)) { /* nothing to give back, and no need of more */
-                (void)resize_both(s, s->o.cache_bytes);
+                resize_both(s, s->o.cache_bytes);
                 return;
         }
         size_t share = store__memory_share(s->o.cache_bytes, sysinfo_memory_free(), taken);
-        records_env_resize(s->env, share / 4);
-        uint64_t let_go = resize_both(s, MAX(s->o.cache_bytes, share - share / 4));
-        if (let_go - s->let_go < TRIM_BYTES)
-                return;
-        s->let_go = let_go;
-        (void)malloc_trim(0);
+        size_t contents = MAX(s->o.cache_bytes, share - share / 4);
+        resize_both(s, contents - records_env_resize(s->env, share / 4, contents / 2));
 }
 
 void store__buffers_trim(struct store *s)

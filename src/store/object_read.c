@@ -93,7 +93,8 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                         return err_new(set->unopened ? ERR_UNAVAILABLE : ERR_CORRUPT,
                                        "some chunks of " STR_FMT " are on a disk that is not in service", STR_ARG(object_name_of(key->name)));
                 const struct load_options o = {
-                        .may_pass = (r.where == RECORD_FILE || r.where == RECORD_CHUNKS) && !r.layout && exceeds_memory(set, mp, key->bid),
+                        .may_pass = r.where != RECORD_EMPTY && !r.layout && exceeds_memory(set, mp, key->bid),
+                        .by_address = true,
                         .unshared = purpose == FOR_DOWNLOAD && reads_whole(set, key, digest, &r),
                 };
                 struct err *e = content__load(mp, key, &r, o, ret, &stale);

@@ -130,9 +130,8 @@ struct err *store_read_own(struct store *s, const struct obj_key *key, struct st
         if (stamp_cmp(r.stamp, stamp) != 0)
                 return err_new(ERR_CONFLICT, "this target has another version");
         /* The first chunk may be the damaged one, so it is not opened. */
-        TRY(r.where == RECORD_CHUNKS
-                    ? content__new(s, home, key, obj_key_digest(key), &r, STR_NONE, &c)
-                    : store__content_open(home, key, &r, &c));
+        TRY(r.where == RECORD_CHUNKS ? content__new(s, home, key, obj_key_digest(key), &r, NULL, &c)
+                                     : store__content_open(home, key, &r, &c));
         struct err *e = content_read(c, offset, p, n);
         content_unref(c);
         return e;

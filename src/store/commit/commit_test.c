@@ -262,7 +262,7 @@ static void test_tickets(void **state)
         uint64_t digest = obj_key_digest(&key);
         struct record r = { .where = RECORD_SMALL, .size = 3 };
         assert_ok(cache_new(1 << 20, 64, &c));
-        assert_ok(content__new(t.s, t.s->mp[0], &key, digest, &r, STR("abc"), &x));
+        assert_ok(content__new(t.s, t.s->mp[0], &key, digest, &r, strdup("abc"), &x));
         uint64_t ticket = cache_ticket(c, digest);
         cache_change_begin(c, &key, digest);
         cache_insert(c, x, ticket, false);

@@ -12,7 +12,7 @@
 /* How a range gets into the page cache. */
 enum load { LOAD_PAGES, LOAD_HUGE, LOAD_HUGE_AHEAD };
 
-/* The arguments and results of a read. It owns fd, aligned, value, out and rows. */
+/* The arguments and results of a read. It owns fd, aligned, value, data, out and rows. */
 struct read {
         struct disk_call base;
         int dirfd, fd;
@@ -24,6 +24,8 @@ struct read {
         struct err *(*read_self)(struct content_file *f, struct buf *b);
         enum records_family family;
         struct records_value value;
+        struct blob_read blob;
+        char *data;
         struct buf out;
         struct records_iter *rows;
         unsigned max_rows;
@@ -37,6 +39,7 @@ static void discard(void *call, bool succeeded)
         cleanup_fd(&r->fd);
         free(r->aligned);
         records_value_release(&r->value);
+        free(r->data);
         buf_fini(&r->out);
         records_iter_free(r->rows);
 }
@@ -352,6 +355,22 @@ struct err *disk_get(struct mountpath *mp, enum records_family f, struct str key
         struct read r = { .fd = -1, .family = f };
         TRY(run(mp, perform_get, key, &r));
         *ret = r.value;
+        return NULL;
+}
+
+static struct err *perform_blob(void *call)
+{
+        struct read *r = call;
+        r->data = records_blob_read(r->base.mp->records, r->base.bytes, &r->blob);
+        return NULL;
+}
+
+struct err *disk_read_blob(struct mountpath *mp, struct str key, const struct blob_read *read,
+                           char **ret)
+{
+        struct read r = { .fd = -1, .blob = *read };
+        TRY(run(mp, perform_blob, key, &r));
+        *ret = r.data;
         return NULL;
 }
 

@@ -27,6 +27,9 @@ MUST_CHECK struct err *disk_read_self(struct mountpath *mp, struct content_id id
 /* See records_get(). */
 MUST_CHECK struct err *disk_get(struct mountpath *mp, enum records_family f, struct str key,
                                 struct records_value *ret);
+/* See records_blob_read(). *ret is null if the database has to be asked. */
+MUST_CHECK struct err *disk_read_blob(struct mountpath *mp, struct str key,
+                                      const struct blob_read *read, char **ret);
 /* The record that `mp` itself holds, also a dead one. Its texts are in b. NOT_FOUND. */
 MUST_CHECK struct err *store__record_here(struct mountpath *mp, const struct obj_key *key,
                                           struct buf *b, struct record *ret);

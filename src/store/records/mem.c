@@ -120,10 +120,12 @@ void records_env_set_files(struct records_env *e, unsigned files)
         (void)files;
 }
 
-void records_env_resize(struct records_env *e, size_t cache_bytes)
+size_t records_env_resize(struct records_env *e, size_t cache_bytes, size_t loan)
 {
         (void)e;
         (void)cache_bytes;
+        (void)loan;
+        return 0;
 }
 
 void records_env_free(struct records_env *e)
@@ -358,6 +360,31 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
 struct err *records_get_cached(struct records *r, enum records_family f, struct str key, struct records_value *ret)
 {
         return records_get(r, f, key, ret);
+}
+
+/* There are no blob files. */
+uint64_t records_blob_address(struct records *r, struct str key)
+{
+        (void)r;
+        (void)key;
+        return 0;
+}
+
+char *records_blob_read(struct records *r, struct str key, const struct blob_read *read)
+{
+        (void)r;
+        (void)key;
+        (void)read;
+        return NULL;
+}
+
+void records_blob_addresses(struct records *r, const _Atomic bool *stop, blob_address_fn *fn,
+                            void *arg)
+{
+        (void)r;
+        (void)stop;
+        (void)fn;
+        (void)arg;
 }
 
 void records_value_release(struct records_value *v)

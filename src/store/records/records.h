@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/str.h"
+#include "store/records/blob_reader.h"
 
 enum records_family {
         RECORDS_OBJECTS, /* {bid, name} → record (store/records/record.h) */
@@ -29,8 +30,9 @@ MUST_CHECK struct err *records_env_new(size_t cache_bytes, struct records_env **
 void records_env_set_files(struct records_env *e, unsigned files);
 /* Bytes that are in it, and in resident records (resident.h). */
 size_t records_env_used(const struct records_env *e);
-/* Another bound of both, at least that of the start. */
-void records_env_resize(struct records_env *e, size_t cache_bytes);
+/* Another bound of both, at least that of the start. Resident records may take half of it, and `loan`
+ * bytes more. Returns how much of the loan they take. Below RECORDS_CACHE_LEAST, there are none. */
+size_t records_env_resize(struct records_env *e, size_t cache_bytes, size_t loan);
 /* Ends it; all databases are closed. Null is fine. */
 void records_env_free(struct records_env *e);
 
@@ -100,6 +102,14 @@ MUST_CHECK struct err *records_get(struct records *r, enum records_family f, str
 MUST_CHECK struct err *records_get_cached(struct records *r, enum records_family f, struct str key, struct records_value *ret);
 /* Gives a value back. A zeroed one is fine. */
 void records_value_release(struct records_value *v);
+
+/* The address of a small object's data, if its record is resident (resident.h); else 0. Does not block. */
+uint64_t records_blob_address(struct records *r, struct str key);
+/* See blob_reader_read(). */
+char *records_blob_read(struct records *r, struct str key, const struct blob_read *read);
+/* Calls blob_addresses_of_table() for the tables of RECORDS_SMALL, the newest first. Skips what it cannot read. */
+void records_blob_addresses(struct records *r, const _Atomic bool *stop, blob_address_fn *fn,
+                            void *arg);
 
 struct records_iter;
 /* Iterates keys of [lower, upper) in bytewise order; an empty upper means no end. Both are copied. bulk: reads ahead

@@ -16,7 +16,8 @@
 #define AT_MASK ((UINT64_C(1) << AT_BITS) - 1)
 #define SLOTS_A_KEY 2u
 
-struct entry_head {
+struct __attribute__((packed)) entry_head {
+        uint64_t blob_address;
         uint16_t key_n, value_n;
 };
 struct resident_table {
@@ -86,13 +87,19 @@ void resident_change(struct resident *r, const struct resident_changes *c)
 
 /* ---- reading ---- */
 
-/* Returns the value. */
-static struct str entry_at(const struct resident_table *t, size_t at, struct str *ret_key)
+static struct entry_head *entry_at(const struct resident_table *t, size_t at)
 {
-        struct entry_head h;
-        memcpy(&h, t->entries + at, sizeof h);
-        *ret_key = (struct str){ t->entries + at + sizeof h, h.key_n };
-        return (struct str){ ret_key->p + h.key_n, h.value_n };
+        return (struct entry_head *)(t->entries + at);
+}
+
+static struct str key_of(const struct entry_head *h)
+{
+        return (struct str){ (const char *)(h + 1), h->key_n };
+}
+
+static struct str value_of(const struct entry_head *h)
+{
+        return (struct str){ key_of(h).p + h->key_n, h->value_n };
 }
 
 static uint64_t slot_count(const struct resident_table *t)
@@ -100,20 +107,21 @@ static uint64_t slot_count(const struct resident_table *t)
         return SLOTS_A_KEY * t->count + 1;
 }
 
-static struct str find(const struct resident_table *t, struct str key)
+/* The key's entry, or null. */
+static struct entry_head *find(const struct resident_table *t, struct str key)
 {
         uint64_t hash = hash_of(key), bit = hash % t->bits, n = slot_count(t);
         __builtin_prefetch(&t->slots[hash % n]);
         if (atomic_load(&t->changed[bit / 64]) >> bit % 64 & 1 || atomic_load(&t->ended))
-                return STR_NONE;
+                return NULL;
         for (uint64_t i = hash % n; t->slots[i] != 0; i = (i + 1) % n) {
                 if ((t->slots[i] ^ hash) >> AT_BITS != 0)
                         continue;
-                struct str there, value = entry_at(t, (t->slots[i] & AT_MASK) - 1, &there);
-                if (str_eq(there, key))
-                        return value;
+                struct entry_head *h = entry_at(t, (t->slots[i] & AT_MASK) - 1);
+                if (str_eq(key_of(h), key))
+                        return h;
         }
-        return STR_NONE;
+        return NULL;
 }
 
 struct str resident_get(struct resident *r, struct str key)
@@ -121,10 +129,28 @@ struct str resident_get(struct resident *r, struct str key)
         struct resident_table *t = enter(r);
         if (!t)
                 return STR_NONE;
-        struct str value = atomic_load(&t->ready) ? find(t, key) : STR_NONE;
-        value.p = value.p ? str_dup(value) : NULL;
+        const struct entry_head *h = atomic_load(&t->ready) ? find(t, key) : NULL;
+        struct str value = h ? (struct str){ str_dup(value_of(h)), h->value_n } : STR_NONE;
         leave(r);
         return value;
+}
+
+uint64_t resident_blob_address(struct resident *r, struct str key)
+{
+        struct resident_table *t = enter(r);
+        if (!t)
+                return 0;
+        const struct entry_head *h = atomic_load(&t->ready) ? find(t, key) : NULL;
+        uint64_t address = h ? h->blob_address : 0;
+        if (h && address == 0)
+                resident_note_bad_address(r);
+        leave(r);
+        return address;
+}
+
+void resident_note_bad_address(struct resident *r)
+{
+        atomic_fetch_add_explicit(&r->bad_addresses, 1, memory_order_relaxed);
 }
 
 void resident_note_lookup(struct resident *r)
@@ -134,23 +160,26 @@ void resident_note_lookup(struct resident *r)
 
 /* ---- making it ---- */
 
+static size_t size_with(size_t entry_bytes, uint64_t count)
+{
+        size_t slots = SLOTS_A_KEY * count + 2; /* one is lost to alignment */
+        return entry_bytes + slots * sizeof(uint64_t);
+}
+
 /* False: it is full. */
 static bool append(struct resident_table *t, struct str key, struct str value)
 {
-        struct entry_head h = { (uint16_t)key.n, (uint16_t)value.n };
+        struct entry_head h = { .key_n = (uint16_t)key.n, .value_n = (uint16_t)value.n };
         if (key.n > UINT16_MAX || value.n > VALUE_MAX)
                 return true;
         size_t end = t->used + sizeof h + key.n + value.n;
-        size_t slots = slot_count(t) + SLOTS_A_KEY + 1; /* one is lost to alignment */
-        size_t bytes = end + slots * sizeof *t->slots;
-        if (bytes > t->room)
+        if (size_with(end, t->count + 1) > t->room)
                 return false;
         char *p = mempcpy(t->entries + t->used, &h, sizeof h);
         p = mempcpy(p, key.p, key.n);
         memcpy(p, value.p, value.n);
         t->used = end;
         t->count++;
-        atomic_store_explicit(&t->bytes, bytes, memory_order_relaxed);
         return true;
 }
 
@@ -174,13 +203,21 @@ static void fill_slots(struct resident_table *t)
         uint64_t n = slot_count(t);
         t->slots = (uint64_t *)(void *)t->entries + (t->used + 7) / 8;
         for (size_t at = 0; at < t->used && !atomic_load(&t->ended);) {
-                struct str key, value = entry_at(t, at, &key);
-                uint64_t hash = hash_of(key), i = hash % n;
+                const struct entry_head *h = entry_at(t, at);
+                uint64_t hash = hash_of(key_of(h)), i = hash % n;
                 while (t->slots[i] != 0)
                         i = (i + 1) % n;
                 t->slots[i] = (hash & ~AT_MASK) | (at + 1);
-                at = (size_t)(value.p + value.n - t->entries);
+                at += sizeof *h + h->key_n + h->value_n;
         }
+}
+
+/* The first address of a key is the newest. */
+static void set_address(void *table, struct str key, uint64_t address)
+{
+        struct entry_head *h = find(table, key);
+        if (h && h->blob_address == 0)
+                h->blob_address = address;
 }
 
 static void build(void *arg)
@@ -189,7 +226,9 @@ static void build(void *arg)
         AUTO_ERR struct err *e = scan(t); /* who reads what is damaged is told by the database */
         if (e)
                 atomic_store(&t->ended, true);
+        atomic_store(&t->bytes, size_with(t->used, t->count));
         fill_slots(t);
+        records_blob_addresses(t->of->records, &t->ended, set_address, t);
         atomic_store(&t->ready, true);
 }
 
@@ -202,6 +241,7 @@ static void begin(struct resident *r, uint64_t stored, size_t room)
         t->bits = MAX(stored / BYTES_A_BIT, UINT64_C(1) << 16) | 1;
         t->changed = calloc(t->bits / 64 + 1, sizeof *t->changed);
         t->room = (size_t)MIN((uint64_t)room, AT_MASK);
+        t->bytes = (size_t)MIN((uint64_t)t->room, 2 * stored); /* so that the caches make room meanwhile */
         t->entries = bulk_map(t->room);
         if (!t->changed || !t->entries) {
                 free((void *)t->changed);
@@ -220,12 +260,13 @@ void resident_tend(struct resident *r, uint64_t stored, size_t room)
         struct resident_table *t = atomic_load(&r->table);
         uint64_t lookups = atomic_exchange(&r->lookups, 0);
         uint64_t changes = atomic_exchange(&r->changes, 0);
+        uint64_t bad_addresses = atomic_exchange(&r->bad_addresses, 0);
         bool ready = t && atomic_load(&t->ready);
         /* A change looks up what it replaces. */
         r->unserved = lookups >= 2 * changes && (!t || ready) ? r->unserved + lookups : 0;
         bool pays = r->unserved >= MAX(stored / BYTES_A_LOOKUP, (uint64_t)RESIDENT_LOOKUPS_MIN);
         if (t) {
-                t->changes += changes;
+                t->changes += changes + bad_addresses;
                 bool outdated = ready && t->changes > (pays ? t->count / 16 : t->count);
                 if (!outdated && !atomic_load(&t->ended) && resident_bytes(r) <= room)
                         return;

@@ -228,7 +228,7 @@ static void test_in_the_database(void **state)
         char from[16], to[16];
         bool resident;
         (void)state;
-        records_env_resize(env, RECORDS_CACHE_LEAST);
+        records_env_resize(env, RECORDS_CACHE_LEAST, 0);
         read_until_resident();
         change(1, 2);
         assert_int_equal(get(1, &resident), acknowledged[1]);
@@ -244,7 +244,7 @@ static void test_in_the_database(void **state)
         read_until_resident();
         assert_int_equal(get(15, &resident), 0);
         size_t used = records_env_used(env);
-        records_env_resize(env, 0);
+        records_env_resize(env, 0, 0);
         records_tend(db);
         assert_int_equal(get(30, &resident), acknowledged[30]);
         assert_false(resident);

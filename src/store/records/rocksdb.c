@@ -1,4 +1,4 @@
-/* store/records/rocksdb.c: records.h on RocksDB's C interface (7.8 and 9.x). Nobody else includes it.
+/* store/records/rocksdb.c: records.h on RocksDB's C interface (7.8 and 9.x). rocksdb_iter.c has the iterators.
  *
  * A batch goes to our journal first (journal.h, docs/design/store.md), then to RocksDB, whose own log is off. A
  * thread has RocksDB write out its memtables whenever the journal takes another file, and notes in the family "default"
@@ -7,17 +7,12 @@
  *
  * What the options are for: little memory when idle (memtables grow as they fill, one bounded block cache for all
  * mountpaths), and checksums on every read. After a failed write nothing is written any more; the commit thread above
- * sees to that too.
- *
- * RocksDB before 8.7 drops a read error in the first block of a table, and scans on without the rest of that level
- * (facebook/rocksdb#11782). The fault is in its handling of range deletions, so scans switch that off. While a family has
- * range deletions, such an iterator accompanies an ordinary one, only to report errors. */
+ * sees to that too. */
 #include "store/records/records.h"
 
 #include <errno.h>
 #include <libgen.h>
 #include <linux/magic.h>
-#include <rocksdb/c.h>
 #include <stdatomic.h>
 #include <sys/statfs.h>
 #include <unistd.h>
@@ -32,14 +27,14 @@
 #include "os/random.h"
 #include "os/thread.h"
 #include "store/records/blobs.h"
-#include "store/records/gaps.h"
 #include "store/records/journal.h"
 #include "store/records/manifest.h"
-#include "store/records/resident.h"
+#include "store/records/rocksdb_priv.h"
 #include "store/records/tables.h"
 
 #define MIB ((size_t)1 << 20)
 #define FILES_LEAST 256u
+#define BLOB_FILES_PART 4u /* of a database's descriptors, for its blob reader */
 #define BAD_READS_MAX 3u
 #define BLOB_FILE_MAX (128 * MIB)
 #define REST_LEAST (2 * MIB)
@@ -51,52 +46,11 @@ struct records_env {
         _Atomic int databases; /* open ones */
         _Atomic size_t resident_room, resident_bytes; /* of all of them */
 };
-struct records {
-        struct records_env *env;
-        rocksdb_t *db;
-        rocksdb_column_family_handle_t *cf[RECORDS_FAMILIES];
-        rocksdb_options_t *options[RECORDS_FAMILIES]; /* the database's are those of RECORDS_META, the default family */
-        rocksdb_readoptions_t *read, *read_cached;
-        rocksdb_writeoptions_t *write;
-        struct resident resident;
-        struct gaps object_gaps, upload_gaps;
-        size_t resident_bytes; /* as the env knows them */
-        bool gap;        /* see records_repair() */
-        _Atomic bool twice;                        /* records_keep_twice() */
-        _Atomic unsigned ranges[RECORDS_FAMILIES]; /* 0: the family has no range deletion; raised under write_lock */
-        _Atomic unsigned bad_reads;                /* see read_error() */
-        _Atomic uint64_t unflushed; /* bytes */
-        struct thread *flusher;
-        struct mutex write_lock; /* RANK_LEAF: what follows */
-        struct cond wake, room;  /* the flusher has work; it has done it */
-        struct journal *journal;
-        uint64_t journal_id;
-        bool refuses; /* the database takes nothing any more */
-        bool apart; /* a batch is in the journal and not in the database: no number may be noted any more */
-        bool want_flush, want_copy, stop;
-        enum err_code flush_error; /* of the last try */
-        char dir[600];
-};
 struct records_batch {
         rocksdb_writebatch_t *b;
         struct journal_record record; /* the same changes, for the journal */
         struct resident_changes changes;
         unsigned ranges; /* a bit for each family with a range deletion */
-};
-struct records_iter {
-        struct records *records;
-        enum records_family family;
-        rocksdb_iterator_t *it;
-        rocksdb_iterator_t *guard; /* ignores range deletions; null if `it` does */
-        bool guard_failed;
-        rocksdb_readoptions_t *read;
-        char *lower, *upper; /* RocksDB keeps pointers to the bounds */
-        size_t lower_n, upper_n;
-        /* For gaps.h, since the last seek. RocksDB counts per thread, and an iterator can change its thread. */
-        struct buf sought;
-        uint64_t found, skipped;
-        rocksdb_perfcontext_t *counters;
-        uint64_t counters_thread;
 };
 
 static const char *const family_names[RECORDS_FAMILIES] = {
@@ -134,7 +88,7 @@ static struct err *engine_error(char *text, const char *dir, const char *doing)
 }
 
 /* Damage to the data of a small object concerns only that object. A lack of descriptors is no damage. */
-static struct err *read_error(struct records *r, enum records_family f, char *text, const char *doing)
+struct err *records__read_error(struct records *r, enum records_family f, char *text, const char *doing)
 {
         if (strstr(text, "No such file") || (f != RECORDS_SMALL && str_starts(str_of(text), STR("Corruption"))))
                 atomic_store(&r->bad_reads, BAD_READS_MAX);
@@ -192,11 +146,13 @@ size_t records_env_used(const struct records_env *e)
         return rocksdb_cache_get_usage(e->cache) + e->resident_bytes;
 }
 
-void records_env_resize(struct records_env *e, size_t cache_bytes)
+size_t records_env_resize(struct records_env *e, size_t cache_bytes, size_t loan)
 {
-        size_t both = MAX(cache_bytes, RECORDS_CACHE_LEAST);
-        e->resident_room = cache_bytes >= RECORDS_CACHE_LEAST ? cache_bytes / 2 : 0;
-        rocksdb_cache_set_capacity(e->cache, both - MIN(both / 2, atomic_load(&e->resident_bytes)));
+        size_t both = MAX(cache_bytes, RECORDS_CACHE_LEAST), resident = e->resident_bytes;
+        size_t of_blocks = MIN(both / 2, resident);
+        e->resident_room = cache_bytes >= RECORDS_CACHE_LEAST ? cache_bytes / 2 + loan : 0;
+        rocksdb_cache_set_capacity(e->cache, both - of_blocks);
+        return MIN(resident - of_blocks, loan);
 }
 
 void records_env_free(struct records_env *e)
@@ -245,7 +201,7 @@ static rocksdb_options_t *family_options(const struct records_env *e, enum recor
                 rocksdb_options_set_memtable_whole_key_filtering(o, 1); /* most reads are for older objects */
                 rocksdb_options_set_optimize_filters_for_hits(o, 1); /* what is asked for has a record */
                 rocksdb_options_set_enable_blob_files(o, 1); /* compactions move keys, not contents */
-                rocksdb_options_set_min_blob_size(o, 512);
+                rocksdb_options_set_min_blob_size(o, BLOB_MIN);
                 rocksdb_options_set_blob_file_size(o, BLOB_FILE_MAX);
                 rocksdb_options_set_blob_compression_type(o, rocksdb_no_compression);
                 rocksdb_options_set_enable_blob_gc(o, 0); /* see records_rewrite() */
@@ -286,7 +242,7 @@ static struct err *database_options(struct records *r, const struct records_env 
         rocksdb_options_set_create_missing_column_families(o, 1);
         rocksdb_options_set_paranoid_checks(o, 1);
         rocksdb_options_set_wal_recovery_mode(o, rocksdb_absolute_consistency_recovery); /* there is nothing in it */
-        rocksdb_options_set_max_open_files(o, (int)MAX(e->files, FILES_LEAST));
+        rocksdb_options_set_max_open_files(o, (int)MAX(e->files - e->files / BLOB_FILES_PART, FILES_LEAST));
         rocksdb_options_set_table_cache_numshardbits(o, 1); /* of 64 shards some overflow early */
         rocksdb_options_set_max_file_opening_threads(o, 2);           /* a start opens few of them: 16 threads for each family would have nothing to do */
         rocksdb_options_set_manifest_preallocation_size(o, MIB / 16); /* it lists some hundred files, and is written anew at each start: not 4 MiB */
@@ -319,6 +275,7 @@ static void free_records(struct records *r)
         if (r->write)
                 rocksdb_writeoptions_destroy(r->write);
         journal_close(r->journal);
+        blob_reader_free(r->blobs);
         gaps_fini(&r->object_gaps);
         gaps_fini(&r->upload_gaps);
         count_database(r->env, -1);
@@ -626,7 +583,9 @@ static struct err *open_database(struct records_env *e, const char *dir, bool cr
         }
         for (int f = 0; f < RECORDS_FAMILIES; f++)
                 r->ranges[f] = tables_may_have_ranges(r, (enum records_family)f);
-        struct err *err = open_journal(r, salvage);
+        struct err *err = blob_reader_new(dir, e->files / BLOB_FILES_PART, &r->blobs);
+        if (!err)
+                err = open_journal(r, salvage);
         if (!err)
                 err = thread_start(&r->flusher, "records", THREAD_OTHER, flusher, r);
         if (err) {
@@ -859,7 +818,7 @@ static struct err *get(struct records *r, const rocksdb_readoptions_t *how, enum
                 return err_static(ERR_BUSY);
         }
         if (text)
-                return read_error(r, f, text, "read the metadata database of");
+                return records__read_error(r, f, text, "read the metadata database of");
         if (!v)
                 return err_static(ERR_NOT_FOUND);
         if (f == RECORDS_OBJECTS)
@@ -893,170 +852,36 @@ void records_value_release(struct records_value *v)
         *v = (struct records_value){ STR_NONE, NULL };
 }
 
-struct err *records_iter_new(struct records *r, enum records_family f, struct str lower, struct str upper, bool bulk,
-                             struct records_iter **ret)
+uint64_t records_blob_address(struct records *r, struct str key)
 {
-        struct records_iter *it = calloc(1, sizeof *it);
-        if (!it)
-                return err_static(ERR_NO_MEMORY);
-        it->lower = str_dup(lower);
-        it->upper = str_dup(upper);
-        if (!it->lower || !it->upper) {
-                free(it->lower);
-                free(it->upper);
-                free(it);
-                return err_static(ERR_NO_MEMORY);
+        return resident_blob_address(&r->resident, key);
+}
+
+char *records_blob_read(struct records *r, struct str key, const struct blob_read *read)
+{
+        char *data = blob_reader_read(r->blobs, key, read);
+        if (data == NULL)
+                resident_note_bad_address(&r->resident);
+        return data;
+}
+
+/* RocksDB lists the tables by level, and those of level 0 from the newest to the oldest. */
+void records_blob_addresses(struct records *r, const _Atomic bool *stop, blob_address_fn *fn,
+                            void *arg)
+{
+        const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+        for (int i = 0; i < rocksdb_livefiles_count(files) && !atomic_load(stop); i++) {
+                const char *family = rocksdb_livefiles_column_family_name(files, i);
+                char path[sizeof r->dir + 32];
+                AUTO_FD int fd = -1;
+                if (strcmp(family, family_names[RECORDS_SMALL]) != 0)
+                        continue;
+                (void)snprintf(path, sizeof path, "%s/%s", r->dir, rocksdb_livefiles_name(files, i));
+                AUTO_ERR struct err *e = file_open(AT_FDCWD, path, O_RDONLY, 0, &fd);
+                if (e == NULL)
+                        e = blob_addresses_of_table(fd, stop, fn, arg);
         }
-        it->read = rocksdb_readoptions_create();
-        if (lower.n)
-                rocksdb_readoptions_set_iterate_lower_bound(it->read, it->lower, lower.n);
-        if (upper.n)
-                rocksdb_readoptions_set_iterate_upper_bound(it->read, it->upper, upper.n);
-        if (bulk) {
-                rocksdb_readoptions_set_fill_cache(it->read, 0);
-                rocksdb_readoptions_set_readahead_size(it->read, MIB);
-        }
-        it->lower_n = lower.n;
-        it->upper_n = upper.n;
-        it->records = r;
-        it->family = f;
-        bool had_ranges = atomic_load(&r->ranges[f]) > 0;
-        rocksdb_readoptions_set_ignore_range_deletions(it->read, 1);
-        it->it = rocksdb_create_iterator_cf(r->db, it->read, r->cf[f]);
-        if (had_ranges || atomic_load(&r->ranges[f]) > 0) {
-                it->guard = it->it;
-                rocksdb_readoptions_set_ignore_range_deletions(it->read, 0); /* each iterator has its own copy */
-                it->it = rocksdb_create_iterator_cf(r->db, it->read, r->cf[f]);
-        }
-        *ret = it;
-        return NULL;
-}
-
-static struct str key_at(const rocksdb_iterator_t *it)
-{
-        struct str s;
-        s.p = rocksdb_iter_key(it, &s.n);
-        return s;
-}
-
-/* Has the guard read all that the iterator has passed. */
-static void guard_follow(struct records_iter *it)
-{
-        char *text = NULL;
-        bool valid = rocksdb_iter_valid(it->it);
-        rocksdb_iter_get_error(it->it, &text);
-        while (!text && rocksdb_iter_valid(it->guard) && (!valid || str_cmp(key_at(it->guard), key_at(it->it)) < 0))
-                rocksdb_iter_next(it->guard);
-        rocksdb_free(text);
-        text = NULL;
-        rocksdb_iter_get_error(it->guard, &text);
-        it->guard_failed = text != NULL;
-        rocksdb_free(text);
-}
-
-static void seek(rocksdb_iterator_t *it, struct str key)
-{
-        if (key.n)
-                rocksdb_iter_seek(it, key.p, key.n);
-        else
-                rocksdb_iter_seek_to_first(it);
-}
-
-/* The deleted keys that the calling thread has stepped over so far. */
-static uint64_t thread_skipped(struct records_iter *it)
-{
-        static _Atomic uint64_t threads;
-        static _Thread_local uint64_t thread;
-        if (thread == 0) {
-                thread = ++threads;
-                rocksdb_set_perf_level(rocksdb_enable_count);
-        }
-        if (it->counters_thread != thread) {
-                rocksdb_perfcontext_destroy(it->counters);
-                it->counters = rocksdb_perfcontext_create();
-                it->counters_thread = thread;
-        }
-        return rocksdb_perfcontext_metric(it->counters, rocksdb_internal_delete_skipped_count);
-}
-
-static void report_gap(struct records_iter *it)
-{
-        struct gaps *gaps = records_gaps(it->records, it->family);
-        if (gaps != NULL && it->skipped > 0)
-                gaps_note(gaps, it->sought.n ? buf_str(&it->sought) : (struct str){ it->lower, it->lower_n },
-                          rocksdb_iter_valid(it->it) ? key_at(it->it) : (struct str){ it->upper, it->upper_n }, it->found, it->skipped);
-        it->found = it->skipped = 0;
-}
-
-struct gaps *records_gaps(struct records *r, enum records_family f)
-{
-        if (f == RECORDS_OBJECTS)
-                return &r->object_gaps;
-        return f == RECORDS_UPLOADS ? &r->upload_gaps : NULL;
-}
-
-void records_iter_seek(struct records_iter *it, struct str key)
-{
-        report_gap(it);
-        buf_clear(&it->sought);
-        buf_adds(&it->sought, key);
-        uint64_t before = thread_skipped(it);
-        seek(it->it, key);
-        it->skipped = thread_skipped(it) - before;
-        if (!it->guard)
-                return;
-        seek(it->guard, key);
-        guard_follow(it);
-}
-
-void records_iter_next(struct records_iter *it)
-{
-        uint64_t before = thread_skipped(it);
-        rocksdb_iter_next(it->it);
-        it->skipped += thread_skipped(it) - before;
-        it->found++;
-        if (it->guard)
-                guard_follow(it);
-}
-
-bool records_iter_valid(const struct records_iter *it)
-{
-        return !it->guard_failed && rocksdb_iter_valid(it->it);
-}
-
-struct str records_iter_key(const struct records_iter *it)
-{
-        return key_at(it->it);
-}
-
-struct str records_iter_value(const struct records_iter *it)
-{
-        struct str s;
-        s.p = rocksdb_iter_value(it->it, &s.n);
-        return s;
-}
-
-struct err *records_iter_error(const struct records_iter *it)
-{
-        char *text = NULL;
-        rocksdb_iter_get_error(it->guard_failed ? it->guard : it->it, &text);
-        return text ? read_error(it->records, it->family, text, "scan the metadata database of") : NULL;
-}
-
-void records_iter_free(struct records_iter *it)
-{
-        if (!it)
-                return;
-        report_gap(it);
-        buf_fini(&it->sought);
-        rocksdb_perfcontext_destroy(it->counters);
-        rocksdb_iter_destroy(it->it);
-        if (it->guard)
-                rocksdb_iter_destroy(it->guard);
-        rocksdb_readoptions_destroy(it->read);
-        free(it->lower);
-        free(it->upper);
-        free(it);
+        rocksdb_livefiles_destroy(files);
 }
 
 /* Lets scans run without a guard again if no range deletion is left. */
@@ -1131,6 +956,7 @@ uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most)
         set_collection(r, oldest.share, MIN(MAX(wanted / 4, MIB), BLOB_FILE_MAX / 4));
         rocksdb_compact_range_cf_opt(r->db, r->cf[RECORDS_SMALL], o, NULL, 0, NULL, 0);
         set_collection(r, 0, BLOB_FILE_MAX);
+        blob_reader_close_files(r->blobs);
         rocksdb_compactoptions_destroy(o);
         return blobs_replaced(r->dir, oldest); /* the C interface does not report a failed compaction */
 }
@@ -1157,6 +983,7 @@ static void tend_resident(struct records *r)
 void records_tend(struct records *r)
 {
         tend_resident(r);
+        blob_reader_close_files(r->blobs);
         mutex_lock(&r->write_lock);
         struct err *e = journal_seal(r->journal); /* what is wrong, the next write will say */
         r->want_copy = true;

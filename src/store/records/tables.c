@@ -11,23 +11,12 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "os/file.h"
+#include "store/records/tables_priv.h"
 
 enum { FOOTER = 53, TRAILER = 5, VERSION_LAST = 5 };
-enum checksum { CHECKSUM_CRC32C = 1, CHECKSUM_XXH3 = 4 };
 #define MAGIC UINT64_C(0x88e241b785f4cff7)
 #define BLOCK_MAX ((uint64_t)64 << 20)
 #define MEND_MAX ((size_t)64 << 10) /* longest block in which a flipped bit is looked for */
-
-struct place {
-        uint64_t offset, size;
-};
-struct table {
-        int fd;
-        uint64_t size;
-        enum checksum checksum;
-        struct place properties, index;
-        struct buf block; /* with its trailer */
-};
 
 static uint32_t sum_of(enum checksum kind, const char *p, size_t n)
 {
@@ -139,6 +128,42 @@ struct err *tables_check_file(int fd)
         return e == NULL && bad ? err_new(ERR_CORRUPT, "the properties of a table") : e;
 }
 
+/* t->block has the properties. */
+static bool has_two_levels(const struct table *t)
+{
+        static const char name_end[] = "partitions";
+        return memmem(t->block.p, t->block.n, name_end, sizeof(name_end) - 1) != NULL;
+}
+
+struct err *tables__open(struct table *t)
+{
+        bool bad;
+        TRY(check(t, &bad));
+        if (bad)
+                return err_new(ERR_CORRUPT, "the properties of a table are damaged");
+        if (t->properties.size == 0 || !has_two_levels(t))
+                return err_new(ERR_FORMAT, "a table has an unknown format");
+        return NULL;
+}
+
+/* A block ends with the offsets of its restart points, and with their number. */
+static struct buf_reader entries_of(struct str block)
+{
+        struct buf_reader end = buf_reader_of(str_skip(block, block.n - sizeof(uint32_t)));
+        size_t restarts = ((size_t)buf_get_u32(&end) + 1) * sizeof(uint32_t);
+        return buf_reader_of((struct str){ block.p, block.n - MIN(restarts, block.n) });
+}
+
+struct err *tables__read_entries(const struct table *t, struct place at, struct buf *b,
+                                 struct buf_reader *ret)
+{
+        TRY(read_block(t, at, b));
+        if (at.size < sizeof(uint32_t) || !is_good(t->checksum, b->p, (size_t)at.size + 1))
+                return err_new(ERR_CORRUPT, "a block of a table is damaged");
+        *ret = entries_of((struct str){ b->p, (size_t)at.size });
+        return NULL;
+}
+
 static void table_fini(struct table *t)
 {
         cleanup_fd(&t->fd);
@@ -208,7 +233,7 @@ static struct err *mend(struct checking *c, const char *name, struct table *t)
 
 /* ---- damaged blocks ---- */
 
-enum { KEY_MAX = 2048, KEY_TAIL = 8 /* type and sequence number */, INDEX_LEVELS = 2, SEARCHES_MAX = 64 };
+enum { SEARCHES_MAX = 64 };
 
 /* After a damaged row, the next one is searched for byte by byte. It shares a prefix with the damaged row's key. */
 void tables_salvage_rows(struct str block, const struct tables_salvage *s)
@@ -293,9 +318,7 @@ static bool restore(struct walk *w, struct place at, unsigned level)
         w->intact += level == 0 && block.n > 0;
         if (level == 0 || block.n == 0)
                 return block.n > 0;
-        struct buf_reader end = buf_reader_of(str_skip(block, block.n - sizeof(uint32_t)));
-        size_t restarts = ((size_t)buf_get_u32(&end) + 1) * sizeof(uint32_t);
-        struct buf_reader r = buf_reader_of((struct str){ block.p, block.n - MIN(restarts, block.n) });
+        struct buf_reader r = entries_of(block);
         while (buf_get_varint(&r) == 0 && !r.bad) {
                 (void)buf_get_bytes(&r, (size_t)buf_get_varint(&r));
                 struct place child = { .offset = buf_get_varint(&r) };
@@ -310,10 +333,9 @@ static bool restore(struct walk *w, struct place at, unsigned level)
 
 static struct err *salvage(const struct checking *c, const char *name, const struct table *t)
 {
-        static const char two_levels[] = "partitions"; /* the end of a property's name */
         AUTO_BUF struct buf all = BUF_INIT;
         struct walk w = { .salvage = c->salvage, .checksum = t->checksum, .file = &all };
-        if (memmem(t->block.p, t->block.n, two_levels, sizeof(two_levels) - 1) == NULL)
+        if (!has_two_levels(t))
                 return NULL;
         TRY(load(t, &all));
         if (is_inside(&w, t->index))

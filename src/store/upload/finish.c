@@ -120,8 +120,7 @@ static struct err *open_unfinished(struct store *s, const struct obj_key *key, s
         arena_init(&u->keys, 0, 0);
         struct err *e = find(s, key, id, u);
         if (!e && (u->record.where == RECORD_FILE || n > 0))
-                e = content__new(s, u->mp, key, obj_key_digest(key), &u->record, STR_NONE,
-                                 &u->data);
+                e = content__new(s, u->mp, key, obj_key_digest(key), &u->record, NULL, &u->data);
         if (e)
                 return err_first(e, store_unfinished_close(u, false));
         *ret = u;

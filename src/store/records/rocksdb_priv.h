@@ -1,0 +1,45 @@
+/* store/records/rocksdb_priv.h (inside records): an open database, for rocksdb.c and rocksdb_iter.c.
+ * No other source includes RocksDB's header. */
+#ifndef ORLOP_STORE_RECORDS_ROCKSDB_PRIV_H
+#define ORLOP_STORE_RECORDS_ROCKSDB_PRIV_H
+
+#include <rocksdb/c.h>
+
+#include "store/records/gaps.h"
+#include "store/records/resident.h"
+
+struct records {
+        struct records_env *env;
+        rocksdb_t *db;
+        rocksdb_column_family_handle_t *cf[RECORDS_FAMILIES];
+        rocksdb_options_t *options
+                [RECORDS_FAMILIES]; /* the database's are those of RECORDS_META, the default family */
+        rocksdb_readoptions_t *read, *read_cached;
+        rocksdb_writeoptions_t *write;
+        struct resident resident;
+        struct gaps object_gaps, upload_gaps;
+        size_t resident_bytes; /* as the env knows them */
+        bool gap;              /* see records_repair() */
+        _Atomic bool twice;    /* records_keep_twice() */
+        _Atomic unsigned ranges
+                [RECORDS_FAMILIES]; /* 0: the family has no range deletion; raised under write_lock */
+        _Atomic unsigned bad_reads; /* see records__read_error() */
+        _Atomic uint64_t unflushed; /* bytes */
+        struct thread *flusher;
+        struct mutex write_lock; /* RANK_LEAF: what follows */
+        struct cond wake, room;  /* the flusher has work; it has done it */
+        struct journal *journal;
+        uint64_t journal_id;
+        bool refuses; /* the database takes nothing any more */
+        bool apart; /* a batch is in the journal and not in the database: no number may be noted any more */
+        bool want_flush, want_copy, stop;
+        enum err_code flush_error; /* of the last try */
+        struct blob_reader *blobs;
+        char dir[600];
+};
+
+/* Turns RocksDB's text into an error, frees the text, and counts damage for records_damaged(). */
+MUST_CHECK struct err *records__read_error(struct records *r, enum records_family f, char *text,
+                                           const char *doing);
+
+#endif
