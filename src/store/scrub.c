@@ -251,6 +251,19 @@ static struct err *note_unrepaired(struct mountpath *mp, uint64_t count)
         return e;
 }
 
+/* The walk cannot find this damage, because it reads through descriptors that are already open. */
+static void check_database_files(struct pass *p, struct mountpath *mp)
+{
+        if (!mountpath_enter(mp))
+                return;
+        struct err *e = records_check_files(mp->records);
+        mountpath_leave(mp);
+        bool damaged = err_code(e) == ERR_CORRUPT;
+        log_err(LOG_ERROR, LOG_FOLDER, e, "%s: check the files of the metadata database", mp->path);
+        LOCK_SCOPE(&p->lock);
+        p->report.bad_databases += damaged;
+}
+
 static struct err *walk_mountpath(struct pass *p, struct mountpath *mp)
 {
         struct scrub w = { .store = p->store, .pass = p, .saved_ns = clock_mono_ns() };
@@ -264,6 +277,7 @@ static struct err *walk_mountpath(struct pass *p, struct mountpath *mp)
                 w.unrepaired = buf_get_u64(&r);
                 log_info("%s: the interrupted scrub continues", mp->path);
         }
+        check_database_files(p, mp);
         if (!p->bid) {
                 TRY(walk(&w, mp, key_of_position(&position), STR_NONE));
                 atomic_store(&mp->postponed, w.postponed);

@@ -1,4 +1,5 @@
-/* The scheduled scrub continues after a restart, and waits for no date of a wrong clock. */
+/* The scheduled scrub continues after a restart, and waits for no date of a wrong clock.
+ * A scrub also finds database files that have changed behind an open descriptor. */
 #include "store/test_store.h"
 #include "store/upkeep.h"
 
@@ -47,9 +48,64 @@ static void interrupted_scrubs_read_each_object_once(void **state)
         test_store_end(&t);
 }
 
+#ifndef ORLOP_STORE_MEM /* that build has no database files */
+struct victim {
+        const char *ending;
+        char name[32];
+};
+
+static struct err *choose_victim(void *arg, const char *name, unsigned char type)
+{
+        struct victim *v = arg;
+        (void)type;
+        if (str_ends(str_of(name), str_of(v->ending)))
+                (void)snprintf(v->name, sizeof(v->name), "%s", name);
+        return NULL;
+}
+
+/* The first scrub opens the files, so the second one can still read every object. */
+static void check_damaged_file(const char *ending, bool removed)
+{
+        static char data[2000];
+        struct victim v = { .ending = ending };
+        struct test_store t;
+        struct scrub_report report;
+        struct stat st;
+        char dir[192];
+        AUTO_FD int dirfd = -1, fd = -1;
+        test_store_begin(&t, 1);
+        assert_ok(test_put(t.s, "o", (struct str){ data, sizeof(data) }));
+        test_store_reopen(&t);
+        assert_ok(store_scrub(t.s, 0, NULL, NULL, &report));
+        assert_int_equal(report.bad_databases, 0);
+        assert_false(records_damaged(t.s->mp[0]->records));
+        (void)snprintf(dir, sizeof(dir), "%s/orlop/records", t.path[0]);
+        assert_ok(file_open_dir(AT_FDCWD, dir, &dirfd));
+        assert_ok(file_each(AT_FDCWD, dir, choose_victim, &v));
+        assert_ok(file_open(dirfd, v.name, O_WRONLY, 0, &fd));
+        assert_ok(file_stat(fd, &st));
+        assert_int_equal(removed ? unlinkat(dirfd, v.name, 0) : ftruncate(fd, st.st_size - 1), 0);
+        assert_ok(store_scrub(t.s, 0, NULL, NULL, &report));
+        assert_int_equal(report.bad_databases, 1);
+        assert_true(records_damaged(t.s->mp[0]->records));
+        test_store_end(&t);
+}
+
+static void open_database_files_are_checked(void **state)
+{
+        (void)state;
+        for (unsigned i = 0; i < 4; i++)
+                check_damaged_file(i < 2 ? ".blob" : ".sst", i % 2 == 0);
+}
+#endif
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(
-                interrupted_scrubs_read_each_object_once) };
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(interrupted_scrubs_read_each_object_once),
+#ifndef ORLOP_STORE_MEM
+                cmocka_unit_test(open_database_files_are_checked),
+#endif
+        };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

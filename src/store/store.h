@@ -406,6 +406,7 @@ MUST_CHECK struct err *store_resilver(struct store *s, bool (*go_on)(void *arg, 
 struct scrub_report {
         uint64_t objects, bytes; /* read: each copy counts */
         uint64_t bad, repaired;
+        uint64_t bad_databases; /* with a missing or truncated file */
 };
 /* Reads all that is stored, of one bucket or of all (0), and repairs from other copies what proves bad. go_on may be null;
  * called after each content; false from it: CANCELLED. What is bad and has no other copy is said to the log. */

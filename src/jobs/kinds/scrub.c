@@ -59,6 +59,8 @@ static struct err *findings(struct scrub_report r)
         if (r.bad)
                 log_warn("scrub: %llu of %llu objects were corrupt, %llu were repaired", (unsigned long long)r.bad,
                          (unsigned long long)r.objects, (unsigned long long)r.repaired);
+        if (r.bad_databases > 0)
+                return err_new(ERR_CORRUPT, "a metadata database has a missing or truncated file: \"orlop health\" names the disk");
         if (r.bad == r.repaired)
                 return NULL;
         return err_new(ERR_CORRUPT, "%llu objects are corrupt or lack a disk, and were not repaired: \"orlop health\" and the log say why",

@@ -64,6 +64,7 @@ static struct err *open_parts(struct mountpath *mp)
         snprintf(dir, sizeof dir, "%s/orlop/records", mp->path);
         TRY(records_open(mp->store->env, dir, true, &mp->records));
         records_keep_twice(mp->records);
+        log_err(LOG_ERROR, LOG_FOLDER, records_check_files(mp->records), "%s: check the files of the metadata database", mp->path);
         store__reserve_opened(mp);
         TRY(file_sync(mp->orlop_fd));
         TRY(content_dir_open(mp->orlop_fd, &mp->contents));

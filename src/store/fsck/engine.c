@@ -348,10 +348,11 @@ static struct err *repair(struct fsck_disk *d)
         return twice(salvage, d, name);
 }
 
-/* Whether the engine can walk through all tables. A damaged value in a blob file concerns one object only and is left
+/* Whether all files are complete, and the engine can walk through all tables. A damaged value in a blob file concerns one object only and is left
  * to the check of records. */
 static struct err *walk_tables(struct fsck_disk *d)
 {
+        TRY(records_check_files(d->records));
         for (int f = 0; f < RECORDS_FAMILIES; f++) {
                 struct records_iter *it;
                 struct err *e;

@@ -818,6 +818,28 @@ static void test_long_content(void **state)
         }
 }
 
+/* RocksDB refuses the whole file, but only the value that was cut is lost. */
+static void test_truncated_blob(void **state)
+{
+        char path[512];
+        struct stat st;
+
+        (void)state;
+        populate();
+        close_store();
+        assert_true(record_file(".blob", 0, path));
+        assert_int_equal(stat(path, &st), 0);
+        assert_int_equal(truncate(path, st.st_size - SMALL / 2), 0);
+        open_store();
+        assert_true(records_damaged(store->mp[0]->records));
+        close_store();
+        assert_int_equal(check(FSCK_REPAIR).missing, 1);
+        assert_clean();
+        open_store();
+        assert_false(records_damaged(store->mp[0]->records));
+        assert_int_equal(readable("small", 20, SMALL), 19);
+}
+
 /* A small content that is damaged in the engine's file does not come back from there; the others do, those behind it that have none there too. */
 static void test_damaged_blob(void **state)
 {
@@ -982,6 +1004,7 @@ int main(void)
                 TEST(test_uncounted_loss),
                 TEST(test_journal_gap),
                 TEST(test_long_metadata),
+                TEST(test_truncated_blob),
                 TEST(test_damaged_blob),
                 TEST(test_rebuild_unrepaired),
                 TEST(test_lost_current),

@@ -147,6 +147,12 @@ struct err *records_open(struct records_env *e, const char *dir, bool create, st
         return NULL;
 }
 
+struct err *records_check_files(struct records *r)
+{
+        (void)r;
+        return NULL;
+}
+
 bool records_damaged(const struct records *r)
 {
         (void)r;

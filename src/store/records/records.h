@@ -49,8 +49,10 @@ void records_keep_twice(struct records *r);
 void records_close_abruptly(struct records *r);
 /* Lets the engine rescue what it can of a damaged, closed database. *ret_gap: its journal has lost synced changes. */
 MUST_CHECK struct err *records_repair(struct records_env *e, const char *dir, bool *ret_gap);
-/* Whether reads have met damage that concerns more than one object since it was opened. Does not block. */
+/* Whether reads or checks have met damage that concerns more than one object since it was opened. Does not block. */
 bool records_damaged(const struct records *r);
+/* CORRUPT: a file of the database is missing or too short, and records_damaged() is now true. IO. */
+MUST_CHECK struct err *records_check_files(struct records *r);
 /* Whether this directory lacks a database in its subdirectory "records". */
 bool records_missing(int parent_fd);
 

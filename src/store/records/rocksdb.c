@@ -1,4 +1,5 @@
-/* store/records/rocksdb.c: records.h on RocksDB's C interface (7.8 and 9.x). rocksdb_iter.c has the iterators.
+/* store/records/rocksdb.c: records.h on RocksDB's C interface (7.8 and 9.x). rocksdb_iter.c has the iterators,
+ * and rocksdb_files.c checks the files.
  *
  * A batch goes to our journal first (journal.h, docs/design/store.md), then to RocksDB, whose own log is off. A
  * thread has RocksDB write out its memtables whenever the journal takes another file, and notes in the family "default"
@@ -35,7 +36,6 @@
 #define MIB ((size_t)1 << 20)
 #define FILES_LEAST 256u
 #define BLOB_FILES_PART 4u /* of a database's descriptors, for its blob reader */
-#define BAD_READS_MAX 3u
 #define BLOB_FILE_MAX (128 * MIB)
 #define REST_LEAST (2 * MIB)
 

@@ -1,4 +1,4 @@
-/* store/records/rocksdb_priv.h (inside records): an open database, for rocksdb.c and rocksdb_iter.c.
+/* store/records/rocksdb_priv.h (inside records): an open database, for the files rocksdb*.c.
  * No other source includes RocksDB's header. */
 #ifndef ORLOP_STORE_RECORDS_ROCKSDB_PRIV_H
 #define ORLOP_STORE_RECORDS_ROCKSDB_PRIV_H
@@ -7,6 +7,8 @@
 
 #include "store/records/gaps.h"
 #include "store/records/resident.h"
+
+#define BAD_READS_MAX 3u /* so many make records_damaged() true */
 
 struct records {
         struct records_env *env;
