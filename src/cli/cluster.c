@@ -361,6 +361,8 @@ int cli__run_mountpath_change(struct cli *c, const struct cli_args *a)
                                 changes[i].action, "", buf_cstr(&path), NULL);
                 if (!code)
                         cli__done(c, a->pos[0], changes[i].done);
+                if (code == CLI_CONNECTION && (strcmp(verb, "detach") == 0 || strcmp(verb, "disable") == 0))
+                        cli__error("hint: after a timeout, the target goes on moving the disk's objects; repeat this command until it succeeds");
                 if (!code && give_up)
                         cli__say(c, "the target's log names the objects that were declared lost: orlop log\n");
         }
