@@ -18,6 +18,7 @@ BUILD = pathlib.Path(os.environ.get("ORLOP_BUILD", ROOT / "build" / "release"))
 os.environ.setdefault("ORLOPD", str(BUILD / "orlopd"))  # before lib.orlop is imported
 WORK = ROOT / "build" / "bench" / "cluster"
 KIB, MIB = 1024, 1024 * 1024
+RESIDENT_S = 15  # of uncached reads, after which a node has its records in memory
 BRIEF = "only the cases that the benchmarks page shows"
 
 
