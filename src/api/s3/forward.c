@@ -5,17 +5,20 @@
 #include "api/s3/forward.h"
 
 #include "api/request/ask.h"
+#include "api/request/relay.h"
 #include "api/s3/body.h"
 #include "api/s3/ops.h"
 #include "api/state.h"
 #include "flow/object/held_body.h"
 
 struct s3_forward {
+        struct s3_req *q;
         s3_route_fn *route;
         struct rpc_peer peer;
         struct http_reply *call;  /* null once it has ended */
         struct http_reply *reply; /* the response for the client */
         struct held_body copy;
+        uint64_t taken;  /* of the client's body */
         uint64_t offset; /* of the next read from the copy */
 };
 
@@ -141,6 +144,9 @@ static struct err *forward_piece(void *arg, const void *p, size_t n)
 {
         struct s3_forward *f = arg;
         flow_held_body_add(&f->copy, p, n);
+        f->taken += n;
+        if (f->call != NULL && api__ends_body(f->q->body.rules.length, f->taken, n))
+                TRY(api__check_awaited(f->q->r));
         if (f->call != NULL)
                 drop_call_if(f, http_client_push(f->call, p, n));
         if (f->call != NULL && http_reply_is_here(f->call))
@@ -152,6 +158,8 @@ static struct err *forward_piece(void *arg, const void *p, size_t n)
 
 static struct err *finish(struct s3_req *q, struct s3_forward *f)
 {
+        if (f->call != NULL && q->body.rules.length < 0)
+                TRY(api__check_awaited(q->r));
         if (f->call != NULL)
                 drop_call_if(f, http_client_end(f->call));
         if (f->call != NULL)
@@ -192,6 +200,7 @@ static struct s3_forward *forward_new(struct s3_req *q)
 
 static struct err *take_body(struct s3_req *q, struct s3_forward *f, s3_route_fn *route)
 {
+        f->q = q;
         f->route = route;
         atomic_fetch_add_explicit(&q->r->api->s3_passes, 1, memory_order_relaxed);
         s3_body_into(q, flow_held_body_lend, &f->copy);

@@ -18,6 +18,7 @@
 #include "api/request/ask.h"
 #include "api/request/forwarded.h"
 #include "api/request/redirect.h"
+#include "api/request/relay.h"
 #include "api/s3/ask.h"
 #include "api/s3/body.h"
 #include "api/s3/encrypt.h"
@@ -118,6 +119,8 @@ static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
                 return NULL;
         }
         struct err *e = s3_read(b->q, p, n, ret_n);
+        if (e == NULL && api__ends_body(b->q->body.rules.length, b->q->body.got, *ret_n))
+                e = api__check_awaited(b->q->r);
         b->failed = e != NULL;
         return e;
 }
