@@ -63,12 +63,6 @@ static void write_head(const struct api_req *r, struct buf *b)
         buf_printf(b, "Orlop-Epoch: %llu\r\n", (unsigned long long)r->snap->placement.epoch);
 }
 
-struct err *api__check_awaited(const struct api_req *r)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
-        return flow_check_awaited(s, r->rq, r->map);
-}
-
 /* A request body that is being relayed. */
 struct passing {
         struct api_req *r;
@@ -81,7 +75,7 @@ static struct err *read_client(void *passing, void *p, size_t n, size_t *ret_n)
         struct err *e = http_req_read(x->r->rq, p, n, ret_n);
         x->r->taken_bytes += e == NULL ? *ret_n : 0;
         if (e == NULL && api__ends_body(x->r->rq->body_length, x->r->taken_bytes, *ret_n))
-                e = api__check_awaited(x->r);
+                e = flow_check_awaited_now(x->r->node, x->r->rq, x->r->map);
         x->failed = e != NULL;
         return e;
 }

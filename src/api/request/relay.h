@@ -21,9 +21,6 @@ MUST_CHECK struct err *api__relay_to(struct api_req *r, const struct cluster_nod
 /* At a gateway: has a proxy serve the request as if the client had sent it there. */
 MUST_CHECK struct err *api__relay_proxy(struct api_req *r);
 
-/* flow_check_awaited() with the newest map. Call it before the end of a streamed body is passed on: a client's
- * close arrives only behind its body, and the next node cannot see it. */
-MUST_CHECK struct err *api__check_awaited(const struct api_req *r);
 /* Whether a read of n bytes, which made `got` in all, ends a body of this length (-1: unknown). */
 static inline bool api__ends_body(int64_t length, uint64_t got, size_t n)
 {

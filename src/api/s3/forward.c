@@ -10,6 +10,7 @@
 #include "api/s3/ops.h"
 #include "api/state.h"
 #include "flow/object/held_body.h"
+#include "flow/own/gate.h"
 
 struct s3_forward {
         struct s3_req *q;
@@ -146,7 +147,7 @@ static struct err *forward_piece(void *arg, const void *p, size_t n)
         flow_held_body_add(&f->copy, p, n);
         f->taken += n;
         if (f->call != NULL && api__ends_body(f->q->body.rules.length, f->taken, n))
-                TRY(api__check_awaited(f->q->r));
+                TRY(flow_check_awaited_now(f->q->r->node, f->q->r->rq, f->q->r->map));
         if (f->call != NULL)
                 drop_call_if(f, http_client_push(f->call, p, n));
         if (f->call != NULL && http_reply_is_here(f->call))
@@ -159,7 +160,7 @@ static struct err *forward_piece(void *arg, const void *p, size_t n)
 static struct err *finish(struct s3_req *q, struct s3_forward *f)
 {
         if (f->call != NULL && q->body.rules.length < 0)
-                TRY(api__check_awaited(q->r));
+                TRY(flow_check_awaited_now(q->r->node, q->r->rq, q->r->map));
         if (f->call != NULL)
                 drop_call_if(f, http_client_end(f->call));
         if (f->call != NULL)

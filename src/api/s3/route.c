@@ -120,7 +120,7 @@ static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
         }
         struct err *e = s3_read(b->q, p, n, ret_n);
         if (e == NULL && api__ends_body(b->q->body.rules.length, b->q->body.got, *ret_n))
-                e = api__check_awaited(b->q->r);
+                e = flow_check_awaited_now(b->q->r->node, b->q->r->rq, b->q->r->map);
         b->failed = e != NULL;
         return e;
 }

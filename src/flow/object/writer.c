@@ -475,18 +475,12 @@ static struct err *resend_kept(struct flow_stream *x, struct write_report *r, st
         return flow__writer_resend(x->node, &x->plan, &data, r, a);
 }
 
-static struct err *check_awaited(struct node *n)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct change_cause cause = flow_cause();
-        return flow_check_awaited(s, cause.client, cause.map);
-}
-
 struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, struct arena *a)
 {
         if (x->written != x->size)
                 return err_new(ERR_INVALID, "the data is shorter than announced");
-        TRY(check_awaited(x->node));
+        const struct change_cause cause = flow_cause();
+        TRY(flow_check_awaited_now(x->node, cause.client, cause.map));
         struct err *e = end_and_commit(x, r, a);
         if (err_code(e) == ERR_NOT_OWNER &&
             (x->slices != NULL || keeps_data(x) || has_lost_copy(x))) {

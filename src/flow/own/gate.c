@@ -55,6 +55,12 @@ struct err *flow_check_awaited(const struct snapshot *s, const struct http_req *
         return err_new(ERR_UNAVAILABLE, "the client has closed its connection, and the cluster map has changed since its request");
 }
 
+struct err *flow_check_awaited_now(struct node *n, const struct http_req *client, uint64_t map)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return flow_check_awaited(s, client, map);
+}
+
 struct err *flow__check_fence(struct node *n, const struct snapshot *s)
 {
         const struct change_cause cause = flow_cause();

@@ -17,6 +17,9 @@ MUST_CHECK struct err *flow__check_epoch(struct node *n, uint64_t epoch);
 /* UNAVAILABLE if the client has left and the map has changed since it sent the request. It may have got its write done
  * elsewhere, and written again. */
 MUST_CHECK struct err *flow_check_awaited(const struct snapshot *s, const struct http_req *client, uint64_t map);
+/* The same with the node's newest map. Call it before the end of a streamed body is committed or passed on:
+ * a client's close arrives only behind its body, and the next node cannot see it. */
+MUST_CHECK struct err *flow_check_awaited_now(struct node *n, const struct http_req *client, uint64_t map);
 /* UNAVAILABLE if this thread has a fence (cause.h), and the owners have changed since or may have.
  * NOT_OWNER if the request was sent here before this node was declared down: its client may have written again.
  * Also as flow_check_awaited(). */
