@@ -113,8 +113,8 @@ foreach(f malloc calloc realloc aligned_alloc arena_alloc arena_zalloc arena_dup
 endforeach()
 
 # Unit tests that take more than a few seconds. They start first, and ./dev check leaves them out.
-set(ORLOP_SLOW_TESTS flow/own/owner_test net/server_test store/crash_test store/fsck/fail_test store/fsck/fsck_test
-  store/model_test store/torture_test store/upload/upload_test)
+set(ORLOP_SLOW_TESTS cluster/raft/disk_test flow/own/owner_test net/server_test store/crash_test store/fsck/fail_test
+  store/fsck/fsck_test store/model_test store/torture_test store/upload/upload_test)
 
 # orlop_test(NAME PROGRAM): a unit test. It runs under watch.py, which prints its threads' stacks if it hangs.
 find_program(ORLOP_TEST_PYTHON python3 HINTS /usr/bin)

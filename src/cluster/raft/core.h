@@ -51,8 +51,7 @@ struct raft_core {
         raft_uv_accept_cb accept_cb;
         struct list dials; /* struct raft_dial */
         struct raft_io io;
-        int (*io_send)(struct raft_io *, struct raft_io_send *, const struct raft_message *, raft_io_send_cb);
-        int (*io_start)(struct raft_io *, unsigned, raft_io_tick_cb, raft_io_recv_cb);
+        struct raft_io plain_io; /* the functions of `io` before net.c and disk.c replaced them */
         raft_io_recv_cb recv;
         struct raft_fsm fsm;
         struct raft raft;
@@ -86,7 +85,8 @@ struct raft_core {
         int64_t vanished_ns; /* when the log was found missing, or 0 */
         bool marked;         /* the directory had a mark (mark.h) at the start */
         bool low, frozen, running, closing, dirty;
-        bool abandoned;      /* a write has failed: nothing of libraft runs any more, its memory stays */
+        char failure[RAFT_ERRMSG_BUF_SIZE]; /* the first error of the log's disk, or empty */
+        bool abandoned;      /* after that error, the loop ends without closing libraft, whose memory stays */
         struct follower follower[RAFT_VOTERS_MAX];
         struct batch_sent batches[RAFT_VOTERS_MAX];
         uint64_t messages, bytes;
@@ -139,6 +139,15 @@ void raft__accept_stream(struct raft_core *c, struct call *call);
 void raft__install_free(struct raft_message *m);
 /* Lets a snapshot in that waited for our own. */
 void raft__release_held(struct raft_core *c);
+
+/* ---- disk.c ---- */
+
+/* Hides the disk's errors from libraft. Call it after raft_start(), which reports them itself. */
+void raft__disk_guard(struct raft_core *c);
+/* Sets c->failure, unless there was an earlier error. */
+void raft__disk_fail(struct raft_core *c, const char *why);
+/* Whether the disk has failed. The voter must then neither send nor receive a message. */
+bool raft__disk_failed(struct raft_core *c);
 
 /* ---- lead.c ---- */
 

@@ -167,6 +167,8 @@ static int send_message(struct raft_io *io, struct raft_io_send *req, const stru
 {
         struct raft_core *c = CONTAINER_OF(io, struct raft_core, io);
 
+        if (raft__disk_failed(c))
+                return 0; /* libraft frees a received batch twice if the response to it is refused */
         if (c->closing)
                 return RAFT_CANCELED;
         struct raft_message sent = *m; /* it is encoded at once */
@@ -174,7 +176,7 @@ static int send_message(struct raft_io *io, struct raft_io_send *req, const stru
                 sent.append_entries.n_entries = 0; /* a heartbeat */
         c->messages++;
         c->bytes += message_size(&sent);
-        return c->io_send(io, req, &sent, cb);
+        return c->plain_io.send(io, req, &sent, cb);
 }
 
 void raft__install_free(struct raft_message *m)
@@ -263,7 +265,7 @@ static void receive(struct raft_io *io, struct raft_message *m)
 {
         struct raft_core *c = CONTAINER_OF(io, struct raft_core, io);
 
-        if (is_late_pre_vote(c, m))
+        if (raft__disk_failed(c) || is_late_pre_vote(c, m))
                 return;
         if (m->type == RAFT_APPEND_ENTRIES_RESULT && c->led && m->append_entries_result.term == c->led_term)
                 raft_fresh_heard(&c->fresh, m->server_id, clock_mono_ns());
@@ -282,13 +284,12 @@ static int start_io(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, ra
         struct raft_core *c = CONTAINER_OF(io, struct raft_core, io);
 
         c->recv = recv;
-        return c->io_start(io, msecs, tick, receive);
+        return c->plain_io.start(io, msecs, tick, receive);
 }
 
 void raft__front_init(struct raft_core *c)
 {
-        c->io_send = c->io.send;
-        c->io_start = c->io.start;
+        c->plain_io = c->io;
         c->io.send = send_message;
         c->io.start = start_io;
 }

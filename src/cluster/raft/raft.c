@@ -1,9 +1,9 @@
 /* The raft thread: libraft 0.22 behind the seam of engine.h.
  *
- * One thread, one libuv loop, nothing else on it. Workers hand over calls (priv.h). Six files see libraft, by
+ * One thread, one libuv loop, nothing else on it. Workers hand over calls (priv.h). Seven files see libraft, by
  * core.h: this one, which opens, serves and closes; state.c, the state machine; net.c, transport and
- * messages; lead.c, leadership and what others see of it; calls.c, what is asked of the thread; and load.c,
- * which reads a directory that nobody serves.
+ * messages; disk.c, errors of the disk; lead.c, leadership and what others see of it; calls.c, what is asked of the
+ * thread; and load.c, which reads a directory that nobody serves.
  *
  * Failing: assertions inside libraft end the process; the log is safe then. Closing: pending requests end with UNAVAILABLE,
  * streams are closed, threads that dial are waited for. */
@@ -95,16 +95,6 @@ static void leave(struct raft_core *c)
         c->holding = false;
 }
 
-static void begin_close(struct raft_core *c)
-{
-        if (c->closing)
-                return;
-        leave(c);
-        uv_close((uv_handle_t *)&c->timer, NULL);
-        uv_close((uv_handle_t *)&c->wake, NULL);
-        raft_close(&c->raft, raft__closed);
-}
-
 static void stop_timer(uv_handle_t *h, void *arg)
 {
         (void)arg;
@@ -112,15 +102,16 @@ static void stop_timer(uv_handle_t *h, void *arg)
                 uv_timer_stop((uv_timer_t *)h);
 }
 
-/* A write to the log has failed. libraft 0.22 tries it again after DISK_RETRY_MS, and ends the process by that: its timer
+/* The disk has failed. libraft 0.22 repeats a failed write after DISK_RETRY_MS, and ends the process by that: its timer
  * carries something else than the callback expects. It can not be closed either while the write is pending. So its timers
- * are stopped, its loop is left, and its memory stays, since a thread of the pool may still use it. */
-static void give_up(struct raft_core *c, const char *why)
+ * are stopped, its loop is left, and its memory stays, since a thread of the pool may still use it.
+ * The loop still finishes its current iteration, in which messages can arrive. */
+static void give_up(struct raft_core *c)
 {
         struct engine *e = c->e;
         const struct engine_role none = { .leader = false };
 
-        raft__alarm(c, "%s cannot be written (%s): this voter no longer takes part in Raft", e->o.dir, why);
+        raft__alarm(c, "%s cannot be written (%s): this voter no longer takes part in Raft", e->o.dir, c->failure);
         leave(c);
         c->abandoned = true;
         uv_walk(&c->loop, stop_timer, NULL);
@@ -131,12 +122,18 @@ static void give_up(struct raft_core *c, const char *why)
                 e->o.events.failed(e->o.events.arg);
 }
 
-/* The message of libraft's writer is all that it tells. */
-static bool write_has_failed(const struct raft_core *c)
+static void begin_close(struct raft_core *c)
 {
-        struct str text = str_of(c->io.errmsg);
-
-        return str_starts(text, STR("write failed")) || str_starts(text, STR("short write"));
+        if (c->closing)
+                return;
+        if (raft__disk_failed(c)) {
+                give_up(c);
+                return;
+        }
+        leave(c);
+        uv_close((uv_handle_t *)&c->timer, NULL);
+        uv_close((uv_handle_t *)&c->wake, NULL);
+        raft_close(&c->raft, raft__closed);
 }
 
 /* Writes to the open files of a deleted log still succeed, so only its path shows the loss. */
@@ -210,13 +207,11 @@ static void on_timer(uv_timer_t *t)
         struct raft_core *c = t->data;
         int64_t now = clock_mono_ns();
 
-        if (!c->closing && write_has_failed(c)) {
-                give_up(c, c->io.errmsg);
-                return;
-        }
         watch_log(c, now);
-        if (must_resign(c, now)) {
-                give_up(c, "the log has vanished");
+        if (must_resign(c, now))
+                raft__disk_fail(c, "the log has vanished");
+        if (raft__disk_failed(c)) {
+                give_up(c);
                 return;
         }
         raft__look(c);
@@ -321,6 +316,7 @@ static void serve(struct raft_core *c)
         c->wake.data = c->timer.data = c;
         uv_timer_start(&c->timer, on_timer, TICK_MS, TICK_MS);
         c->running = true;
+        raft__disk_guard(c);
         c->marked = !raft__mark_gone(c->e->dir_fd, c->e->o.dir);
         raft__report_whole(c);
         raft__look(c);

@@ -43,6 +43,7 @@ struct node {
         struct mirror mirror;
         uint64_t min_free;
         unsigned watch_ms, stall_ms;
+        unsigned alarm_ms; /* how long an alarm holds the voter's thread */
 };
 
 static struct node nodes[NODES_MAX + 1]; /* by id */
@@ -106,6 +107,7 @@ static inline void on_alarm(void *arg, const char *text)
         m->alarms++;
         snprintf(m->alarm, sizeof(m->alarm), "%s", text);
         pthread_mutex_unlock(&m->lock);
+        clock_sleep_ns(((struct node *)arg)->alarm_ms * NS_PER_MS);
 }
 
 /* The body at a key in the mirror, or "". */
