@@ -30,6 +30,7 @@ struct record_entry {
 struct hints {
         size_t table_bytes;
         atomic_bool notes_records; /* `records` exists */
+        atomic_uint restarts;      /* of the walk; changed under the lock */
         struct mutex lock;         /* RANK_LEAF; guards the members up to `walking` */
         struct cond unclaimed;
         struct list claims;
@@ -54,17 +55,22 @@ struct hints *hints_new(uint64_t memory)
         return h;
 }
 
-static void forget_all(struct hints *h)
+static void forget_records(struct hints *h)
 {
         atomic_store(&h->notes_records, false);
-        free(h->files);
         free(h->records);
-        h->files = NULL;
         h->records = NULL;
         buf_fini(&h->keys);
         buf_fini(&h->next_key);
         h->keys = h->next_key = (struct buf)BUF_INIT;
         h->next_disk = 0;
+}
+
+static void forget_all(struct hints *h)
+{
+        forget_records(h);
+        free(h->files);
+        h->files = NULL;
 }
 
 void hints_free(struct hints *h)
@@ -197,13 +203,18 @@ static uint32_t tag_of(uint64_t trait)
         return (uint32_t)(trait >> 32) | 1;
 }
 
+static bool may_share(const struct obj_key *key, const struct record *r)
+{
+        return r->size >= STORE_SHARED_MIN &&
+               (r->where == RECORD_FILE || r->where == RECORD_CHUNKS) && !(key->bid & BID_SLICES);
+}
+
 void hints_note_record(struct mountpath *home, const struct obj_key *key, const struct record *r)
 {
         struct hints *h = home->store->hints;
         char memory[RECORD_KEY_MAX];
         uint64_t traits[TRAITS_MAX];
-        if (r->size < STORE_SHARED_MIN || (r->where != RECORD_FILE && r->where != RECORD_CHUNKS) ||
-            key->bid & BID_SLICES || !h || !atomic_load(&h->notes_records))
+        if (!may_share(key, r) || !h || !atomic_load(&h->notes_records))
                 return;
         unsigned n = traits_of(key, r, traits);
         LOCK_SCOPE(&h->lock);
@@ -285,14 +296,27 @@ static void walk_on(struct store *s)
         cond_broadcast(&h->unclaimed);
 }
 
-static void copy_keys(struct hints *h, const uint64_t *traits, unsigned n, struct buf *ret)
+/* The hinted records that may have one of some traits. */
+struct lookup {
+        uint64_t traits[TRAITS_MAX];
+        unsigned n;
+        struct buf keys; /* as in struct hints */
+        bool crowded
+                [TRAITS_MAX]; /* the trait fills its set, so older records may have been displaced */
+};
+
+static void copy_keys(struct hints *h, struct lookup *l)
 {
         uint32_t seen[TRAITS_MAX * WAYS];
-        unsigned nseen = 0;
+        unsigned nseen = 0, matches[TRAITS_MAX] = { 0 };
+        buf_clear(&l->keys);
         LOCK_SCOPE(&h->lock);
-        for (unsigned i = 0; h->records && i < n * WAYS; i++) {
-                struct record_entry x = record_set_locked(h, traits[i / WAYS])[i % WAYS];
-                bool skips = x.tag != tag_of(traits[i / WAYS]);
+        for (unsigned i = 0; h->records && i < l->n * WAYS; i++) {
+                unsigned t = i / WAYS;
+                struct record_entry x = record_set_locked(h, l->traits[t])[i % WAYS];
+                bool skips = x.tag != tag_of(l->traits[t]);
+                matches[t] += !skips;
+                l->crowded[t] = matches[t] == WAYS;
                 for (unsigned k = 0; k < nseen; k++)
                         skips |= seen[k] == x.at;
                 if (skips)
@@ -300,24 +324,76 @@ static void copy_keys(struct hints *h, const uint64_t *traits, unsigned n, struc
                 seen[nseen++] = x.at;
                 struct buf_reader in =
                         buf_reader_of((struct str){ h->keys.p + x.at, h->keys.n - x.at });
-                buf_addc(ret, (char)buf_get_u8(&in));
-                buf_add_lstr(ret, buf_get_lstr(&in));
+                buf_addc(&l->keys, (char)buf_get_u8(&in));
+                buf_add_lstr(&l->keys, buf_get_lstr(&in));
+        }
+}
+
+/* Skips the records that are gone, or no longer have large files. */
+static void each_record(struct store *s, const struct buf *keys, hints_visit_fn *fn, void *arg)
+{
+        for (struct buf_reader in = buf_reader_of(buf_str(keys)); !keys->bad && in.p != in.end;) {
+                struct mountpath *mp = s->mp[buf_get_u8(&in)];
+                struct str k = buf_get_lstr(&in);
+                AUTO_MOUNTPATH struct mountpath *home = mountpath_enter(mp) ? mp : NULL;
+                AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+                struct obj_key key;
+                struct record r;
+                if (!home)
+                        continue;
+                AUTO_ERR struct err *e = disk_get(home, RECORDS_OBJECTS, k, &v);
+                if (!e && !(e = record_decode(k, v.data, &r)) && !(e = record_key_parse(k, &key)) &&
+                    may_share(&key, &r))
+                        fn(arg, home, &key, &r);
+        }
+}
+
+static void clear_crowded(void *lookup, struct mountpath *home, const struct obj_key *key,
+                          const struct record *r)
+{
+        struct lookup *l = lookup;
+        uint64_t traits[TRAITS_MAX];
+        (void)home;
+        for (unsigned i = 0, n = traits_of(key, r, traits); i < n; i++)
+                for (unsigned t = 0; t < l->n; t++)
+                        l->crowded[t] &= l->traits[t] != traits[i];
+}
+
+static bool is_crowded(const struct lookup *l)
+{
+        for (unsigned t = 0; t < l->n; t++)
+                if (l->crowded[t])
+                        return true;
+        return false;
+}
+
+/* Records that were deleted, or lost with their disk, may have displaced all that are left. Only a new walk finds those. */
+static void restart_if_outdated(struct store *s, struct lookup *l, unsigned restarts)
+{
+        struct hints *h = s->hints;
+        if (is_crowded(l))
+                each_record(s, &l->keys, clear_crowded, l);
+        LOCK_SCOPE(&h->lock);
+        if (is_crowded(l) && restarts == atomic_load(&h->restarts) && !h->walking &&
+            h->next_disk == atomic_load(&s->nmp)) {
+                forget_records(h);
+                atomic_fetch_add(&h->restarts, 1);
         }
 }
 
 void hints_each_similar(struct store *s, const struct obj_key *key, const struct record *r,
-                        void (*fn)(void *arg, struct mountpath *home, struct str record_key),
-                        void *arg)
+                        hints_visit_fn *fn, void *arg)
 {
-        AUTO_BUF struct buf keys = BUF_INIT;
-        uint64_t traits[TRAITS_MAX];
+        struct lookup l = { .keys = BUF_INIT };
+        unsigned restarts = atomic_load(&s->hints->restarts);
+        l.n = traits_of(key, r, l.traits);
         walk_on(s);
-        copy_keys(s->hints, traits, traits_of(key, r, traits), &keys);
-        for (struct buf_reader in = buf_reader_of(buf_str(&keys)); !keys.bad && in.p != in.end;) {
-                struct mountpath *mp = s->mp[buf_get_u8(&in)];
-                struct str k = buf_get_lstr(&in);
-                AUTO_MOUNTPATH struct mountpath *home = mountpath_enter(mp) ? mp : NULL;
-                if (home)
-                        fn(arg, home, k);
+        copy_keys(s->hints, &l);
+        restart_if_outdated(s, &l, restarts);
+        if (restarts != atomic_load(&s->hints->restarts)) { /* by this thread or another one */
+                walk_on(s);
+                copy_keys(s->hints, &l);
         }
+        each_record(s, &l.keys, fn, arg);
+        buf_fini(&l.keys);
 }

@@ -46,10 +46,12 @@ void hints_unclaim(struct hints *h, struct hint_claim *c);
 
 /* Notes a record that gets new files. For the commit thread. */
 void hints_note_record(struct mountpath *home, const struct obj_key *key, const struct record *r);
+/* Gets a record and its disk, which are valid until it returns. */
+typedef void hints_visit_fn(void *arg, struct mountpath *home, const struct obj_key *key,
+                            const struct record *r);
 /* Calls fn for each record that resembles `r`, the most similar first. The first calls read all records of the node, for
- * two seconds each. */
+ * two seconds each. That starts again if the hints for `r` are full of records that are gone. */
 void hints_each_similar(struct store *s, const struct obj_key *key, const struct record *r,
-                        void (*fn)(void *arg, struct mountpath *home, struct str record_key),
-                        void *arg);
+                        hints_visit_fn *fn, void *arg);
 
 #endif

@@ -7,7 +7,6 @@
 #include "store/chunk/hints.h"
 #include "store/disks/calls.h"
 #include "store/shared.h"
-#include "store/disks/reads.h"
 #include "store/upload/upload.h"
 
 #define FILES_CHECKED 4u /* records that share files begin with them */
@@ -76,6 +75,7 @@ struct wanted {
         uint64_t sample_at;
         size_t sample_size;
         bool linked;
+        bool missed; /* a similar record's file could not be opened or linked */
 };
 
 static bool has_origin(const struct wanted *w)
@@ -146,7 +146,7 @@ static struct err *link_by_origin(struct wanted *w)
         return NULL;
 }
 
-enum likeness { UNREADABLE, DIFFERENT, EQUAL };
+enum likeness { GONE, UNREADABLE, DIFFERENT, EQUAL };
 
 static enum likeness compare_sample(const struct wanted *w, struct content_file *f)
 {
@@ -180,7 +180,7 @@ static struct err *link_if_equal(struct wanted *w, struct mountpath *disk, struc
 {
         struct joined *j = w->of->into;
         struct content_file *f;
-        *ret = UNREADABLE;
+        *ret = GONE;
         AUTO_ERR struct err *gone = content_file_open(disk->contents, id, w->file.size, &f);
         if (gone)
                 return NULL;
@@ -207,20 +207,17 @@ static struct err *link_by_sample(struct wanted *w)
         return NULL;
 }
 
-static void add_similar(void *sharing, struct mountpath *home, struct str k)
+static void add_similar(void *sharing, struct mountpath *home, const struct obj_key *key,
+                        const struct record *r)
 {
-        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
         AUTO_BUF struct buf memory = BUF_INIT;
         struct sharing *sh = sharing;
-        struct record r;
+        (void)key;
         if (sh->nsimilar == SHARING_SIMILAR_MAX)
                 return;
-        AUTO_ERR struct err *e = disk_get(home, RECORDS_OBJECTS, k, &v);
-        if (e || (e = record_decode(k, v.data, &r)))
-                return;
         struct similar *x = &sh->similar[sh->nsimilar++];
-        x->home = home;
-        buf_adds(&x->files, record_files(&r, &memory));
+        *x = (struct similar){ .home = home, .files = BUF_INIT };
+        buf_adds(&x->files, record_files(r, &memory));
         x->rest = x->files.bad ? STR_NONE : buf_str(&x->files);
 }
 
@@ -255,6 +252,7 @@ static struct err *link_to_similar(struct wanted *w)
                 TRY(link_if_equal(w, disk, file.id, &likeness));
                 if (likeness == DIFFERENT) /* then its later files differ too */
                         x->rest = STR_NONE;
+                w->missed |= likeness == GONE || (likeness == EQUAL && !w->linked);
         }
         return NULL;
 }
@@ -267,6 +265,12 @@ static struct err *add_claimed(struct wanted *w)
                 return NULL;
         TRY(link_by_sample(w));
         TRY(link_to_similar(w));
+        /* A resilver or a rename may have given the file another name. */
+        if (w->missed && !w->linked) {
+                sharing_fini(sh);
+                search_similar(sh);
+                TRY(link_to_similar(w));
+        }
         if (!w->linked)
                 TRY(joined_add(sh->into, sh->home, sh->key, NULL, w->file,
                                &(struct chunk_source){ sh->read, sh->arg, w->offset }));
@@ -343,4 +347,6 @@ void sharing_fini(struct sharing *sh)
 {
         for (unsigned i = 0; i < sh->nsimilar; i++)
                 buf_fini(&sh->similar[i].files);
+        sh->nsimilar = 0;
+        sh->searched = false;
 }

@@ -38,7 +38,7 @@ bool sharing_knows(struct sharing *sh, struct record_chunk file, uint64_t offset
 /* Adds the next file: a link to a file with the same bytes, or else a new one. file.id is the source's, or all zero if
  * the source has no file with these bounds. */
 MUST_CHECK struct err *sharing_add(struct sharing *sh, struct record_chunk file, uint64_t offset);
-/* Frees its memory. */
+/* Frees its memory. It can be used again. */
 void sharing_fini(struct sharing *sh);
 #define AUTO_SHARING __attribute__((cleanup(sharing_fini)))
 

@@ -14,6 +14,7 @@ static char bytes[SIZE];
 static const struct str data = { bytes, SIZE };
 static const char *const names[COPIES] = { "a", "b", "c", "d", "e" };
 static _Atomic uint64_t fetched;
+static void (*on_first_byte)(void); /* called once, when that byte of a source is read */
 
 static struct chunk_policy policy_of(void *arg, const struct obj_key *k, int64_t size)
 {
@@ -23,6 +24,10 @@ static struct chunk_policy policy_of(void *arg, const struct obj_key *k, int64_t
 
 static struct err *read_source(void *source, uint64_t offset, void *p, size_t n)
 {
+        if (offset == 0 && on_first_byte) {
+                on_first_byte();
+                on_first_byte = NULL;
+        }
         memcpy(p, (const char *)source + offset, n);
         fetched += n;
         return NULL;
@@ -89,21 +94,24 @@ static void commit(struct put *p)
         assert_ok(store_put_commit(p, &(struct put_attrs){ .fast = false }, &r));
 }
 
+static void copy(const char *from, const char *to)
+{
+        struct obj_key source = test_key(from), key = test_key(to);
+        struct content *c;
+        struct put *p;
+        assert_ok(store_open_object(t.s, &source, &c));
+        assert_ok(store_put_link(t.s, &key, c, &p));
+        commit(p);
+        content_unref(c);
+}
+
 /* Returns the disk of the one file. */
 static unsigned put_copies(void)
 {
-        struct obj_key first = test_key(names[0]);
-        struct content *c;
         unsigned disk = 0;
         assert_ok(test_put(t.s, names[0], data));
-        assert_ok(store_open_object(t.s, &first, &c));
-        for (unsigned i = 1; i < COPIES; i++) {
-                struct obj_key key = test_key(names[i]);
-                struct put *p;
-                assert_ok(store_put_link(t.s, &key, c, &p));
-                commit(p);
-        }
-        content_unref(c);
+        for (unsigned i = 1; i < COPIES; i++)
+                copy(names[0], names[i]);
         assert_int_equal(count_files(NULL, &disk), 1);
         return disk;
 }
@@ -204,6 +212,46 @@ static void test_source_has_one_name(void **state)
         assert_int_equal(count_files(NULL, NULL), 1);
 }
 
+static void delete_object(const char *name)
+{
+        struct obj_key key = test_key(name);
+        assert_ok(store_delete(t.s, &key, NULL, false));
+}
+
+/* Newer copies have displaced the first one from the hints, and are gone. */
+static void test_oldest_copy_is_found(void **state)
+{
+        (void)state;
+        assert_err(receive("alone", bytes, 1, false), ERR_UNSUPPORTED); /* starts the hints */
+        assert_ok(test_put(t.s, "oldest", data));
+        for (unsigned i = 0; i < 20; i++) {
+                copy("oldest", names[i % COPIES]);
+                delete_object(names[i % COPIES]);
+        }
+        assert_ok(receive("copy", bytes, 1, true));
+        assert_content(t.s, "copy", data);
+        assert_int_equal(count_files(NULL, NULL), 1);
+}
+
+static void rename_here(void)
+{
+        copy("here", "there");
+        delete_object("here");
+        assert_int_equal(count_files(NULL, NULL), 1); /* its cleanup removes the old name */
+}
+
+/* A resilver or a rename gives the file another name after it has been found. */
+static void test_file_is_renamed_during_comparison(void **state)
+{
+        (void)state;
+        assert_ok(test_put(t.s, "here", data));
+        on_first_byte = rename_here;
+        assert_ok(receive("copy", bytes, 1, true));
+        assert_true(on_first_byte == NULL);
+        assert_content(t.s, "copy", data);
+        assert_int_equal(count_files(NULL, NULL), 1);
+}
+
 static void test_damaged_file_is_replaced_once(void **state)
 {
         (void)state;
@@ -275,6 +323,8 @@ int main(void)
                 CASE(test_arrival),
                 CASE(test_only_equal_bytes),
                 CASE(test_source_has_one_name),
+                CASE(test_oldest_copy_is_found),
+                CASE(test_file_is_renamed_during_comparison),
                 CASE(test_damaged_file_is_replaced_once),
                 CASE(test_malformed_list),
                 CASE(test_growth_without_spreading),
