@@ -1,10 +1,9 @@
 /* cluster/raft/disk.c: keeps the errors of the log's disk away from libraft.
  *
- * After such an error, libraft 0.22.1 frees memory twice, or grants a vote that it has not stored. To libraft, a failed
- * request therefore succeeds or never completes. That is safe because this voter appends, sends and receives nothing
- * afterwards, so nobody learns of a vote or entry that was not stored. The thread leaves its loop at the next tick (raft.c).
- *
- * Only a snapshot that cannot be stored is left to libraft, which keeps its log and takes another one later. */
+ * After such an error, libraft 0.22.1 frees memory twice, continues with a term that it has not stored, or waits for ever.
+ * To libraft, a failed request therefore succeeds or never completes. That is safe because this voter appends, sends and
+ * receives nothing afterwards, so nobody learns of a vote or entry that was not stored. The thread leaves its loop at the
+ * next tick (raft.c). */
 #include "cluster/raft/core.h"
 
 #include <stdio.h>
@@ -19,6 +18,7 @@ struct request {
         struct raft_core *core;
         union {
                 struct raft_io_append append;
+                struct raft_io_snapshot_put put;
                 struct raft_io_snapshot_get get;
         } ours;
         void *theirs;
@@ -144,6 +144,31 @@ static int append(struct raft_io *io, struct raft_io_append *req, const struct r
                           c->plain_io.append(io, &r->ours.append, entries, n, on_append));
 }
 
+static void on_install(struct raft_io_snapshot_put *ours, int status)
+{
+        struct raft_io_snapshot_put *req = request_end(ours->data, "install a snapshot", status);
+
+        if (req)
+                req->cb(req, status);
+}
+
+/* Only the voter's own snapshots keep trailing entries. If one of those fails, libraft takes another one later. */
+static int snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *req,
+                        const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
+{
+        struct raft_core *c = core_of(io);
+
+        if (trailing > 0)
+                return c->plain_io.snapshot_put(io, trailing, req, snapshot, cb);
+        struct request *r = request_new(c, req);
+        if (!r)
+                return 0;
+        req->cb = cb;
+        r->ours.put.data = r;
+        return hide_error(c, "install a snapshot",
+                          c->plain_io.snapshot_put(io, 0, &r->ours.put, snapshot, on_install));
+}
+
 static void on_snapshot_get(struct raft_io_snapshot_get *ours, struct raft_snapshot *snapshot,
                             int status)
 {
@@ -173,5 +198,6 @@ void raft__disk_guard(struct raft_core *c)
         c->io.set_vote = set_vote;
         c->io.truncate = truncate_log;
         c->io.append = append;
+        c->io.snapshot_put = snapshot_put;
         c->io.snapshot_get = snapshot_get;
 }

@@ -50,15 +50,10 @@ static void assert_leaves(uint64_t id, const char *cause)
         node_close(id);
 }
 
-static void assert_others_continue(void)
+static void assert_open_voters_commit(void)
 {
         put_anywhere("afterwards", "x");
         assert_all_agree();
-}
-
-static uint64_t a_follower(void)
-{
-        return the_leader() == 3 ? 2 : 3;
 }
 
 /* The voter's thread waits between its decision to leave and its loop's last poll, while entries arrive. */
@@ -75,7 +70,7 @@ static void a_message_arrives_while_the_voter_leaves(void **state)
         await_leaving(3);
         put_anywhere("meanwhile", "x");
         assert_leaves(3, "the log has vanished");
-        assert_others_continue();
+        assert_open_voters_commit();
 }
 
 /* Makes the descriptors of the voter's open segments read-only. */
@@ -102,7 +97,7 @@ static void an_entry_that_was_not_stored_is_not_acknowledged(void **state)
 
         (void)state;
         grow_to(2);
-        assert_others_continue();
+        assert_open_voters_commit();
         uint64_t leader = the_leader(), follower = 3 - leader;
         break_segments(follower);
         AUTO_ERR struct err *e = engine_propose(nodes[leader].e, &d, 1, soon(5), NULL);
@@ -114,7 +109,7 @@ static void an_entry_that_was_not_stored_is_not_acknowledged(void **state)
 static void elect_with_broken_files(unsigned files)
 {
         grow_to(2);
-        assert_others_continue();
+        assert_open_voters_commit();
         node_close(1);
         node_close(2);
         node_open(2, false);
@@ -127,7 +122,7 @@ static void one_file_is_enough_for_a_vote(void **state)
 {
         (void)state;
         elect_with_broken_files(1);
-        assert_others_continue();
+        assert_open_voters_commit();
         assert_false(has_left(2, ""));
 }
 
@@ -140,50 +135,72 @@ static void a_vote_that_was_not_stored_is_not_granted(void **state)
         assert_int_equal(leader_within(1), 0);
 }
 
-/* Large entries cause a snapshot soon, after which the log keeps only a few of them. */
-static void write_until_snapshot(uint64_t id)
+/* Large entries cause snapshots soon, after which the log keeps only a few of them. The second snapshot begins only when
+ * the first has ended. */
+static void write_until_second_snapshot(void)
 {
         static char body[512 << 10];
-        struct engine_status st;
+        struct engine_status st = { .snapshot_index = 0 };
+        unsigned snapshots = 0;
 
-        engine_status(nodes[id].e, &st);
-        uint64_t before = st.snapshot_index;
         memset(body, 'x', sizeof(body) - 1);
-        for (unsigned i = 0; i < 1000 && st.snapshot_index == before; i++) {
+        for (unsigned i = 0; i < 1000 && snapshots < 2; i++) {
+                uint64_t before = st.snapshot_index;
                 put_anywhere("large", body);
-                engine_status(nodes[id].e, &st);
+                engine_status(nodes[1].e, &st);
+                snapshots += st.snapshot_index != before;
         }
-        assert_int_not_equal(st.snapshot_index, before);
+        assert_int_equal(snapshots, 2);
 }
 
-/* The last step of a snapshot deletes all except the newest two. */
-static void a_snapshot_cannot_be_stored(void **state)
+/* The last step of storing a snapshot deletes all except the newest two. */
+static void add_undeletable_snapshots(uint64_t id)
 {
-        (void)state;
-        grow_to(3);
-        uint64_t id = a_follower();
         replace_by_directory(path_in(id, "snapshot-1-1-1.meta"));
         replace_by_directory(path_in(id, "snapshot-1-1-1/data"));
         replace_by_directory(path_in(id, "snapshot-1-1-2.meta"));
         replace_by_directory(path_in(id, "snapshot-1-1-2/data"));
-        write_until_snapshot(id);
-        write_until_snapshot(id);
-        assert_others_continue();
-        assert_false(has_left(id, ""));
+}
+
+/* Begins to add the second voter, which requires a snapshot, until voter `id` leaves. */
+static void assert_join_ends(uint64_t id, const char *cause)
+{
+        for (int64_t end = soon(60); !has_left(id, "") && clock_mono_ns() < end;) {
+                AUTO_ERR struct err *e = engine_voter_add(nodes[1].e, 2, nodes[2].address, soon(1));
+                assert_non_null(e);
+        }
+        assert_leaves(id, cause);
+}
+
+static void a_voter_continues_without_its_own_snapshot(void **state)
+{
+        (void)state;
+        grow_to(1);
+        add_undeletable_snapshots(1);
+        write_until_second_snapshot();
+        assert_open_voters_commit();
+}
+
+static void a_snapshot_cannot_be_installed(void **state)
+{
+        (void)state;
+        grow_to(1);
+        write_until_second_snapshot();
+        node_open(2, false);
+        add_undeletable_snapshots(2);
+        assert_join_ends(2, "install a snapshot");
+        assert_open_voters_commit();
 }
 
 static void a_snapshot_cannot_be_read(void **state)
 {
         (void)state;
         grow_to(1);
-        write_until_snapshot(1);
-        write_until_snapshot(1); /* the second one begins only when the first is complete */
+        write_until_second_snapshot();
         replace_by_directory(path_in(1, "snapshot-9999-9999-1.meta"));
         replace_by_directory(path_in(1, "snapshot-9999-9999-1/data"));
         node_open(2, false);
-        AUTO_ERR struct err *e = engine_voter_add(nodes[1].e, 2, nodes[2].address, soon(20));
-        assert_non_null(e);
-        assert_leaves(1, "read a snapshot");
+        assert_join_ends(1, "read a snapshot");
 }
 
 #define T(f) cmocka_unit_test_setup_teardown(f, nodes_setup, nodes_teardown)
@@ -195,7 +212,8 @@ int main(void)
                 T(an_entry_that_was_not_stored_is_not_acknowledged),
                 T(one_file_is_enough_for_a_vote),
                 T(a_vote_that_was_not_stored_is_not_granted),
-                T(a_snapshot_cannot_be_stored),
+                T(a_voter_continues_without_its_own_snapshot),
+                T(a_snapshot_cannot_be_installed),
                 T(a_snapshot_cannot_be_read),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
