@@ -268,14 +268,20 @@ struct err *raft__core_open(struct raft_core *c, const char *dir, uint64_t id, c
         return NULL;
 }
 
+/* Their threads use the engine. */
+static void end_dials(struct raft_core *c)
+{
+        while (!list_empty(&c->dials))
+                raft__dial_free(LIST_ENTRY(c->dials.next, struct raft_dial, link));
+}
+
 void raft__core_close(struct raft_core *c)
 {
         uv_run(&c->loop, UV_RUN_DEFAULT);
         raft_uv_close(&c->io);
         int rv = uv_loop_close(&c->loop);
         ASSERT(rv == 0);
-        while (!list_empty(&c->dials))
-                raft__dial_free(LIST_ENTRY(c->dials.next, struct raft_dial, link));
+        end_dials(c);
         ASSERT(!c->change_call && !c->transfer_call && list_empty(&c->fences));
         doc_set_fini(&c->set);
 }
@@ -349,7 +355,9 @@ void raft__run(void *engine)
                 c->closing = true;
                 raft_close(&c->raft, raft__closed);
         }
-        if (!c || !c->abandoned) {
+        if (c && c->abandoned) {
+                end_dials(c);
+        } else {
                 if (opened)
                         raft__core_close(c);
                 free(c);
