@@ -144,6 +144,9 @@ def test_a_narrow_key_keeps_its_finished_jobs(site):  # noqa: F811
     starter, wider, other = (":".join(site.key("yara", "--prefix", f"yard/{prefix}=rw")) for prefix in ("a/", "a", "b/"))
     assert job(site, starter, "DELETE", "delete-listrange", "yard", template="a/") == 200
     assert "delete-listrange" not in kinds_of_jobs(site, other)
+    stop = {"action": "stop", "value": {"kind": "delete-listrange"}}
+    status, body = site.ask(other, "PUT", "/v1/cluster", stop)[:2]
+    assert status == 403 and "with its own policy" in str(body), body
     until("the job's stored permissions to go", lambda: "delete-listrange" not in kinds_of_jobs(site, wider))
     assert "delete-listrange" in kinds_of_jobs(site, starter) & kinds_of_jobs(site, login)
 

@@ -205,6 +205,9 @@ struct err *job_rights_narrow(struct api_req *r, struct job_query *q)
         TRY(buf_err(&ids));
         if (ids.n == 0) {
                 struct err *e = api_permit(r, NULL, ACCESS_ADMIN);
+                if (r->grant != NULL && r->grant->narrowing != 0)
+                        return err_wrap(e, "a key or session with its own policy sees only the "
+                                           "jobs that it started or could have started");
                 return err_wrap(e, "a job belongs to the user who started it");
         }
         q->id = str_arena(r->arena, buf_str(&ids));
