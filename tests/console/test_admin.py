@@ -261,9 +261,11 @@ def test_user_without_a_role(tabs, bed):
     guest.sign_in(bed.login("guest")).sees("Open a bucket by its name")
     guest.check("no-role")
     guest.requests.clear()
-    guest.page.clock.run_for(60_000)
+    with guest.page.expect_response(lambda response: "what=qryxstats" in response.url) as jobs:
+        guest.page.clock.run_for(60_000)
+    assert jobs.value.status == 200, "every user may list their own jobs"
     guest.open("buckets").sees("Create bucket", "Your buckets", "teams", "Open a bucket by its name")
-    assert not [r.url for r in guest.requests if "/v1/cluster" in r.url], "refused requests were repeated"
+    assert {r.url for r in guest.requests if "/v1/cluster" in r.url} == {jobs.value.url}, "refused requests were repeated"
     guest.fill({"Bucket or folder": "s3://teams/vision/"})
     guest.click("Open")
     guest.click("notes.txt", "link")
