@@ -33,7 +33,7 @@ def shared_cluster(cloud, tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         for name, value in azure_environment(cloud.port).items():
             patch.setenv(name, value)
-        with Cluster(0, 0, both=3, secure=True, args=["--etl", rules]) as started:
+        with Cluster(0, 0, both=3, secure=True, args=["--etl", rules], faults=False) as started:
             started.admin("set-config", {"backend": {"azure": {}}})
             yield started.rebalanced()
 

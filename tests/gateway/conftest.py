@@ -18,25 +18,8 @@ def master_keys(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def shared_cluster(master_keys):
-    with Cluster(both=3, proxies=0, targets=0, secure=True, args=["--s3-seal-keys", master_keys]) as started:
+    with Cluster(both=3, proxies=0, targets=0, secure=True, args=["--s3-seal-keys", master_keys], faults=False) as started:
         yield started.rebalanced()
-
-
-@pytest.fixture
-def add_gateway(cluster):
-    """Adds a gateway that is not started yet. It ends with the test, and leaves its ports to the next."""
-    yield lambda trusted=False: cluster.add_gateway(trusted)
-    while cluster.gateways:
-        g = cluster.gateways.pop()
-        assert not g.alive() or g.stop() == 0, g.log()
-        if g.dir.exists():
-            g.wipe()
-
-
-@pytest.fixture
-def gateway(add_gateway):
-    """A running gateway without secrets, with a cache."""
-    return add_gateway().start()
 
 
 @pytest.fixture(params=[False, True], ids=["without_secrets", "trusted"])

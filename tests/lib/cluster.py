@@ -17,7 +17,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from lib import tokens
+from lib import idle, tokens
 from lib.network import Network, need_namespaces
 from lib.node import (
     BINARY,
@@ -31,9 +31,10 @@ from lib.node import (
     until,
 )
 from lib.supervisor import Supervisor
-from lib.wire import Access, Follower, Unavailable
+from lib.wire import DISCONNECTED, Access, Follower, Unavailable
 
 Map = dict[str, Any]  # the cluster's map, as the native API has it
+LONG_LEASE = {"ORLOP_TEST_LEASE": "8"}  # seconds, instead of 2
 
 
 class Member:
@@ -72,7 +73,7 @@ class Member:
             d.mkdir(parents=True, exist_ok=True)
         prefix = ["ip", "netns", "exec", self.ns] if self.ns else []
         self.node = Node(self.dirs, self.port, args=self.args(*more), host=self.host, prefix=prefix,
-                         binary=self.binary)
+                         binary=self.binary, env={} if self.cluster.faults else LONG_LEASE)
         self.node.access = self.cluster.access
         self.cluster.supervisor.watch(self.node, self.name)
         note_fault()
@@ -87,13 +88,20 @@ class Member:
     def alive(self) -> bool:
         return self.node is not None and self.node.alive()
 
+    def require_real_lease(self) -> None:
+        assert self.cluster.faults or self.role == "gateway", (
+            "a test that stops, pauses or cuts off a node requires the real lease: "
+            "remove faults=False, or mark it with @pytest.mark.own_cluster")
+
     def kill(self) -> None:
+        self.require_real_lease()
         if self.node:
             self.node.kill()
 
     def stop(self, timeout: float = PATIENCE) -> int | None:
         """SIGTERM; the exit status, or None when it had to be killed."""
         assert self.node
+        self.require_real_lease()
         return self.node.stop(timeout)
 
     def expect_exit(self, status: int) -> None:
@@ -103,6 +111,7 @@ class Member:
 
     def pause(self) -> None:
         assert self.node
+        self.require_real_lease()
         self.node.pause()
 
     def go_on(self) -> None:
@@ -190,13 +199,15 @@ class Cluster:
     start on. root: a directory that stays. netns: each daemon gets a network namespace of its own
     on one bridge (root only), so that cut() can part them. copies: of new buckets, instead of the
     product's default. supervisor.py describes which exits of the daemons fail the test.
-    secure: clients need TLS and a token; wire() has both."""
+    secure: clients need TLS and a token; wire() has both. faults=False: the test takes no node
+    away, so the nodes get a longer lease, which a busy machine does not make them lose."""
 
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
                  root: str | pathlib.Path | None = None, copies: int | None = None, mtu: int = 1500,
-                 secure: bool = False):
+                 secure: bool = False, faults: bool = True):
         need_binary()
+        self.faults = faults
         self.rng, self.copies, self.mtu = random.Random(seed), copies, mtu
         self.netns, self.mountpaths, self.args = netns, mountpaths, [str(a) for a in args]
         if netns:
@@ -332,6 +343,7 @@ class Cluster:
     def cut(self, a: Member, b: Member, one_way: bool = False) -> None:
         """a and b no longer hear each other (one_way: b no longer hears a)."""
         assert self.network
+        a.require_real_lease()
         note_fault()
         self.network.cut(a, b)
         if not one_way:
@@ -369,7 +381,7 @@ class Cluster:
         def ask() -> Map | None:
             for m in self.proxies:
                 if m.alive():
-                    with contextlib.suppress(Exception):
+                    with contextlib.suppress(*DISCONNECTED, Unavailable):
                         return m.map()
             return None
         return until("a proxy that answers", ask, timeout)
@@ -439,6 +451,13 @@ class Cluster:
         if settles:  # No job runs before the primary has started one, or in the 5 s before it repeats one.
             until("a settled placement", none_is_due, max(timeout or 0, 2 * PATIENCE), 0.2)
         until("rebalance to end", quiet, timeout, 0.5)
+        return self
+
+    def idle(self, despite: str = "") -> Cluster:
+        """Until the nodes have looked for background work, and have finished what they found (idle.py).
+        despite: a kind of job that may keep running, such as the rebalance that waits for a node to return."""
+        with self.wire(timeout=PATIENCE) as w:
+            idle.wait(w, despite)
         return self
 
     def admin(self, action: str, value: Any = None, name: str = "", method: str = "PUT",

@@ -4,7 +4,8 @@
         user.orlop("put", "-", f"ais://{bucket}/a", stdin="one")
         assert colleague.s3().get_object(Bucket=bucket, Key="a")["Body"].read() == b"one"
 
-`cluster` is the tutorial's: three nodes, three copies, TLS and tokens. The tests of one file share it.
+`cluster` is the tutorial's: three nodes with two disks each, three copies, TLS and tokens. The tests of one file share it.
+A test that asks for `gateway` reaches it as a GPU host does, with `at=gateway`.
 A test that stops nodes or changes the configuration gets a cluster of its own with the marker
 `@pytest.mark.own_cluster`, which takes the arguments of lib.cluster.Cluster, such as `both=6`."""
 
@@ -85,7 +86,7 @@ class Account:
 
 @contextlib.contextmanager
 def _started(**options):
-    with Cluster(**{"both": 3, "proxies": 0, "targets": 0, "secure": True, **options}) as started:
+    with Cluster(**{"both": 3, "proxies": 0, "targets": 0, "mountpaths": 2, "secure": True, **options}) as started:
         yield started.rebalanced()
 
 
@@ -96,7 +97,7 @@ def _admin_of(cluster):
 
 @pytest.fixture(scope="module")
 def shared_cluster():
-    with _started() as started:
+    with _started(faults=False) as started:
         yield started
 
 
@@ -107,6 +108,23 @@ def cluster(request):
             yield started
     else:
         yield request.getfixturevalue("shared_cluster")
+
+
+@pytest.fixture
+def add_gateway(cluster):
+    """Adds a gateway that is not started yet. It ends with the test, and leaves its ports to the next."""
+    yield lambda trusted=False: cluster.add_gateway(trusted)
+    while cluster.gateways:
+        g = cluster.gateways.pop()
+        assert not g.alive() or g.stop() == 0, g.log()
+        if g.dir.exists():
+            g.wipe()
+
+
+@pytest.fixture
+def gateway(add_gateway):
+    """A running gateway without secrets, with a cache."""
+    return add_gateway().start()
 
 
 @pytest.fixture

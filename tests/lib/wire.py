@@ -16,6 +16,7 @@ from urllib.parse import quote
 Reply = tuple[int, http.client.HTTPMessage, bytes]  # status, headers, body
 Body = bytes | str | None
 JSON = {"Content-Type": "application/json"}
+DISCONNECTED = (OSError, http.client.HTTPException)  # how a request fails without a response
 
 
 class Access(NamedTuple):

@@ -130,7 +130,7 @@ def test_a_batch_reads_each_small_object_once(folder):
 
 @pytest.mark.parametrize("trusted", [False, True])
 def test_a_put_through_a_gateway(folder, trusted):
-    with Cluster(proxies=0, targets=0, both=3, mountpaths=1, root=folder, args=["--trusted-network"] * trusted) as c:
+    with Cluster(proxies=0, targets=0, both=3, mountpaths=1, root=folder, args=["--trusted-network"] * trusted, faults=False) as c:
         gateway = c.rebalanced().add_gateway().start(*([] if trusted else ["--trusted-network"]))  # one side is not enough
         with gateway.wire(120) as w, c.wire(timeout=120) as direct:
             for copies in 3, 1:

@@ -90,7 +90,7 @@ def node(options):
 
 @pytest.fixture(scope="session")
 def cluster(options):
-    with Cluster(2, 2, args=options) as c:
+    with Cluster(2, 2, args=options, faults=False) as c:
         c.rebalanced()
         yield c
 
@@ -111,7 +111,7 @@ def gateway(cluster):
 @pytest.fixture(scope="session")
 def forwarder(options):
     """A gateway without secrets on loopback, in front of three nodes with TLS and tokens."""
-    with Cluster(0, 0, both=3, args=options, secure=True) as c:
+    with Cluster(0, 0, both=3, args=options, secure=True, faults=False) as c:
         g = c.rebalanced().add_gateway(trusted=False)
         g.tls = False
         Account(c, "admin", c.access.token).orlop("s3", "kms", "add", "clay", "glaze")  # for test_kms.py

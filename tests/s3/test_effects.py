@@ -91,7 +91,7 @@ class Bed(Site):
 def bed(tmp_path_factory, options):
     folder = tmp_path_factory.mktemp("effects")
     (folder / "etl.json").write_text(json.dumps(etl_rules("cat")))
-    with Cluster(1, 2, args=[*options, "--etl", folder / "etl.json"]) as c:
+    with Cluster(1, 2, args=[*options, "--etl", folder / "etl.json"], faults=False) as c:
         c.rebalanced()
         made = Bed(c.proxies[0].port, folder=folder).close()
         made.boss = made.user("boss", "--admin")

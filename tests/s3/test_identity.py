@@ -44,7 +44,7 @@ def token(issuer, sub="alice", **claims):
 def site(tmp_path_factory, issuers):
     """Commands go to a proxy that is not the primary."""
     folder = tmp_path_factory.mktemp("identity")
-    with Cluster(2, 1) as c:
+    with Cluster(2, 1, faults=False) as c:
         c.rebalanced()
         s = Site(c.proxies[1].port, c.proxies[0].port, folder).close()
         s.orlop("config", "set", "auth.signature.method=HS256", f"auth.signature.key={KEY}")

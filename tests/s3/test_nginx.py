@@ -60,7 +60,7 @@ def front(tmp_path_factory):
     folder, secure, plain = tmp_path_factory.mktemp("nginx"), free_port(), free_port()
     cert, key = make_cert(folder)
     documented = [line for line in (ROOT / "docs/deploy/networking.md").read_text().splitlines() if line.startswith(("    proxy_", "    client_max"))]
-    with Cluster(2, 2, args=["--trusted-proxies", "127.0.0.1"]) as c:
+    with Cluster(2, 2, args=["--trusted-proxies", "127.0.0.1"], faults=False) as c:
         c.rebalanced()
         site = Site(c.proxies[0].port).close()
         servers = " ".join(f"server 127.0.0.1:{p.port};" for p in c.proxies)

@@ -45,7 +45,7 @@ def prepare(site, issuer):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory, issuer):
-    with Cluster(2, 1, copies=1) as c:
+    with Cluster(2, 1, copies=1, faults=False) as c:
         c.rebalanced()
         yield prepare(Site(c.proxies[1].port, c.proxies[0].port, tmp_path_factory.mktemp("people")), issuer)
 

@@ -29,7 +29,7 @@ def set_skip(w, bucket, value):
 
 @pytest.fixture(scope="module")
 def three(options):
-    with Cluster(0, 0, both=3, mountpaths=1, args=options[:2]) as c:
+    with Cluster(0, 0, both=3, mountpaths=1, args=options[:2], faults=False) as c:
         c.rebalanced().add_gateway().start()
         yield c
 

@@ -112,7 +112,7 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with Cluster(2, 2) as c:
+    with Cluster(2, 2, faults=False) as c:
         c.rebalanced()
         yield Site(c.proxies[0].port, c.proxies[1].port, tmp_path_factory.mktemp("teams")).close()
 

@@ -210,7 +210,7 @@ def test_lock_needs_versions(s3, bucket):
 @pytest.mark.parametrize("copies", [1, 3])
 def test_versions_move_with_their_name(copies):
     """A target joins: versions go where their names belong; meanwhile and afterwards all are read, written and ended."""
-    with Cluster(1, 1, copies=copies) as c:
+    with Cluster(1, 1, copies=copies, faults=False) as c:
         s3 = client(f"http://127.0.0.1:{c.proxies[0].port}/s3")
         s3.create_bucket(Bucket="moves")
         s3.put_object(Bucket="moves", Key="n0", Body=b"null")
@@ -264,7 +264,7 @@ def test_versions_have_copies():
 @pytest.mark.parametrize("copies", [1, 3])
 def test_null_while_names_move(copies):
     """The version called "null" is there once, also while the older one still lies where its name was before."""
-    with Cluster(1, 1, copies=copies) as c:
+    with Cluster(1, 1, copies=copies, faults=False) as c:
         s3 = client(f"http://127.0.0.1:{c.proxies[0].port}/s3")
         s3.create_bucket(Bucket="moves")
         names = [f"n{i}" for i in range(48)]

@@ -63,7 +63,7 @@ def test_a_backup_with_many_keys_and_removals_is_restored(admin, bucket, user, c
     admin.orlop("backup", "--all", "--secrets", tmp_path / "late")
     admin.orlop("backup", "check", tmp_path / "late")
 
-    other = Cluster(proxies=0, targets=0, both=2, secure=True)
+    other = Cluster(proxies=0, targets=0, both=2, secure=True, faults=False)
     (other.root / "token.key").write_bytes((admin.cluster.root / "token.key").read_bytes())
     other.access = other.access._replace(token=admin.token)
     with other:
@@ -113,7 +113,7 @@ def add_key_to_next_profile(w, user, home):
 
 def test_a_site_gets_removals_in_pages(tmp_path, seed):
     count = 360_000 if LONG else 12_000  # 360,000 exceed the largest message
-    other, port, back_port = Cluster(proxies=0, targets=0, both=1), free_port(), free_port()
+    other, port, back_port = Cluster(proxies=0, targets=0, both=1, faults=False), free_port(), free_port()
     link, back = MeasuredLink([port]), MeasuredLink([back_port])
     sites.use_profiles(tmp_path, other=link.port, back=back.port)
     with Node(args=["--s3-listen", f"127.0.0.1:{back_port}"]) as source, other, source.wire(120) as w, other.wire(timeout=120) as there:

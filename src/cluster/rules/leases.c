@@ -4,6 +4,26 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "os/clock.h"
+#include "os/fault.h"
+
+static int64_t lease_ns = 2 * NS_PER_SEC;
+
+#if ORLOP_FAULTS
+__attribute__((constructor)) static void lengthen_for_tests(void)
+{
+        uint64_t s;
+        const char *text = getenv("ORLOP_TEST_LEASE");
+        if (text != NULL && str_u64(str_of(text), &s) && s <= 60)
+                lease_ns = MAX(lease_ns, (int64_t)s * NS_PER_SEC);
+}
+#endif
+
+int64_t cluster__lease_ns(void)
+{
+        return lease_ns;
+}
+
 void cluster__leases_fini(struct leases *l)
 {
         free(l->list);

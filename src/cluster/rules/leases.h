@@ -19,8 +19,11 @@
 #include "cluster/rules/epochs.h"
 #include "cluster/rules/marks.h"
 
-#define LEASE_NS (2 * INT64_C(1000000000))      /* length of a lease */
-#define LEASE_DOWN_NS (5 * INT64_C(1000000000) / 2) /* silence after which a member is down */
+/* The length of a lease: 2 s. Tests that inject no fault lengthen it on all of their nodes with
+ * ORLOP_TEST_LEASE=SECONDS, which is read once, before main(). */
+int64_t cluster__lease_ns(void);
+#define LEASE_NS cluster__lease_ns()
+#define LEASE_DOWN_NS (LEASE_NS / 4 * 5) /* silence after which a member is down */
 /* The same of one that said goodbye: time for a restart, after which nothing need move. Less where others have what it has. */
 #define LEASE_BACK_NS (3 * INT64_C(1000000000))
 #define LEASE_BACK_SPARED_NS (3 * INT64_C(1000000000) / 2)
