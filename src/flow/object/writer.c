@@ -50,14 +50,9 @@ struct flow_stream {
         char names[];
 };
 
-static uint64_t small_max(const struct node *n)
-{
-        return n->store != NULL ? store_small_max(n->store) : STORE_SMALL_MAX_DEFAULT;
-}
-
 static uint64_t unstreamed_max(const struct node *n)
 {
-        return 8 * small_max(n);
+        return 8 * flow__small_max(n);
 }
 
 void flow__choose_direct(struct node *n, const struct bucket *b, struct put *put)
@@ -155,7 +150,7 @@ static struct err *begin_copies(struct flow_stream *x, const struct bucket *into
         const struct obj_key key = { into->bid, x->ref.name };
         struct holders h = flow__holders(p, into, snapshot_digest(into, key.name));
         x->chain = (struct chain){ .node = x->node, .ticket = x->ref.layout, .size = x->size };
-        if (x->size <= small_max(x->node)) /* the others get it with the record */
+        if (x->size <= flow__small_max(x->node)) /* the others get it with the record */
                 h.n = 1;
         for (unsigned i = 0; i < h.n; i++) {
                 if (flow__is_self(x->snap, p->ids[h.at[i]]))

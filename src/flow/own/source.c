@@ -69,6 +69,11 @@ static struct err *to_put(void *put, const void *p, size_t n)
         return store_put_write(put, p, n);
 }
 
+uint64_t flow__small_max(const struct node *n)
+{
+        return n->store != NULL ? store_small_max(n->store) : STORE_SMALL_MAX_DEFAULT;
+}
+
 /* The file is created only with the first data, which the caller cannot receive a second time. */
 static struct err *begin_on_present_disk(struct node *n, const struct obj_key *key, int64_t size, struct put **ret)
 {

@@ -48,6 +48,8 @@ struct flow_source flow__memory_source(struct str bytes);
 MUST_CHECK struct err *flow__source_each(const struct flow_source *s, sink_fn *sink, void *arg);
 /* The checksum of a source. */
 MUST_CHECK struct err *flow__source_cksum(const struct flow_source *s, enum cksum_type type, char ret[static CKSUM_HEX_MAX]);
+/* The largest data that is stored inside its metadata record. A gateway assumes the default. */
+uint64_t flow__small_max(const struct node *n);
 /* store_put_begin() for a client's write. In a replicated bucket it waits until a failed disk is taken out. */
 MUST_CHECK struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int64_t size, struct put **ret);
 /* Begins a put, and copies a source into it. */

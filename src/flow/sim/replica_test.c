@@ -13,7 +13,8 @@
  * Other rare schedules are written out in test_schedules.h.
  *
  * ORLOP_TEST_SEED is the first seed, ORLOP_TEST_SEEDS their number; ORLOP_TEST_VERBOSE prints the steps.
- * ORLOP_TEST_WEIGHTS=1 adds changes of the targets' weights to the schedules. */
+ * ORLOP_TEST_WEIGHTS=1 adds changes of the targets' weights to the schedules.
+ * The argument `write-table` runs test_write_table.h instead. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -969,11 +970,13 @@ static void test_schedules(void **state)
 #include "flow/sim/test_alone.h"
 #include "flow/sim/test_streams.h"
 #include "flow/sim/test_writes.h"
+#include "flow/sim/test_write_table.h"
 #include "flow/sim/test_restarts.h"
 #include "flow/work.h"
 
-int main(void)
+int main(int argc, char **argv)
 {
+        const struct CMUnitTest table[] = { cmocka_unit_test(test_table_of_writes) };
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_restart_compares_only_changes),
                 cmocka_unit_test(test_restart_after_an_unconfirmed_write),
@@ -1066,5 +1069,7 @@ int main(void)
                 cmocka_set_test_filter(getenv("ORLOP_TEST_ONLY"));
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;
         assert_ok(log_set_levels(str_of(sim.verbose ? "info" : "error")));
+        if (argc == 2 && strcmp(argv[1], "write-table") == 0)
+                return cmocka_run_group_tests(table, world_open, world_close);
         return cmocka_run_group_tests(tests, world_open, world_close);
 }

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cluster/gateway.h"
 #include "cluster/rules/epochs.h"
 #include "flow/layout/join.h"
 #include "flow/layout/routes.h"
@@ -94,7 +95,7 @@ static struct {
         bool is_upgrading;
         _Atomic int64_t elapsed; /* virtual */
         struct cluster *caller;
-        struct cluster *sick; /* null: none */
+        struct cluster *sick;   /* null: none */
         struct cluster *behind; /* it keeps its lease and hears of no new epoch; null: none */
         enum { READS_FAIL, WRITES_FAIL, SLOW, HUNG, SICKNESSES } sickness;
         unsigned loss_pct;                          /* of calls */
@@ -151,6 +152,11 @@ static struct placement placement_of(struct view *v, unsigned at, const struct e
                                                                           : NULL };
 }
 
+static bool is_gateway(const struct cluster *c)
+{
+        return c->node.store == NULL;
+}
+
 static struct view *view_of(const struct cluster *self)
 {
         struct view *v = calloc(1, sizeof(*v));
@@ -166,12 +172,12 @@ static struct view *view_of(const struct cluster *self)
                                 .feature_level =
                                         w.is_upgrading ? FEATURE_LEVEL_8 : FEATURE_LEVEL_10,
                                 .bucket_count = w.uploads.bid != 0 ? 2 : 1,
-                                .member_id = self->id,
+                                .member_id = is_gateway(self) ? GATEWAY_ID_PREFIX "1" : self->id,
                                 .earlier = v->earlier,
                                 .earlier_count = w.epochs.earlier_count,
                                 .tombstones = w.epochs.earlier_count > 0 };
         for (const struct cluster *c = w.t; c < w.t + TARGETS; c++) {
-                if (!c->member && c != self)
+                if (!c->member && (c != self || is_gateway(c)))
                         continue;
                 struct cluster_member *m = &v->members[s->member_count++];
                 struct cluster_node *n = &v->nodes[s->node_count++];
@@ -208,6 +214,8 @@ static void world_inform(struct cluster *c)
         c->view = next;
         mutex_unlock(&w.lock);
         cluster_unpin(old != NULL ? &old->pub : NULL);
+        if (is_gateway(c))
+                return;
         store_set_epoch(c->node.store, next->pub.placement.epoch);
         world_set_replicated(c);
         for (const struct cluster *x = w.t; x < w.t + TARGETS; x++)
@@ -250,7 +258,7 @@ static void world_place(void)
 static void world_inform_all(void)
 {
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
-                if (c->member && c->up && c->running && c != w.behind)
+                if ((is_gateway(c) || (c->member && c->up)) && c->running && c != w.behind)
                         world_inform(c);
 }
 
@@ -443,6 +451,13 @@ WRAPPED(struct store_lack, store_lacks, (const struct store *s))
                 if (c->node.store == s && c->doubtful)
                         return (struct store_lack){ .losses = 1 };
         return __real_store_lacks(s);
+}
+
+/* A gateway has no store that could tell. */
+WRAPPED(uint64_t, flow__small_max, (const struct node *n))
+{
+        (void)n;
+        return SMALL_MAX;
 }
 
 /* Null while the store is not in use. */
@@ -731,12 +746,12 @@ static struct err *handle(struct rpc_req *rq)
 
 static void open_target(struct cluster *c)
 {
-        const struct rpc_route *const tables[] = { flow__peer_routes,    flow__replica_routes,
-                                                   flow__stage_routes,   flow__layout_routes,
-                                                   flow__list_routes,    flow__coded_routes,
-                                                   flow__join_routes,    flow__chain_routes,
-                                                   flow__write_id_routes, flow__range_routes,
-                                                   flow__upload_finished_routes };
+        const struct rpc_route *const tables[] = {
+                flow__peer_routes,   flow__replica_routes,        flow__stage_routes,
+                flow__layout_routes, flow__list_routes,           flow__coded_routes,
+                flow__join_routes,   flow__chain_routes,          flow__write_id_routes,
+                flow__range_routes,  flow__upload_finished_routes
+        };
         char address[64];
         struct str host;
         unsigned n = 0;
@@ -850,6 +865,16 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
                 assert_ok(flow_start(&c->node));
         }
         w.open_epoch = 1;
+}
+
+/* Turns a target that is no member into a trusted gateway, or back. */
+static void world_set_gateway(struct cluster *c, bool gateway)
+{
+        flow_stop(&c->node);
+        c->node.store = gateway ? NULL : w.stores[c - w.t];
+        c->running = gateway;
+        world_inform(c);
+        assert_ok(flow_start(&c->node));
 }
 
 /* Creates the system bucket for uploads with the bucket's present redundancy. */
