@@ -6,6 +6,7 @@
 
 #include "os/fault.h"
 #include "os/priv.h"
+#include "os/progress.h"
 
 /* ret = call, or -1 with errno when a fault says so. `lenp`: a length that a fault may shorten before the call, or
  * null. */
@@ -18,6 +19,7 @@
                 } else {                                                                                               \
                         (ret) = (call);                                                                                \
                 }                                                                                                      \
+                progress_note();                                                                                       \
                 if (UNLIKELY(fault_on))                                                                                \
                         fault_after(cls);                                                                              \
         } while (0)

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "os/clock.h"
 #include "os/fault.h"
+#include "os/progress.h"
 #include "os/thread.h"
 #include "store/chunks.h"
 #include "store/content/identity.h"
@@ -92,7 +93,10 @@ struct mountpath {
         _Atomic uint64_t swept; /* chunk/sweep.c: store.joined + 1 at its last sweep */
         _Atomic uint64_t pulse; /* disks/pulses.c */
         uint64_t pulse_commits; /* the background's: of the store, at the last one */
-        _Atomic int64_t commit_ns, tend_ns; /* when the commit thread and the background began what they do; 0: nothing */
+        _Atomic int64_t commit_ns, tend_ns; /* when the commit thread and the background last made progress; 0: idle */
+        _Atomic int64_t batch_ns; /* when the commit thread began its last batch */
+        struct backlog backlog;
+        _Atomic bool read_is_slow; /* asks the watch to sample the backlog */
         _Atomic int64_t hangs_ns; /* since when the disk has not answered, monotonic; 0: it does. disks/health.c */
         _Atomic unsigned stuck_reads, stuck_writes; /* abandoned calls that have not ended; disks/handover.h */
         _Atomic bool full;      /* FAILED for want of space: opened again when there is some */
@@ -103,6 +107,7 @@ struct mountpath {
         _Atomic bool abandoned; /* it was taken out for a hang, and has not been opened since */
         _Atomic bool resumes;   /* it was taken out because it hung, and returns when it responds */
         unsigned resumed;       /* how often it has; under store.lock */
+        int64_t resume_ns, resume_pause_ns; /* the next try (0: not planned), and the last pause; under store.lock */
         _Atomic unsigned io_errors; /* since the start */
         _Atomic int64_t io_error_ns[STORE_ERRORS_KEPT]; /* monotonic, of the last ones; a ring */
 };

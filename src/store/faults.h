@@ -30,7 +30,7 @@ MUST_CHECK struct err *store_mountpath_abandon(struct store *s, unsigned index);
 void store_put_under_lock(struct put *p);
 /* Whether the put's disk was taken out for a hang. That disk cannot return before the put has ended. Never blocks. */
 bool store_put_disk_has_left(const struct put *p);
-/* Enables the abandoned disks that respond again. Returns whether there was one. */
+/* Enables the abandoned disks that respond again, and repeats failed tries after a pause. Returns whether there was one. */
 bool store_mountpaths_resume(struct store *s);
 /* Whether this disk has failed or is missing, so that its objects cannot be moved. */
 bool store_mountpath_has_failed(struct store *s, const char *path);

@@ -452,6 +452,7 @@ const struct rpc_route cluster__beat_routes[] = {
 static void send_beat(struct many *m)
 {
         struct rpc_peer peer;
+        cluster__local_state_sample(m);
         if (cluster_state_hangs(m->c)) /* its metadata gets stale, and no epoch could open */
                 return;
         if (cluster__needs_migration(m->c))

@@ -64,7 +64,10 @@ struct err *cluster__exclude(struct many *m, const char *reporter, struct str ta
 bool cluster_state_hangs(struct cluster *c)
 {
         int64_t since_ns = c->many != NULL ? atomic_load(&c->many->storing_since_ns) : 0;
-        return since_ns != 0 && clock_mono_ns() - since_ns > HUNG_NS;
+        if (since_ns == 0)
+                return false;
+        since_ns = MAX(since_ns, atomic_load(&c->places.written_ns)); /* the task waits for other writers too */
+        return clock_mono_ns() - MAX(since_ns, atomic_load(&c->many->state_backlog.write_ns)) > HUNG_NS;
 }
 
 bool cluster_keeps_state_in(struct cluster *c, const char *path)

@@ -102,6 +102,7 @@ static struct err *step(void *arg)
 {
         struct many *m = arg;
         atomic_store(&m->storing_since_ns, clock_mono_ns());
+        progress_track(&m->storing_since_ns);
         confirm_and_report(m);
         cluster__authority_follow(m);
         if (clock_mono_ns() >= m->renew_at_ns) {
@@ -110,14 +111,25 @@ static struct err *step(void *arg)
                         raise_start_count(m);
                 m->renew_at_ns = clock_mono_ns() + renew_ns(m);
         }
+        progress_track(NULL);
         atomic_store(&m->storing_since_ns, 0);
         if (m->draining_since_ns != 0)
                 task_wake_at(&m->local_state, clock_mono_ns() + DRAIN_POLL_NS);
         return NULL;
 }
 
+void cluster__local_state_sample(struct many *m)
+{
+        int64_t since_ns = atomic_load(&m->storing_since_ns);
+        if (since_ns != 0 && clock_mono_ns() - since_ns >= PROGRESS_SLOW_NS)
+                backlog_sample(&m->state_backlog, m->state_disk);
+}
+
 struct err *cluster__local_state_start(struct many *m)
 {
+        struct fs_usage fs = { .disk = "" };
+        err_free(fs_usage(m->c->places.list[0].dir, &fs)); /* only its own calls show progress then */
+        str_copy(m->state_disk, sizeof(m->state_disk), str_of(fs.disk));
         m->renew_at_ns = clock_mono_ns() + renew_ns(m) / 10;
         confirm_and_report(m); /* for the first heartbeat */
         task_wake(&m->local_state);

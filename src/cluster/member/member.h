@@ -17,6 +17,7 @@
 #include "net/rpc.h"
 #include "os/background.h"
 #include "os/pki.h"
+#include "os/progress.h"
 
 /* What the state directory, or the cluster that was joined, gave at the start. */
 struct found {
@@ -146,7 +147,9 @@ struct many {
         /* local_state.c */
         struct task local_state;
         int64_t renew_at_ns, draining_since_ns; /* owned by the task */
-        _Atomic int64_t storing_since_ns;       /* when the running step began, or 0 */
+        _Atomic int64_t storing_since_ns;       /* when the running step last made progress, or 0 */
+        char state_disk[32];                    /* the device of the state directory; set at the start */
+        struct backlog state_backlog;           /* sampled by the heartbeat thread */
 
         /* clock.c */
         struct mutex clock;             /* of writers */
@@ -329,6 +332,8 @@ void cluster__beat_now(struct many *m);
 void cluster__beat_goodbye(struct many *m);
 /* Starts the task of local_state.c. */
 MUST_CHECK struct err *cluster__local_state_start(struct many *m);
+/* For the heartbeat thread: checks whether the device makes progress while that task waits. */
+void cluster__local_state_sample(struct many *m);
 /* After a publication: moves the gate if it can. */
 void cluster__gate_follow(struct many *m);
 /* Starts the leader's duties, which begin when this process leads. */

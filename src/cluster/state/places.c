@@ -184,6 +184,7 @@ static struct err *copy_changes(void *arg)
 /* Has the other places get this file, and waits for that, but not for a disk that hangs. */
 static void spread_locked(struct places *p, unsigned names)
 {
+        p->written_ns = clock_mono_ns();
         if (p->n == 1)
                 return;
         log_err(LOG_WARN, LOG_FOLDER, task_start(&p->copier, "state-copies", 0, copy_changes, p), "the node's state has no copies");

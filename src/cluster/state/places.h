@@ -27,6 +27,7 @@ struct places {
         unsigned names;        /* files to be copied, a bit for each */
         uint64_t wanted, done; /* writes, and how many of them are everywhere */
         bool late;             /* a disk hangs, and is not waited for */
+        _Atomic int64_t written_ns; /* when the last write ended; readers need no lock */
 };
 /* Begins with the directory `control` alone, which stays the caller's. */
 void cluster__places_init(struct places *p, int control);

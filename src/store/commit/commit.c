@@ -326,6 +326,7 @@ static bool decide_all(struct committer *c, struct list *ops, unsigned n, bool *
                 if (e)
                         continue;
                 decide(c, op);
+                progress_note();
                 *ret_durable |= !op->fast && !op->err; /* a no-op too: what it relies on must be durable */
         }
         if (!e)
@@ -340,7 +341,10 @@ static void run_batch(struct committer *c, struct list *ops, unsigned n)
 {
         bool durable = false;
         size_t garbage = c->ngarbage;
-        atomic_store(&c->mp->commit_ns, clock_mono_ns());
+        int64_t began = clock_mono_ns();
+        atomic_store(&c->mp->batch_ns, began);
+        atomic_store(&c->mp->commit_ns, began);
+        progress_track(&c->mp->commit_ns);
         if (decide_all(c, ops, n, &durable)) {
                 bool whole = finish_batch(c);
                 set_writing(c, ops);
@@ -360,6 +364,9 @@ static void run_batch(struct committer *c, struct list *ops, unsigned n)
                         fail_mountpath(c, e, ops);
                 }
         }
+        progress_track(NULL);
+        if (clock_mono_ns() - began >= PROGRESS_SLOW_NS) /* the background may have waited for this batch */
+                atomic_store(&c->mp->backlog.write_ns, clock_mono_ns());
         atomic_store(&c->mp->commit_ns, 0);
         complete(c, ops);
         records_batch_clear(c->batch);

@@ -43,6 +43,7 @@ struct lane {
         bool trash, drop;
         bool full; /* somebody may wait for the room that trash takes */
         /* the quick task's alone */
+        struct list discarding;
         uint64_t commits; /* when the records were tended last */
         unsigned quiet;   /* times since then without a commit */
         unsigned ticks;
@@ -163,6 +164,7 @@ static void run_closes(const struct background *b, struct list *closes)
         LIST_FOREACH_SAFE(l, next, closes) {
                 list_remove(l);
                 b->work->close(LIST_ENTRY(l, struct content, close_link));
+                progress_note();
         }
 }
 
@@ -205,7 +207,8 @@ void store__discard_now(struct mountpath *mp, struct content_id id, struct conte
         discard(d);
 }
 
-static bool run_discards(struct list *discards)
+/* Leaves the rest in the list at the deadline. */
+static bool run_discards(struct list *discards, int64_t deadline)
 {
         bool any = false;
         LIST_FOREACH_SAFE(l, next, discards) {
@@ -220,6 +223,8 @@ static bool run_discards(struct list *discards)
                         discard_guest(d);
                 else
                         free(d);
+                if (clock_mono_ns() >= deadline)
+                        break;
         }
         return any;
 }
@@ -272,16 +277,19 @@ static void tick(struct lane *l, unsigned n)
         mountpath_leave(mp);
 }
 
-/* Returns whether there is new trash. */
-static bool run_queued(struct lane *l)
+/* Returns whether there is new trash. The deadline keeps a bulk delete from delaying closes and syncs. */
+static bool run_queued(struct lane *l, int64_t deadline)
 {
-        struct list discards, closes;
+        struct list closes;
         mutex_lock(&l->lock);
-        list_take(&l->discards, &discards);
+        LIST_FOREACH_SAFE(pos, next, &l->discards) {
+                list_remove(pos);
+                list_append(&l->discarding, pos);
+        }
         list_take(&l->closes, &closes);
         mutex_unlock(&l->lock);
         run_closes(l->store->background, &closes);
-        return run_discards(&discards);
+        return run_discards(&l->discarding, deadline);
 }
 
 static struct err *quick_step(void *arg)
@@ -289,14 +297,16 @@ static struct err *quick_step(void *arg)
         struct lane *l = arg;
         _Atomic int64_t *since = &l->store->mp[l->index]->tend_ns;
         atomic_store(since, clock_mono_ns());
-        if (run_queued(l))
+        progress_track(since);
+        if (run_queued(l, clock_mono_ns() + TICK_NS))
                 store__trash_kick(l->store);
         if (clock_mono_ns() >= l->tick_ns) {
                 l->tick_ns = clock_mono_ns() + TICK_NS;
                 tick(l, ++l->ticks);
         }
+        progress_track(NULL);
         atomic_store(since, 0);
-        task_wake_at(&l->quick, l->tick_ns);
+        task_wake_at(&l->quick, list_empty(&l->discarding) ? l->tick_ns : clock_mono_ns());
         return NULL;
 }
 
@@ -382,6 +392,7 @@ struct err *background_new(struct store *s, const struct background_work *work, 
                 l->index = i;
                 mutex_init(&l->lock, "background work of a disk", RANK_LEAF);
                 list_init(&l->discards);
+                list_init(&l->discarding);
                 list_init(&l->closes);
                 list_init(&l->mends);
         }
@@ -431,7 +442,7 @@ void background_stop(struct background *b)
         for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++) {
                 task_stop(&b->lanes[i].quick);
                 task_stop(&b->lanes[i].slow);
-                (void)run_queued(&b->lanes[i]);
+                (void)run_queued(&b->lanes[i], INT64_MAX);
         }
 }
 
@@ -443,11 +454,11 @@ void background_free(struct background *b)
         for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++) {
                 struct lane *l = &b->lanes[i];
                 while (!list_empty(&l->closes) || !list_empty(&l->discards))
-                        (void)run_queued(l);
+                        (void)run_queued(l, INT64_MAX);
         }
         for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++) {
                 struct lane *l = &b->lanes[i];
-                run_discards(&l->discards); /* the guests of later disks */
+                run_discards(&l->discards, INT64_MAX); /* the guests of later disks */
                 LIST_FOREACH_SAFE(pos, next, &l->mends)
                         free(LIST_ENTRY(pos, struct mend, link));
                 mutex_fini(&l->lock);

@@ -53,7 +53,10 @@ static void help(struct pool_task *task)
         struct handover *h = CONTAINER_OF(task, struct handover, task);
         struct disk_call *c = h->call;
         is_helper = true;
+        int64_t began = clock_mono_ns();
         h->err = c->perform(c);
+        if (h->err == NULL && clock_mono_ns() - began >= PROGRESS_SLOW_NS)
+                atomic_store(c->reads ? &c->mp->backlog.read_ns : &c->mp->backlog.write_ns, clock_mono_ns());
         mutex_lock(&h->lock);
         bool abandoned = h->abandoned, stuck = h->stuck;
         if (!abandoned) /* a result that nobody collects yet must not keep the disk in service */
@@ -93,7 +96,11 @@ struct handover *disk_start(const struct disk_call *c, size_t size)
 static bool is_hopeless(const struct disk_call *c, int64_t waited_ns)
 {
         bool hangs = atomic_load(&c->mp->hangs_ns) != 0;
-        return c->reads ? waited_ns >= (hangs ? READ_GRACE_NS : DISK_HANG_NS) : hangs;
+        if (!c->reads)
+                return hangs;
+        if (hangs)
+                return waited_ns >= READ_GRACE_NS;
+        return waited_ns >= DISK_HANG_NS && clock_mono_ns() - atomic_load(&c->mp->backlog.read_ns) >= DISK_HANG_NS;
 }
 
 /* False: the call was abandoned. Counts its waits, so that a pause of the process is no hang. */
@@ -101,8 +108,11 @@ static bool await(struct handover *h, const struct disk_call *c, bool may_leave)
 {
         LOCK_SCOPE(&h->lock);
         for (int64_t waited_ns = 0; !h->done && !(may_leave && is_hopeless(c, waited_ns));
-             waited_ns += LOOK_NS)
+             waited_ns += LOOK_NS) {
+                if (c->reads && waited_ns >= PROGRESS_SLOW_NS)
+                        atomic_store(&c->mp->read_is_slow, true);
                 (void)cond_wait_until(&h->ended, &h->lock, clock_mono_ns() + LOOK_NS);
+        }
         h->abandoned = h->stuck = !h->done;
         if (h->abandoned)
                 atomic_fetch_add(stuck_calls(c), 1);

@@ -9,7 +9,7 @@
 
 #include "store/engine.h"
 
-/* Longer than the slowest working disk takes for a call or a batch. */
+/* A disk hangs if a call waits for this long without a sign of progress (os/progress.h). */
 #define DISK_HANG_NS (20 * NS_PER_SEC)
 
 /* The first member of a struct with the arguments and results of a call. The helper works on a

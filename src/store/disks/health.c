@@ -29,13 +29,25 @@ void store__pulse(struct mountpath *mp)
         err_free(e); /* errors are told by those who write in earnest */
 }
 
+/* Since when a watched thread has waited without a sign of progress. 0: none waits. */
+static int64_t stalled_since(struct mountpath *mp, int64_t now)
+{
+        int64_t commit = atomic_load(&mp->commit_ns), tend = atomic_load(&mp->tend_ns);
+        int64_t since = commit && tend ? MIN(commit, tend) : MAX(commit, tend);
+        if (atomic_exchange(&mp->read_is_slow, false) || (since && now - since >= PROGRESS_SLOW_NS))
+                backlog_sample(&mp->backlog, mp->disk);
+        int64_t batch = atomic_load(&mp->batch_ns), written = atomic_load(&mp->backlog.write_ns);
+        if (commit - batch >= PROGRESS_SLOW_NS) /* the background may be waiting for this batch */
+                since = commit;
+        return since ? MAX(since, written) : 0;
+}
+
 void store__hangs_tick(struct store *s)
 {
         int64_t now = clock_mono_ns();
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                 struct mountpath *mp = s->mp[i];
-                int64_t a = atomic_load(&mp->commit_ns), b = atomic_load(&mp->tend_ns), before = atomic_load(&mp->hangs_ns);
-                int64_t since = a && b ? MIN(a, b) : MAX(a, b);
+                int64_t since = stalled_since(mp, now), before = atomic_load(&mp->hangs_ns);
                 if (since && now - since < DISK_HANG_NS)
                         since = 0;
                 if (!since && atomic_load(&mp->stuck_reads) + atomic_load(&mp->stuck_writes) > 0)

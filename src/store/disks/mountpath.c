@@ -137,7 +137,6 @@ struct err *mountpath__open(struct mountpath *mp, enum mountpath_make make)
         atomic_store(&mp->fault, DISK_SOUND);
         atomic_store(&mp->missed, 0);
         atomic_store(&mp->abandoned, false);
-        atomic_store(&mp->resumes, false);
         atomic_store(&mp->uncleaned_ns, clock_wall_ns());
         atomic_store(&mp->open, true);
         return NULL;

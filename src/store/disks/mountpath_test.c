@@ -2,6 +2,7 @@
  * back. */
 #include "store/commit/commit.h"
 #include "store/engine.h"
+#include "store/faults.h"
 #include "store/find.h"
 #include "store/put.h"
 #include "store/test_store.h"
@@ -723,6 +724,30 @@ static void test_uploads_in_progress(void **state)
         test_store_end(&t);
 }
 
+#ifndef ORLOP_STORE_MEM
+static void test_return_is_tried_again(void **state)
+{
+        (void)state;
+        struct test_store t;
+        char aside[600];
+        test_store_begin(&t, 2);
+        put_all(t.s, 0, N, "first");
+        assert_ok(store_mountpath_abandon(t.s, 1));
+        while (!store_mountpath_is_released(t.s, 1))
+                clock_sleep_ns(10 * NS_PER_MS);
+        snprintf(aside, sizeof aside, "%s-aside", t.path[1]);
+        assert_int_equal(rename(t.path[1], aside), 0);
+        assert_false(store_mountpaths_resume(t.s));
+        assert_int_equal(rename(aside, t.path[1]), 0);
+        for (unsigned tries = 0; !store_mountpaths_resume(t.s); tries++) {
+                assert_true(tries < 1200);
+                clock_sleep_ns(100 * NS_PER_MS);
+        }
+        check_all(t.s, 0, N, "first");
+        test_store_end(&t);
+}
+#endif
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -735,7 +760,7 @@ int main(void)
                 cmocka_unit_test(test_corrupt_given_up),
                 cmocka_unit_test(test_enable),          cmocka_unit_test(test_restarts),
                 cmocka_unit_test(test_no_resurrection),
-                cmocka_unit_test(test_unopened),
+                cmocka_unit_test(test_unopened), cmocka_unit_test(test_return_is_tried_again),
                 cmocka_unit_test(test_known_but_empty), cmocka_unit_test(test_copied_in_use),
                 cmocka_unit_test(test_leave_during_resilver), cmocka_unit_test(test_scrub_walks_all_at_once), cmocka_unit_test(test_failed_stays_out),
 #endif

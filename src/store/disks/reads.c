@@ -419,11 +419,14 @@ static struct err *perform_batch(void *call)
         struct read *r = call;
         if (r->seeks)
                 records_iter_seek(r->rows, r->base.bytes);
+        int64_t until = clock_mono_coarse_ns() + PROGRESS_SLOW_NS; /* its caller times the whole batch */
         for (unsigned i = 0;
              i < r->max_rows && r->out.n < BATCH_BYTES && records_iter_valid(r->rows); i++) {
                 buf_add_lstr(&r->out, records_iter_key(r->rows));
                 buf_add_lstr(&r->out, records_iter_value(r->rows));
                 records_iter_next(r->rows);
+                if (clock_mono_coarse_ns() > until)
+                        break;
         }
         return buf_err(&r->out);
 }

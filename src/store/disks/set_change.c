@@ -27,7 +27,10 @@
 #include "store/upload/upload.h"
 
 #define DRAIN_NS (3 * NS_PER_SEC) /* for requests to leave the set while a disk hangs */
-#define RESUMES_MAX 3u
+#define QUICK_RESUMES 3u
+#define PROBATION_NS (600 * NS_PER_SEC) /* before each further return */
+#define RESUME_PAUSE_MAX_NS (60 * NS_PER_SEC)
+#define RESUME_RESTS 10 /* a try can read all records, so the pause is at least so many times as long */
 
 /* By its path; those that were detached too. */
 static struct mountpath *find_any(struct store *s, const char *path)
@@ -73,6 +76,7 @@ static struct err *join(struct store *s, struct mountpath *mp)
 {
         struct peers p;
         TRY(peers__load(s, &p));
+        bool unopened = atomic_load(&mp->unopened);
         TRY(mountpath__open(mp, MOUNTPATH_MAKE_INSIDE));
         struct err *e = openings__check(s, mp);
         if (!e)
@@ -99,8 +103,12 @@ static struct err *join(struct store *s, struct mountpath *mp)
                 while (atomic_load(&mp->users)) /* the background may look into it already */
                         clock_sleep_ns(NS_PER_MS);
                 mountpath__close(mp);
+                atomic_store(&mp->unopened, unopened); /* a failed return does not declare it lost */
+                return e;
         }
-        return e;
+        atomic_store(&mp->resumes, false);
+        mp->resume_ns = mp->resume_pause_ns = 0;
+        return NULL;
 }
 
 /* Withdraws, joins, publishes; on error the old set goes on. */
@@ -337,12 +345,31 @@ struct err *store_mountpath_abandon(struct store *s, unsigned index)
 
 static bool may_resume(struct store *s, struct mountpath *mp)
 {
-        if (atomic_load(&mp->open) || !atomic_exchange(&mp->resumes, false))
+        if (atomic_load(&mp->open) || !atomic_load(&mp->resumes))
                 return false;
         LOCK_SCOPE(&s->lock);
-        if (mp->resumed++ < RESUMES_MAX)
-                return true;
-        log_error("%s has hung %u times and stays disabled: replace it, or run orlop mountpath enable", mp->path, mp->resumed);
+        if (mp->resume_ns == 0) {
+                bool relapses = ++mp->resumed > QUICK_RESUMES;
+                mp->resume_ns = clock_mono_ns() + (relapses ? PROBATION_NS : 0);
+                if (relapses)
+                        log_error("%s has hung %u times and stays disabled for %lld minutes: replace it, or run orlop mountpath enable",
+                                  mp->path, mp->resumed, (long long)(PROBATION_NS / NS_PER_SEC / 60));
+        }
+        return clock_mono_ns() >= mp->resume_ns;
+}
+
+static bool resume(struct store *s, struct mountpath *mp)
+{
+        bool changed = false;
+        int64_t began = clock_mono_ns();
+        struct err *e = store_mountpath_enable(s, mp->path, &changed);
+        if (!e)
+                return changed;
+        LOCK_SCOPE(&s->lock);
+        mp->resume_pause_ns = MIN(2 * mp->resume_pause_ns + NS_PER_SEC, RESUME_PAUSE_MAX_NS);
+        int64_t now = clock_mono_ns(), pause = MAX(mp->resume_pause_ns, RESUME_RESTS * (now - began));
+        mp->resume_ns = now + pause;
+        log_err(LOG_ERROR, LOG_FOLDER, e, "%s stays disabled until the next try in %lld s", mp->path, (long long)(pause / NS_PER_SEC));
         return false;
 }
 
@@ -351,9 +378,7 @@ bool store_mountpaths_resume(struct store *s)
         bool any = false;
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                 const char *path = s->mp[i]->path;
-                bool changed = false;
-                if (may_resume(s, s->mp[i]))
-                        log_err(LOG_ERROR, LOG_FOLDER, store_mountpath_enable(s, path, &changed), "%s stays disabled", path);
+                bool changed = may_resume(s, s->mp[i]) && resume(s, s->mp[i]);
                 if (changed)
                         log_info("%s is back in service", path);
                 any |= changed;
