@@ -33,6 +33,9 @@ static void inspect_text(const struct offline_voter *v)
         printf("cluster     %s\nmember      %s, voter %" PRIu64 "%s\nterm        %" PRIu64 "\nlast entry  %" PRIu64 "\ndocuments   %" PRIu64
                "\nhash        %016" PRIx64 "\n", v->cluster, v->member, v->id, v->address[0] ? "" : " (not a voter now)", in->term, in->last_index,
                in->documents, in->state_hash);
+        printf("applied     %" PRIu64 "\n", v->copy_index);
+        if (v->log_error[0] != '\0')
+                printf("The Raft log cannot be used: %s\nA recovery would use the cluster metadata in %s.\n", v->log_error, v->copy);
         for (unsigned i = 0; i < in->voters; i++)
                 printf("%s %" PRIu64 " %s\n", in->voter[i].voting ? "voter      " : "spare      ", in->voter[i].id, in->voter[i].address);
 }
@@ -59,6 +62,9 @@ static struct err *inspect_json(const struct offline_voter *v)
         jw_u64s(&w, "last_index", in->last_index);
         jw_u64s(&w, "documents", in->documents);
         jw_strf(&w, "state_hash", "%016" PRIx64, in->state_hash);
+        jw_u64s(&w, "applied_index", v->copy_index);
+        if (v->log_error[0] != '\0')
+                jw_cstr(&w, "log_error", v->log_error);
         jw_array(&w, "voters");
         for (unsigned i = 0; i < in->voters; i++) {
                 jw_object(&w, NULL);
@@ -94,6 +100,13 @@ static struct err *export_doc(void *arg, const struct doc *d)
 
 static struct err *recover(const struct options *o, const struct offline_voter *v)
 {
+        if (!o->yes && v->log_error[0] != '\0') {
+                printf("Node %s has no usable Raft log: %s\n"
+                       "It would become the only voter of cluster %s, with its copy of the cluster metadata up to entry %" PRIu64 ".\n"
+                       "Later changes would be lost: inspect the other proxies, and recover the one with the highest entry.\n"
+                       "Add --yes to continue.\n", v->member, v->log_error, v->cluster, v->copy_index);
+                return NULL;
+        }
         if (!o->yes && v->address[0] == '\0') {
                 printf("Node %s is not a voter of cluster %s. It would become the only voter, with its own "
                        "copy of the cluster metadata.\n"
@@ -110,8 +123,8 @@ static struct err *recover(const struct options *o, const struct offline_voter *
                 return NULL;
         }
         TRY(cluster_offline_recover(v));
-        printf("Node %s is now the only voter of cluster %s. Start it, remove each lost node with\n\"orlop "
-               "cluster remove NODE --lost\", and join replacements as new nodes.\n", v->member, v->cluster);
+        printf("Node %s is now the only voter of cluster %s. Start it, and then the nodes that have no usable Raft log.\n"
+               "Remove each lost node with \"orlop cluster remove NODE --lost\", and join replacements as new nodes.\n", v->member, v->cluster);
         return NULL;
 }
 

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "api/admin/leave.h"
+#include "api/admin/report_metadata.h"
 #include "api/admin/report_time.h"
 #include "api/admin/unused_uploads.h"
 #include "api/request/access.h"
@@ -154,9 +155,7 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (member_is_stopping(m))
                 say(r->problems, "node %s is stopping", m->id);
         add_links(r, m, json_object_get(share, "bad_links"));
-        if (json_is_true(json_object_get(share, "raft_log_lost")))
-                say(r->problems, "node %s has no usable Raft log, which a voter requires: check the disk "
-                                 "of its state directory, and restart the node", m->id);
+        report_metadata_judge(m, share, r->problems, r->warnings);
         long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));
         if (unrepaired > 0)
                 say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "

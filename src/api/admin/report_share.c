@@ -3,6 +3,7 @@
 
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
+#include "api/admin/report_metadata.h"
 #include "api/admin/report_time.h"
 #include "api/request/capacity.h"
 #include "api/state.h"
@@ -209,8 +210,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         if (share == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(report_time_share(a, share));
-        if (cluster_log_is_lost(a->node->cluster))
-                json_object_set_new(share, "raft_log_lost", json_true());
+        report_metadata_share(a->node->cluster, share);
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
                 add_links(a->node, s, share);

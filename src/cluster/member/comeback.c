@@ -187,7 +187,7 @@ static struct err *log_is_lost(const struct many *m, bool *ret)
 
 /* Makes way for a new log. What there is of the old one is set aside under a name that marks a recovery by hand: whoever leads
  * then raises the generation (leader.c). */
-static struct err *begin_anew(struct many *m, const struct found *f, bool has_log)
+static struct err *begin_anew(struct many *m, const struct found *f)
 {
         struct cluster *c = m->c;
         struct local l = c->local;
@@ -196,7 +196,7 @@ static struct err *begin_anew(struct many *m, const struct found *f, bool has_lo
         TRY(cluster__local_write(&c->places, c->id.uuid, &l, &f->local));
         c->local = l;
         snprintf(name, sizeof(name), "../" RECOVERY_PREFIX "lost-%llu", (unsigned long long)c->local.starts);
-        TRY(has_log ? file_rename(c->dir, "../raft", c->dir, name) : file_mkdir(c->dir, name, 0700));
+        TRY(cluster__many_has_engine(c) ? file_rename(c->dir, "../raft", c->dir, name) : file_mkdir(c->dir, name, 0700));
         m->recoveries++;
         return cluster__places_remove(&c->places, "voter");
 }
@@ -211,7 +211,7 @@ struct err *cluster__refound(struct many *m, const struct found *f, bool *ret)
         *ret = e == NULL;
         if (*ret) {
                 log_warn("recovery: this node becomes the only voter, with the cluster metadata that its disks have");
-                TRY(begin_anew(m, f, cluster__many_has_engine(c)));
+                TRY(begin_anew(m, f));
                 return file_unlink(c->dir, PROMOTE_FILE);
         }
         err_free(e);
@@ -222,7 +222,7 @@ struct err *cluster__refound(struct many *m, const struct found *f, bool *ret)
         uint64_t index = 0;
         if (str_u64(json_str(json_object_get(answer, "index")), &index) && index > f->index)
                 return NULL; /* others have gone on without this voter */
-        TRY(begin_anew(m, f, false));
+        TRY(begin_anew(m, f));
         log_warn("the Raft log of the only voter is lost: starting a new log from the cluster metadata on this disk");
         *ret = true;
         return NULL;

@@ -196,14 +196,20 @@ static struct err *change(struct many *m, const char *ca, const char *signer)
         if (!e && signer)
                 e = pki_verify(signer, cert);
         if (!e) {
+                struct credentials next = m->cred;
+                next.ca = trusted;
+                next.key = signer ? key : next.key;
+                next.cert = signer ? cert : next.cert;
+                e = cluster__credentials_write(&m->c->places, &next); /* first, so that a failure is tried again */
+                explicit_bzero(&next, sizeof(next));
+        }
+        if (!e) {
                 SWAP_TEXT(m->cred.ca, trusted);
                 if (signer) {
                         SWAP_TEXT(m->cred.key, key);
                         SWAP_TEXT(m->cred.cert, cert);
                 }
-                e = cluster__credentials_write(&m->c->places, &m->cred);
-                if (!e)
-                        e = cluster__credentials_use(m);
+                e = cluster__credentials_use(m);
         }
         pki_secret_free(key);
         free(cert);

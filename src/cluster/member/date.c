@@ -251,14 +251,15 @@ static struct err *save(int dir)
         const struct dates_saved s = cluster__dates_save(&d);
         if (llabs(s.trusted_ns - keeper.saved_ns) < SAVE_NS)
                 return NULL;
-        keeper.saved_ns = s.trusted_ns;
         buf_add_u64(&b, (uint64_t)s.trusted_ns);
         buf_add_u64(&b, (uint64_t)s.candidate_ns);
         buf_add_u64(&b, (uint64_t)s.hold_ns);
         TRY(buf_err(&b));
         buf_add_u64(&b, hash_xxh64(b.p, SAVED_BYTES, 0));
         TRY(buf_err(&b));
-        return err_wrap(file_replace(dir, DATE_FILE, buf_str(&b), 0600), "save the date");
+        TRY_WRAP(file_replace(dir, DATE_FILE, buf_str(&b), 0600), "save the date");
+        keeper.saved_ns = s.trusted_ns;
+        return NULL;
 }
 
 /* ---- the task ---- */

@@ -121,7 +121,7 @@ static struct err *publish_item(struct many *m, const struct feed_item *i)
         e = cluster__state_store(c, &p.table, p.index, STATE_FOLLOWED);
         if (e) {
                 cluster__prepared_fini(&p);
-                return e;
+                return err_recode(e, ERR_IO, "%s", m->state_dir); /* whatever the cause, it is tried again */
         }
         for (size_t k = 0; k < i->n; k++)
                 if (i->removed[k])
@@ -156,7 +156,7 @@ static void take(struct many *m, const struct feed_item *i)
                 if (!e)
                         break;
                 enum err_code code = err_code(e);
-                bool again = code == ERR_NO_MEMORY || code == ERR_NO_SPACE || code == ERR_IO;
+                bool again = code == ERR_NO_MEMORY || code == ERR_IO;
                 if (!again) {
                         m->broken = true;
                         cluster__gate_revoke(&m->c->gate);
@@ -169,8 +169,8 @@ static void take(struct many *m, const struct feed_item *i)
                         err_free(e);
                 told = true;
                 if (atomic_load(&m->c->ending))
-                        return;
-                if (again)
+                        m->broken = true; /* no later command may be stored without this one */
+                else if (again)
                         clock_sleep_ns(NS_PER_SEC / 2);
         }
         if (m->broken)

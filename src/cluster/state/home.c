@@ -17,7 +17,7 @@ struct found_set {
         const char *disk;
         int dir;                       /* -1: nothing to read there */
         bool whole, home, raft;        /* home: it was a state directory, not a copy */
-        uint64_t starts, round, index;
+        uint64_t starts, round, outage, index;
         struct identity id;
 };
 
@@ -41,6 +41,7 @@ static struct err *read_set(struct found_set *f)
         err_free(e);
         f->starts = local.starts;
         f->round = cluster__places_round(f->dir);
+        f->outage = cluster__places_outage(f->dir);
         return NULL;
 }
 
@@ -85,9 +86,12 @@ static struct err *newest(const struct found_set *list, unsigned n, const struct
 }
 
 /* The home directory is written first: one that knows less than another disk of its round is an older
- * copy, and so is its log, by which a voter would forget votes. */
+ * copy, and so is its log, by which a voter would forget votes. In a later round the other disks have
+ * continued without it, so it only needs the start count that it had then. */
 static bool log_is_old(const struct found_set *have, const struct found_set *from)
 {
+        if (have->whole && have->round < from->round)
+                return have->starts < MIN(from->outage, from->starts);
         return have->whole && (have->starts < from->starts || (have->starts == from->starts &&
                                                                have->round == from->round &&
                                                                have->index < from->index));
@@ -113,6 +117,27 @@ static struct err *restore(const char *home, const struct found_set *have, const
         return file_sync(top);
 }
 
+/* The disk with the voter's current log, if it has only missed some writes; else null. */
+static const struct found_set *lagging_home(const struct found_set *list, unsigned n, const struct found_set *best)
+{
+        for (const struct found_set *f = list; f < list + n; f++)
+                if (f->whole && f->home && f->raft && f->round < best->round && !log_is_old(f, best))
+                        return f;
+        return NULL;
+}
+
+/* `control recover` may have been run on any disk of the node. */
+static struct err *collect_promotion(const char *home, const struct found_set *f)
+{
+        char path[PATH_MAX];
+        if (!cluster__places_has(f->dir, PROMOTE_FILE) || strcmp(f->disk, home) == 0)
+                return NULL;
+        snprintf(path, sizeof path, "%s/orlop/control/" PROMOTE_FILE, home);
+        TRY(file_unlink(f->dir, PROMOTE_FILE));
+        TRY(file_sync(f->dir));
+        return file_replace(AT_FDCWD, path, STR("\n"), 0600);
+}
+
 struct err *cluster_home(const char *state_dir, const char *const *disks, unsigned n, const char **ret)
 {
         struct found_set *list = calloc(2 * (size_t)n + 2, sizeof *list);
@@ -135,6 +160,9 @@ struct err *cluster_home(const char *state_dir, const char *const *disks, unsign
                         have = &list[i];
                         home = have->disk;
                 }
+        const struct found_set *lagging = !state_dir && !e && best && !have->home ? lagging_home(list, found, best) : NULL;
+        if (lagging)
+                home = lagging->disk;
         for (unsigned i = 0; i < found; i += 2) /* the originals */
                 if (!strcmp(list[i].disk, home)) {
                         have = &list[i];
@@ -142,6 +170,14 @@ struct err *cluster_home(const char *state_dir, const char *const *disks, unsign
                 }
         if (!e && best && (!have->whole || newer(have, best) < 0))
                 e = restore(home, have, best);
+        if (lagging && err_code(e) == ERR_IO) {
+                log_err(LOG_WARN, LOG_FOLDER, e, "%s still fails, so %s becomes the state directory", home, best->disk);
+                home = best->disk;
+                e = NULL;
+        }
+        for (unsigned i = 0; !e && best && i < found; i++)
+                if (list[i].whole && list[i].starts == best->starts)
+                        e = collect_promotion(home, &list[i]);
         for (unsigned i = 0; i < found; i++)
                 cleanup_fd(&list[i].dir);
         free(list);

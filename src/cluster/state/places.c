@@ -13,13 +13,30 @@
 #include "os/file.h"
 
 #define ROUND_FILE "round"
+#define OUTAGE_FILE "outage"
+#define RETRY_NS NS_PER_SEC
 #define FILE_MAX ((size_t)1 << 30)
 #define SPARE_FILE "spare"
 
-/* The identity comes last: it completes a set. */
-static const char *const files[] = { "keys.json", STATE_FILE, "voter", "alone", ROUND_FILE, "local.json", "identity.json" };
+/* The identity comes last: it completes a set. The round follows the files that it declares current. */
+static const char *const files[PLACES_FILES] = { "keys.json", STATE_FILE, "voter", "alone", "local.json",
+                                                 OUTAGE_FILE, ROUND_FILE, "identity.json" };
 
 #define APPENDED (1u << ARRAY_LEN(files)) /* among the names: state.json has grown */
+
+static unsigned index_of(const char *name)
+{
+        unsigned i = 0;
+        while (i < ARRAY_LEN(files) && strcmp(files[i], name) != 0)
+                i++;
+        ASSERT(i < ARRAY_LEN(files));
+        return i;
+}
+
+static unsigned bit_of(const char *name)
+{
+        return 1u << index_of(name);
+}
 
 /* ---- copying a set ---- */
 
@@ -32,11 +49,16 @@ bool cluster__places_has(int dir, const char *name)
         return there;
 }
 
+static struct err *write_spare(int dir)
+{
+        static const char block[4096];
+        return file_replace(dir, SPARE_FILE, (struct str){ block, sizeof block }, 0600);
+}
+
 /* As file_replace(). On a disk without a free block or inode the spare file gives way to the new one, and what the old one
  * held becomes the next spare. */
 static struct err *replace(int dir, const char *name, struct str content)
 {
-        static const char block[4096];
         struct err *e = file_replace(dir, name, content, 0600);
         if (err_code(e) == ERR_NO_SPACE && cluster__places_has(dir, SPARE_FILE)) {
                 err_free(e);
@@ -44,7 +66,7 @@ static struct err *replace(int dir, const char *name, struct str content)
                 e = file_replace(dir, name, content, 0600);
         }
         if (!e && !cluster__places_has(dir, SPARE_FILE))
-                err_free(file_replace(dir, SPARE_FILE, (struct str){ block, sizeof block }, 0600));
+                err_free(write_spare(dir));
         return e;
 }
 
@@ -83,21 +105,60 @@ struct err *cluster__places_copy(int from, int to)
 
 /* ---- while the node lives ---- */
 
-uint64_t cluster__places_round(int dir)
+static uint64_t read_number(int dir, const char *name)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         uint64_t v = 0;
-        err_free(file_read_all(dir, ROUND_FILE, 32, &b));
+        err_free(file_read_all(dir, name, 32, &b));
         return str_u64(str_trim(buf_str(&b)), &v) ? v : 0;
+}
+
+static struct err *write_number(int dir, const char *name, uint64_t value)
+{
+        char text[32];
+        snprintf(text, sizeof text, "%llu\n", (unsigned long long)value);
+        return replace(dir, name, str_of(text));
+}
+
+uint64_t cluster__places_round(int dir)
+{
+        return read_number(dir, ROUND_FILE);
+}
+
+uint64_t cluster__places_outage(int dir)
+{
+        return read_number(dir, OUTAGE_FILE);
+}
+
+/* e: the result of a write to the state directory. */
+static void note_result(struct places *p, const struct err *e)
+{
+        char text[PLACES_ERROR_SIZE] = "";
+        if (e)
+                err_text(e, text, sizeof text);
+        atomic_store(&p->gone, e && !cluster__places_has(p->list[0].dir, "identity.json"));
+        LOCK_SCOPE(&p->error_lock);
+        memcpy(p->error, text, sizeof text);
+}
+
+bool cluster__places_error(struct places *p, char ret[static PLACES_ERROR_SIZE])
+{
+        LOCK_SCOPE(&p->error_lock);
+        memcpy(ret, p->error, sizeof p->error);
+        return ret[0] != '\0';
 }
 
 void cluster__places_init(struct places *p, int control)
 {
         mutex_init(&p->lock, "cluster.places", RANK_OS); /* the log is written under it */
+        mutex_init(&p->error_lock, "cluster.places.error", RANK_LEAF);
         cond_init(&p->copied);
         p->list[0] = (struct place){ .dir = control };
         p->n = 1;
         p->round = cluster__places_round(control);
+        if (p->round > 0 && cluster__places_outage(control) != UINT64_MAX)
+                log_err(LOG_WARN, LOG_FOLDER, write_number(control, OUTAGE_FILE, UINT64_MAX),
+                        "record that the state directory is current");
 }
 
 static void drop_place(struct places *p, unsigned i)
@@ -115,7 +176,10 @@ void cluster__places_fini(struct places *p)
         while (p->n > 1)
                 drop_place(p, p->n - 1);
         p->n = 0;
+        for (unsigned i = 0; i < PLACES_FILES; i++)
+                buf_fini(&p->missed[i]);
         cond_fini(&p->copied);
+        mutex_fini(&p->error_lock);
         mutex_fini(&p->lock);
 }
 
@@ -142,8 +206,11 @@ static void copy_to(struct places *p, int from, int dir, unsigned names)
         unsigned i = 1;
         while (i < p->n && p->list[i].dir != dir)
                 i++;
-        int to = i < p->n ? dup(dir) : -1;
         bool all = i < p->n && p->list[i].behind;
+        int to = i < p->n && !(all && p->list[0].behind) ? dup(dir) : -1;
+        for (unsigned k = 0; k < PLACES_FILES; k++)
+                if (p->missed[k].n > 0) /* the state directory has an older version */
+                        names &= ~(1u << k | bit_of(OUTAGE_FILE) | bit_of(ROUND_FILE));
         mutex_unlock(&p->lock);
         if (to < 0)
                 return;
@@ -155,17 +222,18 @@ static void copy_to(struct places *p, int from, int dir, unsigned names)
                         if (e && !p->list[i].behind)
                                 log_warn("the copy of the node's state on %s is out of date",
                                          p->list[i].path ? p->list[i].path : "the state directory");
-                        p->list[i].behind = e != NULL;
+                        /* If the state directory has failed meanwhile, a whole copy of it is not current. */
+                        if (e || !p->list[0].behind)
+                                p->list[i].behind = e != NULL;
                 }
         err_free(e);
 }
 
-static struct err *copy_changes(void *arg)
+static void copy_changes(struct places *p)
 {
-        struct places *p = arg;
         int dirs[PLACES_MAX];
         mutex_lock(&p->lock);
-        AUTO_FD int from = p->done != p->wanted ? dup(p->list[0].dir) : -1;
+        AUTO_FD int from = dup(p->list[0].dir);
         unsigned n = p->n, names = p->names;
         uint64_t wanted = p->wanted;
         for (unsigned i = 1; i < n; i++)
@@ -178,25 +246,25 @@ static struct err *copy_changes(void *arg)
         p->done = wanted;
         p->late = false;
         cond_broadcast(&p->copied);
-        return NULL;
 }
 
-/* Has the other places get this file, and waits for that, but not for a disk that hangs. */
-static void spread_locked(struct places *p, unsigned names)
+/* Writes what the state directory has missed. The round comes last, so that until then a start prefers the copies. */
+static struct err *catch_up_locked(struct places *p)
 {
-        p->written_ns = clock_mono_ns();
-        if (p->n == 1)
-                return;
-        log_err(LOG_WARN, LOG_FOLDER, task_start(&p->copier, "state-copies", 0, copy_changes, p), "the node's state has no copies");
-        uint64_t mine = ++p->wanted;
-        int64_t until = clock_mono_ns() + NS_PER_SEC;
-        p->names |= names;
-        task_wake(&p->copier);
-        while (p->copier.thread && !p->late && p->done < mine)
-                if (!cond_wait_until(&p->copied, &p->lock, until) && p->done < mine) {
-                        p->late = true;
-                        log_warn("copies of the node's state are delayed: a disk does not respond");
-                }
+        int home = p->list[0].dir;
+        if (!p->list[0].behind)
+                return NULL;
+        for (unsigned i = 0; i < PLACES_FILES; i++)
+                if (p->missed[i].n > 0)
+                        TRY(replace(home, files[i], buf_str(&p->missed[i])));
+        TRY(write_number(home, OUTAGE_FILE, UINT64_MAX));
+        TRY(write_number(home, ROUND_FILE, p->round));
+        for (unsigned i = 0; i < PLACES_FILES; i++)
+                buf_fini(&p->missed[i]);
+        p->list[0].behind = false;
+        p->names |= bit_of(OUTAGE_FILE) | bit_of("voter");
+        log_info("the state directory can be written again, and is up to date");
+        return NULL;
 }
 
 /* After the state directory has failed, a new disk gets its files from another disk. */
@@ -211,47 +279,112 @@ static void copy_between_disks(struct places *p)
                         continue;
                 struct err *e = cluster__places_copy(p->list[from].dir, x->dir);
                 x->behind = e != NULL;
-                log_err(LOG_WARN, LOG_FOLDER, e, "copy the node's state to %s", x->path);
+                log_err(LOG_DEBUG, LOG_FOLDER, e, "copy the node's state to %s", x->path);
         }
 }
 
-/* The state directory can not be written: one other disk that can is enough. */
-static struct err *write_elsewhere(struct places *p, const char *name, struct str content, struct err *e)
+/* The first write needs no lock, so a disk that fails slowly delays no change. */
+static struct err *retry_home(struct places *p)
 {
-        char text[32];
-        unsigned written = 0;
-        int n = snprintf(text, sizeof text, "%llu\n", (unsigned long long)p->round + 1);
-        for (unsigned i = 1; i < p->n; i++) {
-                struct place *x = &p->list[i];
-                if (!x->path || x->behind)
-                        continue;
-                struct err *e2 = replace(x->dir, name, content);
-                if (!e2 && !p->list[0].behind)
-                        e2 = replace(x->dir, ROUND_FILE, (struct str){ text, (size_t)n });
-                x->behind = e2 != NULL;
-                written += !e2;
-                err_free(e2);
-        }
-        if (!written)
-                return e;
-        if (!p->list[0].behind) {
-                log_err(LOG_ERROR, LOG_FOLDER, e, "the state directory cannot be written: continuing with the copies on the other disks");
-                p->round++;
+        char error[PLACES_ERROR_SIZE];
+        if (!cluster__places_error(p, error))
+                return NULL;
+        struct err *e = write_spare(p->list[0].dir);
+        LOCK_SCOPE(&p->lock);
+        if (!e)
+                e = catch_up_locked(p);
+        note_result(p, e);
+        if (p->list[0].behind)
                 copy_between_disks(p);
-        } else {
-                err_free(e);
-        }
-        p->list[0].behind = true;
+        return e;
+}
+
+static struct err *copier_step(void *arg)
+{
+        struct places *p = arg;
+        AUTO_ERR struct err *e = retry_home(p); /* health reports it */
+        copy_changes(p);
+        LOCK_SCOPE(&p->lock);
+        for (unsigned i = 0; i < p->n; i++)
+                if (e || p->list[i].behind)
+                        task_wake_at(&p->copier, clock_mono_ns() + RETRY_NS);
         return NULL;
 }
 
-static unsigned bit_of(const char *name)
+static void start_copier_locked(struct places *p)
 {
-        unsigned i = 0;
-        while (i < ARRAY_LEN(files) && strcmp(files[i], name) != 0)
-                i++;
-        ASSERT(i < ARRAY_LEN(files));
-        return 1u << i;
+        log_err(LOG_WARN, LOG_FOLDER, task_start(&p->copier, "state-copies", 0, copier_step, p), "the node's state has no copies");
+}
+
+/* Has the other places get this file, and waits for that, but not for a disk that hangs. */
+static void spread_locked(struct places *p, unsigned names)
+{
+        p->written_ns = clock_mono_ns();
+        if (p->n == 1)
+                return;
+        start_copier_locked(p);
+        uint64_t mine = ++p->wanted;
+        int64_t until = clock_mono_ns() + NS_PER_SEC;
+        p->names |= names;
+        task_wake(&p->copier);
+        while (p->copier.thread && !p->late && p->done < mine)
+                if (!cond_wait_until(&p->copied, &p->lock, until) && p->done < mine) {
+                        p->late = true;
+                        log_warn("copies of the node's state are delayed: a disk does not respond");
+                }
+}
+
+/* The round comes first: with newer files of the same round, a start would take the state directory for an old copy. */
+static struct err *write_copy(struct places *p, int dir, const char *name, struct str content)
+{
+        if (!p->list[0].behind) {
+                TRY(write_number(dir, OUTAGE_FILE, atomic_load(&p->starts)));
+                TRY(write_number(dir, ROUND_FILE, p->round + 1));
+        }
+        return replace(dir, name, content);
+}
+
+/* Whether any other disk has stored the file. If none has, none is behind the others. */
+static bool write_copies(struct places *p, const char *name, struct str content)
+{
+        bool stored[PLACES_MAX] = { false }, any = false;
+        for (unsigned i = 1; i < p->n; i++) {
+                if (!p->list[i].path || p->list[i].behind)
+                        continue;
+                AUTO_ERR struct err *e = write_copy(p, p->list[i].dir, name, content);
+                stored[i] = !e;
+                any |= stored[i];
+        }
+        for (unsigned i = 1; any && i < p->n; i++)
+                p->list[i].behind = !stored[i];
+        return any;
+}
+
+/* The state directory cannot be written: one other disk is enough. The content is retained for catch_up_locked(). */
+static struct err *write_elsewhere(struct places *p, const char *name, struct str content, struct err *e)
+{
+        struct buf retained = BUF_INIT;
+        ASSERT(content.n > 0);
+        start_copier_locked(p);
+        task_wake_at(&p->copier, clock_mono_ns() + RETRY_NS);
+        buf_adds(&retained, content);
+        if (retained.bad || !write_copies(p, name, content)) {
+                if (!p->list[0].behind) /* takes back a round that has not begun */
+                        p->names |= bit_of(OUTAGE_FILE) | bit_of(ROUND_FILE);
+                buf_fini(&retained);
+                return e;
+        }
+        buf_fini(&p->missed[index_of(name)]);
+        p->missed[index_of(name)] = retained;
+        if (p->list[0].behind) {
+                err_free(e);
+                return NULL;
+        }
+        log_err(LOG_ERROR, LOG_FOLDER, e, "the state directory cannot be written: continuing with the copies on the other disks");
+        p->round++;
+        p->list[0].behind = true;
+        copy_between_disks(p);
+        return NULL;
 }
 
 void cluster__places_spread(struct places *p, const char *name)
@@ -265,8 +398,10 @@ struct err *cluster__places_write(struct places *p, const char *name, struct str
 {
         unsigned bit = bit_of(name);
         LOCK_SCOPE(&p->lock);
-        /* Once it has missed a write, it is out until the next start brings it up to date. */
-        struct err *e = p->list[0].behind ? err_static(ERR_IO) : replace(p->list[0].dir, name, content);
+        if (p->list[0].behind)
+                return write_elsewhere(p, name, content, err_new(ERR_IO, "no disk of this node can store %s", name));
+        struct err *e = replace(p->list[0].dir, name, content);
+        note_result(p, e);
         if (e)
                 return write_elsewhere(p, name, content, e);
         spread_locked(p, bit);
@@ -287,6 +422,7 @@ struct err *cluster__places_remove(struct places *p, const char *name)
 {
         struct err *first = NULL;
         LOCK_SCOPE(&p->lock);
+        buf_fini(&p->missed[index_of(name)]);
         for (unsigned i = 0; i < p->n; i++) {
                 struct err *e = file_unlink(p->list[i].dir, name);
                 if (err_code(e) == ERR_NOT_FOUND) {
@@ -330,9 +466,11 @@ struct err *cluster__places_old_log(int orlop)
 {
         if (!cluster__places_has(orlop, "raft"))
                 return NULL;
-        if (cluster__places_has(orlop, "raft.old"))
-                TRY(file_remove_tree(orlop, "raft.old"));
-        TRY(file_rename(orlop, "raft", orlop, "raft.old"));
+        char name[32] = "raft.old";
+        for (unsigned i = 2; cluster__places_has(orlop, name); i++)
+                snprintf(name, sizeof name, "raft.old-%u", i);
+        TRY(file_rename(orlop, "raft", orlop, name));
+        log_warn("the previous Raft log is set aside as orlop/%s", name);
         return file_sync(orlop);
 }
 

@@ -6,16 +6,19 @@
 #ifndef ORLOP_CLUSTER_STATE_PLACES_H
 #define ORLOP_CLUSTER_STATE_PLACES_H
 
+#include "base/buf.h"
 #include "cluster/control.h"
 #include "os/background.h"
 
 #define PLACES_MAX 80u
+#define PLACES_FILES 8u
+#define PLACES_ERROR_SIZE 256u
 #define PLACES_COPY "copy" /* in "orlop/control" of a node with one disk */
 
 struct place {
         int dir;    /* "orlop/control" of a disk, or "copy" in that of the state directory */
         char *path; /* of the mountpath; null for those of the state directory */
-        bool behind; /* the last write has failed: it gets all files with the next one */
+        bool behind; /* the last write has failed: it is tried again every second */
 };
 struct places {
         struct mutex lock; /* guards what follows */
@@ -28,6 +31,11 @@ struct places {
         uint64_t wanted, done; /* writes, and how many of them are everywhere */
         bool late;             /* a disk hangs, and is not waited for */
         _Atomic int64_t written_ns; /* when the last write ended; readers need no lock */
+        struct buf missed[PLACES_FILES]; /* the files that only the other disks have; the rest are empty */
+        _Atomic uint64_t starts;         /* the start count that was last stored */
+        struct mutex error_lock;         /* guards `error`, and is not held during I/O */
+        char error[PLACES_ERROR_SIZE];   /* why the state directory cannot be written, or "" */
+        _Atomic bool gone;               /* with an error: its files have vanished */
 };
 /* Begins with the directory `control` alone, which stays the caller's. */
 void cluster__places_init(struct places *p, int control);
@@ -46,6 +54,8 @@ MUST_CHECK struct err *cluster__places_append(struct places *p, struct str lines
 void cluster__places_spread(struct places *p, const char *name);
 /* Removes a file everywhere, durably. An error: some place may still have it. */
 MUST_CHECK struct err *cluster__places_remove(struct places *p, const char *name);
+/* Whether the state directory cannot be written at present, and why. Does not wait for a disk. */
+bool cluster__places_error(struct places *p, char ret[static PLACES_ERROR_SIZE]);
 
 /* ---- directories, by their descriptors ---- */
 
@@ -53,11 +63,14 @@ MUST_CHECK struct err *cluster__places_remove(struct places *p, const char *name
 MUST_CHECK struct err *cluster__places_copy(int from, int to);
 /* The round that is noted there; 0: none. */
 uint64_t cluster__places_round(int dir);
+/* The start count that the state directory had when that round began. UINT64_MAX: it has caught up since.
+ * 0: an earlier release began the round. */
+uint64_t cluster__places_outage(int dir);
 /* Whether there is a file, or directory, of this name. */
 bool cluster__places_has(int dir, const char *name);
 /* Opens a directory in a directory; it is made if there is none. */
 MUST_CHECK struct err *cluster__places_sub(int dir, const char *name, int *ret);
-/* Sets the voter's log in "orlop" aside: it is older than the newest start, and has forgotten votes. */
+/* Sets the voter's log in "orlop" aside, as "raft.old" or "raft.old-N". No earlier log is deleted. */
 MUST_CHECK struct err *cluster__places_old_log(int orlop);
 
 #endif

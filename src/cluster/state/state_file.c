@@ -452,7 +452,9 @@ struct err *cluster__local_write(struct places *p, const char *uuid, const struc
         if (s->overrides)
                 jw_raw(&w, "config", s->overrides->body);
         jw_object_end(&w);
-        return cluster__file_write(p, LOCAL_FILE, &b);
+        TRY(cluster__file_write(p, LOCAL_FILE, &b));
+        atomic_store(&p->starts, l->starts);
+        return NULL;
 }
 
 struct local_doc {
