@@ -21,6 +21,7 @@ from control_tools import (
 )
 from lib.orlop import Cluster, Wire, until
 from lib.values import percentile
+from lib.wire import DISCONNECTED, Unavailable
 
 
 def _kill_leaders(c, voters, kills):
@@ -262,7 +263,7 @@ class Watcher(threading.Thread):
                 if p is None:
                     p = peer(self.c, self.members[self.at % len(self.members)], timeout=20)
                 self.take(watch(p, self.generation, self.index))
-            except Exception:
+            except (*DISCONNECTED, Unavailable):
                 if p is not None:
                     p.close()
                 p = None
@@ -333,7 +334,7 @@ def watchers_200(seed):
         m = c.members[0]
         p = peer(c, m)
         at, _ = state(c, m)
-        assert not watch(p, 1, at - 1)["whole"] or True
+        assert not watch(p, 1, at - 1)["whole"]
 
         def some(n):
             w = m.wire()

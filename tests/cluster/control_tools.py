@@ -12,7 +12,7 @@ import threading
 import time
 
 from lib.orlop import BINARY, StartFailed, Wire, until
-from lib.wire import Unavailable
+from lib.wire import DISCONNECTED, Unavailable
 
 
 def framed(path):
@@ -185,7 +185,7 @@ class Changes:
         w = Wire(member.port, 3, member.host)
         try:
             return w.create_bucket(name)[0]
-        except Exception:
+        except DISCONNECTED:
             return 0
         finally:
             w.close()
@@ -229,7 +229,7 @@ def primary_now(members):
                 p.close()
             if status == 200:
                 return m
-        except Exception:
+        except DISCONNECTED:
             continue
     return None
 

@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import http.client
 import json
 import pathlib
 import re
@@ -23,7 +24,7 @@ from control_tools import (
     state,
     vote,
 )
-from lib.orlop import Cluster, Wire, until
+from lib.orlop import PATIENCE, Cluster, Wire, until
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2] / "src"
 ROUTE = re.compile(r'\{\s*\.method\s*=\s*"([A-Z]+)",\s*\.path\s*=\s*"([^"]+)"([^}]*)\}', re.S)
@@ -115,7 +116,7 @@ def _statuses(p, table):
             out[method, path] = p.request(method, target, b"{}" if method != "GET" else None)[0]
         except (OSError, ssl.SSLError):
             out[method, path] = 0
-        except Exception:
+        except http.client.HTTPException:
             out[method, path] = -1
     return out
 
@@ -183,13 +184,8 @@ def callers(seed):
                 cells += 1
             w.close()
         # And plain HTTP on the cluster port.
-        w = Wire(m.cluster_port, 5, m.host)
-        try:
-            status = w.request("GET", "/v1/daemon?what=smap")[0]
-            assert status >= 400, status
-        except Exception:
-            pass
-        w.close()
+        with Wire(m.cluster_port, PATIENCE, m.host) as w:
+            w.expect(w.request("GET", "/v1/daemon?what=smap"), 400)
         return f"{len(table)} calls, {len(callers_)} callers and the public ports of proxy and target: {cells} cells, 0 let in"
 
 

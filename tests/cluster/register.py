@@ -15,6 +15,7 @@ from collections.abc import Mapping
 from lib.cluster import Member
 from lib.orlop import Cluster, Wire, until
 from lib.values import Bytes, hash_of
+from lib.wire import DISCONNECTED
 from linear import Op, check
 
 BUCKET = "register"
@@ -179,7 +180,7 @@ class Client(threading.Thread):
             )
             status, head, self.body = self.wire.request(method, path, body, headers)
             return status, head, self.body
-        except Exception:
+        except DISCONNECTED:
             self.disconnect()
             time.sleep(0.05)
             return 0, {}, b""
