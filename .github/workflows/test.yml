@@ -30,5 +30,3 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: ./dev test ${{ matrix.part }}
-        env:
-          SEED: ${{ github.run_number }}

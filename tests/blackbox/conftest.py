@@ -27,7 +27,19 @@ def pytest_report_header():
     return f"SDK {version('aistore')}, server {EXTERNAL or 'started here'}"
 
 
-def pytest_collection_modifyitems(items):
+def pytest_addoption(parser):
+    parser.addoption("--only-sdk", action="store_true", help="leave out the tests that send only plain HTTP, which are the same for each SDK")
+
+
+def uses_sdk(item):
+    """Whether the test gets a client of the SDK, or its file can make one."""
+    return "client" in item.fixturenames or any(name.endswith(("sdk_client", "Client")) for name in vars(item.module))
+
+
+def pytest_collection_modifyitems(config, items):
+    if config.getoption("only_sdk"):
+        config.hook.pytest_deselected(items=[item for item in items if not uses_sdk(item)])
+        items[:] = filter(uses_sdk, items)
     skip = pytest.mark.skip(reason="holds for Orlop only")
     for item in items:
         if not IS_ORLOP and item.get_closest_marker("orlop_only"):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 
 from runner.schedule import Attempt, Result
+from runner.table import Script
 
 
 def indented(lines: list[str]) -> list[str]:
@@ -42,13 +43,20 @@ def progress(result: Result) -> str:
     return "\n".join(lines + retries(result))
 
 
-def summary(results: list[Result], seconds: float) -> str:
+def omissions(left_out: list[Script], only_long: list[Script]) -> list[str]:
+    """The commands that run the scripts which the change calls for, and which a whole run lacks."""
+    kinds = (left_out, "do not fit into the budget", ""), (only_long, "belong to the long form", " --long")
+    return [f"not run: {len(scripts)} scripts for the changed files {reason}. Run them with:\n"
+            f"  ./dev test{option} {' '.join(s.name for s in scripts)}" for scripts, reason, option in kinds if scripts]
+
+
+def summary(results: list[Result], omitted: list[str], seconds: float) -> str:
     """Repeats all that needs attention, because a long output may be cut to its end."""
     by_outcome = {o: [r for r in results if r.outcome == o] for o in ("ok", "FAIL", "skip")}
     retried = [line for result in results for line in retries(result)]
     parts = [f"skip  a part of {r.script.name}: {reason}"
              for r in by_outcome["ok"] for reason in r.attempts[-1].skips]
-    lines = ["", *map(line_of, by_outcome["skip"]), *parts, *retried]
+    lines = ["", *omitted, *map(line_of, by_outcome["skip"]), *parts, *retried]
     for result in by_outcome["FAIL"]:
         lines += [line_of(result), *causes(result.attempts[-1])]
     costly = sorted(results, key=lambda r: -r.cpu)[:5]

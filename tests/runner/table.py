@@ -9,9 +9,9 @@ import re
 from collections.abc import Iterable
 
 MAIN_BUILD = "build-gcc"
-PERIPHERAL = "peripheral"  # the only group whose scripts take turns
-FORMER_NAMES = {"cluster-days": "cluster-losses"}
-FLAGS = ("background", "cached", "smoke", "long", "short")
+PERIPHERAL = "peripheral"  # the only group whose scripts a whole run selects by the change
+FORMER_NAMES = {"cluster-days": "cluster-losses", "cluster-replicas/simulation-2": "cluster-replicas/simulation"}
+FLAGS = ("background", "cached", "smoke", "long", "short", "repeated")
 # A change to one of these can affect every script.
 SHARED = ("dev", "cmake", "CMakeLists.txt", "CMakePresets.json", "src/base", "src/os", "tests/lib",
           "tests/run", "tests/runner", "tests/steps.txt")
@@ -46,6 +46,7 @@ class Script:
     smoke: bool = False
     long: bool = False
     short: bool = False
+    repeated: bool = False
     seconds: tuple[float, float] | None = None  # the wall time and the CPU time of tests/times.txt
 
     @property

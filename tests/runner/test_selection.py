@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from runner import budget, forgotten, single, table, times
+from style import swallowed
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 SCRIPT = """#!/usr/bin/env python3
@@ -42,17 +43,28 @@ def tree(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("folder, steps", [("src/flow/site", "replication"), ("src/flow/hub", "hub"), ("src/backend", "cluster-cloud"),
                                            ("src/mount", "mount cli/mount"), ("csi", "csi build-csi")])
-def test_a_change_gets_its_own_tests_with_every_seed(scripts, folder, steps):
+def test_a_change_gets_its_own_tests_despite_a_newer_commit_in_shared_files(scripts, folder, steps):
     own = {s.name for s in table.named(scripts, steps.split(), long=False)}
-    for seed in range(len(budget.turns([s for s in scripts if s.group.name == table.PERIPHERAL]))):
-        run = table.with_needs(scripts, budget.take_turns(scripts, [f"{folder}/a.c", "src/base/b.c", "tests/steps.txt"], seed))
-        assert own - {s.name for s in run} == set(), seed
-        assert sum(map(times.minutes, run)) <= budget.WHOLE_RUN_MINUTES - budget.OVERHEAD_MINUTES
+    run = table.with_needs(scripts, budget.whole_run(scripts, [["src/base/b.c", "tests/steps.txt"], [f"{folder}/a.c"]])[0])
+    assert own - {s.name for s in run} == set()
+    assert sum(map(times.minutes, run)) <= budget.WHOLE_RUN_MINUTES - budget.OVERHEAD_MINUTES
 
 
-def test_the_groups_fit_into_a_whole_run():
-    steps = table.parse("[builds: 40 minutes]\nbuild-gcc | | true\n[more: 30 minutes]\na | | true", "steps")
-    assert any(fault.startswith("a whole run") for fault in budget.check(steps)[1])
+@pytest.mark.parametrize("minutes, fits", [(21, True), (22, False)])
+def test_a_whole_run_adds_up_its_scripts(minutes, fits):
+    steps = table.parse("[builds: 50 minutes]\nbuild-gcc | | true\na | | true\n[peripheral: 50 minutes]\nb | | true", "steps")
+    for step in steps:
+        step.seconds = (1, minutes * 120)
+    assert [fault[:11] for fault in budget.check(steps)[1]] == ([] if fits else ["a whole run"])
+
+
+@pytest.mark.parametrize("source, refused", [
+    ("try: assert a\nexcept Exception: pass", True), ("try: f()\nexcept (OSError, AssertionError) as e: ok = False", True),
+    ("try: f()\nexcept: pass", True), ("with a, contextlib.suppress(Exception): f()", True), ("assert a or True", True),
+    ("assert (a for a in b)", True), ("try: assert a\nexcept OSError: pass", False), ("assert a or b", False),
+    ("try: f()\nexcept Exception as e: wrong.append(e)", False), ("try: f()\nexcept Exception: g(); raise", False)])
+def test_a_check_that_cannot_fail_is_refused(source, refused):
+    assert bool(list(swallowed.findings(source))) == refused
 
 
 @pytest.mark.parametrize("word, status, output", [
