@@ -111,8 +111,9 @@ def full_disks(seed):
             load = Changes(c, 2).start()
             load.wait_ack(time.monotonic())
             path = _fill(fs[m])
-            time.sleep(8)
-            assert m.alive() and "MiB are free" in m.log()
+            time.sleep(8)  # It must keep running on the full disk.
+            until("the warning", lambda: "MiB are free" in m.log())
+            assert m.alive()
             w = Wire(m.port, 30, m.host)
             status = w.create_bucket("none")[0]
             w.close()
@@ -190,7 +191,7 @@ def lost_quorum_recovered(seed):
         names = {m: identity(m)["member"] for m in lost}
         for m in lost:
             m.wipe()
-        time.sleep(4)
+        until("the lease to end", lambda: not survivor.ready())
         w = survivor.wire(15)
         assert w.create_bucket("no")[0] == 503
         w.close()

@@ -24,7 +24,7 @@ from control_tools import (
     state,
     vote,
 )
-from lib.orlop import PATIENCE, Cluster, Wire, until
+from lib.orlop import PATIENCE, Cluster, StartFailed, Wire, until
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2] / "src"
 ROUTE = re.compile(r'\{\s*\.method\s*=\s*"([A-Z]+)",\s*\.path\s*=\s*"([^"]+)"([^}]*)\}', re.S)
@@ -86,9 +86,10 @@ def joins(seed):
         c.members.remove(y)
         try:
             y.start("--join", changed(authority=print_of), timeout=5)
-            raise AssertionError("it joined an authority that it was not told")
-        except Exception as e:
-            assert "joined" not in getattr(e, "log", ""), "joined"
+        except StartFailed as e:
+            assert "joined" not in e.log, e.log
+        else:
+            raise AssertionError("it joined a cluster whose CA is not the token's")
         refused("cut", changed()[:-7], "not a join token", "incomplete")
         refused("no token", "hello", "not a join token")
         # A request that was taken once, sent again as it is: the id is taken, and the nonce ages.

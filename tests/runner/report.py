@@ -46,7 +46,7 @@ def progress(result: Result) -> str:
 def omissions(left_out: list[Script], only_long: list[Script]) -> list[str]:
     """The commands that run the scripts which the change calls for, and which a whole run lacks."""
     kinds = (left_out, "do not fit into the budget", ""), (only_long, "belong to the long form", " --long")
-    return [f"not run: {len(scripts)} scripts for the changed files {reason}. Run them with:\n"
+    return [f"not run: the scripts for the changed files that {reason} ({len(scripts)}). Run them with:\n"
             f"  ./dev test{option} {' '.join(s.name for s in scripts)}" for scripts, reason, option in kinds if scripts]
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import math
+import pathlib
 import re
 from collections.abc import Iterable
 
@@ -14,7 +15,8 @@ FORMER_NAMES = {"cluster-days": "cluster-losses", "cluster-replicas/simulation-2
 FLAGS = ("background", "cached", "smoke", "long", "short", "repeated")
 # A change to one of these can affect every script.
 SHARED = ("dev", "cmake", "CMakeLists.txt", "CMakePresets.json", "src/base", "src/os", "tests/lib",
-          "tests/run", "tests/runner", "tests/steps.txt")
+          "tests/run", "tests/runner", "tests/steps.txt", "tests/pytest.ini", "tests/s3/requirements.txt")
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 class TableError(Exception):
@@ -167,13 +169,26 @@ def is_below(path: str, folder: str) -> bool:
     return f"{path}/".startswith(f"{folder}/")
 
 
+@functools.cache
+def _borrowed_folders(folder: str) -> set[str]:
+    """The names in this folder's imports and computed paths. They include each folder of tests/ whose helpers it uses."""
+    sources = [p.read_text(errors="replace") for p in (ROOT / folder).glob("*") if p.is_file() and p.suffix in ("", ".py")]
+    return set(re.findall(r'(?:^from |/ "(?:tests/)?|/\.\./)(\w+)', "\n".join(sources), re.M))
+
+
+def _uses_helper(script: Script, path: str) -> bool:
+    helper = re.fullmatch(r"tests/(\w+)/(?!test_)\w+\.(?:py|c)", path)
+    folders = (folder for folder in script.triggers if "tests" in folder)
+    return helper is not None and any(helper[1] in _borrowed_folders(folder) for folder in folders)
+
+
 def specificity(script: Script, path: str) -> int:
     """How closely a changed file calls for the script: the depth of the deepest path that matches. 0: it does not."""
     if path.endswith(".md") and any(is_below(path, folder) for folder in ("src", *SHARED)):
         return int("*" in script.covers)
     matches = [folder.count("/") + 1 for folder in script.triggers if is_below(path, folder)]
     general = "*" in script.covers or any(is_below(path, folder) for folder in SHARED) or (script.smoke and is_below(path, "src"))
-    return max(matches, default=int(general))
+    return max(matches, default=int(general or _uses_helper(script, path)))
 
 
 def with_needs(table: list[Script], chosen: Iterable[Script]) -> list[Script]:

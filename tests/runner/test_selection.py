@@ -50,6 +50,12 @@ def test_a_change_gets_its_own_tests_despite_a_newer_commit_in_shared_files(scri
     assert sum(map(times.minutes, run)) <= budget.WHOLE_RUN_MINUTES - budget.OVERHEAD_MINUTES
 
 
+@pytest.mark.parametrize("helper, user", [("cluster/clockshim.c", "time/years"), ("clouds/double.py", "mount/conditions"),
+                                          ("s3/requirements.txt", "cluster-reader")])
+def test_a_helper_calls_for_its_users_in_other_folders(scripts, helper, user):
+    assert table.specificity(table.named(scripts, [user], long=False)[0], f"tests/{helper}")
+
+
 @pytest.mark.parametrize("minutes, fits", [(21, True), (22, False)])
 def test_a_whole_run_adds_up_its_scripts(minutes, fits):
     steps = table.parse("[builds: 50 minutes]\nbuild-gcc | | true\na | | true\n[peripheral: 50 minutes]\nb | | true", "steps")
@@ -61,6 +67,7 @@ def test_a_whole_run_adds_up_its_scripts(minutes, fits):
 @pytest.mark.parametrize("source, refused", [
     ("try: assert a\nexcept Exception: pass", True), ("try: f()\nexcept (OSError, AssertionError) as e: ok = False", True),
     ("try: f()\nexcept: pass", True), ("with a, contextlib.suppress(Exception): f()", True), ("assert a or True", True),
+    ("try: f()\nexcept Exception as e: print(e)", True), ("try: assert a\nexcept Exception as e: assert e.b", True),
     ("assert (a for a in b)", True), ("try: assert a\nexcept OSError: pass", False), ("assert a or b", False),
     ("try: f()\nexcept Exception as e: wrong.append(e)", False), ("try: f()\nexcept Exception: g(); raise", False)])
 def test_a_check_that_cannot_fail_is_refused(source, refused):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Refuses checks in Python tests that cannot fail.   usage: swallowed.py FILE...
 
-A handler that catches AssertionError, also as Exception, must raise, use the error, or print its traceback.
+A handler that catches AssertionError, also as Exception, must raise, store or pass on the error, or print its traceback.
 That holds even if its block has no `assert`, because the functions that tests call assert too."""
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 
 BROAD = {"AssertionError", "Exception", "BaseException"}
-REPORTERS = {"print_exc", "format_exc", "exc_info"}
+REPORTERS = {"print_exc", "format_exc", "exc_info", "fail"}
 ADVICE = "name the errors that are expected, such as lib.wire.DISCONNECTED"
 
 
@@ -21,22 +21,32 @@ def names(*trees: ast.AST) -> set[str]:
             for tree in trees for n in ast.walk(tree) if isinstance(n, ast.Name | ast.Attribute)}
 
 
-def swallows(handler: ast.ExceptHandler) -> bool:
-    is_broad = handler.type is None or bool(names(handler.type) & BROAD)
-    raises = any(isinstance(n, ast.Raise) for n in ast.walk(handler))
-    return is_broad and not raises and not names(*handler.body) & {handler.name, *REPORTERS}
+def contains(lines: list[ast.stmt], *kinds: type) -> bool:
+    return any(isinstance(n, kinds) for line in lines for n in ast.walk(line))
+
+
+def swallows(handler: ast.ExceptHandler, block: list[ast.stmt]) -> bool:
+    if handler.type is not None and not names(handler.type) & BROAD:
+        return False
+    if contains(handler.body, ast.Raise):
+        return False
+    # Printing the error fails nothing. An assertion about it can also hold for the block's own assertions.
+    asserts_itself = contains(block, ast.Assert, ast.Raise)
+    uses = [line for line in handler.body
+            if not ast.unparse(line).startswith("print(") and not (asserts_itself and isinstance(line, ast.Assert))]
+    return handler.name not in names(*uses) and not names(*handler.body) & REPORTERS
 
 
 def is_always_true(test: ast.expr) -> bool:
     if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.Or):
         return any(map(is_always_true, test.values))
-    return isinstance(test, ast.Lambda | ast.GeneratorExp) or (isinstance(test, ast.Constant) and bool(test.value))
+    return isinstance(test, ast.Lambda | ast.GeneratorExp | ast.JoinedStr) or (isinstance(test, ast.Constant) and bool(test.value))
 
 
 def findings(source: str) -> Iterator[tuple[int, str]]:
     for n in ast.walk(ast.parse(source)):
-        if isinstance(n, ast.ExceptHandler) and swallows(n):
-            yield n.lineno, f"this handler swallows failed assertions; {ADVICE}"
+        if isinstance(n, ast.Try):
+            yield from ((h.lineno, f"this handler swallows failed assertions; {ADVICE}") for h in n.handlers if swallows(h, n.body))
         elif isinstance(n, ast.withitem) and "suppress" in (used := names(n.context_expr)) and used & BROAD:
             yield n.context_expr.lineno, f"suppress() swallows failed assertions; {ADVICE}"
         elif isinstance(n, ast.Assert) and is_always_true(n.test):
