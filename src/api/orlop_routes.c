@@ -19,6 +19,7 @@
 #include "api/s3/can.h"
 #include "api/s3/keys.h"
 #include "api/s3/kms.h"
+#include "flow/site/losses.h"
 #include "os/clock.h"
 
 static void write_member(struct api_req *r, struct json_w *w, const struct cluster_member *m)
@@ -180,7 +181,7 @@ static struct err *delete_member(struct api_req *r)
         if (!lost)
                 TRY(check_slices(r->snap, r->items[2]));
         TRY(api__leave_check_quorum(r, is_member, snapshot_member(r->snap, r->items[2])));
-        TRY(cluster_member_remove(r->node->cluster, r->items[2], lost));
+        TRY(flow_member_remove(r->node, r->items[2], lost));
         api_reply_empty(r, 200);
         return NULL;
 }

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "cluster/document.h"
 #include "flow/object/direct.h"
+#include "flow/site/losses.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/file.h"
@@ -353,7 +354,7 @@ static struct err *finish(struct api *a, const struct snapshot *s, const struct 
         if (last.kind != LEAVE_MAINTENANCE && m->up)
                 tell(a, m, &last);
         if (w->what.kind == LEAVE_DECOMMISSION) {
-                TRY(cluster_member_remove(c, str_of(m->id), w->what.at_once));
+                TRY(flow_member_remove(a->node, str_of(m->id), w->what.at_once));
                 log_info("node %s has left the cluster", m->id);
         }
         return api__leave_drop(a, w->id);

@@ -11,6 +11,7 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "base/log.h"
+#include "flow/site/losses.h"
 #include "jobs/kinds/kinds.h"
 
 struct remove_args {
@@ -289,7 +290,7 @@ static struct err *apply(struct api_req *r, const struct change *c, const struct
                 return cluster_node_set_flags(r->node->cluster, str_of(s->member->id), 0,
                                               NODE_MAINTENANCE | NODE_POST_REBALANCE);
         case REMOVE_UNSAFE:
-                return cluster_member_remove(r->node->cluster, str_of(s->member->id), true);
+                return flow_member_remove(r->node, str_of(s->member->id), true);
         case SHUTDOWN_NODE:
         case DECOMMISSION_NODE:
                 break;

@@ -69,14 +69,19 @@ struct later_files {
         struct newest marker;
         struct buf names; /* of one page: those that may be in the backlog */
         bool any;
+        bool spans_loss; /* its save was in progress when a disk or node was lost */
         uint64_t unsent; /* the time of one that the marker needs; 0: none */
 };
 
 static void visit_file(void *arg, const struct flow_list_entry *e)
 {
         struct later_files *f = arg;
-        if (e->dir || e->meta->born <= f->marker.born ||
-            !flow__is_checkpoint_file(f->link->config, e->name))
+        uint64_t loss = flow__torn_all_time(f->link->clearance->torn);
+        if (e->dir || !flow__is_checkpoint_file(f->link->config, e->name))
+                return;
+        f->spans_loss |=
+                !f->marker.pointer && e->meta->born < loss && f->marker.born < loss + COPY_NS;
+        if (e->meta->born <= f->marker.born)
                 return;
         f->any = true;
         if (e->meta->stamp.hlc >= f->link->clearance->before[1])
@@ -131,6 +136,7 @@ struct err *flow__marker_waits(const struct site_link *l, struct site_name *mark
                 return NULL;
         TRY(find_later_files(l, marker, &f));
         marker->awaits = f.unsent;
+        marker->torn |= f.spans_loss;
         marker->torn |= f.any && f.marker.deleted; /* the old version is of the previous save */
         *ret = f.unsent != 0 || (f.any && age < NEXT_FILE_NS);
         return NULL;

@@ -8,6 +8,7 @@
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
 #include "flow/changes/peek.h"
+#include "flow/site/losses.h"
 #include "flow/site/sites.h"
 #include "flow/site/torn.h"
 #include "flow/site/transfer.h"
@@ -107,6 +108,7 @@ static struct err *scan_queue(struct scanning *s, uint64_t until)
                                          flow__sites_cursor(q->node, q->bid),
                                          s->link.config->nlast > 0 ? NONE : s->until, visit_entry,
                                          s));
+        TRY(flow__site_check_losses(q->node));
         TRY(flow__gap_get(q->node, q->bid, &last));
         if (!flow__gap_is_open(&last) && last.clean_ns == first.clean_ns)
                 return NULL;

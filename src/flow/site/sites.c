@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/losses.h"
 #include "flow/site/pending.h"
 #include "flow/site/settings.h"
 #include "flow/site/stream.h"
@@ -39,6 +40,7 @@ struct progress {
         struct site_deletes deletes;
         uint64_t silent_ns; /* for how long the destination has not responded to a heartbeat */
         uint64_t held_objects, held_bytes;
+        int64_t gap_until_ns; /* a target can know of a gap before the node that collects */
 };
 struct held {
         uint64_t objects, bytes;
@@ -180,6 +182,7 @@ static void write_progress(struct json_w *w, const struct site *site, struct hel
         jw_uint(w, "busy", atomic_load(&site->stream->busy));
         jw_cstr(w, "error", p->error);
         jw_cstr(w, "warning", p->warning);
+        jw_int(w, "gap_until", p->gap_until_ns);
         jw_uint(w, "silent", p->silent_ns);
         jw_uint(w, "held_objects", held.objects);
         jw_uint(w, "held_bytes", held.bytes);
@@ -202,7 +205,11 @@ static struct err *write_share(void *sites, struct buf *b)
         LOCK_SCOPE(&all->counting);
         for (unsigned i = 0; i < all->n; i++)
                 if (all->list[i]->stream != NULL) {
+                        struct flow_gap gap;
                         TRY(count_locked(all->node, all->list[i]));
+                        TRY(flow__site_check_losses(all->node));
+                        TRY(flow__gap_get(all->node, all->list[i]->bid, &gap));
+                        all->list[i]->own.gap_until_ns = gap.until_ns;
                         write_progress(&w, all->list[i], most_held(all, all->list[i]));
                 }
         jw_object_end(&w);
@@ -251,6 +258,7 @@ static void add_share(struct progress *sum, const json_t *share)
         sum->held_objects += number(share, "held_objects");
         sum->held_bytes += number(share, "held_bytes");
         sum->compared += number(share, "compared");
+        sum->gap_until_ns = MAX(sum->gap_until_ns, site_number(share, "gap_until"));
         sum->silent_ns = MAX(sum->silent_ns, number(share, "silent"));
         if (site_text(share, "warning").n > 0)
                 (void)str_copy(sum->warning, sizeof(sum->warning), site_text(share, "warning"));
@@ -315,6 +323,7 @@ static struct err *take_shares(struct flow_sites *all, uint64_t bid, const json_
                         add_share(&sum, share);
         }
         TRY(flow__gap_get(all->node, bid, &gap));
+        known = known && sum.gap_until_ns <= gap.until_ns;
         WRITE_SCOPE(&all->lock);
         struct site *site = find(all, bid);
         if (site == NULL)
@@ -415,7 +424,7 @@ const char *flow__sites_trouble(struct node *n, uint64_t bid, struct str name)
         if (site != NULL && has_failed(&site->all, hash_xxh64(name.p, name.n, 0)))
                 return flow__site_rank(&site->config, name) > 0
                                ? "a file in this commit marker's folder was deleted before it was "
-                                 "replicated, or the destination refuses the marker; orlop health "
+                                 "replicated or may be lost, or the destination refuses the marker; orlop health "
                                  "tells an administrator which"
                                : "the destination refuses it, and orlop health tells an "
                                  "administrator why";
@@ -680,6 +689,7 @@ static struct err *tend(void *arg)
         share_bandwidth(all);
         all->seq = s->seq;
         if (clock_mono_ns() >= all->collect_ns) {
+                e = err_first(e, flow_site_record_losses(all->node));
                 e = err_first(e, collect(all));
                 all->collect_ns = clock_mono_ns() + COLLECT_EVERY_NS;
         }

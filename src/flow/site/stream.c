@@ -322,7 +322,7 @@ static struct err *record_torn(struct running *r, const struct changed_name *cha
         for (const struct changed_name *c = changed; r->config.nlast > 0 && c < changed + n; c++)
                 if (c->name.n > 0 && flow__site_page_find(page, c->name)->vanished)
                         TRY(flow__folders_add(folders, &r->config, c));
-        return flow__torn_add(&r->link, folders);
+        return flow__torn_add(r->stream->node, r->stream->bid, folders);
 }
 
 /* The entry of a withheld marker that was deleted or rewritten would delay waits for a minute. So

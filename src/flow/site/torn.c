@@ -102,15 +102,15 @@ static struct err *merge_oldest(json_t *record)
         return advance(record, ALL_FOLDERS, least);
 }
 
-static struct err *swap(const struct site_link *l, json_t *folders)
+static struct err *swap(struct node *n, uint64_t bid, json_t *folders)
 {
         AUTO_ARENA struct arena a;
         AUTO_JSON json_t *record = NULL;
         struct str old;
         char key[64];
         arena_init(&a, 1024, 0);
-        snprintf(key, sizeof(key), TORN_DOC "%016lx", (unsigned long)l->bucket->bid);
-        TRY(cluster_doc_get(l->node->cluster, str_of(key), &a, &old));
+        snprintf(key, sizeof(key), TORN_DOC "%016lx", (unsigned long)bid);
+        TRY(cluster_doc_get(n->cluster, str_of(key), &a, &old));
         TRY(json_parse(old.p != NULL ? old : STR("{}"), SIZE_MAX, &record));
         TRY(flow__folders_merge(record, folders));
         while (json_object_size(record) > KEYS_MAX)
@@ -120,19 +120,34 @@ static struct err *swap(const struct site_link *l, json_t *folders)
                 return err_static(ERR_NO_MEMORY);
         return str_eq(old, str_of(text))
                        ? NULL
-                       : cluster_doc_swap(l->node->cluster, str_of(key), old, str_of(text));
+                       : cluster_doc_swap(n->cluster, str_of(key), old, str_of(text));
 }
 
-struct err *flow__torn_add(const struct site_link *l, json_t *folders)
+struct err *flow__torn_add(struct node *n, uint64_t bid, json_t *folders)
 {
         unsigned tries = 0;
         struct err *e;
         if (json_object_size(folders) == 0)
                 return NULL;
         do
-                e = swap(l, folders);
-        while (cluster_doc_retry(l->node->cluster, &tries, &e));
+                e = swap(n, bid, folders);
+        while (cluster_doc_retry(n->cluster, &tries, &e));
         return e;
+}
+
+struct err *flow__torn_add_all(struct node *n, uint64_t bid)
+{
+        AUTO_JSON json_t *folders = json_object();
+        int64_t now = cluster_time_ns(n->cluster);
+        if (now == 0)
+                return err_new(ERR_UNAVAILABLE, "this node has not heard from a primary yet");
+        TRY(advance(folders, ALL_FOLDERS, now));
+        return flow__torn_add(n, bid, folders);
+}
+
+uint64_t flow__torn_all_time(const json_t *folders)
+{
+        return (uint64_t)site_number(folders, ALL_FOLDERS);
 }
 
 struct err *flow__torn_get(const struct site_link *l, json_t **ret)
@@ -142,8 +157,9 @@ struct err *flow__torn_get(const struct site_link *l, json_t **ret)
 
 struct err *flow__torn_error(void)
 {
-        return err_new(ERR_INVALID,
-                       "this commit marker is withheld, because a file in its folder was deleted "
-                       "before it was replicated: delete the marker, or write it again if the "
-                       "checkpoint is complete");
+        return err_new(
+                ERR_INVALID,
+                "this commit marker is withheld, because a file in its folder was deleted "
+                "before it was replicated, or may have been lost with a disk or node: delete "
+                "the marker, or write it again if the checkpoint is complete");
 }

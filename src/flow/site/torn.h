@@ -24,8 +24,12 @@ MUST_CHECK struct err *flow__folders_merge(json_t *folders, json_t *other);
 bool flow__folders_affect(const json_t *folders, const struct site_name *marker);
 
 /* Records in the cluster metadata that the files deleted in these folders are at neither site. */
-MUST_CHECK struct err *flow__torn_add(const struct site_link *l, json_t *folders);
-/* Reads that set, which may be null. The caller json_decref()s. */
+MUST_CHECK struct err *flow__torn_add(struct node *n, uint64_t bid, json_t *folders);
+/* Records that any folder may have lost such a file by now. */
+MUST_CHECK struct err *flow__torn_add_all(struct node *n, uint64_t bid);
+/* The last such time in a set, or 0. */
+uint64_t flow__torn_all_time(const json_t *folders);
+/* Reads the recorded set, which may be null. The caller json_decref()s. */
 MUST_CHECK struct err *flow__torn_get(const struct site_link *l, json_t **ret);
 /* Why the marker of such a checkpoint is not sent. */
 MUST_CHECK struct err *flow__torn_error(void);

@@ -12,6 +12,7 @@
 
 #include "cluster/handover.h"
 #include "flow/replica/health.h"
+#include "flow/site/losses.h"
 #include "jobs/core/docs.h"
 #include "jobs/core/launch.h"
 #include "jobs/kinds/kinds.h"
@@ -240,8 +241,10 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
         if (!has_loss_to_repair(jobs__node(js), snap))
                 return NULL;
         TRY(jobs__doc_each(js, true, find_last, &last));
-        if (last.well_start_ns > lack.since_ns && store_losses(s) == 0)
+        if (last.well_start_ns > lack.since_ns && store_losses(s) == 0) {
+                TRY(flow_site_record_losses(jobs__node(js)));
                 return store_losses_mended(s, lack.losses);
+        }
         if (last.runs || snapshot_is_moving(snap)) /* the rebalance of this set of targets does it */
                 return NULL;
         TRY(jobs_query(js, &q, &a, &snaps, &n));
