@@ -9,7 +9,10 @@ from lightning.pytorch.callbacks import ModelCheckpoint
 from pictures import DATA, Model, decode
 from torch.utils.data import DataLoader
 
+from orlop.checkpoints import newest
 from orlop.torch import Samples
+
+RUN = "ais://pictures/runs/lightning"
 
 
 class Classifier(L.LightningModule):
@@ -26,8 +29,7 @@ class Classifier(L.LightningModule):
 
 if __name__ == "__main__":
     data = Samples(DATA, batch_size=16, seed=7, decode=decode)
-    checkpoints = ModelCheckpoint(
-        "ais://pictures/runs/lightning", every_n_train_steps=10, save_last=True
-    )
+    checkpoints = ModelCheckpoint(RUN, every_n_train_steps=10)
     trainer = L.Trainer(max_epochs=3, callbacks=[checkpoints], logger=False)
-    trainer.fit(Classifier(), DataLoader(data, batch_size=None, num_workers=2), ckpt_path="last")
+    # ckpt_path="last" finds nothing in a bucket, and starts from step 0.
+    trainer.fit(Classifier(), DataLoader(data, batch_size=None, num_workers=2), ckpt_path=newest(RUN))

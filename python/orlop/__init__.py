@@ -7,9 +7,11 @@
         image = decode(sample)          # any buffer will do: no copy is made
 
 `orlop.torch` has data sets and checkpoints for PyTorch, `orlop.fs` the file system for fsspec, `orlop.shards` the samples
-of WebDataset's archives, and `orlop.corpus` text and tokens for language models.
+of WebDataset's archives, and `orlop.corpus` text and tokens for language models. `orlop.checkpoints` finds a job's newest
+checkpoint.
 """
 
+from . import checkpoints
 from ._core import Epoch, Sample
 from ._core import version as __version__
 from .bucket import Bucket, Entry, Info
@@ -45,5 +47,6 @@ __all__ = [
     "TimedOut",
     "Unreachable",
     "__version__",
+    "checkpoints",
     "freeze",
 ]

@@ -407,19 +407,21 @@ def load(where: str, *, weights_only: bool = True, map_location: Any = None, **o
 
 
 def storage_writer(where: str, **options: Any) -> Any:
-    """For torch.distributed.checkpoint.save(): a checkpoint of many processes below "ais://bucket/prefix"."""
-    from torch.distributed.checkpoint._fsspec_filesystem import FsspecWriter
+    """For torch.distributed.checkpoint.save(): a checkpoint of many processes below "ais://bucket/prefix".
+
+    If an overwrite is interrupted, the folder has no checkpoint that loads. So give each checkpoint a new folder."""
+    from ._dcp_storage import Writer
 
     path, provider = _fsspec_path(where)
-    return FsspecWriter(path, **provider, **options)
+    return Writer(path, **provider, **options)
 
 
 def storage_reader(where: str, **options: Any) -> Any:
     """For torch.distributed.checkpoint.load()."""
-    from torch.distributed.checkpoint._fsspec_filesystem import FsspecReader
+    from ._dcp_storage import Reader
 
     path, provider = _fsspec_path(where)
-    return FsspecReader(path, **provider, **options)
+    return Reader(path, **provider, **options)
 
 
 def _fsspec_path(where: str) -> tuple[str, dict[str, Any]]:

@@ -268,9 +268,14 @@ def test_example(pictures, example, tmp_path):
         with contextlib.chdir(tmp_path):
             runpy.run_path(EXAMPLES / f"with_{example}.py", run_name="__main__")
 
-    for _ in range(2 if example == "lightning" else 1):  # the second run resumes
+    def stored():
+        return {name: pictures.info(name).version for name in pictures.names(f"runs/{example}")}
+
+    on_ranks(1, job, launcher=False)
+    assert (first := stored())
+    if example != "accelerate":
         on_ranks(1, job, launcher=False)
-    assert pictures.names(f"runs/{example}") or list(tmp_path.glob("*/checkpoint-*"))
+        assert stored() == first  # it has resumed after the last checkpoint
 
 
 def test_example_under_torchrun(pictures):

@@ -1,0 +1,180 @@
+"""Checkpoints in a bucket for Hugging Face's Trainer, whose `output_dir` can only be a local folder.
+
+    checkpoints = orlop.transformers.Checkpoints("ais://runs/llm", keep=3)
+    trainer = Trainer(model, arguments, train_dataset=data, callbacks=[checkpoints])
+    trainer.train(resume_from_checkpoint=checkpoints.resume(arguments))
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import re
+import shutil
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import torch.distributed as dist
+from transformers import TrainerCallback
+
+from . import _streams, checkpoints
+from .checkpoints import _MARKER
+from .errors import Error, Exists, Invalid, NotFound, TimedOut
+
+_STATE = "trainer_state.json"
+_Listing = dict[str, tuple[int, int]]  # each file's modification time and size
+
+_log = logging.getLogger("orlop")
+
+
+class Checkpoints(TrainerCallback):
+    """Stores each checkpoint of the Trainer below `where`, and marks it when all ranks have finished.
+
+    The last `keep` checkpoints and the best one are retained, and so are those that still await their replication.
+    `keep=None` retains all. `archive` is the folder to which `where` is replicated. `options` are those of `orlop.Bucket`.
+    The ranks need no shared file system."""
+
+    def __init__(self, where: str, *, archive: str | None = None, keep: int | None = 3, **options: Any) -> None:
+        if keep is not None and keep < 1:
+            raise Invalid("keep must be at least 1, or None to retain all checkpoints")
+        self._bucket, self._prefix = checkpoints._locate_folder(where, options)
+        self._places = [where, archive] if archive else [where]
+        self._keep, self._options = keep, options
+
+    def resume(self, args: Any) -> str | None:
+        """Downloads the newest whole checkpoint into `args.output_dir`, and returns its path, or None if there is none.
+
+        Every rank must call it with its `TrainingArguments`. Each machine gets the whole checkpoint, and the best one too
+        if `load_best_model_at_end` is set."""
+        _check_arguments(args)
+        found = _on_ranks(args, self._newest, args.process_index == 0)[0]
+        if found is None:
+            return None
+        _on_ranks(args, lambda: self._download(args, found), args.local_process_index == 0)
+        return str(Path(args.output_dir, found.rpartition("/")[2]))
+
+    def on_train_begin(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
+        _check_arguments(args)
+        _on_ranks(args, lambda: self._check_start(state.global_step), args.process_index == 0)
+        best = Path(args.output_dir, f"checkpoint-{_best_step(state)}")
+        if args.load_best_model_at_end and best.is_dir():  # the state has the path on the previous machine
+            state.best_model_checkpoint = str(best)
+
+    def on_save(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
+        folder = Path(args.output_dir, f"checkpoint-{state.global_step}")
+        prefix, is_first = f"{self._prefix}{folder.name}/", args.process_index == 0
+        # This also waits until all ranks have written their files.
+        _on_ranks(args, lambda: self._bucket.delete(prefix + _MARKER, missing_ok=True), is_first)
+        shares = _divide(_on_ranks(args, lambda: _list(folder)))
+        files = {name: size for share in shares for name, size in share.items()}
+        if _STATE not in files:
+            raise NotFound(f"{folder} has no {_STATE}, so it is not stored as a checkpoint")
+        _on_ranks(args, lambda: self._upload(folder, prefix, shares[args.process_index]))
+        _on_ranks(args, lambda: checkpoints._write_marker(self._bucket, prefix, files), is_first)
+        if is_first and self._keep is not None:
+            try:
+                self._prune(state.global_step, _best_step(state))
+            except Error as error:
+                _log.warning("old checkpoints remain in %s until the next save: %s", self._places[0], error)
+
+    def _newest(self) -> str | None:
+        return checkpoints.newest(*self._places, **self._options)
+
+    def _check_start(self, step: int) -> None:
+        """Otherwise this run would overwrite another, and a restart would continue that other run."""
+        found = checkpoints.newest(*self._places[: 1 if step else None], **self._options)
+        if found and checkpoints._step(found) > step:
+            raise Exists(
+                f"training starts at step {step}, but {found} exists: pass resume_from_checkpoint=checkpoints.resume(arguments) "
+                "to train(), or give this run another folder"
+            )
+
+    def _download(self, args: Any, found: str) -> None:
+        _log.warning("resuming from %s", found)
+        folder = Path(checkpoints.download(found, args.output_dir, **self._options))
+        best = Path(json.loads((folder / _STATE).read_bytes()).get("best_model_checkpoint") or folder).name
+        if not args.load_best_model_at_end or best == folder.name:
+            return
+        for place in self._places:
+            if checkpoints._is_whole(*checkpoints._locate_folder(place, self._options), f"{best}/", set()):
+                checkpoints.download(f"{place.rstrip('/')}/{best}", args.output_dir, **self._options)
+                return
+        _log.warning("the best checkpoint, %s, is no longer in %s", best, " or ".join(self._places))
+
+    def _upload(self, folder: Path, prefix: str, names: dict[str, int]) -> None:
+        for name in names:
+            _log.info("uploading %s", folder / name)
+            _streams.upload(self._bucket, prefix + name, partial(_copy, folder / name))
+
+    def _prune(self, step: int, best: int | None) -> None:
+        stored: dict[int, list[str]] = {}
+        for name in self._bucket.names(f"{self._prefix}checkpoint-"):
+            if (found := re.match(r"checkpoint-([1-9]\d*)/(.*)", name[len(self._prefix) :])) and int(found[1]) <= step:
+                stored.setdefault(int(found[1]), []).append(found[2])
+        retained = sorted((each for each, files in stored.items() if _MARKER in files), reverse=True)[: self._keep]
+        for old in stored.keys() - {*retained, best}:
+            prefix = f"{self._prefix}checkpoint-{old}/"
+            if not self._awaits_replication(prefix):
+                for name in sorted(stored[old], key=lambda name: name != _MARKER):
+                    self._bucket.delete(prefix + name, missing_ok=True)
+
+    def _awaits_replication(self, prefix: str) -> bool:
+        try:
+            self._bucket.wait_replicated(prefix, timeout=0)
+        except TimedOut:
+            return True
+        except Invalid:  # the folder is not replicated
+            pass
+        return False
+
+
+def _check_arguments(args: Any) -> None:
+    if "://" in str(args.output_dir):
+        raise Invalid(f"the Trainer takes output_dir={args.output_dir!r} for a local path: name a local folder there")
+    if getattr(args, "enable_jit_checkpoint", False):
+        raise Invalid("enable_jit_checkpoint saves without telling callbacks, so its checkpoint would not be stored: turn it off")
+    if args.world_size > 1 and not dist.is_initialized():
+        raise Invalid("Checkpoints requires torch.distributed if there are several ranks")
+
+
+def _best_step(state: Any) -> int | None:
+    path = state.best_model_checkpoint
+    return checkpoints._step(path) if path else getattr(state, "best_global_step", None)
+
+
+def _on_ranks(args: Any, work: Callable[[], Any], takes_part: bool = True) -> list[Any]:
+    """Waits for all ranks, and returns their results. If one fails, all raise its error instead of waiting for it."""
+    try:
+        own = work() if takes_part else None
+    except OSError as error:
+        own = error
+    results = [own] * args.world_size
+    if args.world_size > 1:
+        dist.all_gather_object(results, own)
+    for result in own, *results:
+        if isinstance(result, OSError):
+            raise result
+    return results
+
+
+def _list(folder: Path) -> _Listing:
+    found = {path.relative_to(folder).as_posix(): path.stat() for path in folder.rglob("*") if path.is_file()}
+    return {name: (stat.st_mtime_ns, stat.st_size) for name, stat in found.items() if name != _MARKER}
+
+
+def _divide(listings: list[_Listing]) -> list[dict[str, int]]:
+    """Gives each file to one rank that has its newest copy. Other machines can have copies from an interrupted run."""
+    shares: list[dict[str, int]] = [{} for _ in listings]
+    loads = [0] * len(listings)
+    for name in sorted(set().union(*listings)):
+        (_, size), _, rank = max((files[name], -loads[rank], rank) for rank, files in enumerate(listings) if name in files)
+        shares[rank][name] = size
+        loads[rank] += size
+    return shares
+
+
+def _copy(path: Path, to: Any) -> None:
+    with path.open("rb") as file:
+        shutil.copyfileobj(file, to, _streams.PART)

@@ -1,0 +1,156 @@
+"""A job finds its newest whole checkpoint, and never loads a mix of two."""
+
+import os
+import pathlib
+
+import pytest
+import torch
+import torch.distributed as dist
+import torch.distributed.checkpoint as dcp
+from test_frameworks import on_ranks
+
+import orlop
+import orlop.torch as ot
+from orlop.checkpoints import download, mark, newest
+
+
+@pytest.fixture(autouse=True)
+def endpoint(node, monkeypatch):
+    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+
+
+def put(bucket, *names):
+    for name in names:
+        bucket.put(name, name.encode())
+
+
+@pytest.mark.parametrize(("names", "wanted"), [
+    ([], None),
+    (["tokenizer.pt", "notes-5.txt", "checkpoint-7/trainer_state.json"], None),
+    (["epoch=0-step=9-loss=0.9.ckpt", "epoch=0-step=10-loss=0.1.ckpt", "last-v11.ckpt"], "epoch=0-step=10-loss=0.1.ckpt"),
+    (["step=5.ckpt", "step=5-v1.ckpt"], "step=5-v1.ckpt"),
+    (["7b-20.pt", "7b-100.pt"], "7b-100.pt"),
+    (["step=1/weights/.metadata", "step=2/weights/.metadata", "step=2-unfinished"], "step=1"),
+    (["1/.metadata", "1/common.pt", "1/metadata.json", "2/.metadata", "2/common.pt"], "1"),
+])
+def test_names(bucket, names, wanted):
+    put(bucket, "run2/step=999.ckpt", *(f"run/{name}" for name in names))
+    assert newest(f"{bucket.uri}/run") == (wanted and f"{bucket.uri}/run/{wanted}")
+
+
+@pytest.mark.parametrize(("pointer", "text", "stem"), [("latest", b"global_step1", "global_step"), ("latest_checkpointed_iteration.txt", b"1\n", "iter_000000")])
+def test_pointers(bucket, pointer, text, stem):
+    put(bucket, f"{stem}1/model.pt", f"{stem}2/model.pt")
+    bucket.put(pointer, text)
+    assert newest(bucket.uri) == f"{bucket.uri}/{stem}1"
+
+
+def test_the_archive_replaces_a_checkpoint_that_has_begun_to_expire(bucket, tmp_path):
+    local, archive = places = f"{bucket.uri}/local", f"{bucket.uri}/archive"
+    for place in "local", "archive":
+        put(bucket, f"{place}/9/a", f"{place}/9/nested/b")
+        mark(f"{bucket.uri}/{place}/9")
+        dcp.save({"a": torch.ones(1)}, storage_writer=ot.storage_writer(f"{bucket.uri}/{place}/10"))
+    for wanted, file in (f"{local}/10", "__0_0.distcp"), (f"{archive}/10", ".metadata"), (f"{local}/9", "nested/b"):
+        assert newest(*places) == wanted
+        bucket.delete(f"{wanted}/{file}".removeprefix(f"{bucket.uri}/"))
+    assert pathlib.Path(download(newest(*places), tmp_path), "nested/b").read_text() == "archive/9/nested/b"
+    with pytest.raises(orlop.Changed):
+        download(f"{local}/9", tmp_path)
+
+
+def test_a_mistake_is_not_an_empty_folder(bucket, tmp_path):
+    put(bucket, "run/1.pt", "bad/1/.complete")
+    for call in lambda: newest(f"{bucket.uri}/run", "ais://mistyped"), lambda: mark(f"{bucket.uri}/none"), lambda: download(f"{bucket.uri}/none", tmp_path):
+        with pytest.raises(orlop.NotFound):
+            call()
+    for where in "/mnt/runs", f"{bucket.uri}/bad":
+        with pytest.raises(orlop.Invalid):
+            newest(where)
+
+
+@pytest.mark.parametrize("collectives", [True, False])
+def test_an_interrupted_overwrite_does_not_load(bucket, collectives):
+    where = f"{bucket.uri}/last"
+
+    def save(rank, step, writer):
+        dcp.save({f"layer{rank}": torch.full([9], step)}, storage_writer=writer, use_collectives=collectives)
+
+    def load(rank):
+        dcp.load(state := {f"layer{rank}": torch.full([9], 0)}, storage_reader=ot.storage_reader(where))
+        return state[f"layer{rank}"][0]
+
+    def overwrite(rank):
+        dist.init_process_group("gloo")
+        for step in 1, 2:
+            save(rank, step, ot.storage_writer(where))
+            assert load(rank) == step
+
+    def die(rank):
+        dist.init_process_group("gloo")
+        writer = ot.storage_writer(where)
+        if rank:
+            setattr(writer, "write_data" if collectives else "prepare_local_plan", lambda *_: os._exit(0))
+        with pytest.raises((RuntimeError, dcp.CheckpointException)):
+            save(rank, 3, writer)
+        os._exit(0)
+
+    def refuse(rank):
+        dist.init_process_group("gloo")
+        with pytest.raises((RuntimeError, AssertionError, dcp.CheckpointException)) as refusal:
+            load(rank)
+        assert collectives or not rank or "different saves" in str(refusal.value)
+        os._exit(0)
+
+    for job in overwrite, die, refuse, overwrite:
+        on_ranks(2, job)
+
+
+class Model(torch.nn.Linear):
+    def forward(self, x, labels):
+        return {"loss": (super().forward(torch.nn.functional.dropout(x, training=self.training)) - labels).square().mean()}
+
+
+def test_the_trainer_resumes_on_other_machines(bucket, tmp_path):
+    from transformers import Trainer, TrainingArguments
+
+    from orlop.transformers import Checkpoints
+
+    def train(rank, run, machine, steps, resumes=True):
+        os.environ.update(LOCAL_RANK="0", LOCAL_WORLD_SIZE="1")
+        torch.manual_seed(1)
+        data = [{"x": x, "labels": x[:1]} for x in torch.rand(32, 4)]
+        arguments = TrainingArguments(
+            f"{tmp_path}/{machine}{rank}", max_steps=steps, save_steps=1, eval_steps=1, eval_strategy="steps", use_cpu=True,
+            load_best_model_at_end=True, metric_for_best_model="loss", greater_is_better=True, save_on_each_node=machine != "resumed",
+            learning_rate=0.01, lr_scheduler_type="constant", per_device_train_batch_size=2, disable_tqdm=True)
+        checkpoints = Checkpoints(f"{bucket.uri}/{run}", keep=2)
+        trainer = Trainer(Model(4, 1), arguments, train_dataset=data, eval_dataset=data[:16], callbacks=[checkpoints])
+        trainer.train(resume_from_checkpoint=checkpoints.resume(arguments) if resumes else None)
+        return trainer.model.weight
+
+    def job(rank):
+        best = train(rank, "straight", "only", 6)
+        train(rank, "stopped", "first", 3)
+        assert torch.equal(train(rank, "stopped", "resumed", 6), best)
+        with pytest.raises(orlop.Exists, match="resume_from_checkpoint"):
+            train(rank, "stopped", "forgetful", 6, resumes=False)
+
+    put(bucket, "stopped/checkpoint-4/trainer_state.json", "stopped/notes")  # as after a killed upload
+    on_ranks(2, job)
+    assert {name.split("/")[1] for name in bucket.names("stopped/")} == {"checkpoint-1", "checkpoint-5", "checkpoint-6", "notes"}
+    assert "stopped/checkpoint-6/rng_state_1.pth" in bucket and not (tmp_path / "resumed0/checkpoint-2").exists()
+    assert bucket.get("stopped/checkpoint-6/model.safetensors") == bucket.get("straight/checkpoint-6/model.safetensors")
+
+
+@pytest.mark.parametrize("option", [{"output_dir": "ais://runs/llm"}, {"enable_jit_checkpoint": True}])
+def test_arguments_that_would_keep_checkpoints_local_are_refused(bucket, option):
+    from transformers import TrainingArguments
+
+    from orlop.transformers import Checkpoints
+
+    def job(_):
+        with pytest.raises(orlop.Invalid, match=next(iter(option))):
+            Checkpoints(bucket.uri).resume(TrainingArguments(**option))
+
+    on_ranks(1, job, launcher=False)
