@@ -66,10 +66,16 @@ class Request(http.server.BaseHTTPRequestHandler):
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
 
     def list(self, bucket, query):
-        rows = [f"<Contents><Key>{escape(key)}</Key><Size>{len(data)}</Size><ETag>{headers['ETag']}</ETag>"
-                "<LastModified>2026-01-01T00:00:00.000Z</LastModified></Contents>"
-                for name, (data, headers) in sorted(self.server.objects.copy().items())
-                if name.startswith(f"{bucket}/{query.get('prefix', '')}") and (key := name.partition("/")[2]) > query.get("start-after", "")]
+        prefix, rows, folders = query.get("prefix", ""), [], set()
+        for name, (data, headers) in sorted(self.server.objects.copy().items()):
+            if not name.startswith(f"{bucket}/{prefix}") or (key := name.partition("/")[2]) <= query.get("start-after", ""):
+                continue
+            if query.get("delimiter") and "/" in key[len(prefix):]:
+                folders.add(key[:key.index("/", len(prefix)) + 1])
+            else:
+                rows.append(f"<Contents><Key>{escape(key)}</Key><Size>{len(data)}</Size><ETag>{headers['ETag']}</ETag>"
+                            "<LastModified>2026-01-01T00:00:00.000Z</LastModified></Contents>")
+        rows += [f"<CommonPrefixes><Prefix>{escape(folder)}</Prefix></CommonPrefixes>" for folder in sorted(folders)]
         self.respond(200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{''.join(rows)}</ListBucketResult>".encode())
 
     def read(self, name, query):

@@ -232,7 +232,7 @@ def test_an_orlop_destination_loses_and_regains_its_marker(versioned):
         orlop(node.port, "replication", "set", "ais://runs", "s3://copy", "--no-deletes", "--last=done")
         orlop(node.port, "replication", "wait", "ais://runs")
         for rest in ["done"], []:
-            write(node, "runs", "a")
+            write(node, "runs", "a", data=os.urandom(7))
             until("the withdrawal", lambda: w.names("copy") == ["a"], every=0.2)
             write(node, "runs", *rest)
             orlop(node.port, "replication", "wait", "ais://runs", "--until-now")

@@ -93,6 +93,7 @@ struct site_name {
         bool copied;     /* the destination had a copy already */
         bool vanished;   /* neither site has its data */
         bool torn;       /* a commit marker that must not be sent (torn.h) */
+        bool clears;     /* a flag whose delete is due (unfinished.h) */
 };
 static inline void flow__name_differs(struct site_name *name, enum site_difference how)
 {

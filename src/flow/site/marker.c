@@ -6,7 +6,9 @@
 #include "flow/site/marker.h"
 
 #include "base/log.h"
+#include "flow/site/cached.h"
 #include "flow/site/pending.h"
+#include "flow/site/same.h"
 #include "flow/site/sync.h"
 #include "flow/site/torn.h"
 #include "flow/site/transfer.h"
@@ -21,6 +23,7 @@
 struct newest {
         uint64_t born;   /* 0: there is none */
         uint64_t writes; /* at least; a rename or a delete can restart the count */
+        uint64_t size;
         bool deleted;
         bool pointer; /* if it is a marker, it may name a checkpoint beside it */
 };
@@ -33,10 +36,12 @@ static struct newest newest_of(struct str name, const struct site_versions *in)
         if (i == in->n)
                 return (struct newest){ .deleted = true };
         uint64_t writes = MAX(in->list[i].number, (uint64_t)(in->n - i));
-        bool pointer = writes > 1 || str_starts(flow__file_of(name), STR("latest"));
-        return (struct newest){
-                .born = in->list[i].born, .writes = writes, .deleted = i > 0, .pointer = pointer
-        };
+        bool pointer = writes > 1 || flow__is_named_pointer(name);
+        return (struct newest){ .born = in->list[i].born,
+                                .writes = writes,
+                                .size = in->list[i].size,
+                                .deleted = i > 0,
+                                .pointer = pointer };
 }
 
 static struct err *read_newest(const struct site_link *l, struct str name, struct newest *ret)
@@ -62,12 +67,25 @@ static bool needs(struct newest marker, struct newest file, uint64_t copy)
         return copy <= marker.born || file.writes == 2;
 }
 
+/* As needs(), except for a file that was rewritten with equal bytes. It may read the whole copy. */
+static struct err *needs_data(const struct site_link *l, struct newest marker, struct str name,
+                              struct newest file, uint64_t copy, bool *ret)
+{
+        const struct s3_transfer version = { .born = file.born, .size = file.size };
+        bool needed = needs(marker, file, copy), same = false;
+        if (needed && copy != 0)
+                TRY(flow__site_same_data(l, name, &version, &same));
+        *ret = needed && !same;
+        return NULL;
+}
+
 /* ---- waiting ---- */
 
 struct later_files {
         const struct site_link *link;
         struct newest marker;
         struct buf names; /* of one page: those that may be in the backlog */
+        bool sent;        /* the marker; before that, waiting is cheaper than comparing data */
         bool any;
         bool spans_loss; /* its save was in progress when a disk or node was lost */
         uint64_t unsent; /* the time of one that the marker needs; 0: none */
@@ -98,7 +116,10 @@ static struct err *check_page(struct later_files *f)
                 uint64_t copy;
                 TRY(read_newest(f->link, name, &file));
                 TRY(flow__site_kind(f->link)->current(f->link, name, &copy));
-                if (needs(f->marker, file, copy))
+                bool needed = needs(f->marker, file, copy);
+                if (f->sent)
+                        TRY(needs_data(f->link, f->marker, name, file, copy, &needed));
+                if (needed)
                         f->unsent = file.born;
         }
         return NULL;
@@ -116,6 +137,7 @@ static struct err *find_later_files(const struct site_link *l, const struct site
         arena_init(&a, 4096, 0);
         *ret = (struct later_files){ .link = l,
                                      .marker = newest_of(marker->name, &marker->here),
+                                     .sent = marker->found != SITE_SAME,
                                      .names = BUF_INIT };
         for (bool more = true; e == NULL && more && ret->unsent == 0;) {
                 buf_clear(&ret->names);
@@ -160,7 +182,8 @@ static struct err *withdraw(const struct site_link *l, struct str name)
                         atomic_store(&l->flow->unrecorded, true);
         }
         TRY_WRAP(e, "delete the destination's commit marker " STR_FMT, STR_ARG(name));
-        return flow__site_log(l, &entry);
+        TRY(flow__site_log(l, &entry));
+        return flow__site_evict(l, name);
 }
 
 struct err *flow__marker_confirm(const struct site_link *l, const struct site_name *marker)
@@ -174,7 +197,8 @@ struct err *flow__marker_confirm(const struct site_link *l, const struct site_na
 
 /* Sets *found if either site has this marker. */
 static struct err *withdraw_if_needed(const struct site_link *l, struct str name,
-                                      struct newest file, uint64_t copy, bool *found)
+                                      struct str file_name, struct newest file, uint64_t copy,
+                                      bool *found)
 {
         struct newest marker;
         uint64_t there;
@@ -185,13 +209,19 @@ static struct err *withdraw_if_needed(const struct site_link *l, struct str name
         *found |= there != 0 || marker.born != 0;
         if (there == 0 || (there == SITE_FOREIGN && marker.deleted))
                 return NULL;
+        /* A resumed job overwrites a folder that was begun after the pointer, which names another. */
+        if (flow__is_named_pointer(name) && there != SITE_FOREIGN && copy > there &&
+            flow__folder_of(file_name).n > flow__folder_of(name).n)
+                return NULL;
         if (marker.born == 0) /* it has expired, or the job has deleted it first */
                 marker.born = there + COPY_NS;
-        return needs(marker, file, copy) ? withdraw(l, name) : NULL;
+        bool needed;
+        TRY(needs_data(l, marker, file_name, file, copy, &needed));
+        return needed ? withdraw(l, name) : NULL;
 }
 
-static struct err *withdraw_in(const struct site_link *l, struct str folder, struct newest file,
-                               uint64_t copy, bool *found)
+static struct err *withdraw_in(const struct site_link *l, struct str folder, struct str file_name,
+                               struct newest file, uint64_t copy, bool *found)
 {
         for (unsigned i = 0; i < l->config->nlast; i++) {
                 AUTO_BUF struct buf path = BUF_INIT;
@@ -202,7 +232,7 @@ static struct err *withdraw_in(const struct site_link *l, struct str folder, str
                 AUTO_ERR struct err *invalid = object_stored_name_check(name);
                 if (invalid == NULL && flow__site_rank(l->config, name) > 0 &&
                     s3_replication_rule(&l->config->rules, name, NULL) != NULL)
-                        TRY(withdraw_if_needed(l, name, file, copy, found));
+                        TRY(withdraw_if_needed(l, name, file_name, file, copy, found));
         }
         return NULL;
 }
@@ -219,12 +249,13 @@ struct err *flow__markers_withdraw(const struct site_link *l, const struct site_
         /* A new file damages nothing, so it is sent in any case. The markers of higher folders stay:
          * they may point to an older checkpoint. */
         if (copy == 0) {
-                log_err(LOG_WARN, LOG_FOLDER, withdraw_in(l, folder, version, copy, &found),
+                log_err(LOG_WARN, LOG_FOLDER,
+                        withdraw_in(l, folder, file->name, version, copy, &found),
                         "a commit marker may be ahead of its files");
                 return NULL;
         }
         for (;; folder = flow__folder_of((struct str){ folder.p, folder.n - 1 })) {
-                TRY(withdraw_in(l, folder, version, copy, &found));
+                TRY(withdraw_in(l, folder, file->name, version, copy, &found));
                 if (found || folder.n == 0)
                         return NULL;
         }

@@ -13,6 +13,7 @@
 #include "flow/site/torn.h"
 #include "flow/site/transfer.h"
 #include "flow/site/unanswered.h"
+#include "flow/site/unfinished.h"
 #include "flow/work.h"
 
 /* Targets take the time from the primary's heartbeats. A write that precedes a marker can have a
@@ -61,10 +62,11 @@ static struct err *visit_entry(void *arg, const struct changed_name *c, bool *re
                 return is_overwrite(&s->link, c)
                                ? NULL
                                : flow__folders_add(s->deleting, s->link.config, c);
+        bool flag = flow__is_unfinished_flag(s->link.config, c->name);
         if (c->name.n > 0 &&
-            (change_kind_deletes(c->kind) || !str_starts(c->name, s->query->prefix)))
+            ((change_kind_deletes(c->kind) && !flag) || !str_starts(c->name, s->query->prefix)))
                 return NULL;
-        unsigned rank = c->name.n > 0 ? flow__site_rank(s->link.config, c->name) : 0;
+        unsigned rank = c->name.n > 0 ? flow__site_order(s->link.config, c->name) : 0;
         /* A write can withdraw a marker later. The entry that restores it has no time of change. */
         if (s->oldest[rank] != NONE || (c->made > s->until && (rank == 0 || c->time != 0)))
                 return NULL;
@@ -83,8 +85,9 @@ static struct err *visit_entry(void *arg, const struct changed_name *c, bool *re
         buf_adds(s->reason, c->name.n > 0 ? c->name : STR("an object"));
         buf_printf(
                 s->reason, " has not arrived: %s",
-                trouble != NULL ? trouble
-                : held          ? "a request without a response could undo it for up to 30 minutes"
+                held ? "a request without a response could undo it for up to 30 minutes"
+                : trouble != NULL ? trouble
+                : flag            ? "its delete waits for earlier writes and commit markers"
                 : rank > 0
                         ? "it is a commit marker, which waits for earlier writes and for its folder"
                         : "it is in the backlog");

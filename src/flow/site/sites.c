@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/cached.h"
 #include "flow/site/losses.h"
 #include "flow/site/pending.h"
 #include "flow/site/settings.h"
@@ -232,6 +233,10 @@ const struct rpc_route flow__site_routes[] = {
           .path = "/data/replication/pending",
           .cls = POOL_DATA,
           .handle = flow__pending_serve },
+        { .method = "POST",
+          .path = "/data/replication/evict",
+          .cls = POOL_BACKEND,
+          .handle = flow__evict_serve },
         { .method = "POST",
           .path = "/data/settings",
           .cls = POOL_BACKEND,

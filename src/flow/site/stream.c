@@ -18,6 +18,7 @@
 #include "flow/site/sync.h"
 #include "flow/site/torn.h"
 #include "flow/site/unanswered.h"
+#include "flow/site/unfinished.h"
 #include "flow/work.h"
 #include "os/date.h"
 
@@ -242,7 +243,7 @@ static bool is_repairable(const struct running *r, const struct site_name *name)
 static void postpone_marker(struct running *r, struct changed_name *c, uint64_t awaits)
 {
         struct site_stream *s = r->stream;
-        uint64_t *least = &r->parked.awaits[flow__site_rank(&r->config, c->name)];
+        uint64_t *least = &r->parked.awaits[flow__site_order(&r->config, c->name)];
         int64_t age = cluster_time_ns(s->node->cluster) - (int64_t)c->made;
         r->markers_wait = true;
         if (age < MARKER_PARK_NS)
@@ -297,7 +298,7 @@ static struct site_clearance clear_page(struct running *r, const struct changed_
 {
         bool due = false;
         for (unsigned i = 0; i < n; i++) {
-                unsigned rank = flow__site_rank(&r->config, changed[i].name);
+                unsigned rank = flow__site_order(&r->config, changed[i].name);
                 if (rank == 0)
                         continue;
                 renew_clearance(r);

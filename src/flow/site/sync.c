@@ -6,12 +6,14 @@
 
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/cached.h"
 #include "flow/site/marker.h"
 #include "flow/site/message.h"
 #include "flow/site/pending.h"
 #include "flow/site/torn.h"
 #include "flow/site/transfer.h"
 #include "flow/site/unanswered.h"
+#include "flow/site/unfinished.h"
 #include "flow/site/version.h"
 #include "os/crew.h"
 
@@ -198,6 +200,8 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
         for (unsigned i = 0; i < n && e == NULL; i++) {
                 int64_t began = clock_mono_ns();
                 names[i].err = read_source(l, &names[i], &a);
+                if (names[i].err == NULL && flow__flag_waits(l, &names[i]))
+                        defer(&names[i]);
                 if (names[i].err == NULL)
                         defer_early_marker(l, &names[i]);
                 if (atomic_load(&l->flow->stopping))
@@ -211,6 +215,8 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
         if (e == NULL)
                 e = flow__site_kind(l)->sync(l, names, n);
         for (unsigned i = 0; i < n; i++) {
+                if (e == NULL && names[i].err == NULL && names[i].clears)
+                        names[i].err = flow__flag_clear(l, &names[i]);
                 if (names[i].unanswered)
                         e = err_first(e, note_unanswered(l, names[i].name));
                 if (e == NULL && !l->dry && l->merge == NULL && names[i].found != SITE_SAME &&
@@ -218,6 +224,10 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
                         names[i].err = err_first(names[i].err, check_source(l, &names[i], &a));
                 if (e == NULL && !l->dry && names[i].found != SITE_SAME && names[i].err == NULL)
                         names[i].err = flow__marker_confirm(l, &names[i]);
+                /* An earlier attempt may have sent a queued name, and failed before this step. */
+                if (e == NULL && !l->dry && l->merge == NULL && names[i].err == NULL &&
+                    (names[i].found != SITE_SAME || names[i].queued != 0))
+                        names[i].err = flow__site_evict(l, names[i].name);
                 names[i].retained = names[i].retained && names[i].err == NULL;
                 if (names[i].retained)
                         names[i].err = retained_error(l);

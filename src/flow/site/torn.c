@@ -24,6 +24,11 @@ struct str flow__file_of(struct str name)
         return str_skip(name, flow__folder_of(name).n);
 }
 
+bool flow__is_named_pointer(struct str name)
+{
+        return str_starts(flow__file_of(name), STR("latest"));
+}
+
 static const char *key_of(struct str folder, enum depth depth, char buf[static 17])
 {
         snprintf(buf, 17, "%016lx", (unsigned long)hash_xxh64(folder.p, folder.n, depth));
@@ -39,9 +44,11 @@ static struct err *advance(json_t *folders, const char *key, int64_t time)
 /* Temporary files and logs change beside a complete checkpoint. */
 bool flow__is_checkpoint_file(const struct site_config *config, struct str name)
 {
-        static const char *const others[] = { "tmp*",  "*.tmp*",  "*.temp",    "*.lock",
-                                              "*.log", "*.log.*", "log.*",     "*_log.*",
-                                              "*.out", "*.err",   "metrics.*", "*.tfevents.*" };
+        static const char *const others[] = { "tmp*",         "*.tmp*",      "*.temp",
+                                              "*.lock",       "*.log",       "*.log.*",
+                                              "log.*",        "*_log.*",     "*.out",
+                                              "*.err",        "metrics.*",   "*.tfevents.*",
+                                              "progress.txt", "*-unfinished" };
         struct str file = flow__file_of(name);
         for (size_t i = 0; i < ARRAY_LEN(others); i++)
                 if (str_glob(str_of(others[i]), file))
@@ -83,7 +90,7 @@ bool flow__folders_affect(const json_t *folders, const struct site_name *marker)
         while (v < end && v->marker)
                 v++;
         ASSERT(v < end);
-        bool pointer = v->number > 1 || v + 1 < end;
+        bool pointer = v->number > 1 || v + 1 < end || flow__is_named_pointer(marker->name);
         key_of(flow__folder_of(marker->name), pointer ? FOLDER_ONLY : WITH_SUBFOLDERS, key);
         return MAX(site_number(folders, key), site_number(folders, ALL_FOLDERS)) > (int64_t)v->born;
 }

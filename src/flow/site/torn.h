@@ -12,6 +12,8 @@
 struct str flow__folder_of(struct str name);
 /* The rest of the name. */
 struct str flow__file_of(struct str name);
+/* Whether a marker is a pointer by its name. One that is renamed into place looks new each time. */
+bool flow__is_named_pointer(struct str name);
 /* Whether a name is replicated, and is not that of a marker, a temporary file or a log. */
 bool flow__is_checkpoint_file(const struct site_config *config, struct str name);
 
