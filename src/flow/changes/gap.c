@@ -34,6 +34,23 @@ struct err *flow__bucket_doc_put(struct node *n, const char *prefix, uint64_t bi
         return cluster_doc_put(n->cluster, str_of(key), body);
 }
 
+bool flow__log_is_degraded(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_JSON json_t *record = NULL;
+        AUTO_ARENA struct arena a;
+        struct str text;
+        arena_init(&a, 256, 0);
+        AUTO_ERR struct err *e = cluster_doc_get(n->cluster, STR(LOSSES_DOC), &a, &text);
+        if (e == NULL && text.p != NULL)
+                e = json_parse(text, SIZE_MAX, &record);
+        const json_t *targets = json_object_get(record, "targets");
+        for (unsigned i = 0; s->placement.n > 1 && i < s->placement.n; i++)
+                if (json_integer_value(json_object_get(json_object_get(targets, s->placement.ids[i]), "losses")) != 0)
+                        return true;
+        return e != NULL;
+}
+
 struct err *flow__gap_get(struct node *n, uint64_t bid, struct flow_gap *ret)
 {
         AUTO_JSON json_t *gap = NULL, *comparison = NULL;

@@ -8,6 +8,7 @@
 #include "flow/changes/log.h"
 #include "os/clock.h"
 
+#define LOSSES_DOC "replication-losses/all" /* written by site/losses.c */
 #define REPLICATION_QUEUE "replication/"
 /* A gap that reaches so far ahead also covers the changes of the next seconds, which then need no mark of their own. */
 #define GAP_FOR_CHANGES_NS (10 * NS_PER_SEC)
@@ -18,6 +19,9 @@ struct str flow__replication_queue(uint64_t bid, char buf[static CHANGE_QUEUE_MA
 MUST_CHECK struct err *flow__bucket_doc_get(struct node *n, const char *prefix, uint64_t bid, json_t **ret);
 /* Replaces it; a body of STR_NONE removes it. */
 MUST_CHECK struct err *flow__bucket_doc_put(struct node *n, const char *prefix, uint64_t bid, struct str body);
+
+/* Whether a target may lack entries that it owns, until a rebalance restores them from the other holders. */
+bool flow__log_is_degraded(struct node *n);
 
 struct flow_gap {
         int64_t since_ns, until_ns; /* changes between these may be missing from the log */

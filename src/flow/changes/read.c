@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/log.h"
+#include "flow/changes/gap.h"
 #include "flow/changes/peek.h"
 #include "flow/changes/record.h"
 #include "flow/own/bulk.h"
@@ -311,7 +312,7 @@ static uint64_t view_of(struct node *n, const struct snapshot *s, const struct b
 {
         bool moving = s->earlier_count > 0 || flow__is_doubtful(n);
         const uint64_t facts[] = { log->bid, s->placement.epoch, s->smap_version,
-                                   store_disks_joined(n->store), moving ? s->seq : 0 };
+                                   store_disks_joined(n->store), moving ? s->seq : 0, flow__log_is_degraded(n) };
         return hash_xxh64(facts, sizeof(facts), 0);
 }
 
@@ -441,6 +442,12 @@ static uint32_t delete_hash_of(struct str key)
         return str_hex64(key, &hash) ? (uint32_t)hash : 0;
 }
 
+/* Whether every entry is at its owner. */
+static bool is_settled(struct node *n, const struct snapshot *s, const struct bucket *log)
+{
+        return snapshot_bucket_is_settled(s, log->bid) && !flow__log_is_degraded(n);
+}
+
 struct err *flow_change_log_times(struct node *n, struct str queue, struct change_cursor *cursor,
                                   void (*visit)(void *arg, uint64_t made, bool owned, uint32_t deleted),
                                   void *arg, uint64_t *ret_horizon)
@@ -459,11 +466,12 @@ struct err *flow_change_log_times(struct node *n, struct str queue, struct chang
         snprintf(prefix, sizeof(prefix), STR_FMT "/", STR_ARG(queue));
         snprintf(after, sizeof(after), "%s%016lx", prefix, (unsigned long)cursor->from);
         TRY(store_scan_open(n->store, log->bid, str_of(prefix), str_of(after), &scan));
+        bool settled = is_settled(n, s, log);
         while (store_scan_next(scan, false, &key, &m)) {
                 uint64_t made = stamp_of(str_of(prefix), key).hlc;
                 bool owned = snapshot_owns(s, snapshot_digest(log, key));
                 from = MIN(from, made);
-                if (owned || !snapshot_bucket_is_settled(s, log->bid)) /* its owner may not have it yet */
+                if (owned || !settled) /* its owner may not have it yet */
                         visit(arg, made, owned, delete_hash_of(key));
         }
         TRY(store_scan_close(scan));
@@ -499,8 +507,7 @@ struct err *flow_change_log_peek(struct node *n, struct str queue, struct change
         arena_init(&a, 4096, 0);
         if (log == NULL)
                 return NULL;
-        bool settled = snapshot_bucket_is_settled(
-                s, log->bid); /* else older entries can arrive at any time */
+        bool settled = is_settled(n, s, log); /* else older entries can arrive at any time */
         snprintf(prefix, sizeof(prefix), STR_FMT "/", STR_ARG(queue));
         snprintf(after, sizeof(after), "%s%016lx", prefix,
                  settled && !cursor.postponed && cursor.view == view_of(n, s, log)

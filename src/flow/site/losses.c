@@ -12,7 +12,6 @@
 #include "meta/placement.h"
 #include "store/slices.h"
 
-#define LOSSES_DOC "replication-losses/all"
 #define SPREAD_NS (2 * NS_PER_SEC) /* for a gap to reach the target that compares */
 #define ANY_AGE 1                  /* as the start of a gap */
 
@@ -185,7 +184,7 @@ struct err *flow_site_record_losses(struct node *n)
         return e;
 }
 
-struct err *flow__site_check_losses(struct node *n)
+struct err *flow__site_check_losses(struct node *n, bool degraded)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_JSON json_t *record = NULL;
@@ -194,7 +193,7 @@ struct err *flow__site_check_losses(struct node *n)
         arena_init(&a, 256, 0);
         TRY(read_record(n, &a, &unused, &record));
         const struct news news = find_news(n, &(struct damage){ s, record, "", "" });
-        if (news.disks || news.compare)
+        if (news.disks || news.compare || degraded != flow__log_is_degraded(n))
                 return err_new(ERR_UNAVAILABLE, "a part of the change log may have been lost");
         return NULL;
 }

@@ -12,8 +12,9 @@
  * succeed before store_losses_mended(). */
 MUST_CHECK struct err *flow_site_record_losses(struct node *n);
 /* UNAVAILABLE while a loss is not recorded, so that this target's queues prove nothing. Call it
- * after scanning a queue, and before reading the gap. */
-MUST_CHECK struct err *flow__site_check_losses(struct node *n);
+ * after scanning a queue, and before reading the gap. degraded: flow__log_is_degraded() before the
+ * scan. The targets' reports are complete only if they agree on that value. */
+MUST_CHECK struct err *flow__site_check_losses(struct node *n, bool degraded);
 /* cluster_member_remove(), after acting on the loss of the member's data. */
 MUST_CHECK struct err *flow_member_remove(struct node *n, struct str id, bool lost);
 

@@ -40,6 +40,7 @@ struct scanning {
         uint64_t oldest[SITE_LAST_MAX + 1]; /* for each rank */
         struct buf *reason;
         json_t *deleting;
+        bool degraded; /* see flow__site_check_losses() */
 };
 
 /* A sender logs a drop whenever a file is overwritten during its upload. That loses no file, and
@@ -104,6 +105,7 @@ static struct err *scan_queue(struct scanning *s, uint64_t until)
         for (size_t i = 0; i < ARRAY_LEN(s->oldest); i++)
                 s->oldest[i] = NONE;
         TRY(flow__gap_get(q->node, q->bid, &first));
+        s->degraded = flow__log_is_degraded(q->node);
         s->requeued_until = (uint64_t)first.ended_ns;
         s->until = MAX(until, s->requeued_until);
         if (!flow__gap_is_open(&first))
@@ -111,7 +113,7 @@ static struct err *scan_queue(struct scanning *s, uint64_t until)
                                          flow__sites_cursor(q->node, q->bid),
                                          s->link.config->nlast > 0 ? NONE : s->until, visit_entry,
                                          s));
-        TRY(flow__site_check_losses(q->node));
+        TRY(flow__site_check_losses(q->node, s->degraded));
         TRY(flow__gap_get(q->node, q->bid, &last));
         if (!flow__gap_is_open(&last) && last.clean_ns == first.clean_ns)
                 return NULL;
@@ -125,7 +127,7 @@ static struct err *scan_queue(struct scanning *s, uint64_t until)
         return buf_err(s->reason);
 }
 
-/* Appends {now, oldest, reason}, and for deletes {deleting, torn} too. */
+/* Appends {now, degraded, oldest, reason}, and for deletes {deleting, torn} too. */
 static struct err *write_share(void *query, struct buf *ret)
 {
         const struct query *q = query;
@@ -156,6 +158,7 @@ static struct err *write_share(void *query, struct buf *ret)
         jw_init(&w, ret, false);
         jw_object(&w, NULL);
         jw_uint(&w, "now", now);
+        jw_bool(&w, "degraded", s.degraded);
         jw_str(&w, "reason", str_of(buf_cstr(&reason)));
         if (json_object_size(deleting) > 0)
                 jw_json(&w, "deleting", deleting);
@@ -199,7 +202,9 @@ static struct err *gather(struct query q, json_t *shares)
         TRY(flow__sites_gather(q.node, s, buf_str(&target), write_share, &q, shares));
         bool complete = s->placement.n > 0;
         for (unsigned i = 0; i < s->placement.n; i++)
-                complete = complete && json_is_object(json_array_get(shares, i));
+                complete = complete && json_is_object(json_array_get(shares, i)) &&
+                           site_flag(json_array_get(shares, i), "degraded") ==
+                                   site_flag(json_array_get(shares, 0), "degraded");
         return complete ? NULL : err_new(ERR_UNAVAILABLE, "a target has not reported its backlog");
 }
 

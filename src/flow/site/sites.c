@@ -42,6 +42,7 @@ struct progress {
         uint64_t silent_ns; /* for how long the destination has not responded to a heartbeat */
         uint64_t held_objects, held_bytes;
         int64_t gap_until_ns; /* a target can know of a gap before the node that collects */
+        unsigned degraded;    /* targets that have counted the entries of a target without a disk */
 };
 struct held {
         uint64_t objects, bytes;
@@ -127,7 +128,8 @@ static struct err *count_locked(struct node *n, struct site *site)
         char queue[CHANGE_QUEUE_MAX + 1], refusal[SITE_ERROR_MAX];
         int64_t began = clock_mono_ns();
         uint64_t horizon;
-        if (began < site->count_due_ns)
+        c.progress.degraded = flow__log_is_degraded(n);
+        if (began < site->count_due_ns && c.progress.degraded == site->own.degraded)
                 return NULL;
         mutex_lock(&s->lock);
         memcpy(c.failed, s->failed, sizeof(c.failed));
@@ -183,6 +185,7 @@ static void write_progress(struct json_w *w, const struct site *site, struct hel
         jw_uint(w, "busy", atomic_load(&site->stream->busy));
         jw_cstr(w, "error", p->error);
         jw_cstr(w, "warning", p->warning);
+        jw_uint(w, "degraded", p->degraded);
         jw_int(w, "gap_until", p->gap_until_ns);
         jw_uint(w, "silent", p->silent_ns);
         jw_uint(w, "held_objects", held.objects);
@@ -208,7 +211,7 @@ static struct err *write_share(void *sites, struct buf *b)
                 if (all->list[i]->stream != NULL) {
                         struct flow_gap gap;
                         TRY(count_locked(all->node, all->list[i]));
-                        TRY(flow__site_check_losses(all->node));
+                        TRY(flow__site_check_losses(all->node, all->list[i]->own.degraded != 0));
                         TRY(flow__gap_get(all->node, all->list[i]->bid, &gap));
                         all->list[i]->own.gap_until_ns = gap.until_ns;
                         write_progress(&w, all->list[i], most_held(all, all->list[i]));
@@ -263,6 +266,7 @@ static void add_share(struct progress *sum, const json_t *share)
         sum->held_objects += number(share, "held_objects");
         sum->held_bytes += number(share, "held_bytes");
         sum->compared += number(share, "compared");
+        sum->degraded += number(share, "degraded") != 0;
         sum->gap_until_ns = MAX(sum->gap_until_ns, site_number(share, "gap_until"));
         sum->silent_ns = MAX(sum->silent_ns, number(share, "silent"));
         if (site_text(share, "warning").n > 0)
@@ -328,7 +332,7 @@ static struct err *take_shares(struct flow_sites *all, uint64_t bid, const json_
                         add_share(&sum, share);
         }
         TRY(flow__gap_get(all->node, bid, &gap));
-        known = known && sum.gap_until_ns <= gap.until_ns;
+        known = known && sum.gap_until_ns <= gap.until_ns && (sum.degraded == 0 || sum.degraded == json_array_size(shares));
         WRITE_SCOPE(&all->lock);
         struct site *site = find(all, bid);
         if (site == NULL)
