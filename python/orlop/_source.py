@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 from . import _core, _markers, _versions, shards
 from ._listing import listing
+from ._login import warn_of_expiry
 from ._pins import TextName
 from ._sample_list import SampleList
 from .bucket import Bucket, Name, _by_position, _raw, locate
@@ -112,6 +113,7 @@ class Source:
                 self.unmarked = array("I", (i for i in range(len(names)) if i not in markers))
                 if not self.unmarked:
                     raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` has only folders")
+        warn_of_expiry(self.bucket)
         self.names: Sequence[Name] = names
         self.has_blocks = isinstance(names, SampleList) and names._has_blocks
 

@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from . import _streams
+from . import _login, _streams
 from .bucket import Bucket, locate, locate_object
 from .errors import Changed, Denied, Error, Invalid, NotFound
 
@@ -44,6 +44,7 @@ def newest(where: str, *archives: str, **options: Any) -> str | None:
     best = None
     for place in where, *archives:
         bucket, prefix = _locate_folder(place, options)
+        _login.warn_of_expiry(bucket)
         try:
             name = next(_whole(bucket, prefix, _step(best) if best else None), None)
         except Error as error:

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import subprocess
 
 import pytest
 import torch
@@ -10,7 +11,10 @@ import torch.distributed.checkpoint as dcp
 from test_frameworks import on_ranks
 
 import orlop
+import orlop.corpus
+import orlop.local
 import orlop.torch as ot
+from lib.orlop import BINARY
 from orlop.checkpoints import download, mark, newest
 
 
@@ -154,3 +158,25 @@ def test_arguments_that_would_keep_checkpoints_local_are_refused(bucket, option)
             Checkpoints(bucket.uri).resume(TrainingArguments(**option))
 
     on_ranks(1, job, launcher=False)
+
+
+def test_a_job_is_told_once_when_its_login_ends(monkeypatch, caplog):
+    def shell(commands):
+        return subprocess.check_output(["bash", "-ec", commands], text=True).strip()
+
+    monkeypatch.setenv("PATH", str(pathlib.Path(BINARY).parent), prepend=os.pathsep)
+    with orlop.local.Node() as node:
+        monkeypatch.setenv("ORLOP_ENDPOINT", node.endpoint)
+        monkeypatch.setenv("ORLOP_TOKEN", node.token)
+        node.bucket("ais://data").create().put("a.jsonl", b'{"text": "a"}\n')
+        orlop.freeze("ais://data/a.jsonl", "ais://data/a.frozen", unit="lines")
+        shell("echo a password | orlop user add ann --admin --password-file -")
+        login = shell("echo a password | orlop login ann --password-file -")
+        key = shell("orlop s3 key add ann | awk '{print $3}' | paste -sd:")
+        for token, count in (login, 1), (key, 0):
+            monkeypatch.setenv("ORLOP_TOKEN", token)
+            for start in ot.Samples, ot.Objects, newest, lambda where: ot.Samples(orlop.corpus.load(f"{where}/a.frozen")):
+                monkeypatch.setattr("orlop._login._warned", set())
+                caplog.clear()
+                start("ais://data"), start("ais://data")
+                assert caplog.text.count("a login that expires at 20") == count
