@@ -17,7 +17,7 @@ from lib.node import PATIENCE, ROOT, free_port, until
 from sites import KEY, Link
 
 GUIDE = (ROOT / "docs/train/checkpoints-in-the-cloud.md").read_text()
-SET_UP, JOB, WAIT = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.M | re.S)
+SET_UP, MAKE_KEY, JOB, WAIT = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.M | re.S)
 RIGHTS = re.search(r"`(--bucket .*?)`", GUIDE)[1].split()
 FILES = {"__0_0.distcp", "__1_0.distcp", ".metadata"}
 
@@ -48,11 +48,13 @@ def shell(account, commands):
 
 
 @contextlib.contextmanager
-def site(*args):
+def site(*args, set_up=SET_UP):
     with Cluster(0, 0, both=3, mountpaths=1, secure=True, args=args) as cluster:
         admin = Account(cluster.rebalanced(), "admin", cluster.access.token)
-        shell(admin, SET_UP)
-        yield cluster, admin, admin.add_user(*RIGHTS)
+        shell(admin, set_up)
+        user = admin.add_user(*RIGHTS)
+        user.token = shell(user, f"cd {cluster.root}; {MAKE_KEY} cat job.key").strip()
+        yield cluster, admin, user
 
 
 @contextlib.contextmanager
