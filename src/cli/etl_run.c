@@ -115,6 +115,10 @@ static void warn_of_stale(const json_t *summary)
         if (cli__number(summary, "stale_other") > 0)
                 cli__error("warning: the destination has stale results of another ETL; only a run "
                            "of that ETL with --delete removes them");
+        if (cli__number(summary, "excluded") > 0)
+                cli__error(
+                        "warning: the destination has results of sources that --include or "
+                        "--exclude leaves out; --delete keeps them, and \"orlop rm\" removes them");
 }
 
 static void print_summary(struct cli *c, const char *job, const json_t *summary,
@@ -122,12 +126,15 @@ static void print_summary(struct cli *c, const char *job, const json_t *summary,
 {
         static const struct {
                 const char *key, *text;
-        } counts[] = {
-                { "transformed", "transformed" }, { "unchanged", "up to date" },
-                { "dropped", "dropped" },         { "skipped", "skipped (not shards)" },
-                { "failed", "failed" },           { "stale", "stale" },
-                { "deleted", "stale deleted" },   { "stale_other", "stale of another ETL" }
-        };
+        } counts[] = { { "transformed", "transformed" },
+                       { "unchanged", "up to date" },
+                       { "dropped", "dropped" },
+                       { "skipped", "skipped (not shards)" },
+                       { "failed", "failed" },
+                       { "stale", "stale" },
+                       { "deleted", "stale deleted" },
+                       { "stale_other", "stale of another ETL" },
+                       { "excluded", "excluded but not deleted" } };
         struct buf b = BUF_INIT;
         struct json_w w;
         char number[32];

@@ -82,10 +82,20 @@ def test_delete_spares_what_this_etl_did_not_write(user, bucket, run, define):
     before = contents(user, bucket)
 
     assert run() == {"unchanged": 1, "stale": 1, "stale_other": 1}
-    assert run("--delete", "--exclude=gone") == {"unchanged": 1, "stale_other": 1}
+    assert run("--delete", "--exclude=gone") == {"unchanged": 1, "stale_other": 1, "excluded": 1}
     assert contents(user, bucket) == before
     assert run("--delete") == {"unchanged": 1, "deleted": 1, "stale_other": 1}
     assert before.keys() - contents(user, bucket).keys() == {"clean/gone"}
+
+
+def test_delete_reports_the_results_of_excluded_sources(user, bucket, run, at_least):
+    fill(user, bucket, {"raw/a": b"1", "raw/duplicate": b"1"})
+    run()
+    assert run("--include=a") == {"unchanged": 1}
+    done = user.orlop("etl", "run", at_least, f"ais://{bucket}/raw/", f"ais://{bucket}/clean/", "--args=0", "--delete", "--exclude=duplicate")
+    assert "1 excluded but not deleted" in done.stdout + done.stderr and '"orlop rm" removes them' in done.stderr
+    user.orlop("rm", f"ais://{bucket}/clean/duplicate")
+    assert run("--delete", "--exclude=duplicate") == {"unchanged": 1}
 
 
 def test_a_drop_spares_what_this_etl_did_not_write(user, bucket, run, define):

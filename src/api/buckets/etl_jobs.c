@@ -106,10 +106,9 @@ static void write_changes(json_t *reports, struct json_w *w)
 
 static void write_summary(json_t *reports, struct json_w *w)
 {
-        static const char *const counts[] = {
-                "transformed", "unchanged", "dropped", "skipped",
-                "failed",      "stale",     "deleted", "stale_other"
-        };
+        static const char *const counts[] = { "transformed", "unchanged",   "dropped",
+                                              "skipped",     "failed",      "stale",
+                                              "deleted",     "stale_other", "excluded" };
         const char *target;
         json_t *report;
         bool running = false, aborted = false, resumed = false;

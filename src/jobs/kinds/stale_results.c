@@ -93,7 +93,7 @@ static struct err *produces(const struct transform *t, const struct bucket *from
         return NULL;
 }
 
-/* stale_check(), which also gives the source's name if the result is stale. */
+/* stale_check(), which also gives the source's name. That is empty if the result is of another folder. */
 static struct err *check_result(const struct transform *t, const struct bucket *from,
                                 struct str name, const struct etl_origin *o, struct arena *a,
                                 struct str *ret_source, bool *ret)
@@ -103,8 +103,10 @@ static struct err *check_result(const struct transform *t, const struct bucket *
         TRY(source_name(t->plan, name, o->cut, str_of(o->extension), a, ret_source));
         /* Results of earlier releases do not record the extension. */
         for (unsigned i = 0; etl_source_digest(from, *ret_source) != o->source; i++) {
-                if (i == t->plan->copy.nextensions)
+                if (i == t->plan->copy.nextensions) {
+                        *ret_source = STR_NONE;
                         return NULL;
+                }
                 TRY(candidate(t->plan, name, i, a, ret_source));
         }
         if (!transform_selects(t->plan, *ret_source))
@@ -254,6 +256,9 @@ static struct err *sweep_one(const struct transform *t, const struct bucket *to,
         TRY(flow_head_anywhere(job_node(t->job), to, name, a, &m));
         if (etl_origin_read(&m, &o))
                 TRY(check_result(t, from, name, &o, a, &own_source, &stale));
+        if (own_source.n > 0 && t->plan->copy.transform.deletes_stale && stale_is_by(t, &o) &&
+            transform_excludes(t->plan, own_source))
+                transform_report_count(t->report, TRANSFORM_EXCLUDED, 1);
         for (unsigned i = 0; stale && !taken && i <= t->plan->copy.nextensions; i++) {
                 struct str source;
                 TRY(candidate(t->plan, name, i, a, &source));

@@ -47,6 +47,13 @@ static bool any_covers(const json_t *patterns, const char *name)
         return false;
 }
 
+static bool is_in_source(const struct job_plan *p, struct str name)
+{
+        struct str prefix = job__names_prefix(p->names);
+        return str_starts(name, prefix) &&
+               !(job__names_one_level(p->names) && str_find(str_skip(name, prefix.n), '/') >= 0);
+}
+
 bool transform_selects(const struct job_plan *p, struct str name)
 {
         const struct job_transform_options *o = &p->copy.transform;
@@ -54,8 +61,7 @@ bool transform_selects(const struct job_plan *p, struct str name)
         char relative[OBJECT_NAME_MAX + 1];
         if (!o->finds_stale) /* it has no patterns, and asks only about the names of its walk */
                 return true;
-        if (!str_starts(name, prefix) ||
-            (job__names_one_level(p->names) && str_find(str_skip(name, prefix.n), '/') >= 0))
+        if (!is_in_source(p, name))
                 return false;
         /* Patterns start below the directory that the prefix names, with or without its slash. */
         size_t skip = name.n > prefix.n && name.p[prefix.n] == '/' ? prefix.n + 1
@@ -63,6 +69,11 @@ bool transform_selects(const struct job_plan *p, struct str name)
         str_copy(relative, sizeof(relative), str_skip(name, skip));
         return (json_array_size(o->include) == 0 || any_covers(o->include, relative)) &&
                !any_covers(o->exclude, relative);
+}
+
+bool transform_excludes(const struct job_plan *p, struct str name)
+{
+        return is_in_source(p, name) && !transform_selects(p, name);
 }
 
 /* The value of transform.etl. */

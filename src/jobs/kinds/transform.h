@@ -23,6 +23,8 @@ static inline bool transform_has_destination(const struct job_plan *p)
 }
 /* Whether the job's prefix and patterns select a source of this name. */
 bool transform_selects(const struct job_plan *p, struct str name);
+/* Whether only the job's patterns keep it from selecting this name. */
+bool transform_excludes(const struct job_plan *p, struct str name);
 /* Waits until the ETLs are ready here, and sets as many threads in the walk as keep their workers busy. */
 MUST_CHECK struct err *transform_begin(struct transform *t, struct job *j, const struct job_plan *p,
                                        struct job_walk *walk);

@@ -179,9 +179,10 @@ struct err *transform_report_write(struct jobs *js, struct str id, uint64_t from
                                    struct json_w *w)
 {
         static const char *const kinds[] = { "etl-bck", "etl-listrange" };
-        static const char *const names[TRANSFORM_COUNTS] = { "transformed", "unchanged",  "dropped",
-                                                             "skipped",     "failed",     "stale",
-                                                             "deleted",     "stale_other" };
+        static const char *const names[TRANSFORM_COUNTS] = {
+                "transformed", "unchanged", "dropped",     "skipped", "failed",
+                "stale",       "deleted",   "stale_other", "excluded"
+        };
         struct found f = { .report = NULL };
         char uname[192];
         for (size_t i = 0; i < ARRAY_LEN(kinds) && f.report == NULL; i++)

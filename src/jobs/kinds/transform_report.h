@@ -18,6 +18,7 @@ enum transform_count {
         TRANSFORM_STALE,   /* results of this ETL that are stale, and were left (stale_results.h) */
         TRANSFORM_DELETED, /* stale results that were deleted */
         TRANSFORM_STALE_OTHER, /* stale results of other ETLs */
+        TRANSFORM_EXCLUDED, /* results of this ETL that stay because the patterns leave their sources out */
         TRANSFORM_COUNTS,
 };
 struct transform_report;
