@@ -203,6 +203,13 @@ static struct err *unknown_command(const char *const *words, unsigned n)
         for (size_t i = 0; i < ARRAY_LEN(other_names); i++)
                 if (strcmp(words[0], other_names[i][0]) == 0 && str_copy(near.word, sizeof(near.word), str_of(other_names[i][1])))
                         near.distance = 0;
+        static const char *const of_python[] = { "freeze", "show", "check", "diff" };
+        bool other = near.word[0] && !(n > 1 && strstr(words[1], ".frozen"));
+        for (size_t i = 0; i < ARRAY_LEN(of_python); i++)
+                if (strcmp(words[0], of_python[i]) == 0)
+                        return err_new(ERR_INVALID, "unknown command \"%s\": for frozen data sets, run \"python -m orlop %s\"%s%s%s",
+                                       words[0], words[0], other ? "; for other objects, did you mean \"" : "",
+                                       other ? near.word : "", other ? "\"?" : "");
         for (unsigned i = 0; i < count; i++)
                 try_name(&near, all[i].name, words, n);
         for (unsigned i = 0; i < count; i++)

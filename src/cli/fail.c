@@ -96,6 +96,12 @@ static const char *advice(const struct orlop_error *e)
                         return "give the address of a node with --endpoint";
                 if (strstr(e->message, "only its owner can apply it"))
                         return "every user can apply an ETL that an administrator has defined";
+                if (strstr(e->message, " in the --etl file"))
+                        return "ask an administrator to allow it in the file that every node reads with \"orlopd --etl FILE\"";
+                if (strstr(e->message, "env: ") && strstr(e->message, " cannot be set"))
+                        return "leave that variable out: it can make a program run other code";
+                if (strstr(e->message, "only administrators can define an ETL"))
+                        return "ask an administrator to define this ETL; every user can then apply it";
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";
                 return "run \"orlop login USER --save\" (without USER for single sign-on), "
