@@ -10,13 +10,25 @@ import copy
 import logging
 from abc import abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cached_property, lru_cache
+from functools import cached_property, lru_cache, partial
 from itertools import accumulate, chain, groupby, islice, repeat, starmap
 from typing import Any, NamedTuple
 
 import numpy
 
-from . import _core, _csv, _folders, _formats, _keys, _splitting, _succession, _versions
+from . import (
+    _aliases,
+    _core,
+    _csv,
+    _folders,
+    _formats,
+    _keys,
+    _renames,
+    _sides,
+    _splitting,
+    _succession,
+    _versions,
+)
 from ._access import Access
 from ._formats import Block
 from ._layouts import GOOD_BLOCKS, Groups, Layout, budget_for, count_groups, permutation
@@ -56,14 +68,6 @@ def _rows_of(chosen: Any, block: int) -> Any:
         return chosen
     indexes = numpy.sort(permutation(chosen.size, chosen.seed, -1, block, chosen.size)[chosen.start : chosen.stop])
     return indexes if chosen.among is None else _rows_of(chosen.among, block)[indexes]
-
-
-def _refuse_moved(frozen: SampleList, remedy: str, basis: str = "identity") -> None:
-    if why := frozen._moved.get(basis):
-        raise Invalid(
-            f"split() would give samples of {frozen.uri} other sides than in an earlier data set, because {why}: {remedy}. "
-            "For a new model, you can also freeze under a new name without `previous`"
-        )
 
 
 class Chunk(NamedTuple):
@@ -209,6 +213,10 @@ class Selection(Sequential):
     def split_by_identity(self, weights: Sequence[float], seed: int) -> list[Selection]:
         """The split of method 3 without `by` and `run`."""
 
+    @abstractmethod
+    def warn_of_by(self, by: Any) -> None:
+        """Warns if the program's own `by` may give other sides than an earlier data set had."""
+
     def split_by(self, by: Any, weights: Sequence[float], seed: int) -> list[Selection]:
         parts = _splitting.parts_of(self.keys(by), weights, digest_of(seed, self.splits))
         self._require_samples(list(map(len, parts)), weights)
@@ -218,7 +226,8 @@ class Selection(Sequential):
         if min(sizes) == 0:
             raise Invalid(
                 f"splitting {self.size} samples by the weights {weights} leaves a part empty, because too few of them, or of "
-                "the values of `by`, differ: choose other weights or another seed, or separate equal rows with run=1"
+                "the values of `by`, differ: choose other weights or another seed, or separate equal rows with run=1. "
+                f"Other weights move some samples. Another seed or `run` {_sides.REDRAWS}"
             )
 
     def _counted(self, parts: Iterable[Selection]) -> list[Selection]:
@@ -253,6 +262,7 @@ class Blocks(Selection):
 
     _columns: list[str] | None = None
     _nulls: dict[str, None] = {}  # the columns that a file or line may lack
+    _aliased: _aliases.Aliases = {}  # of all files, unless columns are chosen
     _partitions: Sequence[dict[str, Any]] = ()  # for each file
     _open_files = _OPEN_FILES
     _arrays: Any = None  # the table of the arrays, if windows span them
@@ -309,7 +319,9 @@ class Blocks(Selection):
 
     def _choose_columns(self, columns: Sequence[str] | None, partitions: bool) -> None:
         frozen, files = self._frozen, self._frozen._files
-        stored = dict.fromkeys(column for file in files for column in file.get("columns", ()))
+        stored = dict.fromkeys(column for file in files for column in _aliases.shown(file))
+        aliases = {old: new for file in files for old, new in file.get("aliases", {}).items()}
+        self._aliased = aliases if columns is None else {}
         folders = _folders.partitions([file["name"] for file in files])
         if partitions and not folders[0]:
             raise Invalid(f"partitions=True requires folders such as lang=en, and {frozen.uri} has none")
@@ -317,7 +329,7 @@ class Blocks(Selection):
             if isinstance(columns, str) or not columns:
                 raise Invalid(f"columns must be a list of one or more names, not {columns!r}")
             known = {**stored, **folders[0]}
-            if all("columns" in file for file in files) and (missing := [c for c in columns if c not in known]):
+            if all("columns" in file for file in files) and (missing := [c for c in columns if c not in known and c not in aliases]):
                 uri = f"{frozen.bucket.uri}/{files[0]['name']}"
                 raise Invalid(f"{uri} has no column {missing[0]!r}, nor has another file; the columns are {list(known)}")
             self._columns = list(dict.fromkeys([*columns, *(folders[0] if partitions else ())]))
@@ -381,7 +393,7 @@ class Blocks(Selection):
         if self.method == 1:
             logging.getLogger("orlop").warning(
                 "%s keeps the splits of the release that froze it, in which a small part comes from few files: "
-                "for a new run, freeze the files under a new name", self._frozen.uri
+                "for a new run, freeze the files under a new name. That %s", self._frozen.uri, _sides.REDRAWS
             )
             return super().split(sizes, seed)
         present = numpy.flatnonzero(self.sizes)
@@ -409,32 +421,32 @@ class Blocks(Selection):
     def split_by_identity(self, weights: Sequence[float], seed: int) -> list[Selection]:
         frozen = self._frozen
         if isinstance(self._format, _formats.Windows):
-            remedy = f"split the documents before they are tokenized, or accept that with run={self._format.run}"
-            _refuse_moved(frozen, remedy)
+            _sides.refuse_moved(frozen, f"run={self._format.run}")
             logging.getLogger("orlop").warning(
-                "the windows of %s change sides if its files are rewritten or renamed, and a document can lie on both "
-                "sides: %s", frozen.uri, remedy
+                "the windows of %s change sides if its files are rewritten or renamed, and a document can lie on both sides: "
+                "accept that with run=%d, or split the documents before they are tokenized. The latter %s",
+                frozen.uri, self._format.run, _sides.REDRAWS,
             )
             return self.split_by_place(weights, seed, self._format.run)
-        _refuse_moved(frozen, "by=[the earlier columns] keeps the sides of unedited rows, and a split by an ID survives edits")
-        if frozen._keys:
-            return self._by_sides(_splitting.sides_by_key(frozen, self._table, weights, digest_of(seed, self.splits)), weights)
+        _sides.refuse_moved(frozen, 'by="text"' if frozen.unit == "text" else 'a column of IDs, as in by="id"')
         if _succession.is_split_by_values(frozen):
-            return self.split_by(None, weights, seed)
-        remedy = 'split by a column, as in by="id", or accept that with run=1'
-        _refuse_moved(frozen, remedy, "place")
+            _sides.warn_of_edits(frozen)
+            if not frozen._keys:
+                return self.split_by(None, weights, seed)
+            return self._by_sides(_splitting.sides_by_key(frozen, self._table, weights, digest_of(seed, self.splits)), weights)
+        _sides.refuse_moved(frozen, 'by="id" or run=1', "place")
         logging.getLogger("orlop").warning(
             "%s is too large to be split by the values of its rows, so they change sides if its files are rewritten or "
-            "renamed: %s", frozen.uri, remedy
+            'renamed: accept that with run=1, or split by a column, as in by="id". The latter %s', frozen.uri, _sides.REDRAWS
         )
         return self.split_by_place(weights, seed, 1)
 
+    def warn_of_by(self, by: Any) -> None:
+        _sides.warn_of_by(self._frozen, by)
+
     def split_by_place(self, weights: Sequence[float], seed: int, run: int) -> list[Selection]:
         """The side of a sample follows from the name of its file and its number in that file."""
-        if why := self._frozen._moved.get("place"):
-            logging.getLogger("orlop").warning(
-                "split() with run= gives samples of %s other sides than in an earlier data set, because %s", self._frozen.uri, why
-            )
+        _sides.warn(self._frozen, self._frozen._moved.get("place"), "With `run`, a side follows from the place in a file")
         names = [file["name"] for file in self._frozen._files] if self._arrays is None else [""]
         sides = _splitting.sides_by_place(names, self._table, weights, digest_of(seed, self.splits), run)
         return self._by_sides(sides, weights, run)
@@ -453,8 +465,8 @@ class Blocks(Selection):
             if (read := int(stored[sizes > 0].sum())) > max(_STRATA_BYTES, 10 * (stored / self._table[:, 3] * sizes).sum()):
                 logging.getLogger("orlop").warning(
                     "a part of %s has %d samples in blocks of %d GiB, which each pass reads: tokenize() it once, or, for a "
-                    "new model and files that are never rewritten, pass run=%d to split()",
-                    self._frozen.uri, sizes.sum(), read >> 30, self._table[:, 3].mean()
+                    "new model and files that are never rewritten, pass run=%d to split(). The latter %s",
+                    self._frozen.uri, sizes.sum(), read >> 30, self._table[:, 3].mean(), _sides.REDRAWS
                 )
         return self._counted(parts)
 
@@ -475,6 +487,7 @@ class Blocks(Selection):
         """It covers the file's data and how that is read. It is 0 if the bucket does not identify the data."""
         file = self._frozen._files[number]
         dialect = [file.get(key) for key in ("columns", "delimiter", "quotes", "escapes", "skip")]
+        dialect += ["skips_blanks"] if file.get("skips_blanks") else []
         signature = _formats.signature(self._frozen.bucket, file)
         return signature and digest_of(signature, self._frozen.unit, dialect, getattr(self._format, "_types", None))
 
@@ -524,7 +537,8 @@ class Blocks(Selection):
             return map(dict, repeat(blank, len(stored)))
         from . import _columns  # which requires pyarrow
 
-        return _columns.rows(uri, stored, blank, tensor)
+        rows = _columns.rows(uri, stored, blank, tensor)
+        return map(partial(_aliases.with_aliases, self._aliased), rows) if self._aliased else rows
 
     def _load(self, chunks: Iterable[Chunk], reader: Reader) -> Iterator[Iterable[Any]]:
         if (opened := reader.cache.get(id(self._frozen._files))) is None:
@@ -642,10 +656,18 @@ class Objects(Selection):
         return range(self.size) if self._numbers is None else map(int, self._numbers)
 
     def split_by_identity(self, weights: Sequence[float], seed: int) -> list[Selection]:
-        """A member's identity leaves out its shard, so that it survives resharding."""
-        assert isinstance(self._source.names, SampleList)
-        _refuse_moved(self._source.names, "pass a function of the name that has stayed, as in by=os.path.basename")
-        return self.split_by(lambda name: name[1] if isinstance(name, tuple) else name, weights, seed)
+        """A sample's identity is its first name. That leaves out a member's shard, so that it survives resharding."""
+        frozen = self._source.names
+        assert isinstance(frozen, SampleList)
+        _sides.refuse_moved(frozen)  # Release 0.4.0 did not follow renames.
+        _sides.warn(frozen, frozen._moved.get("objects"))
+        history = frozen._history()
+        return self.split_by(lambda name: _renames.first_name(history, name[1] if isinstance(name, tuple) else name), weights, seed)
+
+    def warn_of_by(self, by: Any) -> None:
+        if isinstance(frozen := self._source.names, SampleList):
+            _sides.warn_of_by(frozen, by)
+            _sides.warn_of_renames(frozen, by)
 
     def keys(self, by: Any) -> Any:
         if not callable(by):

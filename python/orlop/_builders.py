@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from array import array
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from . import _formats, _pins, _succession, shards
-from ._frozen_file import BLOCK_FORMATS, FORMAT, PINS_FORMAT, START, encode
-from ._sample_list import SampleList
+from . import _formats, _pins, shards
+from ._frozen_file import BLOCK_FORMATS, FORMAT, HISTORY_FORMAT, PINS_FORMAT, START, encode
+from ._renames import History
 from .bucket import Bucket, _raw
 
 _MOST_KEYS = 100_000_000  # of rows; every machine downloads them
 _HASH_GROUPS = 256  # are compared one at a time, since a set takes ten times the memory of an array
+
+
+def _encoded(history: History) -> bytes:
+    text = json.dumps(history, sort_keys=True).encode() if history else b""
+    return text + b" " * (-len(text) % 8)
 
 
 class Builder:
@@ -22,6 +28,7 @@ class Builder:
         self.names, self.starts, self.checksums = bytearray(), array("Q", [0]), array("Q")
         self.first_files, self.shard_of = array("I"), array("I")
         self.shards: list[str] = []
+        self.history: History = {}
 
     def __len__(self) -> int:
         return len(self.checksums if self.unit == "objects" else self.shard_of)
@@ -30,12 +37,6 @@ class Builder:
         self.names += _raw(name)
         self.starts.append(len(self.names))
         self.checksums.append(checksum)
-
-    def files(self) -> Iterator[tuple[bytes, int]]:
-        return _succession.named(self.prefix, self.names, 0, self.starts, self.checksums)
-
-    def moved_since(self, earlier: SampleList) -> dict[str, str]:
-        return _succession.of_names(earlier, self.files)
 
     def add_objects(self, objects: list[tuple[str, int, int]]) -> None:
         for name, checksum, signature in objects:
@@ -84,7 +85,10 @@ class Builder:
             return start, rest
         header.update(method=self._method, identity=START.unpack(start)[3], signatures=len(self.signatures))
         header.update({"moved": self.moved} if self.moved else {})
-        return encode(BLOCK_FORMATS[self._method], header, self.signatures, *tables, self.names)
+        number = BLOCK_FORMATS[self._method]
+        if history := _encoded(self.history):
+            number, header["history"] = HISTORY_FORMAT, len(history)
+        return encode(number, header, self.signatures, history, *tables, self.names)
 
 
 class BlockBuilder:
@@ -94,6 +98,7 @@ class BlockBuilder:
         self._files: list[_formats.File] = []
         self._blocks, self._memory, self._samples = array("q"), array("q"), 0
         self.pins: _pins.Encoded | None = None
+        self.history: History = {}
 
     def __len__(self) -> int:
         return self._samples
@@ -109,19 +114,16 @@ class BlockBuilder:
         if len(self._keys) != self._samples or self._samples > _MOST_KEYS:  # All rows have keys, or none.
             del self._keys[:]
 
-    def moved_since(self, earlier: SampleList) -> dict[str, str]:
-        if "tokenizer" in self._more:
-            return _succession.of_arrays(earlier, self._files)
-        return {**_succession.of_size(earlier, self), **_succession.of_files(earlier, self)}
-
     def encode(self) -> tuple[bytes, bytes]:
         header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
         number, pins = BLOCK_FORMATS[self._method], b""
         if self.pins:
-            number, header["pins"], pins = PINS_FORMAT, self.pins.header, self.pins.tables
+            number, header["pins"], pins = max(number, PINS_FORMAT), self.pins.header, self.pins.tables
         if self._method == 1:
             return encode(number, header, pins, self._blocks)
         more = {**self._more, "signatures": len(self.signatures), "keys": len(self._keys), "moved": self.moved}
         header.update(method=self._method, **{key: value for key, value in more.items() if value})
-        tables = self.signatures, pins, self._keys, bytes(len(self._keys) % 2 * 4), self._blocks, self._memory
+        if history := _encoded(self.history):
+            number, header["history"] = HISTORY_FORMAT, len(history)
+        tables = self.signatures, history, pins, self._keys, bytes(len(self._keys) % 2 * 4), self._blocks, self._memory
         return encode(number, header, *tables)

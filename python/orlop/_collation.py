@@ -12,6 +12,7 @@ from typing import Any
 import torch
 from torch.utils.data import default_collate, get_worker_info
 
+from ._aliases import Aliased, like
 from ._source import Row, copy_out
 
 _TEXT = {str, bytes}
@@ -25,7 +26,7 @@ def with_tensors(sample: Any) -> Any:
 
 def are_plain_rows(samples: list[Any]) -> bool:
     """If so, with_tensors() would only copy them."""
-    return set(map(type, samples)) <= {dict, Row} and set(map(type, chain.from_iterable(map(dict.values, samples)))) <= _PLAIN
+    return set(map(type, samples)) <= {dict, Row, Aliased} and set(map(type, chain.from_iterable(map(dict.values, samples)))) <= _PLAIN
 
 
 def _exact_array(values: list[Any]) -> Any:
@@ -69,6 +70,8 @@ def _in_one_storage(values: list[Any]) -> list[Any]:
 
 
 def _tensors(value: Any) -> Any:
+    if type(value) is Aliased:
+        return like(value, _tensors(dict(value)))
     if type(value) is dict or type(value) is Row:
         return {key: field if type(field) in _PLAIN else _tensors(field) for key, field in value.items()}
     if type(value) is sys.modules["numpy"].uint64:  # PyTorch cannot collate these scalars.
@@ -103,7 +106,7 @@ def by_column(values: list[Any]) -> Any:
         return values
     if all(issubclass(kind, dict) for kind in kinds):
         keys = dict.fromkeys(chain.from_iterable(values))
-        return {key: by_column([row.get(key) for row in values]) for key in keys}
+        return like(first, {key: by_column([row.get(key) for row in values]) for key in keys})
     if type(first) in (list, int, float, bool):
         column = _tensors(values)
         return _in_one_storage(values) if column is values else column

@@ -5,12 +5,13 @@ from __future__ import annotations
 import codecs
 import re
 from array import array
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice, repeat
 from operator import itemgetter
 from typing import Any, NamedTuple
 
-from . import _formats
+from . import _aliases, _formats
 from ._formats import Block, File, Wanted, require
 from ._identity import data_of, key_of
 from ._streams import Version
@@ -34,6 +35,9 @@ _LONGEST_NAME = 100
 # writes, and exponents beyond those of a float.
 _NO_NUMBER = r"^\s*([-+]?0\d|\d+[eE]\d+\s*$|[-+]?[0.]*[1-9](\.?\d){19})|[eE][-+]?0*(3(0[89]|[1-9]\d)|[4-9]\d\d|[1-9]\d{3})"
 _PADDED = r"\.\d+0\s*$"
+_PLAIN_NUMBER = r"^\s*[-+]?((\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|inf)\s*$"
+_NULL = r"^(|#?N/A|n/a|#?NA|NULL|null|-?NaN|-?nan)$"
+_NUMBERS_PER_ODD_VALUE = 4  # With fewer, the column is probably meant as text.
 QUOTINGS = "double", "backslash", "none"
 TYPES = {"str": "string", "int": "int64", "float": "double", "bool": "bool", "date": "date32[day]"}
 _TYPE_ALIASES = {"string": "str", "text": "str", "integer": "int", "int64": "int", "float64": "float", "boolean": "bool"}
@@ -147,6 +151,12 @@ def _lines(version: Version, file: File, start: int, stop: int) -> Iterator[byte
 def _records(version: Version, file: File, start: int, stop: int) -> Iterator[tuple[bytes, int]]:
     lines = _lines(version, file, start, stop)
     found = records(lines, file["delimiter"].encode(), file["quotes"], file.get("escapes", False))
+    if file.get("skips_blanks"):
+        # A lone "" is how a table of one column writes an empty value.
+        padding = re.escape(" \t".replace(file["delimiter"], ""))
+        value = f'(?:"[ \t]*"|[{padding}]*)' if file["quotes"] else f"[{padding}]*"
+        is_blank = re.compile(f"[ \t]*|{value}(?:{re.escape(file['delimiter'])}{value})+".encode()).fullmatch
+        found = (record for record in found if not is_blank(record[0]))
     return islice(found, 0 if start else file["skip"], None)
 
 
@@ -182,10 +192,14 @@ class _Typer:
 
     def __init__(self, file: File, declared: dict[str, str], method: int, notes: list[str]) -> None:
         self._file, self._is_strict, self._notes = file, method > 2, notes
-        self._declared = {name: TYPES[kind] for name, kind in declared.items() if name in file["columns"]}
+        written = _aliases.accepted(file)
+        self._declared = {written[name]: TYPES[kind] for name, kind in declared.items() if name in written}
         self._compute = require("pyarrow.compute", "CSV")
         self._decimals: dict[str, set[int]] = {}
         self._padded: set[str] = set()
+        self._rows, self._numbers, self._odd = 0, Counter[str](), Counter[str]()
+        self._first_odd: dict[str, str] = {}
+        self.filled: set[str] = set()  # the columns that have a value
 
     def _has(self, texts: Any, pattern: str) -> bool:
         return bool(self._compute.any(self._compute.match_substring_regex(texts, pattern)).as_py())
@@ -214,6 +228,27 @@ class _Typer:
             return "marks"
         return kind if kind in ("null", "bool", "int64", "double", "date32[day]") else "string"
 
+    def _count_numbers(self, name: str, values: Any, texts: Any) -> None:
+        compute = self._compute
+        if str(values.type) in ("int64", "double", "null"):
+            self._numbers[name] += len(values) - values.null_count
+            return
+        are_numbers = compute.match_substring_regex(texts, _PLAIN_NUMBER)
+        odd = compute.indices_nonzero(compute.invert(compute.or_(are_numbers, compute.match_substring_regex(texts, _NULL))))
+        self._numbers[name] += compute.sum(are_numbers).as_py()
+        self._odd[name] += len(odd)
+        if len(odd) and name not in self._first_odd:
+            self._first_odd[name] = f"{texts[odd[0].as_py()].as_py()!r:.80} in row {self._rows + odd[0].as_py() + 1}"
+
+    def note_odd_values(self) -> None:
+        for name, column in _aliases.shown(self._file).items():
+            odd, numbers = self._odd[column], self._numbers[column]
+            if 0 < odd <= max(numbers // _NUMBERS_PER_ODD_VALUE, 1) < numbers:
+                self._notes.append(
+                    f"the column {name!r} is read as text, because it has {numbers} numbers and {odd} other values; the first is "
+                    f"{self._first_odd[column]}: correct or empty those values, or pass types={{{name!r}: str}} (--type)"
+                )
+
     def add(self, rows: list[bytes]) -> Any:
         """Returns the rows as a table of text."""
         file, declared = self._file, self._declared
@@ -225,6 +260,11 @@ class _Typer:
         for i, name in enumerate(file["columns"]):
             kind = declared.get(name) or self._exact(name, str(table[name].type), texts[name])
             file["types"][i] = common_type(file["types"][i], kind)
+            if name not in declared:
+                self._count_numbers(name, table[name], texts[name])
+            if name not in self.filled and self._has(texts[name], r"[^ \t]"):
+                self.filled.add(name)
+        self._rows += len(rows)
         return texts
 
 
@@ -282,7 +322,8 @@ def _find_columns(first: list[bytes], file: File, header: Header, method: int, n
     if not isinstance(header, bool | None):
         file["columns"] = list(header)
         (row,) = _parse(first[:1], file, column_types=dict.fromkeys(header, "string")).to_pylist()
-        if method > 2 and list(row.values()) == file["columns"]:
+        is_padded = method > 4 and [value.strip() for value in row.values()] == file["columns"]
+        if is_padded or (method > 2 and list(row.values()) == file["columns"]):
             file["skip"] += 1
         return
     numbered = file["columns"] = _parse(first[:1], file).column_names
@@ -291,13 +332,21 @@ def _find_columns(first: list[bytes], file: File, header: Header, method: int, n
     columns = list(_parse(first, file, column_types=dict.fromkeys(numbered, "string")).to_pydict().values())
     names = [column[0] or default for column, default in zip(columns, numbered)]
     if header is None:
-        if any(_NUMBER.fullmatch(n) or len(n) > _LONGEST_NAME or n in c[1:] for n, c in zip(names, columns)):
+        if any(_NUMBER.fullmatch(n) or len(n) > _LONGEST_NAME or (n.strip() and n in c[1:]) for n, c in zip(names, columns)):
             raise ValueError(f"its first row looks like data, not like column names ({names!r:.100}): {_ADVICE}")
         if not any(c[0] and any(c[1:]) and all(map(_NUMBER.fullmatch, filter(None, c[1:]))) for c in columns):
             notes.append(guess_note(names))
     if len(set(names)) < len(names):
         raise ValueError(f"two columns have the same name ({names!r:.100}): rename one, or pass header=False")
     file.update(columns=names, skip=file["skip"] + 1)
+
+
+def _find_aliases(file: File, used: Container[str]) -> None:
+    """The last columns come from trailing delimiters if they have no names and are not `used`."""
+    real = (i for i, name in enumerate(file["columns"]) if name in used or name.strip() not in ("", f"f{i}"))
+    file.pop("aliases", None)
+    if aliases := _aliases.find(file["columns"], max(real, default=0) + 1):
+        file["aliases"] = aliases
 
 
 def _scan(
@@ -310,6 +359,8 @@ def _scan(
     if not (first := list(islice(rest, _PROBED_RECORDS))):
         return
     _find_columns([row for row, _ in first], file, told.header, method, notes)
+    if has_aliases := method > 4 and not isinstance(told.header, list):
+        _find_aliases(file, file["columns"])
     typer = _Typer(file, told.types or {}, method, notes)
     file["types"] = ["null"] * len(file["columns"])
 
@@ -330,6 +381,9 @@ def _scan(
             yield block(start, stop, len(rows), stop - start)
         start, total = stop, total + len(rows)
         found(total)
+    if has_aliases:
+        _find_aliases(file, typer.filled)
+    typer.note_odd_values()
     if file["codec"] is not None:
         yield block(0, version.size, total, start)
 
@@ -355,7 +409,7 @@ def check_headers(bucket: str, results: Iterable[Any]) -> Iterator[Any]:
         if any(note.startswith(_GUESSED) for note in result["notes"]):
             file = result["file"]
             first = first or file
-            if set(file["columns"]) != set(first["columns"]):
+            if _aliases.shown(file).keys() != _aliases.shown(first).keys():
                 raise Invalid(f"{bucket}/{file['name']}: its first row differs from that of {first['name']!r}: {_ADVICE}")
         yield result
 
@@ -366,6 +420,8 @@ def index(
     """Parses the whole file. Appends to `notes` what it had to guess, and fills `keys` with the key of each row."""
     file.update(codec=_formats._compression(version), encoding="utf-8")
     file.update(quotes=told.quoting != "none", escapes=told.quoting == "backslash")
+    if method > 4:
+        file["skips_blanks"] = True
     while True:
         try:
             blocks = list(_scan(version, file, target, told, method, found, notes, keys))
@@ -406,12 +462,18 @@ class Records:
         self._columns = columns
         self._types: dict[str, str] = {}
         for file in files:
-            for name, kind in zip(file["columns"], file["types"]):
+            for name, kind in zip(self._names(file), file["types"]):
                 self._types[name] = common_type(self._types.get(name, "null"), kind)
         read_as = {"long": "int64", "marks": "string"}
         self._types = {name: read_as.get(kind, kind) for name, kind in self._types.items()}
 
+    @staticmethod
+    def _names(file: File) -> list[str]:
+        return [file.get("aliases", {}).get(column) or column for column in file["columns"]]
+
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
         rows = map(itemgetter(0), _records(version, file, block.start, block.stop))
+        types = {column: self._types[name] for column, name in zip(file["columns"], self._names(file))}
+        names, written = _formats.present(self._columns, file) or list(_aliases.shown(file)), _aliases.accepted(file)
         for chunk in _formats.pick(rows, block, wanted):
-            yield _parse(chunk, file, column_types=self._types, include_columns=_formats.present(self._columns, file))
+            yield _parse(chunk, file, column_types=types, include_columns=[written[name] for name in names]).rename_columns(names)

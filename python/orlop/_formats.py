@@ -20,7 +20,7 @@ from importlib import import_module
 from itertools import chain, islice
 from typing import Any, NamedTuple
 
-from . import _core, _footers
+from . import _aliases, _core, _footers
 from ._identity import data_of, key_of
 from ._streams import Version, _Ranges
 from .bucket import Bucket, Info
@@ -112,7 +112,8 @@ def signature(bucket: Bucket, file: File) -> int:
 
 
 def present(columns: Sequence[str] | None, file: File) -> list[str] | None:
-    return None if columns is None else [column for column in columns if column in file["columns"]]
+    known = _aliases.accepted(file) if "aliases" in file else file["columns"]
+    return None if columns is None else [column for column in columns if column in known]
 
 
 def pick(lines: Iterator[bytes], block: Block, wanted: Wanted) -> Iterator[list[bytes]]:

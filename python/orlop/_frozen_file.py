@@ -23,8 +23,9 @@ BLOCK_UNITS = (*TABLE_UNITS, "tokens")
 UNITS = ("objects", "members", "samples", *BLOCK_UNITS)
 
 MAGIC, FORMAT = b"ORLOPSET", 1
-BLOCK_FORMATS = {1: 2, 2: 3, 3: 4, 4: 5}  # by method; with method 3, objects have that format too
+BLOCK_FORMATS = {1: 2, 2: 3, 3: 4, 4: 5, 5: 6}  # by method; with method 3, objects have that format too
 PINS_FORMAT = 5  # of a table with pinned objects, whatever its method
+HISTORY_FORMAT = 6  # of a data set with moved samples, whatever its method
 START = struct.Struct("<8sIIQ")  # magic, format, length of the header, XXH64 of all that follows
 
 

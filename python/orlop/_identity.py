@@ -11,7 +11,7 @@ from contextlib import suppress
 from decimal import Decimal
 from typing import Any
 
-from . import _core
+from . import _aliases, _core
 
 _SHORT = 100  # A longer text is no number.
 _NUMBER = re.compile(r"([-+]?[0-9]+)|[-+]?([0-9]+\.?[0-9]*|\.[0-9]+)(e[-+]?[0-9]+)?|[-+]?inf(inity)?|[-+]nan")
@@ -25,8 +25,8 @@ def key_of(data: bytes) -> int:
 
 
 def columns_of(files: Iterable[dict[str, Any]]) -> list[str]:
-    """Without the row numbers that pandas adds to Parquet after rows were removed."""
-    return sorted({column for file in files for column in file.get("columns", ()) if not column.startswith("__index_level_")})
+    """Without the row numbers that pandas adds to Parquet after rows were removed, and the columns of trailing delimiters."""
+    return sorted({column for file in files for column in _aliases.shown(file).values() if not column.startswith("__index_level_")})
 
 
 def _of_float(value: float) -> bytes:

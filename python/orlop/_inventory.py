@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import lru_cache
 from itertools import chain
 from typing import Literal, NamedTuple
 
-from . import _engines
+from . import _aliases, _engines
 from ._formats import File
-from ._frozen_file import verify_stored
+from ._frozen_file import START, verify_stored
 from ._pins import TextName
 from ._sample_list import SampleList
 from ._source import Bad, as_frozen, read_ahead
@@ -18,7 +19,7 @@ from ._streams import PART
 from ._templates import located
 from ._versions import FrozenFile
 from .bucket import Bucket
-from .errors import Changed, Damaged, NotFound
+from .errors import Changed, Damaged, Denied, Invalid, NotFound
 
 _MOST_COUNTED = 1000  # different folders or extensions
 
@@ -61,7 +62,7 @@ def properties(frozen: SampleList) -> dict[str, object]:
     found: dict[str, object] = {"unit": frozen.unit, "samples": len(frozen), "method": frozen._method}
     if frozen._has_blocks:
         found.update(files=len(frozen._files), file_bytes=sum(file["size"] for file in frozen._files))
-        columns = dict.fromkeys(column for file in frozen._files for column in file.get("columns", ()))
+        columns = dict.fromkeys(column for file in frozen._files for column in _aliases.shown(file))
         dtypes = sorted({file["dtype"] for file in frozen._files if "dtype" in file})
         optional = {"columns": list(columns), "dtypes": dtypes, "csv_arguments": frozen._told}
         found.update({key: value for key, value in optional.items() if value})
@@ -98,6 +99,26 @@ def needed(frozen: SampleList) -> Iterator[str]:
         elif name[0] not in shards:
             shards.add(name[0])
             yield uri_of(frozen, name[0])
+
+
+def _folders(name: str) -> list[str]:
+    """The prefixes of all folders that contain an object, beginning with the bucket's."""
+    return ["", *(name[: i + 1] for i, character in enumerate(name) if character == "/")]
+
+
+def original_of(frozen: SampleList) -> str | None:
+    """The URI of the same list in a folder that has the data, if this list is a copy in another folder.
+
+    A list does not store its own name, which would change its digest."""
+    data = frozen._files[0]["name"] if frozen._has_blocks else frozen._shards[0] if frozen._shards else frozen[0]
+    around, start = _folders(data), frozen._map[: START.size]
+    for copy in _folders(frozen._name):
+        for folder in around if copy not in around else ():
+            name = folder + frozen._name[len(copy) :]
+            with suppress(Denied, Invalid, NotFound):
+                if frozen.bucket.info(name).size == len(frozen._map) and frozen.bucket.get(name, length=START.size) == start:
+                    return f"{frozen.bucket.uri}/{name}"
+    return None
 
 
 def _check_file(bucket: Bucket, file: File) -> Finding:

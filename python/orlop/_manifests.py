@@ -8,14 +8,14 @@ from contextlib import suppress
 from itertools import chain, islice
 from typing import Any
 
-from . import _folders, _pins
+from . import _aliases, _core, _folders, _pins, _renames, _sides, _splitting
 from ._keys import By
 from ._orders import Order, Reader, Wrapper
 from ._pins import TextName
 from ._sample_list import SampleList
 from ._shares import Progress
 from ._skipping import is_of_the_sample
-from ._source import Bad, Data, Row, Source, as_frozen, name_of, read_ahead
+from ._source import Bad, Data, Row, Source, aliased_row, as_frozen, name_of, read_ahead
 from ._templates import Form, Namer, Watched, namer_of, parts_of, split_uri, without_dots
 from ._templates import (
     _filled as _filled,  # Release 0.3.0 pickled these two under this module's name.
@@ -43,7 +43,7 @@ class Manifest:
         self._others: dict[str, Bucket] = {}
 
     def _stored_columns(self) -> set[str]:
-        return {column for file in (self._table._files if self._table else ()) for column in file.get("columns", ())}
+        return {column for file in (self._table._files if self._table else ()) for column in _aliases.accepted(file)}
 
     def uses_partitions(self) -> bool:
         """Whether a name requires the value of a folder such as lang=en."""
@@ -52,12 +52,20 @@ class Manifest:
         return not folders.keys().isdisjoint(set(self.columns) - self._stored_columns())
 
     def identity(self) -> By:
-        """What identifies a row in a split: the values from which its first object is named. Before method 4, it is that name."""
+        """What identifies a row in a split. A row whose object has moved keeps its first identity."""
+        own = self.own_identity()
+        self._warn_of_sides()
+        if self._table is None or not (history := self._table._history()):
+            return own
+        description = own.description and f"{own.description} after {_core.xxh64(self._table._history_text)}"
+        return By(lambda row: _renames.first_name(history, _splitting.name_of(own.function(row))), own.columns, description)
+
+    def own_identity(self) -> By:
+        """The values from which a row's first object is named. Before method 4, it is that name."""
         forms, columns = parts_of(self._first), list[str]()
         namer, has_warned = namer_of(self._first, self._stored_columns(), columns), False
         is_by_values = self._table is not None and self._table._method > 3
         is_function = any(map(callable, forms))
-        self._warn_of_sides(is_by_values)
 
         def identify(row: dict[str, object]) -> object:
             nonlocal has_warned
@@ -76,20 +84,20 @@ class Manifest:
         description = f"{'values' if is_by_values else 'name'} of {list(forms)!r}"
         return By(identify) if is_function else By(identify, columns, description)
 
-    def _warn_of_sides(self, is_by_values: bool) -> None:
+    def _warn_of_sides(self) -> None:
         if self._table is None:
             return
-        if not is_by_values and any(not isinstance(form, str) or "{" in form for form in parts_of(self._first)):
+        if self._table._method < 4 and any(not isinstance(form, str) or "{" in form for form in parts_of(self._first)):
             _log.warning(
                 "%s keeps the splits of the release that froze it, in which rows change sides if `objects` names another folder: "
-                "keep the first entry of `objects` as it is, or, for a new model, freeze under a new name without `previous`",
-                self._table.uri,
+                "keep the first entry of `objects` as it is, or, for a new model, freeze under a new name without `previous`. That %s",
+                self._table.uri, _sides.REDRAWS,
             )
-        if why := self._table._moved.get("identity"):
-            _log.warning(
-                "rows of %s change sides if the columns that name their objects have changed since the previous data set (%s): "
-                'a split by an ID, as in by="id", survives that', self._table.uri, why,
-            )
+        if self.is_pinned and (why := self._table._moved.get("objects")):
+            _sides.warn(self._table, why)
+        elif not (self.is_pinned and "edits" in self._table._moved):  # freeze() has not followed the objects.
+            why = _sides.edits(self._table)
+            _sides.warn(self._table, why, "This concerns only edits of the columns that name a row's first object")
 
     def _spelled(self, name: object) -> tuple[Bucket, TextName]:
         """The splits of earlier releases refer to this spelling."""
@@ -114,6 +122,13 @@ class Manifest:
         """The objects that a row has under one of the `keys`."""
         name = self._namers[key](row)
         return [self._pin_name(*self._located(each)) for each in (name if type(name) is list else [name])]
+
+    def first_checksums(self, row: object) -> list[int]:
+        """Of the pinned objects that a row has under the first key."""
+        assert self._table is not None and self._table._pins is not None
+        pins = self._table._pins
+        numbers = map(pins.find, self.pin_names(self.keys[0], row))
+        return [pins.checksums[number] for number in numbers if number is not None and number in pins.present]
 
     @property
     def is_pinned(self) -> bool:
@@ -180,10 +195,11 @@ class Manifest:
 
     def join(self, rows: list[Any], read: Read) -> Iterator[Any]:
         """The rows with their objects; a Bad for each row that lacks one."""
-        if set(map(type, rows)) != {dict}:
+        if (kinds := set(map(type, rows))) not in ({dict}, {_aliases.Aliased}):
             raise Invalid("a manifest requires rows with columns, but this one has lines that are not JSON objects")
         (key, names, values), *others = [(key, *self._column(namer, rows, read)) for key, namer in self._namers.items()]
-        joined = _with_objects(key, map(Row, rows), names, values)  # copies, so that `rows` retains no objects
+        copies = map(Row, rows) if dict in kinds else map(aliased_row, rows)  # so that `rows` retains no objects
+        joined = _with_objects(key, copies, names, values)
         for key, _, values in others:
             joined = _with_objects(key, joined, names, values)
         return joined

@@ -11,7 +11,7 @@ from contextlib import suppress
 from itertools import chain, islice
 from posixpath import commonprefix
 
-from . import _core, _engines, _pins
+from . import _core, _engines, _pins, _versions
 from ._blocks import Blocks
 from ._manifests import Manifest
 from ._pins import TextName
@@ -117,6 +117,9 @@ def pin(table: SampleList, forms: Mapping[str, Form]) -> _pins.Encoded:
                 f"{table.uri} was not stored, because none of the objects that its rows name for {key!r} exists, such as {_examples(names)}. "
                 f'Names are relative to {table.bucket.uri}, not to the table\'s folder: use a template such as "images/{{file_name}}"'
             )
+    others = {located(_pins.decode_name(name))[0] for name, checksum in found.items() if b"://" in name and checksum is not None}
+    for uri in sorted(others - {"", table.bucket.uri}):
+        _versions.warn_if_not_kept(Bucket(uri, **table.bucket._options), table.uri)
     if missing:
         _log.warning(
             "%s: %d of %d objects are missing, and their rows are bad samples: %s. To list all, run: python -m orlop show --missing %s",

@@ -6,6 +6,7 @@ import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import chain, islice
+from posixpath import commonprefix
 
 from . import _inventory
 from ._differences import Comparison
@@ -65,21 +66,29 @@ def show(frozen: SampleList, listed: str | None, as_json: bool) -> int:
     return 0
 
 
+def _folder(name: str) -> str:
+    return name[: name.rfind("/") + 1]
+
+
 def check(frozen: SampleList, as_json: bool) -> int:
     counts = {"current": 0, "earlier_version": 0, "unreadable": 0}
     missing = len(frozen._pins.missing) if frozen._pins else 0
     buckets, original = Counter[str](), frozen._frozen_in.uri
 
+    copy_of, folders = _inventory.original_of(frozen), dict[str, str]()  # the folder that has all objects of each bucket
+
     def needs_original() -> bool:
         return frozen.bucket.uri != original and original in buckets
 
     def totals() -> dict[str, object]:
-        return {"name": frozen.uri, **counts, "missing_when_frozen": missing, "buckets": buckets, "needs_original": needs_original()}
+        places = {"buckets": buckets, "folders": list(folders.values()), "copy_of": copy_of}
+        return {"name": frozen.uri, **counts, "missing_when_frozen": missing, **places, "needs_original": needs_original() or bool(copy_of)}
 
     def findings() -> Iterator[_inventory.Finding]:
         for finding in _inventory.check(frozen):
             counts[finding.state] += 1
-            buckets[split_uri(finding.name)[0]] += 1
+            buckets[bucket := split_uri(finding.name)[0]] += 1
+            folders[bucket] = _folder(commonprefix([folders.get(bucket, finding.name), finding.name]))
             if finding.state != "current":
                 yield finding
 
@@ -92,13 +101,20 @@ def check(frozen: SampleList, as_json: bool) -> int:
         _print_lines([f"{frozen.uri}: {total}" + (f", {missing:,} already missing when it was frozen" if missing else "")])
         if list(buckets) != [frozen._home.uri]:
             _print_lines([f"Checked in {_text(buckets)}."])
-        if frozen.bucket.uri == original != frozen._home.uri:
+        elif not (folder := folders[frozen._home.uri]).startswith(own := _folder(frozen.uri)):
+            _print_lines([f"This checked the data in {folder}, where it was frozen, and no copy of it in {own}."])
+        if copy_of:
+            _print_lines([
+                f"This is a copy of {copy_of}, and still needs the original's objects. "
+                f"To use copied objects, freeze them under a new name with --previous {frozen.uri}."
+            ])
+        elif frozen.bucket.uri == original != frozen._home.uri:
             _print_lines([f"This checked the original data. If {frozen._home.uri} should have a copy, pass --bucket {frozen._home.uri}."])
         if needs_original():
             _print_lines([f"The copy in {frozen.bucket.uri} still needs {original}, because its rows name objects by URI. Keep that bucket."])
         if frozen.unit in ("rows", "lines") and not frozen._pins:
             print("It was frozen without --objects, so any objects that its rows name were not checked.")
-    return FINDINGS if counts["unreadable"] or needs_original() else 0
+    return FINDINGS if counts["unreadable"] or needs_original() or copy_of else 0
 
 
 def diff(old: SampleList, new: SampleList, is_summary: bool, as_json: bool) -> int:

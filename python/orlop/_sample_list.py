@@ -11,6 +11,7 @@ from typing import Any
 from . import _core, _formats, _streams, shards
 from ._frozen_file import BLOCK_FORMATS, BLOCK_UNITS, START, UNITS, cached
 from ._pins import Pins
+from ._renames import History
 from .bucket import Bucket, Name, locate
 from .errors import Damaged, Denied, Invalid, NotFound
 
@@ -108,6 +109,8 @@ class SampleList(Sequence[Name]):
         self._identity: int = header.get("identity", self.digest)  # of the samples, whatever their signatures
         self._signatures = memoryview(self._map)[at : at + 8 * header.get("signatures", 0)].cast("Q")
         at += self._signatures.nbytes
+        self._history_text = memoryview(self._map)[at : at + header.get("history", 0)]
+        at += len(self._history_text)
         if "pins" in header:
             self._pins = Pins(header["pins"], memoryview(self._map)[at:])
             at += self._pins.size
@@ -135,6 +138,10 @@ class SampleList(Sequence[Name]):
         listed = self._first_files[-1] if grouped else self._samples
         if self.unit not in UNITS or listed != files or at + self._starts[-1] != len(self._map):
             raise ValueError("its header does not match its tables")
+
+    def _history(self) -> History:
+        """It is parsed only for a split or a successor, since it can have every sample."""
+        return dict(json.loads(bytes(self._history_text) or b"{}"))
 
     def _pages(self, numbers: range) -> Iterator[range]:
         """Divides a pass over a table. The mapped file is released after each page, so that it never becomes resident as a whole."""

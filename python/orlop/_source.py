@@ -14,7 +14,7 @@ from functools import cached_property, lru_cache
 from itertools import islice
 from typing import Any, NamedTuple
 
-from . import _core, _markers, _versions, shards
+from . import _aliases, _core, _markers, _versions, shards
 from ._listing import listing
 from ._login import warn_of_expiry
 from ._pins import TextName
@@ -41,6 +41,14 @@ class Row(dict[str, Any]):
     name: Any
 
 
+class _AliasedRow(_aliases.Aliased, Row):
+    pass
+
+
+def aliased_row(row: _aliases.Aliased) -> dict[str, Any]:
+    return _aliases.with_aliases(row.aliases, row, _AliasedRow)
+
+
 class _OldVersion(bytearray):
     name: Name
     position: int
@@ -48,8 +56,8 @@ class _OldVersion(bytearray):
 
 def copy_out(sample: Any) -> Any:
     """The default of `decode`: bytes, or for a WebDataset sample a dict with bytes. Rows and tokens are unchanged."""
-    if type(sample) is Row:
-        return dict(sample)
+    if isinstance(sample, Row):
+        return _aliases.like(sample, dict(sample))
     if isinstance(sample, dict) and "__key__" in sample:
         return {k: copy_out(v) for k, v in sample.items()}
     return bytes(sample) if isinstance(sample, (_core.Sample, bytearray, memoryview)) else sample

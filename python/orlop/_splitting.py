@@ -49,6 +49,11 @@ def _text(value: Any) -> bytes:
     raise Invalid(f"a split requires text, numbers, dates or tuples of them, but `by` gives {value!r:.80}")
 
 
+def name_of(value: Any) -> str:
+    """A text that has the same key as the value."""
+    return _text(value).decode("utf-8", "surrogateescape")
+
+
 def keys_of(values: Iterable[Any]) -> Any:
     return numpy.fromiter(map(key_of, map(_text, values)), "uint32")
 

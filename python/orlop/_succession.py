@@ -1,67 +1,34 @@
 """Finds the changes since the previous data set by which samples would change sides in a split.
 
-Each result has a reason under "identity" if samples have lost the identity that split() uses by default, and under "place"
-if they have other places in their files. The new data set stores it, and split() reports it.
+The new data set stores the reasons under the keys of docs/format/frozen-set.md, and split() reports them (_sides.py).
 """
 
 from __future__ import annotations
 
 import logging
-from collections import Counter
-from collections.abc import Callable, Container, Iterator, Sequence
+from collections.abc import Container, Iterator, Mapping
 from contextlib import suppress
+from functools import partial
 from itertools import pairwise
-from typing import Any, Protocol
 
-from . import _formats
+from . import _formats, _renames, _sides, shards
 from ._formats import File
 from ._identity import columns_of
 from ._sample_list import SampleList
 from ._streams import Version
-from .bucket import Bucket, _raw
-from .errors import Changed, NotFound
+from ._templates import Form
+from .bucket import Bucket
+from .errors import Changed, Denied, Invalid, NotFound
 
 _COMPARED_KEYS = 100_000
 _KEYED_BYTES = 4 << 30  # the most that split() reads unasked
-Named = Iterator[tuple[bytes, int]]  # the name and the checksum of each object or member
 
 
-class Table(Protocol):
-    """A stored table, or one that is being frozen."""
-
-    bucket: Bucket
-    _files: list[File]
-
-    @property
-    def _keys(self) -> Sequence[int]: ...
-    @property
-    def _blocks(self) -> Sequence[int]: ...
-    @property
-    def _memory(self) -> Sequence[int]: ...
-
-
-def named(prefix: str, names: Any, at: int, starts: Any, checksums: Any) -> Named:
-    start = _raw(prefix)
-    return zip((start + names[at + a : at + b] for a, b in pairwise(starts)), checksums)
-
-
-def of_names(earlier: SampleList, now: Callable[[], Named]) -> dict[str, str]:
-    """An object or member was renamed if its name is gone, and a new name has the data that only it had."""
-
-    def before() -> Named:
-        return named(earlier._prefix, earlier._map, earlier._names_at, earlier._starts, earlier.checksums)
-
-    def only_in(own: Named, other: Named) -> dict[int, bytes]:
-        names = {hash(name) for name, _ in other}
-        return {checksum: name for name, checksum in own if hash(name) not in names}
-
-    if gone := only_in(before(), now()):
-        new = only_in(now(), before())
-        for checksum, count in Counter(c for c in earlier.checksums if c in gone and c in new).items():
-            if count == 1:
-                old, name = (each[checksum].decode(errors="replace") for each in (gone, new))
-                return {"identity": f"{old!r} was renamed to {name!r}"}
-    return {}
+def _named(frozen: SampleList) -> Iterator[tuple[str, int]]:
+    """The checksum of each object or member, with the name by which split() knows its sample."""
+    data, at = frozen._map, frozen._names_at
+    names = (frozen._prefix + data[at + a : at + b].decode("utf-8", "surrogateescape") for a, b in pairwise(frozen._starts))
+    return zip((shards.split(name)[0] for name in names) if frozen.unit == "samples" else names, frozen.checksums)
 
 
 def _has_only_grown(bucket: Bucket, before: File, now: File | None) -> bool:
@@ -75,7 +42,7 @@ def _has_only_grown(bucket: Bucket, before: File, now: File | None) -> bool:
     return False
 
 
-def _keys(table: Table, names: Container[str], modulus: int) -> set[int]:
+def _keys(table: SampleList, names: Container[str], modulus: int) -> set[int]:
     """A sample of the keys of these files."""
     found, at, width = set[int](), 0, len(_formats.Block._fields)
     for file, rows in zip(table._blocks[::width], table._blocks[3::width]):
@@ -85,28 +52,28 @@ def _keys(table: Table, names: Container[str], modulus: int) -> set[int]:
     return found
 
 
-def _are_edited(earlier: Table, table: Table, rewritten: set[str], old: Container[str], new: Container[str]) -> bool:
+def _are_edited(earlier: SampleList, table: SampleList, rewritten: set[str], old: Container[str], new: Container[str]) -> bool:
     """Whether most rows of the rewritten files, and a tenth of all, were replaced by others.
 
-    Edited rows look like new ones, so a few of them are accepted. Rows can move among all changed files."""
+    Edited rows look like new ones, so fewer give only a warning. Rows can move among all changed files."""
     modulus = max(len(earlier._keys), len(table._keys)) // _COMPARED_KEYS + 1
     before, after = _keys(earlier, rewritten, modulus), _keys(table, rewritten, modulus)
     gone, come = before - _keys(table, new, modulus), after - _keys(earlier, old, modulus)
     return min(len(gone), len(come)) > max(len(before) / 2, len(earlier._keys) / modulus / 10)
 
 
-def is_split_by_values(table: Table) -> bool:
+def is_split_by_values(table: SampleList) -> bool:
     """Whether the rows have stored keys, or are few enough for split() to read them. Others are split by their place."""
     return bool(table._keys) or (all("columns" in file for file in table._files) and sum(table._memory) <= _KEYED_BYTES)
 
 
-def of_size(earlier: SampleList, table: Table) -> dict[str, str]:
+def of_size(earlier: SampleList, table: SampleList) -> dict[str, str]:
     if is_split_by_values(earlier) == is_split_by_values(table):
         return {}
     return {"identity": "only one of them is small enough to be split by the values of its rows"}
 
 
-def of_files(earlier: SampleList, table: Table) -> dict[str, str]:
+def of_files(earlier: SampleList, table: SampleList) -> dict[str, str]:
     bucket, files = table.bucket, table._files
     now = {file["name"]: file for file in files}
     kept = {file["name"] for file in earlier._files if _has_only_grown(bucket, file, now.get(file["name"]))}
@@ -133,11 +100,68 @@ def of_arrays(earlier: SampleList, files: list[File]) -> dict[str, str]:
     return {} if before == now[: len(before)] else {"identity": why, "place": why}
 
 
+def _differing(own: SampleList, other: SampleList) -> set[str]:
+    """The files that `other` lacks, or reads in another way. A fingerprint would miss one corrected label."""
+
+    def described(frozen: SampleList, file: File) -> str:
+        return repr((_formats.signature(frozen.bucket, file) or file, frozen._told))
+
+    same = {described(other, file) for file in other._files}
+    return {file["name"] for file in own._files if described(own, file) not in same}
+
+
+def _of_rows(earlier: SampleList, table: SampleList) -> str | None:
+    """Why rows may have been edited. It is empty if none was, and None if no file was replaced."""
+    old, new = _differing(earlier, table), _differing(table, earlier)
+    if not (old and new):
+        return None
+    if is_split_by_values(earlier) and is_split_by_values(table):
+        with suppress(Changed, Denied, ImportError, Invalid, NotFound):
+            from . import _edits  # which requires NumPy
+
+            return _edits.of_rows(earlier, table, old, new)
+    return f"{min(old)!r} has changed, its earlier rows could not be compared, and an edited row counts as new"
+
+
+def _remedy(earlier: SampleList, table: SampleList) -> dict[str, str]:
+    """The argument of split() that gives the earlier sides, if columns were added or the table has outgrown its split."""
+    before, after = columns_of(earlier._files), columns_of(table._files)
+    has_grown = set(before) < set(after) or (before == after and not is_split_by_values(table))
+    are_distinct = len({column.strip() for column in before}) == len(before) > 0
+    return {"remedy": f"by={before!r}"} if has_grown and are_distinct and is_split_by_values(earlier) else {}
+
+
+def since(earlier: SampleList, new: SampleList, forms: Mapping[str, Form]) -> tuple[dict[str, str], _renames.History]:
+    """The reasons and the earlier names that `new` stores. They are inherited, because any earlier data set may have a model."""
+    moves, found, edits = _renames.Moves({}, ""), {}, None
+    if not new._has_blocks:
+        moves = _renames.find(partial(_named, earlier), partial(_named, new))
+    elif new._tokenizer is not None:
+        found = of_arrays(earlier, new._files)
+    else:
+        found = {**of_size(earlier, new), **of_files(earlier, new)}
+        if new.unit != "tokens":
+            edits = _of_rows(earlier, new)
+            found |= _remedy(earlier, new) if "identity" in found and "identity" not in earlier._moved else {}
+    if earlier._pins and new._pins:
+        from . import _edits  # which requires NumPy
+
+        moves = _edits.of_manifests(earlier, new, forms)
+    elif new._pins:
+        moves = _renames.Moves({}, edits or _sides.edits(earlier) or "")
+    found |= earlier._moved
+    if edits is not None:
+        found["edits"] = f"since {earlier.uri}, {edits}" if edits else _sides.edits(earlier) or ""
+    if moves.doubt:
+        found["objects"] = f"since {earlier.uri}, {moves.doubt}"
+    return found, _renames.extended(earlier._history(), moves)
+
+
 def warn_of_method(earlier: SampleList | None, frozen: SampleList) -> None:
     if earlier is None or frozen._method > 2 or earlier.digest == frozen.digest:
         return
     if len(earlier) != len(frozen) or not frozen._has_blocks or of_files(earlier, frozen):
         logging.getLogger("orlop").warning(
             "%s keeps the method of an earlier release, whose split() moves samples between the parts when the data changes: "
-            "for a new model, freeze under a new name without `previous`, or split with by=", frozen.uri
+            "for a new model, freeze under a new name without `previous`, or split with by=. Either %s", frozen.uri, _sides.REDRAWS
         )

@@ -10,6 +10,7 @@ from functools import partial
 from operator import itemgetter
 from typing import Literal
 
+from ._aliases import Aliased
 from ._identity import data_of
 from ._pins import TextName
 from ._sample_list import SampleList
@@ -139,6 +140,8 @@ class Watched(dict[str, object]):
 
     def __init__(self, row: dict[str, object]) -> None:
         super().__init__(row)
+        if isinstance(row, Aliased):
+            self.update({name: row[name] for name in row.aliases})
         self._read: dict[str, object] = {}
 
     def __getitem__(self, key: str) -> object:

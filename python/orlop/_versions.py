@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import mmap
 import re
 import tempfile
@@ -16,7 +17,7 @@ from . import _core, _formats
 from ._formats import File
 from ._streams import PART, Version
 from .bucket import Bucket, _raw
-from .errors import Changed, Denied, NotFound
+from .errors import Changed, Denied, Error, NotFound
 
 
 class Stored(NamedTuple):
@@ -38,6 +39,23 @@ class Stored(NamedTuple):
 
 def _path(bucket: Bucket) -> str:
     return "/s3/" + bucket.uri.partition("://")[2]
+
+
+def warn_if_not_kept(bucket: Bucket, frozen: str) -> None:
+    """A frozen data set has only names and checksums, so it depends on the versions of its objects."""
+    remedy = f"Have the bucket's owner or an administrator run: orlop bucket settings set {bucket.uri} versioning on"
+    if not re.match(r"ais://[^@#]", bucket.uri):
+        why, remedy = f"earlier versions cannot be read from {bucket.uri}", "Store changed data under new names"
+    else:
+        try:
+            if ElementTree.fromstring(bytes(bucket._core.fetch(_path(bucket), "versioning="))).findtext("{*}Status") == "Enabled":
+                return
+            why = f"{bucket.uri} keeps no versions"
+        except (Error, ElementTree.ParseError) as e:  # The data set is valid whatever the response is.
+            why = f"{bucket.uri} may keep no versions (its setting cannot be read: {e})"
+    logging.getLogger("orlop").warning(
+        "%s: %s, so replacing, moving or deleting an object makes its frozen samples unreadable. %s", frozen, why, remedy
+    )
 
 
 def _listed(bucket: Bucket, key: str) -> Iterator[Stored]:

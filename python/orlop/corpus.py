@@ -17,7 +17,7 @@ from typing import Any
 
 import numpy
 
-from . import _engines, _orders
+from . import _engines, _orders, _sides
 from ._blocks import Blocks, Objects, Selection
 from ._cursors import are_level, furthest, position_of
 from ._manifests import Joined, Manifest
@@ -123,9 +123,11 @@ class Corpus:
         By default, the side follows from a row's values, an object's or member's name, or the columns from which a manifest
         names its first object. Equal rows thus stay together, and an edited row is a new sample. For Parquet, this call reads
         the table. Above 4 GiB of Parquet or 100 million other rows, the default is `run=1`, with a warning.
+        If each version is frozen with `previous`, moved objects keep their sides, and a warning says if others may not.
 
         Samples with the same `by` stay together. It is a column such as "id" or "speaker", a list of columns, or a function
-        of the row or of the object's name. This call then reads the table; columns are read once per file and machine.
+        of the row, the object's name, or a member's (shard, name). This call then reads the table; columns are read once per
+        file and machine. Changing `by`, `run` or `seed` draws all sides again, which invalidates the held-out part for earlier models.
 
         With `run`, and for token windows, the side follows from the file's name and the sample's number in it, and `run`
         neighbours stay together. That reads nothing, but rewriting or renaming a file moves its samples.
@@ -143,12 +145,15 @@ class Corpus:
             parts = whole.split_by_place(weights, seed, run)
         elif key is not None:
             parts = whole.split_by(key, weights, seed)
+            if by is not None:
+                whole.warn_of_by(by)
         elif whole.method > 2:
             parts = whole.split_by_identity(weights, seed)
         else:
             if isinstance(whole, Objects) and not isinstance(whole._source.names, Frozen):
                 logging.getLogger("orlop").warning(
-                    "split() moves these objects between the parts when others are added: for a new model, freeze them or pass by=str"
+                    "split() moves these objects between the parts when others are added: for a new model, freeze them or pass by=str. "
+                    "Either %s", _sides.REDRAWS
                 )
             parts = whole.split(_apportion(len(self), weights), seed)
         return [self._of(part) for part in parts]

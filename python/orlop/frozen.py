@@ -16,6 +16,7 @@ from itertools import chain, islice
 from typing import Any
 
 from . import (
+    _aliases,
     _csv,
     _engines,
     _formats,
@@ -25,6 +26,7 @@ from . import (
     _streams,
     _succession,
     _templates,
+    _versions,
 )
 from ._builders import BlockBuilder, Builder
 from ._frozen_file import BLOCK_UNITS as BLOCK_UNITS
@@ -41,7 +43,7 @@ from .errors import Damaged, Exists, Invalid, NotFound
 
 _PARALLEL_BYTES = 8 << 20  # less is indexed faster than processes start
 _SHARD_BYTES = 2 << 30  # each process holds a whole shard
-_METHOD = 4  # how a new data set is shuffled and split; a stored one keeps its method
+_METHOD = 5  # how a new data set is parsed, shuffled and split; a stored one keeps its method
 
 
 class Frozen(SampleList):
@@ -90,8 +92,8 @@ def _source_of(where: str | Bucket | SampleList, names: Sequence[Name] | None, o
 
 
 def _new_method(unit: str) -> int:
-    """Method 4 concerns only tables, so release 0.3.0 can read new data sets of the other units."""
-    return _METHOD if unit in TABLE_UNITS else min(_METHOD, 3)
+    """Method 4 concerns only tables, and method 5 only CSV, so earlier releases can read the other new data sets."""
+    return min(_METHOD, 4 if unit in TABLE_UNITS else 3)
 
 
 def _destination(to: str, replace: bool, options: dict[str, Any]) -> tuple[Bucket, str]:
@@ -103,10 +105,11 @@ def _destination(to: str, replace: bool, options: dict[str, Any]) -> tuple[Bucke
     return home, name
 
 
-def _store(builder: Builder | BlockBuilder, home: Bucket, name: str, earlier: Frozen | None) -> Frozen:
+def _store(
+    builder: Builder | BlockBuilder, home: Bucket, name: str, earlier: Frozen | None, forms: Mapping[str, _templates.Form] | None = None
+) -> Frozen:
     if earlier is not None and earlier._method > 2:
-        # The reasons are inherited, so that a program that starts again does not lose them.
-        builder.moved = {**builder.moved_since(earlier), **earlier._moved}
+        builder.moved, builder.history = _succession.since(earlier, SampleList._unstored(home, name, *builder.encode()), forms or {})
     pieces = builder.encode()
     _streams.upload(home, name, lambda file: [file.write(p) for p in pieces])
     return Frozen(f"{home.uri}/{name}", bucket=builder.bucket.uri, **home._options)
@@ -183,7 +186,8 @@ def freeze(
     files; the "lines" of JSON Lines files; the lines of plain "text";
     or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
     `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jpg".
-    Of Parquet and tokens, only footers and headers are read.
+    Of Parquet and tokens, only footers and headers are read, except for Parquet files that replace those of `previous`.
+    The data is not copied, so a warning says if its bucket keeps no versions.
 
     Four arguments describe CSV, and are detected if they are not given. `header` says whether the first row has the column
     names, or it is the names for files without such a row. With a `delimiter`, files may have any name. `quoting` is "double",
@@ -194,6 +198,7 @@ def freeze(
 
     Files that are unchanged since the data set `previous` are not read again, and its method of shuffling and splitting is
     kept. So are its `objects` and its arguments for CSV, unless they are given; `objects=False` freezes only the table.
+    An object that has moved since then keeps its side in a split, if no other object has the same data.
     With `replace`, `previous` defaults to the data set that is replaced.
 
     `engine` is a number of local processes, "local" for all cores, "ray", "dask" or a Dask Client. By default, files are
@@ -214,6 +219,8 @@ def freeze(
     report = progress or _engines.log_progress(f"freeze: %d {'lines' if unit == 'text' else unit} so far")
     # A program that freezes at each start keeps its order and its splits.
     earlier = _previous(previous, home, name, unit, advice)
+    if previous is None and earlier is not None and earlier._frozen_in.uri == bucket.uri:
+        earlier.bucket = bucket  # The list may be stored in another bucket than its data.
     method = _new_method(unit) if earlier is None else earlier._method
     forms = _templates.forms_of(objects, earlier)
     builder: Builder | BlockBuilder
@@ -225,14 +232,18 @@ def freeze(
             builder.add_objects(page)
             report(len(builder))
         _succession.warn_of_method(earlier, stored := _store(builder, home, name, earlier))
+        _versions.warn_if_not_kept(bucket, to)
         return stored
 
     listed = {file["name"] for file in earlier._files} if earlier is not None and unit in BLOCK_UNITS else set()
     if earlier is not None:
         told = _reuse.told_again(earlier, bucket, prefix, told, keeps_types=types is None)
     names = _listing.files(bucket, prefix, unit, listed, told.delimiter is not None)
-    if unit == "rows" and _check_tables(where, names, told) and method == 1:
-        method = 3  # Format 2 has no CSV, and method 4 would split a manifest differently.
+    if unit == "rows" and _check_tables(where, names, told):
+        if method == 1:
+            method = 3  # Format 2 has no CSV, and method 4 would split a manifest differently.
+        elif earlier is None:
+            method = _METHOD
     with ThreadPoolExecutor(_streams.PARALLEL) as pool:
         infos = dict(zip(names, pool.map(bucket.info, names)))
     files = [{"name": name, **_formats.identity(infos[name])} for name in names]
@@ -245,7 +256,7 @@ def freeze(
         found = _indexing.Reporter(lambda samples: report(len(builder) + samples))
         results = journal.run(_indexing.Indexer(bucket, unit, method, target, dtype, told, found), tasks, engine)
         _add_files(builder, known.merged(files, results), report)
-        columns = dict.fromkeys(column for file in builder._files for column in file.get("columns", ()))
+        columns = dict.fromkeys(column for file in builder._files for column in _aliases.accepted(file))
         if unknown := [column for column in told.types or () if column not in columns]:
             raise Invalid(f"`types` has the column {unknown[0]!r}, but the columns of {where} are {list(columns)}")
         if forms and len(builder):
@@ -263,7 +274,8 @@ def freeze(
     if len(builder) == 0:
         hint = ": a table must be Parquet, be named *.csv or *.tsv, or have a `delimiter`" if unit == "rows" and not names else ""
         raise NotFound(f"the shards of {where} have no {unit}{hint}")
-    stored = _store(builder, home, name, earlier)
+    stored = _store(builder, home, name, earlier, forms)
     journal.remove()
     _succession.warn_of_method(earlier, stored)
+    _versions.warn_if_not_kept(bucket, to)
     return stored

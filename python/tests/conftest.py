@@ -47,6 +47,14 @@ def bucket(node):
     b.destroy()
 
 
+@pytest.fixture
+def with_versions(node, bucket):
+    """For tests that expect no warning: freeze() warns of a bucket without versions."""
+    from corpora import keep_versions
+
+    keep_versions(node, bucket)
+
+
 @pytest.fixture(scope="session")
 def filled(node):
     """500 objects whose content follows from their names."""

@@ -173,18 +173,7 @@ def test_members_keep_their_sides_in_other_shards(bucket):
     assert sides(2) == sides(3)
 
 
-def test_a_split_of_renamed_objects_is_refused(bucket):
-    frozen(bucket, "objects", {f"a/{n}": b"%d" % max(n, 1) for n in range(20)})
-    bucket.delete("f/a/0")
-    assert load(frozen(bucket, "objects", {"b/0": b"1"})).split([1, 1])  # That data is not unique.
-    bucket.rename("f/a/7", "f/b/7")
-    renamed = load(frozen(bucket, "objects", {}))
-    with pytest.raises(orlop.Invalid, match="'f/a/7' was renamed to 'f/b/7'"):
-        renamed.split([1, 1])
-    assert renamed.split([1, 1], by=os.path.basename)
-
-
-def test_objects_keep_their_sides(bucket, caplog):
+def test_objects_keep_their_sides(bucket, with_versions, caplog):
     def sides(corpus, **how):
         return {sample.name: side for side, part in enumerate(corpus.split([2, 1], **how)) for sample in part}
 
@@ -215,7 +204,7 @@ def test_runs_and_mistakes_of_a_split(bucket, monkeypatch, caplog):
         corpus.split([9, 1], by=[])
 
 
-def test_an_earlier_method_is_kept_and_reported(bucket, monkeypatch, caplog):
+def test_an_earlier_method_is_kept_and_reported(bucket, with_versions, monkeypatch, caplog):
     with monkeypatch.context() as patch:
         patch.setattr(orlop.frozen, "_METHOD", 2)
         before = frozen(bucket, "rows", {"b.csv": b"n,v\n1,1.10\n2,1.9\n"})
@@ -350,7 +339,7 @@ def test_a_data_set_of_another_unit_is_not_replaced_by_mistake(bucket):
     assert orlop.freeze(f"{bucket.uri}/f", lines.uri, unit="objects", **how).unit == "objects"
 
 
-def test_windows_span_the_files_of_tokenize(bucket, small_tasks, caplog):
+def test_windows_span_the_files_of_tokenize(bucket, with_versions, small_tasks, caplog):
     corpus = load(frozen(bucket, "lines", {f"{i:02}": jsonl(rows(10 * i, 10 * i + 10)) for i in range(20)}))
     stream = [n for n in range(200) if n % 30 < 13 for _ in range(3)]
     tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: [row["n"]] * 3 * (row["n"] % 30 < 13), engine=1)
@@ -364,7 +353,7 @@ def test_windows_span_the_files_of_tokenize(bucket, small_tasks, caplog):
     assert "33.3 % of the tokens are never read" in caplog.text
 
 
-def test_a_forked_tokenizer_does_not_hang_in_silence(bucket, small_tasks, monkeypatch, caplog):
+def test_a_forked_tokenizer_does_not_hang_in_silence(bucket, with_versions, small_tasks, monkeypatch, caplog):
     def tokenize(row):
         assert os.environ["TOKENIZERS_PARALLELISM"] == "false"
         while row["n"] and "idle" not in bucket:

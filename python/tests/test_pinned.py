@@ -10,6 +10,7 @@ from collections import Counter
 
 import pytest
 from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, npy, parquet, tar
+from torch.utils.data import DataLoader
 
 import orlop
 from orlop import _builders, _differences, _pinning, _sample_list
@@ -180,6 +181,41 @@ def test_patterns_choose_objects(bucket, command):
             freeze(bucket, pattern, "none")
 
 
+def test_freeze_warns_of_each_bucket_without_versions(node, bucket, filled, caplog):
+    manifest(bucket), freeze(bucket, "px", "px")
+    assert caplog.text.count(f"orlop bucket settings set {bucket.uri} versioning on") == 2
+    keep_versions(node, bucket)
+    caplog.clear()
+    manifest(bucket, [f"{filled.uri}/s0001"], objects={"image": "file"})
+    assert len(caplog.records) == 1 and f"{filled.uri} keeps no versions" in caplog.text
+
+
+@pytest.mark.parametrize("name", ["v1", "sets/v1"])
+def test_check_of_a_copied_folder_names_the_original(bucket, command, name):
+    bucket.put("a/px/1", b"1")
+    bucket.put("a/t", jsonl([{"file": 1}]))
+    original = freeze(bucket, "a/t", f"a/{name}", unit="lines", objects={"image": "a/px/{file}"}).uri
+    for each in "t", f"{name}.frozen":
+        bucket.copy(f"a/{each}", f"old/b/{each}")
+    assert not command("check", original)["needs_original"]
+    assert command("check", copy := f"{bucket.uri}/old/b/{name}.frozen", status=4)["copy_of"] == original
+    bucket.delete(f"a/{name}.frozen")
+    command("check", copy)
+    assert f"This checked the data in {bucket.uri}/a/," in command.text
+
+
+@pytest.mark.parametrize("form", ["px/{file}", "px/{ file}", lambda row: "px/" + row[" file"]])
+def test_batches_have_both_names_of_a_padded_column(bucket, form):
+    manifest(bucket)
+    table = frozen(bucket, "rows", {"t.csv": b"n, file\n1,a\n2,b\n3,c\n4,d\n"}, "csv", objects={"image": form})
+    assert held_out(table, form) == held_out(table, "px/{file}")
+    for objects in False, {"image": form}:
+        for size in None, 4:
+            data = Samples(load(table, objects=objects), batch_size=size, shuffle=False)
+            (batch,) = DataLoader(data, batch_size=None if size else 4, num_workers=1)
+            assert batch["file"] == batch[" file"] == list("abcd") and " file" not in list(batch)
+
+
 def test_duplicate_sample_keys_are_reported(bucket, caplog):
     frozen(bucket, "samples", {"a.tar": tar({"1.jpg": b"", "1.cls": b""})})
     assert "duplicate" not in caplog.text
@@ -194,7 +230,7 @@ def held_out(table, form):
 ROWS = [{"n": n, "file": f"{n}.jpg", "s": {"path": f"./{n}.jpg", "other": n}} for n in range(60)]
 
 
-def test_a_split_does_not_depend_on_the_folder(bucket, caplog):
+def test_a_split_does_not_depend_on_the_folder(bucket, with_versions, caplog):
     table = frozen(bucket, "rows", {"t": parquet(ROWS)})
     templates = "px224/{file}", "ais://other/px384/{file}.webp", "{file}/image", "px/{s.path}"
     for form in *templates, lambda row: "px/" + row.get("file"), lambda row: "px/{file}".format(**row):

@@ -77,7 +77,7 @@ def varieties(corpus, run=None):
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_near_a_full_shuffle(bucket, layout, caplog):
+def test_near_a_full_shuffle(bucket, with_versions, layout, caplog):
     window, run = (2, 1) if layout == "tokens" else (None, None)
     found = varieties(load(frozen(bucket, *LAYOUTS[layout]), window=window), run)
     assert min(found.values()) > 0.8, found
@@ -93,7 +93,7 @@ def test_a_corpus_larger_than_the_budget(bucket, monkeypatch):
 
 
 @pytest.mark.parametrize("method,budget", [(1, None), (2, 50_000)])
-def test_a_poor_shuffle_is_reported_and_the_remedy_works(bucket, caplog, monkeypatch, method, budget):
+def test_a_poor_shuffle_is_reported_and_the_remedy_works(bucket, with_versions, caplog, monkeypatch, method, budget):
     monkeypatch.setattr(orlop.frozen, "_METHOD", method)
     table = frozen(bucket, *LAYOUTS["one gzip file"])
     poor = load(table, shuffle_bytes=budget)

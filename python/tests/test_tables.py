@@ -49,7 +49,7 @@ def test_csv_as_spreadsheets_save_it(bucket, name, monkeypatch):
     assert list(corpus) == sorted(corpus.read(), key=lambda row: row["n"]) == TABLE
 
 
-def test_no_first_row_is_lost_silently(bucket, caplog):
+def test_no_first_row_is_lost_silently(bucket, with_versions, caplog):
     for data in b"1,good\n0,bad\n", b"ham,hi\nham,ho\n":
         with pytest.raises(orlop.Invalid, match="f/a.csv.*looks like data.*header=False"):
             frozen(bucket, "rows", {"a.csv": data})
@@ -58,6 +58,46 @@ def test_no_first_row_is_lost_silently(bucket, caplog):
     assert not caplog.records
     frozen(bucket, "rows", {"a.csv": b"cat,chat\ndog,chien\n"}, "g")
     assert "first row is taken for the column names (['cat', 'chat'])" in caplog.text
+
+
+UNTIDY = b',,\r\nn, label ,\r\n1,a,\r\n,,\r\n"","",""\r\n2,b, \r\n , ,\r\n'
+
+
+@pytest.mark.parametrize("name,delimiter", [("a.csv", b","), ("a.csv", b";"), ("a.tsv", b"\t")])
+def test_blank_rows_trailing_delimiters_and_padded_names(bucket, name, delimiter, monkeypatch):
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 5)
+    table = frozen(bucket, "rows", {name: (UNTIDY + b"   \r\n").replace(b",", delimiter), "b.csv": b"n,label\n3,4\n"})
+    assert list(load(table)) == [{"n": 1, "label": "a"}, {"n": 2, "label": "b"}, {"n": 3, "label": "4"}]
+    assert load(table).column("label") == ["a", "b", "4"]
+    assert len(frozen(bucket, "rows", {"a.csv": b'n\n1\n""\n  \n'}, "one")) == 2
+    assert list(load(frozen(bucket, "rows", {"a.csv": b"a, a,\n1,2,3\n"}, "used"))) == [{"a": 1, " a": 2, "f2": 3}]
+
+
+def test_the_names_and_rows_of_release_040_stay(bucket, monkeypatch):
+    data = b"n, m,\n,,\n" + b"".join(b"%d,%d,\n" % (n, n) for n in range(30))
+    with monkeypatch.context() as patch:
+        patch.setattr(orlop.frozen, "_METHOD", 4)
+        frozen(bucket, "rows", {"a.csv": data}, "old")
+    old, new = load(frozen(bucket, "rows", {"a.csv": data + b",,\n"}, "old")), frozen(bucket, "rows", {"a.csv": data})
+    assert len(old) == 32 and old[1] == {"n": 0, " m": 0, "f2": None}
+    row = load(new)[7]
+    assert " m" in row and (row[" m"], row.get(" m"), row.copy().pop(" m"), row.pop("f2")) == (7, 7, 7, None)
+    assert load(new, columns=[" m", "m", "f2"])[7] == {" m": 7, "m": 7, "f2": None}
+    for by in None, " m", ["n", " m"]:
+        assert set(load(new).split([1, 1], by=by)[1].column("m")) == set(old.split([1, 1], by=by)[1].column(" m")) - {None}
+    for name in " m", "m":
+        assert load(frozen(bucket, "rows", {}, types={name: str}))[7]["m"] == "7"
+
+
+def test_a_few_odd_values_among_numbers_are_named(bucket, caplog, monkeypatch):
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 50)
+    values = [*range(30), "NA", "", "unknown", 4.5, "?"]
+    files = {"a.csv": "\n".join(["n,age,title", *(f"{n},{value},{'book' if n else 1984}" for n, value in enumerate(values))]).encode()}
+    frozen(bucket, "rows", files, "declared", types={"age": str})
+    assert "as text" not in caplog.text
+    frozen(bucket, "rows", files)
+    assert "'age' is read as text, because it has 31 numbers and 2 other values; the first is 'unknown' in row 33" in caplog.text
+    assert "'title'" not in caplog.text
 
 
 def test_csv_values(bucket):

@@ -32,10 +32,17 @@ def test_two_users_at_once(cluster, admin, tmp_path):
         env = {"HOME": home, "PYTHONPATH": tmp_path / "package", "OMP_NUM_THREADS": "1",
                "PATH": f"{os.path.dirname(sys.executable)}:{admin.env()['PATH']}"}
         done = subprocess.run(["bash", "-euc", script], cwd=home, env=env, capture_output=True, text=True)
-        assert done.returncode == 0 and "warning" not in done.stderr, done.stdout + done.stderr
+        assert done.returncode == 0 and not re.search("warning|no versions", done.stderr), done.stdout + done.stderr
         for line in "".join(blocks("text", name)).splitlines():
             assert re.search(f"^{re.escape(line).replace('…', '.*')}$", done.stdout, re.M), (line, done.stdout)
         admin.orlop("head", f"ais://train/{name}/model.pt")
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(follow, ("alice", "bob"), cluster.members[1:]))
+
+
+def test_the_hints_for_likely_mistakes(admin):
+    for word in "freeze", "show", "check", "diff":
+        assert f'"python -m orlop {word}"' in admin.orlop(word, "--unit", "rows", "ais://train/v1.frozen", status=2).stderr
+    said = admin.orlop("etl", "add", "own", "--", "python3", "resize.py", status=None).stderr
+    assert "orlopd --etl FILE" in said and "login" not in said

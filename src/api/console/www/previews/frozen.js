@@ -11,11 +11,12 @@ import { isTemplate } from '../tables/templates.js';
 import { Cell } from './cell.js';
 
 const START = 24;
-const LAST_FORMAT = 5;
+const LAST_FORMAT = 6;
 const LISTED = 20;
 const DAMAGED = 'This frozen data set is damaged or truncated.';
 
 const decode = data => new TextDecoder().decode(data);
+const columnsOf = ({ columns = [], aliases = {} }) => columns.flatMap(name => (Object.hasOwn(aliases, name) ? (aliases[name] ?? []) : name));
 
 async function parse(source, signal) {
   async function read(at, length) {
@@ -36,7 +37,7 @@ async function parse(source, signal) {
   if (format > LAST_FORMAT) throw new Error(`This frozen data set has format ${format}, which requires a newer version of Orlop.`);
   const header = JSON.parse(decode(await read(START, length)));
   const { unit, samples, pins, prefix, shards } = header;
-  const tables = START + length + 8 * (header.signatures ?? 0);
+  const tables = START + length + 8 * (header.signatures ?? 0) + (header.history ?? 0);
   const files = shards ? [] : header.files;
   const stored = shards ?? files.map(file => file.name);
   const objects = String(new URLSearchParams(Object.entries(pins?.objects ?? {}).filter(([, form]) => isTemplate(form))));
@@ -54,7 +55,7 @@ async function parse(source, signal) {
     [unit === 'tokens' ? 'Tokens' : 'Samples', count(samples)],
     ['Frozen in', header.bucket],
     ['Size of the files', files.length && bytes(sum(files, file => file.size))],
-    ['Columns', [...new Set(files.flatMap(file => file.columns ?? []))].join(', ')],
+    ['Columns', [...new Set(files.flatMap(columnsOf))].join(', ')],
     ['Objects named by', pins && (pins.objects ? Object.entries(pins.objects).map(pair => pair.join(': ')).join(', ') : 'a function')],
     ['Rows without a name', pins?.unnamed_rows && count(pins.unnamed_rows)],
     ['Digest', fields.getBigUint64(16, true).toString(16).padStart(16, '0')],

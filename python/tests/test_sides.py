@@ -1,0 +1,218 @@
+"""No sample changes its side of a split unless the user is told. These tests do not import PyTorch."""
+
+import ast
+import itertools
+import os
+import random
+import re
+
+import pytest
+from corpora import SEED, frozen, jsonl, keep_versions, parquet, rows, tar
+
+import orlop
+from orlop import _renames, _succession
+from orlop.corpus import load
+
+
+def as_csv(table):
+    return "\n".join(", ".join(map(str, row)) + "," for row in [table[0], *map(dict.values, table)]).encode()
+
+
+def as_text(table):
+    return "\n".join(" ".join(map(str, row.values())) for row in table).encode()
+
+
+TABLES = {"jsonl": ("lines", jsonl), "parquet": ("rows", parquet), "csv": ("rows", as_csv), "txt": ("text", as_text)}
+KINDS = [*TABLES, "objects", "members", "samples", "manifest.csv", "manifest.parquet", "unpinned.jsonl"]
+
+
+class Project:
+    """Samples with a folder and a revision. Each has its number in its data, so that it is recognized after any change."""
+
+    def __init__(self, bucket, kind):
+        self.bucket, self.kind, self.rng = bucket, kind, random.Random(f"{SEED} {kind}")
+        self.numbers, self.samples, self.stored, self.extra = itertools.count(), {}, {}, {}
+        self.unit, self.write = TABLES.get(kind.rpartition(".")[2], (kind, None))
+        self.objects = {"image": "px/{file}"} if "." in kind else None
+        self.add(40)
+
+    def some(self):
+        return self.rng.sample(list(self.samples.values()), 6)
+
+    def add(self, count=8):
+        for n in itertools.islice(self.numbers, count):
+            self.samples[n] = {"id": n, "place": (self.rng.randrange(3), n), "revision": 0}
+
+    def delete(self):
+        for sample in self.some():
+            del self.samples[sample["id"]]
+
+    def edit(self, samples=None):
+        for sample in samples or self.some():
+            sample["revision"] += 1
+
+    def move(self, samples=None):
+        for sample in samples or self.some():
+            sample["place"] = (sample["place"][0] + 1) % 3, sample["place"][1]
+
+    def renumber(self):
+        for a, b in itertools.pairwise(self.some()):
+            a["place"], b["place"] = b["place"], a["place"]
+
+    def move_and_edit(self):
+        self.move(samples := self.some())
+        self.edit(samples)
+
+    def edit_all(self):
+        self.edit(self.samples.values())
+
+    def add_column(self):
+        self.extra[f"score{len(self.extra)}"] = 1
+
+    def files(self):
+        for folder in range(3):
+            own = {"{}/{}".format(*s["place"]): s for s in self.samples.values() if s["place"][0] == folder}
+            data = {name: "{id} {revision}".format_map(s).encode() for name, s in own.items()}
+            if self.kind == "objects" or self.objects:
+                yield from ((f"{'px' if self.objects else 'f'}/{name}", value) for name, value in data.items())
+            if self.write:
+                table = [{**({"file": name} if self.objects else {}), "id": s["id"], "revision": s["revision"], **self.extra} for name, s in own.items()]
+                yield f"f/{folder}.{self.kind}", self.write(table)
+            elif self.kind != "objects":
+                extensions = ["jpg", "cls"] if self.kind == "samples" else ["jpg"]
+                yield f"f/{folder}.tar", tar({f"{name}.{e}": data[name] if e == "jpg" else b"%d" % folder for name in data for e in extensions})
+
+    def freeze(self, previous):
+        files = dict(self.files())
+        for name in self.stored.keys() - files.keys():
+            self.bucket.delete(name)
+        for name, data in files.items() - self.stored.items():
+            self.bucket.put(name, data)
+        self.stored, uri = files, self.bucket.uri
+        how = {"unit": self.unit, "objects": self.objects if "manifest" in self.kind else None, **self.bucket._options}
+        return orlop.freeze(f"{uri}/f", f"{uri}/v{next(self.numbers)}.frozen", previous=previous, **how)
+
+    def sides(self, version, **how):
+        def number(sample):
+            if self.write:
+                return int(sample["text"].split()[0]) if self.unit == "text" else sample["id"]
+            return int(bytes(sample["jpg"] if self.unit == "samples" else sample).split()[0])
+
+        found = {number(sample): side for side, part in enumerate(load(version, objects=self.objects).split([1, 1], **how)) for sample in part}
+        assert found.keys() == self.samples.keys()
+        return found
+
+
+@pytest.mark.parametrize("has_versions", [True, False])
+@pytest.mark.parametrize("kind", KINDS)
+def test_every_sample_keeps_its_side_or_the_user_is_told(node, bucket, caplog, kind, has_versions):
+    """Warnings are inherited, and would excuse all later changes. So each warning or refusal begins a new series."""
+    if has_versions:
+        keep_versions(node, bucket)
+    project, version = Project(bucket, kind), None
+    changes = ["add", "delete", "edit", "move", "renumber", "move_and_edit", "edit_all", "add_column"]
+    days = [[change] for change in [*changes, "move"]] + [project.rng.sample(changes, 2) for _ in range(3)]
+    project.rng.shuffle(days)
+    harmless = {"add", "delete"} | ({"move", "renumber"} if "unpinned" not in kind else set())
+    if not project.write or "manifest" in kind:
+        harmless |= {"edit", "edit_all", "add_column"}
+    for day in days:
+        if version is None:
+            before = project.sides(version := project.freeze(None))
+        revisions = {n: sample["revision"] for n, sample in project.samples.items()}
+        for change in day:
+            getattr(project, change)()
+        version = project.freeze(version)
+        caplog.clear()
+        try:
+            after, told = project.sides(version), caplog.text
+        except orlop.Invalid as refusal:
+            told = str(refusal)
+            keeping, _, redrawing = told.partition("For a new model only")
+            assert ("pass by=" in keeping) == ("add_column" in day and kind != "txt"), told
+            for columns in re.findall(r"by=(\[.*?\])", keeping):
+                after = project.sides(version, by=ast.literal_eval(columns))
+                assert all(after[n] == before[n] for n in after if project.samples[n]["revision"] == revisions.get(n)), day
+            caplog.clear()
+            project.sides(version, by=re.search(r'by="(\w+)"', redrawing)[1])
+            assert all("draws all sides again, so earlier models" in text for text in (redrawing, caplog.text))
+        if told:
+            assert "sides" in told and not (has_versions and len(day) == 1 and day[0] in harmless), (day, told)
+            version = None
+        else:
+            assert all(before.setdefault(n, side) == side for n, side in after.items()), day
+
+
+def pictures(bucket):
+    return frozen(bucket, "objects", {f"cat/{n}": b"%d" % n for n in range(20)})
+
+
+def held_out(version, **how):
+    return set(map(bytes, load(version).split([1, 1], **how)[1]))
+
+
+def move_all(bucket, old, new):
+    for n in range(20):
+        bucket.rename(f"f/{old}/{n}", f"f/{new}/{n}")
+
+
+def test_a_move_by_a_copy_and_a_later_delete(bucket):
+    expected = held_out(pictures(bucket))
+    assert held_out(frozen(bucket, "objects", {f"dog/{n}": b"%d" % n for n in range(20)})) == expected
+    for n in range(20):
+        bucket.delete(f"f/cat/{n}")
+    last = frozen(bucket, "objects", {})
+    assert held_out(last) == expected and frozen(bucket, "objects", {}).digest == last.digest
+
+
+def test_a_function_that_a_move_affects_gives_a_warning(bucket, caplog):
+    expected = held_out(pictures(bucket), by=os.path.basename)
+    move_all(bucket, "cat", "dog")
+    moved = frozen(bucket, "objects", {})
+    assert held_out(moved, by=os.path.basename) == expected and "sides" not in caplog.text
+    held_out(moved, by=str)
+    assert "'f/cat/0' has become 'f/dog/0'" in caplog.text
+
+
+def test_the_advice_for_a_rename_that_release_040_has_recorded(bucket, monkeypatch, caplog):
+    expected = held_out(first := pictures(bucket))
+    move_all(bucket, "cat", "dog")
+    with monkeypatch.context() as patch:
+        patch.setattr(_succession, "since", lambda *_: ({"identity": "'f/cat/0' was renamed to 'f/dog/0'"}, {}))
+        second = frozen(bucket, "objects", {})
+    with pytest.raises(orlop.Invalid, match="`previous` set to a data set from before the rename"):
+        held_out(second)
+    assert held_out(second, by=os.path.basename) and "draws all sides again" in caplog.text
+    assert held_out(frozen(bucket, "objects", {}, previous=first)) == expected
+
+
+def test_the_advice_to_undo_a_change(bucket):
+    first = frozen(bucket, "lines", {"a": jsonl(rows(0, 40))})
+    expected = list(load(first).split([1, 1])[1])
+    with pytest.raises(orlop.Invalid, match="undo that change"):
+        load(frozen(bucket, "lines", {"a": jsonl({"n": n} for n in range(40))})).split([1, 1])
+    assert list(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 40))}, previous=first)).split([1, 1])[1]) == expected
+
+
+@pytest.mark.parametrize("kind,why", [("jsonl", "1 rows are gone and 1 are new"), ("parquet", "could not be compared")])
+def test_one_corrected_label_is_reported_also_on_later_days(bucket, caplog, kind, why):
+    """The file keeps its size, and the label is outside the ranges of its fingerprint."""
+    unit, write = TABLES[kind]
+    for label in 0, 1:
+        frozen(bucket, unit, {"a": write({"n": n, "label": label * (n == 500)} for n in range(2000))})
+    corpus = load(frozen(bucket, unit, {"b": write([{"n": -1, "label": 0}])}))
+    assert corpus.split([1, 1], by="n") and "sides" not in caplog.text
+    assert corpus.split([1, 1]) and why in caplog.text
+
+
+@pytest.mark.parametrize("before,now", [
+    ("a1 b1", "a1 c1"),  # The data is not unique.
+    ("a1", "b1 c1"),
+    ("a1 a2 b3 b4", "a1 a4 b3 b2"),  # Two samples exchange a member.
+    ("a1 b2", "a3 b1"),  # a3 may be the edited b2.
+])
+def test_an_ambiguous_move_is_reported(before, now):
+    def listing(text):
+        return lambda: [(name, int(checksum)) for name, checksum in text.split()]
+
+    assert _renames.find(listing(before), listing(now)).doubt
