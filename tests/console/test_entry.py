@@ -171,6 +171,7 @@ def test_helpers_agree_with_python_and_bash(admin):
     files = [io.StringIO() for _ in tables]
     for file, table in zip(files, tables):
         csv.writer(file).writerows(table)
+    tables = [[row for row in table if "".join(row).strip(" ")] for table in tables]  # Blank rows are skipped.
     assert call("../tables/csv", "text => m.parseCsv(text, ',', 'double', true)", [file.getvalue() for file in files]) == tables
 
     words = ["a" + text("a '\"\\$`!*~#;&|<>(){}\n\x1b\u202eé", 12) for _ in range(200)]

@@ -50,6 +50,8 @@ FILES = {
     "excel-mac.csv": delimited(ROWS[:9], lineterminator="\r", quoting=csv.QUOTE_ALL).encode(),
     "declared.csv": ("sep=:\r\n" + delimited(ROWS[:9], delimiter=":")).encode(),
     "pandas.csv": b",a\n0,x\n\n1,",
+    "untidy.csv": b'n, label ,\r\n1,a,\r\n,,\r\n   \r\n"","",""\r\n2,b,\r\n',
+    "untidy.tsv": b'n\tlabel\n1\t"a"\n\t\n',
     "spark.csv": b'n,text\n1,"say \\"a,b\\""\n',
     "open-quote.tsv": b'n\ttext\n1\t"Go\n2\tnow\n',
     "long-quote.tsv": b'n\ttext\n1\t"Go\n2\tnow\n3\tplease"\n',
@@ -91,6 +93,10 @@ def as_text(row):
     return {key: json.dumps(v) if isinstance(v, (bool, list, dict)) else str(v) for key, v in row.items() if v not in (None, "")}
 
 
+def cells(tab):
+    return tab.main.locator(".rows tbody tr").evaluate_all("rows => rows.map(row => [...row.cells].map(cell => cell.textContent))")
+
+
 def bytes_read(tab, name):
     return sum(int(r.response().headers["content-length"]) for r in tab.requests if r.method == "GET" and r.url.endswith(name))
 
@@ -104,10 +110,38 @@ def test_rows_equal_those_of_python(show, bucket, name):
         if shown:
             tab.click("Next")
             tab.sees(f"rows {len(shown) + 1} to")
-        titles, *rows = tab.main.locator(".rows tr").evaluate_all("rows => rows.map(row => [...row.cells].map(cell => cell.textContent))")
-        shown += [as_text(dict(zip(titles, row))) for row in rows]
+        titles, rows = tab.main.locator(".rows th bdi").all_text_contents(), cells(tab)
+        assert [int(row[0]) for row in rows] == list(range(len(shown) + 1, len(shown) + len(rows) + 1))
+        shown += [as_text(dict(zip(titles, row[1:]))) for row in rows]
     assert shown == expected
     assert tab.main.locator(".rows b").count() == 0
+
+
+@pytest.mark.parametrize("name,types", [
+    ("none.parquet", "decimal date time timestamp boolean float64 list"),
+    ("excel.csv", "integer string string"),
+    ("untidy.csv", "integer string"),
+    ("lines.jsonl", "integer string string"),
+])
+def test_columns_have_their_types(show, name, types):
+    expect(show(name, FILES[name]).main.locator(".rows th small")).to_have_text(types.split())
+
+
+def test_class_labels_and_durations_in_a_table_of_the_whole_width(show):
+    label = {"_type": "ClassLabel", "names": ["cat", "<b>dog</b>"]}
+    features = {"label": label, "tags": {"_type": "List", "feature": label}}
+    durations = {unit: pyarrow.array([90_500, -60, 0], pyarrow.duration(unit)) for unit in ("s", "ms", "us", "ns")}
+    columns = {"label": [1, -1, None], "tags": [[0, 0], [], None], **durations}
+    pyarrow.parquet.write_table(pyarrow.table(columns, metadata={"huggingface": json.dumps({"info": {"features": features}})}), file := io.BytesIO())
+    tab = show("labels.parquet", file.getvalue())
+    expect(tab.main.locator(".rows th small")).to_have_text(["class label", "class labels", *["duration"] * 4])
+    assert cells(tab) == [
+        ["1", "<b>dog</b> (1)", "[cat (0), cat (0)]", "1 d 1 h 8 min 20 s", "1 min 30.5 s", "0.0905 s", "0.0000905 s"],
+        ["2", "-1", "[]", "-1 min", "-0.06 s", "-0.00006 s", "-0.00000006 s"],
+        ["3", "", "", *["0 s"] * 4],
+    ]
+    assert tab.main.locator(".rows").bounding_box()["width"] > 0.9 * tab.main.bounding_box()["width"]
+    tab.check("class-labels")
 
 
 def test_random_tables_equal_those_of_python(admin, bucket):
@@ -244,5 +278,8 @@ def test_a_frozen_data_set_shows_its_summary(show, bucket):
     expect(tab.main.get_by_text("Not found")).to_have_count(1)
     freeze(bucket, "px"), freeze(bucket, "set.tar", unit="samples")
     expect(show("px.frozen").row("px/a.png").locator("img")).to_have_js_property("naturalWidth", 12)
+    bucket.rename("px/a.png", "px/b.png")
+    freeze(bucket, "px", replace=True)
     show("set.tar.frozen").sees("Shards: 1set.tar")
+    show("px.frozen").sees("px/b.png")
     show("cut.frozen", bucket.get("px.frozen")[:-3]).sees("damaged or truncated")

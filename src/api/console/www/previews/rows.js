@@ -29,20 +29,21 @@ export function Rows({ source }) {
     reader.page ??= open(source, PAGE, COLUMNS_MAX);
     return reader.page(number, signal);
   }, [source.id, number], { once: true });
-  function show({ columns, rows, first, notes }) {
+  function show({ columns, types, rows, first, notes }) {
+    const numbers = { title: 'Row', class: 'number row-number', cell: row => count(first + row + 1) };
     const named = templates.map(([key, template]) => ({
       title: visible(`${key} (object)`),
       cell: row => html`<${Cell} value=${fill(template, columns, rows[row])} table=${{ bucket: source.bucket, key: '' }} column=${key} />`,
     }));
     const parts = templates.flatMap(([, template]) => columnsOf(template, columns));
     const cells = columns.slice(0, COLUMNS_MAX).map((column, i) => ({
-      title: visible(column) || '(no name)',
+      title: html`<bdi>${visible(column) || '(no name)'}</bdi><small>${types[i]}</small>`,
       cell: row => html`<${Cell} value=${rows[row][i]} table=${source} row=${first + row} column=${column} plain=${parts.includes(column)} />`,
     }));
     return html`
       <div class="sheet rows">
         ${notes.map(note => html`<${Notice} tone="warn">${note}<//>`)}
-        ${cells.length > 0 && html`<${Table} label="Preview" columns=${[...named, ...cells]} rows=${[...rows.keys()]} />`}
+        ${cells.length > 0 && html`<${Table} label="Preview" columns=${[numbers, ...named, ...cells]} rows=${[...rows.keys()]} />`}
       </div>`;
   }
   return html`

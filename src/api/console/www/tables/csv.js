@@ -1,11 +1,22 @@
 // CSV and TSV. The dialect is detected by the rules of python/orlop/_csv.py, so that both find the same rows.
+import { commonType } from './values.js';
+
 const PROBED = 200;
 const NUMBER = /^(\s*[-+]?\d*[.,]?\d+([eE][-+]?\d+)?\s*|\d{4}-\d\d-\d\d.*)$/;
 const LONGEST_NAME = 100;
+const NULL = /^(|#?N\/A|n\/a|#?NA|NULL|null|-?NaN|-?nan)$/;
+const TYPES = Object.entries({
+  integer: /^\s*-?(0|[1-9]\d{0,18})\s*$/,
+  float: /^\s*-?((0|[1-9]\d*)?\.\d+([eE][-+]?\d+)?|\d[eE][-+]\d+|inf)\s*$/,
+  boolean: /^(true|false)$/i,
+  date: /^\d{4}-\d\d-\d\d$/,
+});
 
+const typeOf = (text = '') => (NULL.test(text) ? undefined : (TYPES.find(([, form]) => form.test(text))?.[0] ?? 'string'));
+const trimmed = (text = '') => text.replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, '');
 const occurrences = (line, delimiter) => line.split(delimiter).length - 1;
 
-// The rows that are not empty, or undefined if the quotes are invalid. quoting: double, backslash or none.
+// The rows that have a value, or undefined if the quotes are invalid. quoting: double, backslash or none.
 // Unless the text is `complete`, a last row whose quote is still open is left out.
 export function parseCsv(text, delimiter, quoting, complete) {
   const rows = [];
@@ -26,7 +37,8 @@ export function parseCsv(text, delimiter, quoting, complete) {
       row.push(text.slice(start, i));
     }
     if (text[i] !== delimiter) {
-      rows.push(row);
+      const isOneQuotedValue = row.length === 1 && text[start] === '"';
+      if (isOneQuotedValue || row.some(trimmed)) rows.push(row);
       row = [];
     }
   }
@@ -48,7 +60,7 @@ function findDelimiter(lines, quoting) {
 }
 
 function findRows(text, known, complete, notes) {
-  const lines = text.split(/[\r\n]+/).filter(Boolean);
+  const lines = text.split(/[\r\n]+/).filter(trimmed);
   let delimiter;
   for (const quoting of ['double', 'backslash']) {
     delimiter = known ?? findDelimiter(lines, quoting);
@@ -56,7 +68,8 @@ function findRows(text, known, complete, notes) {
     if (!rows) continue;
     // A quotation can open in one sentence and close in a later one. It must not swallow the rows between them.
     const width = occurrences(lines[0] ?? '', delimiter);
-    const swallows = rows.length < lines.length && width > 0 && lines.every(line => occurrences(line, delimiter) === width);
+    const filled = lines.filter(line => line.split(delimiter).some(value => trimmed(value) && value !== '""'));
+    const swallows = rows.length < filled.length && width > 0 && lines.every(line => occurrences(line, delimiter) === width);
     if (swallows && '\t|'.includes(delimiter)) break;
     return rows;
   }
@@ -64,21 +77,26 @@ function findRows(text, known, complete, notes) {
   return parseCsv(text, delimiter, 'none', complete);
 }
 
-// `text` has whole lines. Returns { length, slice(start, end) }; a slice is { columns, rows, notes }.
+// `text` has whole lines. Returns { length, slice(start, end) }; a slice is { columns, types, rows, notes }.
 export function csvTable(text, complete, isTsv) {
   const [declaration = '', declared] = text.match(/^"?sep=([\t !#-~])"?(?:[\r\n]|$)/) ?? [];
   const notes = [];
   const all = findRows(text.slice(declaration.length), declared ?? (isTsv ? '\t' : undefined), complete, notes);
   const [first = [], ...probed] = all.slice(0, PROBED);
-  const isData = first.some((name, i) => name && (name.length > LONGEST_NAME || NUMBER.test(name) || probed.some(row => row[i] === name)));
+  const isData = first.some((name, i) => trimmed(name) && (name.length > LONGEST_NAME || NUMBER.test(name) || probed.some(row => row[i] === name)));
   if (isData) notes.push('The first row looks like data, so the columns are numbered.');
   const body = isData ? all : all.slice(1);
+  const names = isData ? [] : first.map(trimmed);
+  const areDistinct = new Set(names.filter(Boolean)).size === names.filter(Boolean).length;
+  let width = first.length; // without the columns that trailing delimiters add
+  while (width > 1 && !all.some(row => trimmed(row[width - 1]))) width--;
   function slice(start, end) {
     const rows = body.slice(start, end);
-    const length = Math.max(first.length, ...rows.map(row => row.length));
+    const length = Math.max(width, ...rows.map(row => (row.length > first.length ? row.length : 0)));
     const odd = rows.findIndex(row => row.length !== first.length);
     return {
-      columns: Array.from({ length }, (_, i) => (!isData && first[i]) || `f${i}`),
+      columns: Array.from({ length }, (_, i) => (areDistinct ? names : first)[i] || `f${i}`),
+      types: Array.from({ length }, (_, i) => commonType(rows.map(row => typeOf(row[i])), 'string')),
       rows,
       notes: odd < 0 ? notes : [...notes, `Row ${start + odd + 1} does not have the same number of values as the first line.`],
     };

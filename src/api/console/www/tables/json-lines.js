@@ -1,5 +1,5 @@
 // JSON Lines, with NaN and Infinity as Python writes them.
-import { Literal } from './values.js';
+import { commonType, Literal } from './values.js';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?(?:(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?|Infinity)|NaN/g;
 
@@ -12,6 +12,12 @@ function parse(line) {
     if (Object.keys(value).some(key => key[0] !== 's')) throw new SyntaxError('A key has no quotes.');
     return new Map(Object.entries(value).map(([key, each]) => [key.slice(1), each]));
   });
+}
+
+function typeOf(value) {
+  if (value === null || value === undefined) return undefined;
+  if (value instanceof Literal) return /^-?\d+$/.test(value.text) ? 'integer' : 'float';
+  return Array.isArray(value) ? 'list' : typeof value;
 }
 
 // Like csvTable(). The columns of a slice are the keys of its own lines.
@@ -29,7 +35,8 @@ export function jsonLinesTable(text) {
       }
     });
     const columns = [...new Set(parsed.flatMap(row => [...row.keys()]))];
-    return { columns, rows: parsed.map(row => columns.map(column => row.get(column))), notes };
+    const types = columns.map(column => commonType(parsed.map(row => typeOf(row.get(column))), 'mixed'));
+    return { columns, types, rows: parsed.map(row => columns.map(column => row.get(column))), notes };
   }
   return { length: lines.length, slice };
 }

@@ -2,11 +2,13 @@
 import { compressors, parquetHeader, parquetMetadata, parquetRead, parquetSchema } from '../vendor/hyparquet.js';
 import { bytes, sum, visible } from '../lib/format.js';
 import { WHOLE_MAX } from '../lib/source.js';
-import { Literal } from './values.js';
+import { annotations } from './arrow.js';
+import { Label, Literal } from './values.js';
 
 const GROUP_MAX = 256 * 1024 * 1024;
 const VALUE_BYTES = 16; // of a value in a list or struct. The library decodes all of those in a row group.
 const DIGITS = { MILLIS: 3, MICROS: 6, NANOS: 9 };
+const TYPE_NAMES = { UTF8: 'string', BYTE_ARRAY: 'binary', FIXED_LEN_BYTE_ARRAY: 'binary', FLOAT: 'float32', DOUBLE: 'float64', INT96: 'timestamp' };
 
 const bufferOf = data => (data.length === data.buffer.byteLength ? data : data.slice()).buffer;
 
@@ -16,6 +18,21 @@ function timestamp(ticks, digits) {
   const fraction = ((BigInt(ticks) % unit) + unit) % unit;
   const seconds = new Date(Number((BigInt(ticks) - fraction) / unit) * 1000).toJSON()?.slice(0, -5).replace('T', ' ');
   return seconds ? seconds + (fraction ? `.${String(fraction).padStart(digits, '0')}` : '') : String(ticks);
+}
+
+// Such as "1 h 2 min 3.5 s".
+function duration(ticks, digits) {
+  const [size, minute] = [ticks < 0 ? -ticks : ticks, 60n * 10n ** BigInt(digits)];
+  const minutes = size / minute;
+  const seconds = decimal(size % minute, digits).text.replace(/(\.\d*[1-9])0*$|\.0*$/, '$1');
+  const parts = [[minutes / 1440n, 'd'], [(minutes / 60n) % 24n, 'h'], [minutes % 60n, 'min'], [seconds, 's']];
+  return (ticks < 0 ? '-' : '') + (parts.filter(([n]) => Number(n)).flat().join(' ') || '0 s');
+}
+
+// Hugging Face stores -1 for a sample without a label.
+function labelled(value, labels) {
+  if (Array.isArray(value)) return value.map(each => labelled(each, labels));
+  return typeof labels[value] === 'string' ? new Label(`${labels[value]} (${value})`, value) : value;
 }
 
 function decimal(stored, scale) {
@@ -32,14 +49,23 @@ const parsers = {
   jsonFromBytes: data => data && new TextDecoder().decode(data),
 };
 
+function typeOf({ type, converted_type: converted, logical_type: logical, repetition_type: repetition }) {
+  if (repetition === 'REPEATED') return 'list';
+  if (logical?.type === 'INTEGER') return `${logical.isSigned ? '' : 'u'}int${logical.bitWidth}`;
+  const name = logical?.type ?? converted ?? type ?? 'struct';
+  return TYPE_NAMES[name] ?? name.toLowerCase();
+}
+
 // The library would round decimals, so their type is removed from the schema and they are converted here.
-function columnOf({ element }) {
-  const { name, logical_type: type, scale = 0 } = element;
-  if (element.repetition_type === 'REPEATED') return { name };
-  if (type?.type === 'TIME') return { name, convert: ticks => timestamp(ticks, DIGITS[type.unit]).slice(11) };
-  if (element.converted_type !== 'DECIMAL') return { name };
+function columnOf(element, { labels, digits }) {
+  const { name, logical_type: logical, scale = 0 } = element;
+  const type = typeOf(element);
+  if (labels) return { name, type: type === 'list' ? 'class labels' : 'class label', convert: value => labelled(value, labels) };
+  if (type === 'int64' && digits !== undefined) return { name, type: 'duration', convert: ticks => duration(ticks, digits) };
+  if (type === 'time') return { name, type, convert: ticks => timestamp(ticks, DIGITS[logical.unit]).slice(11) };
+  if (type === 'list' || element.converted_type !== 'DECIMAL') return { name, type };
   element.converted_type = element.logical_type = undefined;
-  return { name, convert: stored => decimal(stored, scale) };
+  return { name, type, convert: stored => decimal(stored, scale) };
 }
 
 async function readFooter(source, signal) {
@@ -49,7 +75,8 @@ async function readFooter(source, signal) {
   if (length > WHOLE_MAX) throw new Error(`its footer has ${bytes(length)}, and a preview reads up to ${bytes(WHOLE_MAX)}`);
   const footer = await source.read(source.size - 8 - length, length, signal);
   const metadata = parquetMetadata(await new Blob([footer, end]).arrayBuffer());
-  return { metadata, columns: parquetSchema(metadata).children.map(columnOf) };
+  const annotated = annotations(metadata.key_value_metadata);
+  return { metadata, columns: parquetSchema(metadata).children.map(({ element }, i) => columnOf(element, annotated(element.name, i))) };
 }
 
 // The row group of a page, and the numbers of the page's rows in the file.
@@ -123,7 +150,8 @@ export function open(source, pageRows, mostColumns) {
     }
     const note = `A preview reads up to ${bytes(GROUP_MAX)} of a row group, so it leaves out: ${visible(omitted.join(', '))}. Write the file with smaller row groups.`;
     const total = sum(metadata.row_groups, each => Number(each.num_rows));
-    return { columns, rows, notes: omitted.length ? [note] : [], first: rowStart, more: rowEnd < total, total, width: footer.columns.length };
+    const types = shown.map(({ type }) => type);
+    return { columns, types, rows, notes: omitted.length ? [note] : [], first: rowStart, more: rowEnd < total, total, width: footer.columns.length };
   }
   return (number, signal) => page(number, signal).catch(error => {
     throw error.status === undefined ? new Error(`This Parquet file cannot be shown: ${error.message}.`) : error;

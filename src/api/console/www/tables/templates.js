@@ -1,12 +1,12 @@
 // The templates of a frozen manifest, such as "images/{id:05}.jpg", as python/orlop/_templates.py fills them.
-import { entriesOf, textOf } from './values.js';
+import { entriesOf, Label, textOf } from './values.js';
 
 const FIELD = /\{([^{}:!]+)(?::0(\d{1,2})d?)?\}/g;
 
 // Zero padding is the only supported format.
 export const isTemplate = form => typeof form === 'string' && form.includes('{') && !/[{}]/.test(form.replace(FIELD, ''));
 
-const pathOf = (field, columns) => (columns.includes(field) ? [field] : field.replaceAll(']', '').split(/[.[]/));
+const pathOf = (field, columns) => (columns.includes(field) ? [field] : field.trim().replaceAll(']', '').split(/[.[]/));
 
 export const columnsOf = (template, columns) => [...template.matchAll(FIELD)].map(([, field]) => pathOf(field, columns)[0]);
 
@@ -15,7 +15,8 @@ export function fill(template, columns, row) {
   let isComplete = true;
   const name = template.replace(FIELD, (_, field, width) => {
     const [column, ...keys] = pathOf(field, columns);
-    const text = textOf(keys.reduce((value, key) => new Map(entriesOf(value)).get(key), row[columns.indexOf(column)]));
+    const found = keys.reduce((value, key) => new Map(entriesOf(value)).get(key), row[columns.indexOf(column)]);
+    const text = textOf(found instanceof Label ? found.stored : found);
     isComplete &&= text !== '';
     return text.padStart(width, '0');
   });

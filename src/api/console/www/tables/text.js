@@ -67,7 +67,7 @@ function decode(data, complete) {
   }
 }
 
-// Returns page(number, signal), which resolves with { columns, rows, notes, first, more }, and `total` if that is known.
+// Returns page(number, signal), which resolves with { columns, types, rows, notes, first, more }, and `total` if that is known.
 export function open(source, pageRows) {
   const [, letter] = source.name.toLowerCase().match(/\.([ct])sv(\.\w+)?$/) ?? [];
   let known = { stored: new Uint8Array(), limit: 0 };

@@ -8,6 +8,14 @@ export class Literal {
   }
 }
 
+// A class label, which is shown by its name. Templates use the number that is stored.
+export class Label extends Literal {
+  constructor(text, stored) {
+    super(text);
+    this.stored = stored;
+  }
+}
+
 // [[key, value]] of a list or a struct, and undefined for other values.
 export function entriesOf(value) {
   if (value === null || typeof value !== 'object' || value instanceof Literal || value instanceof Uint8Array) return undefined;
@@ -24,3 +32,10 @@ function nested(value) {
 }
 
 export const textOf = value => (typeof value === 'string' ? value : value === null || value === undefined ? '' : nested(value));
+
+// The type of a column whose file declares none. `kinds` has the type of each value, or undefined for a null.
+export function commonType(kinds, otherwise) {
+  const found = new Set(kinds.filter(Boolean));
+  if (found.has('float')) found.delete('integer');
+  return found.size > 1 ? otherwise : ([...found][0] ?? 'empty');
+}

@@ -4,7 +4,7 @@ import { bytes, command, count, time } from '../lib/format.js';
 import { download } from '../lib/links.js';
 import { bucketHref } from '../lib/route.js';
 import { head } from '../lib/s3.js';
-import { objectSource } from '../lib/source.js';
+import { kindOf, objectSource } from '../lib/source.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Command, Facts, Name, Page, Tabs } from '../parts/basics.js';
 import { open, toastError } from '../parts/dialog.js';
@@ -52,10 +52,11 @@ export function ObjectView({ bucket, params: { key: name, tab = '' } }) {
     if (!object.data) return html`<${Card}><${Loaded} result=${object} /><//>`;
     const source = objectSource(bucket, name, object.data.size, object.data.headers.etag, object.data.headers['content-encoding']);
     if (tab === 'etl') return html`<${Transform} source=${source} />`;
+    const isTable = kindOf(name) === 'table';
     return html`
-      <div class="with-aside">
+      <div class=${isTable ? 'stack full-width' : 'with-aside'}>
         <${Card} flush><${Preview} source=${source} /><//>
-        <div class="stack"><${Details} bucket=${bucket} name=${name} object=${object.data} /></div>
+        <div class=${isTable ? 'card-row' : 'stack'}><${Details} bucket=${bucket} name=${name} object=${object.data} /></div>
       </div>`;
   }
   return html`
