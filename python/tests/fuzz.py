@@ -51,13 +51,13 @@ def table(data):
     version, file = Memory(data), {"name": "a.csv"}
     told = _csv.Told([None, True, False][len(data) % 3], None, [None, None, *_csv.QUOTINGS][len(data) % 5])
     try:
-        blocks = _csv.index(version, file, 16, told, 3, int, [], keys := array("I"))
+        blocks = _csv.index(version, file, 16, told, [3, 5][len(data) % 2], int, [], keys := array("I"))
     except Invalid:
         return
     first = 0
     for block, _ in blocks:
         if block.rows:
-            (read,) = _csv.Records(None, [file]).read(version, file, block, [(0, numpy.arange(block.chunk_rows))])
+            (read,) = _csv.Records(file["columns"], [file]).read(version, file, block, [(0, numpy.arange(block.chunk_rows))])
             assert len(read) == block.chunk_rows
             assert [_identity.key_of(_identity.data_of(row)) for row in read.to_pylist()] == list(keys[first : first + len(read)])
             first += block.rows
@@ -66,7 +66,7 @@ def table(data):
 def main():
     file = parquet(rows(0, 4), row_group_size=2)
     seeds = b"P" + file[-8 - int.from_bytes(file[-8:-4], "little") : -8], b'Ca,b\r\n1,"x\n""y"\n2.5,z\n,true\n', b"Csep=\t\na\tb\n1\t2", b'Ca|b\n"x|1.10\ny"|1.9'
-    for i, seed in enumerate([*seeds, b"Na,bcd,s\0m"]):
+    for i, seed in enumerate([*seeds, b"Ca, b,\n,,\n  \n1,2,", b"Na,bcd,s\0m"]):
         pathlib.Path(sys.argv[1], str(i)).write_bytes(seed)
     atheris.Setup(sys.argv, lambda data: {b"P": footer, b"N": pins}.get(data[:1], table)(data[1:]))
     atheris.Fuzz()
