@@ -12,7 +12,7 @@
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
 #include "flow/object/chunks.h"
-#include "flow/object/held_body.h"
+#include "flow/write/held_body.h"
 #include "flow/read/cached.h"
 #include "flow/read/heat.h"
 #include "flow/own/kept_index.h"

@@ -21,10 +21,10 @@ MUTATING = re.compile(r"\bstore_(put_(commit|small_async|marker|tombstone)|copy_
 # Paths below src/ that may make such calls, and why.
 ALLOWED = {
     "store/": "the store itself",
-    "flow/replica/txn.c": "the commit of a record with data",
-    "flow/protocol/table.c": "the commit of flow_delete() and flow_set_custom()",
+    "flow/replica/txn.c": "the commit of a write, a delete or new metadata",
     "flow/object/put.c": "small writes on the event loop",
-    "flow/object/change.c": "renames, and changes that no client sees",
+    "flow/object/change.c": "changes that no client sees",
+    "flow/object/rename.c": "renames",
     "flow/object/chunks.c": "another split into chunks, which no client sees",
     "flow/object/versions.c": "delete markers and deleted versions",
     "flow/object/upload.c": "multipart uploads that are not replicated",
@@ -52,7 +52,7 @@ BRANCHES = {
     "coded": re.compile(r"\b(?:flow__|bucket_)is_coded(?:_now)?\(|\bcoding\.id\b|\bec\.enabled\b"),
 }
 OWN_MODULES = ("backend/", "ec/", "meta/", "flow/migrate/", "flow/cloud/", "flow/protocol/",
-               "flow/object/commit.c", "flow/list/cloud_list.c",
+               "flow/write/commit.c", "flow/list/cloud_list.c",
                "api/buckets/cloud.c", "api/buckets/ec.c", "jobs/kinds/cloud.c", "jobs/kinds/ec.c",
                "cluster/state/migration.c")
 # Let flow decide instead of raising these: flow_fetch(), flow_refresh(), flow_head_for_change() and flow_tags_of() work in

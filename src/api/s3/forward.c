@@ -9,7 +9,7 @@
 #include "api/s3/body.h"
 #include "api/s3/ops.h"
 #include "api/state.h"
-#include "flow/object/held_body.h"
+#include "flow/write/held_body.h"
 #include "flow/own/gate.h"
 
 struct s3_forward {

@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "flow/cloud/pieces.h"
 #include "flow/own/install.h"
-#include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/local.h"
@@ -88,7 +87,7 @@ struct err *flow__cache_remove(struct node *n, const struct bucket *b, struct st
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         b = flow__bucket_now(s, b);
-        return flow__protocol(s, b)->remove(n, b, name, cond);
+        return flow__txn_delete(n, b, name, cond);
 }
 
 /* Nothing is cached here, but a target or disk that is down may have a copy, if only from a fetch

@@ -482,7 +482,7 @@ static struct err *set_cached_custom(struct node *n, const struct bucket *b, str
         b = flow__bucket_now(s, b);
         /* This drops a copy that has missed a change, which must not become the latest revision. */
         TRY(flow_head_present(n, b, name, &a, &unused));
-        return flow__protocol(s, b)->set_custom(n, b, name, only, custom, replace);
+        return flow__txn_set_custom(n, b, name, only, custom, replace);
 }
 
 static struct err *set_cloud_tags(struct node *n, const struct bucket *b, struct str name,

@@ -21,7 +21,7 @@
 #include "flow/crypt/plaintext.h"
 #include "flow/object/append_crypt.h"
 #include "flow/object/append_failed.h"
-#include "flow/object/commit.h"
+#include "flow/write/commit.h"
 #include "flow/object/condition.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"

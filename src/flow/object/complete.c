@@ -9,7 +9,7 @@
 #include "base/digest.h"
 #include "base/log.h"
 #include "flow/crypt/plaintext.h"
-#include "flow/object/commit.h"
+#include "flow/write/commit.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
 #include "flow/object/upload.h"

@@ -13,7 +13,7 @@
 #include "flow/crypt/master_keys.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/chunks.h"
-#include "flow/object/commit.h"
+#include "flow/write/commit.h"
 #include "flow/object/direct.h"
 #include "flow/object/reuse.h"
 #include "flow/object/write.h"

@@ -2,7 +2,7 @@
 #include "flow/object/reuse.h"
 
 #include "flow/crypt/data_key.h"
-#include "flow/object/commit.h"
+#include "flow/write/commit.h"
 #include "flow/object/decrypt.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"

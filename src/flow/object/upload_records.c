@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "flow/object/commit.h"
+#include "flow/write/commit.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"

@@ -7,7 +7,7 @@
 #include "cluster/gateway.h"
 #include "flow/layout/read.h"
 #include "flow/layout/write.h"
-#include "flow/object/commit.h"
+#include "flow/write/commit.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
 #include "flow/object/write.h"

@@ -28,15 +28,6 @@ struct flow_protocol {
         /* Makes the owner's copy of a key the latest. CONFLICT: start again. */
         struct err *(*take_over)(struct node *n, struct flow_ownership *o, const struct bucket *b,
                                  struct flow_takeover *t);
-
-        struct err *(*commit)(struct node *n, const struct bucket *b, struct str key,
-                              struct flow_write *w);
-        /* `cond` may be null. */
-        struct err *(*remove)(struct node *n, const struct bucket *b, struct str key,
-                              const struct obj_cond *cond);
-        /* `only` is the stamp that the record must have, or null. */
-        struct err *(*set_custom)(struct node *n, const struct bucket *b, struct str key,
-                                  const struct stamp *only, struct str custom, bool replace);
         /* Counts this target's share for the health report (census.h). */
         struct err *(*count)(const struct census_walk *w);
 

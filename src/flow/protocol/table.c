@@ -15,53 +15,21 @@
 #include "flow/replica/ranges.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/shared.h"
+#include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
-#include "flow/replica/txn.h"
 #include "flow/single/count.h"
 #include "flow/single/release.h"
 #include "flow/single/settle.h"
 
-/* ---- changes with one or more copies; a transaction decides under its epoch whether there are other holders ---- */
-
-static struct err *remove_record(struct node *n, const struct bucket *b, struct str key,
-                                 const struct obj_cond *cond)
-{
-        struct flow_txn txn;
-        TRY(flow__txn_begin(n, b, key, FLOW_DELETES, NULL, &txn));
-        return flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ b->bid, key }, cond,
-                                                b->props.fast));
-}
-
-static struct err *set_custom(struct node *n, const struct bucket *b, struct str name,
-                              const struct stamp *only, struct str custom, bool replace)
-{
-        struct obj_key key = { b->bid, name };
-        struct flow_txn txn;
-        TRY(flow__txn_begin(n, b, name, FLOW_CHANGES, NULL, &txn));
-        struct err *e =
-                only != NULL
-                        ? store_set_custom_of(n->store, &key, *only, custom, replace, b->props.fast)
-                        : store_set_custom(n->store, &key, custom, replace, b->props.fast);
-        return flow__txn_end(&txn, e);
-}
-
-/* ---- the table ---- */
-
 static const struct flow_protocol single = {
         .is_current = flow__is_settled,
         .take_over = flow__single_take_over,
-        .commit = flow__txn_commit,
-        .remove = remove_record,
-        .set_custom = set_custom,
         .count = flow__single_count,
         .repair = flow__repair_from_surplus,
 };
 static const struct flow_protocol replicated = {
         .is_current = flow__replica_is_checked,
         .take_over = flow__replica_own,
-        .commit = flow__txn_commit,
-        .remove = remove_record,
-        .set_custom = set_custom,
         .count = flow__replica_census,
         .repair = flow__replica_mend,
         .rebalance = flow__replica_pass,

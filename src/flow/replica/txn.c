@@ -323,6 +323,28 @@ struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str 
         return flow__txn_end(&txn, store_put_commit(w->put, &w->attrs, &w->result));
 }
 
+struct err *flow__txn_delete(struct node *n, const struct bucket *b, struct str key,
+                             const struct obj_cond *cond)
+{
+        struct flow_txn txn;
+        TRY(flow__txn_begin(n, b, key, FLOW_DELETES, NULL, &txn));
+        return flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ b->bid, key }, cond,
+                                                b->props.fast));
+}
+
+struct err *flow__txn_set_custom(struct node *n, const struct bucket *b, struct str name,
+                                 const struct stamp *only, struct str custom, bool replace)
+{
+        struct obj_key key = { b->bid, name };
+        struct flow_txn txn;
+        TRY(flow__txn_begin(n, b, name, FLOW_CHANGES, NULL, &txn));
+        struct err *e =
+                only != NULL
+                        ? store_set_custom_of(n->store, &key, *only, custom, replace, b->props.fast)
+                        : store_set_custom(n->store, &key, custom, replace, b->props.fast);
+        return flow__txn_end(&txn, e);
+}
+
 /* ---- reads ---- */
 
 /* The key was not found, but its disk may have failed since the takeover. */

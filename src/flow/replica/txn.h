@@ -44,6 +44,11 @@ static inline uint64_t flow__txn_layout(const struct flow_txn *t)
 MUST_CHECK struct err *flow__txn_end(struct flow_txn *t, struct err *e);
 /* A whole transaction that commits a record with data. */
 MUST_CHECK struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w);
+/* A whole transaction that deletes a record. `cond` may be null. */
+MUST_CHECK struct err *flow__txn_delete(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond);
+/* A whole transaction that changes custom metadata. `only` is the stamp that the record must have, or null. */
+MUST_CHECK struct err *flow__txn_set_custom(struct node *n, const struct bucket *b, struct str name,
+                                            const struct stamp *only, struct str custom, bool replace);
 
 /* After reading `key` as its owner with the result e (taken) and, on success, the metadata m: waits
  * until a client may see that result. CONFLICT: read again. */

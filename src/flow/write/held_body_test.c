@@ -1,5 +1,5 @@
 /* A held body returns its bytes from memory or from an encrypted file, and gives all memory back. */
-#include "flow/object/held_body.h"
+#include "flow/write/held_body.h"
 
 #include "os/bulk.h"
 #include "store/test_store.h"

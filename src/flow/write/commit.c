@@ -1,5 +1,5 @@
-/* flow/object/commit.c: see commit.h. */
-#include "flow/object/commit.h"
+/* flow/write/commit.c: see commit.h. */
+#include "flow/write/commit.h"
 
 #include "flow/changes/record.h"
 #include "flow/layout/layout.h"
@@ -11,7 +11,7 @@
 #include "flow/own/claim.h"
 #include "flow/own/limits.h"
 #include "flow/own/parts.h"
-#include "flow/protocol/table.h"
+#include "flow/replica/txn.h"
 #include "meta/features.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -140,7 +140,7 @@ static struct obj_meta describe(const struct flow_version *v, const struct flow_
         };
 }
 
-/* Everything that can refuse the version before its protocol is asked. */
+/* Everything that can refuse the version before its transaction begins. */
 static struct err *admit(struct node *n, const struct bucket *b, struct str key,
                          const struct flow_version *v, struct flow_change *change,
                          struct flow_room *room)
@@ -175,7 +175,7 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         else if (bck_is_remote(&b->bck))
                 e = flow__cloud_commit(n, b, key, &c.write, a);
         else
-                e = flow__protocol(s, b)->commit(n, b, key, &c.write);
+                e = flow__txn_commit(n, b, key, &c.write);
         flow_room_give(n, &room);
         if (e == NULL) {
                 v->meta = describe(v, &c.write, a);

@@ -1,9 +1,9 @@
-/* flow/object/held_body.h: keeps the data of a write, so that it can be sent to a new owner.
+/* flow/write/held_body.h: keeps the data of a write, so that it can be sent to a new owner.
  *
  * Memory costs far less CPU time than a file, so it is preferred. A file has no name, is encrypted, and is never synced.
  * No write depends on its copy: without space, or after an error, the copy is dropped. Threads: one worker at a time. */
-#ifndef ORLOP_FLOW_OBJECT_HELD_BODY_H
-#define ORLOP_FLOW_OBJECT_HELD_BODY_H
+#ifndef ORLOP_FLOW_WRITE_HELD_BODY_H
+#define ORLOP_FLOW_WRITE_HELD_BODY_H
 
 #include "base/lend.h"
 #include "flow/own/source.h"

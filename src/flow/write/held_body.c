@@ -1,5 +1,5 @@
-/* flow/object/held_body.c: see held_body.h. */
-#include "flow/object/held_body.h"
+/* flow/write/held_body.c: see held_body.h. */
+#include "flow/write/held_body.h"
 
 #include <fcntl.h>
 #include <pthread.h>

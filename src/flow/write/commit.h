@@ -1,10 +1,10 @@
-/* flow/object/commit.h (inside flow): the only place that creates a client's version.
+/* flow/write/commit.h (inside flow): the only place that creates a client's version.
  *
  * PUT, copy, multipart completion and the flush of an append only provide the data. The commit reads the bucket's
  * settings after the data has arrived, and applies versioning, retention, quotas and the change log. A small PUT on
  * the event loop shares only flow_put_attrs(). Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_COMMIT_H
-#define ORLOP_FLOW_OBJECT_COMMIT_H
+#ifndef ORLOP_FLOW_WRITE_COMMIT_H
+#define ORLOP_FLOW_WRITE_COMMIT_H
 
 #include "flow/own/source.h"
 
