@@ -17,7 +17,7 @@
 #include "flow/read/heat.h"
 #include "flow/own/kept_index.h"
 #include "flow/object/upload_sweep.h"
-#include "flow/object/write_ids.h"
+#include "flow/write/owner.h"
 #include "flow/cloud/object.h"
 #include "flow/hub/hub.h"
 #include "flow/own/begin.h"
@@ -303,7 +303,6 @@ struct err *flow_start(struct node *n)
                 list_init(&w->arrivals[i]);
         }
         w->aliases = &flow__hub_aliases;
-        w->write_ids = &flow__write_id_ops;
         n->work = w;
         w->heat = flow__heat_new();
         w->peers = host_peers_new();

@@ -31,7 +31,6 @@ struct change_subscriber;
 struct layout_queues;
 struct list_cursors;
 struct upload_sweep;
-struct write_id_ops;
 struct flow_sites;
 #define FLOW_KEY_LISTS 256u
 #define FLOW_GRANTS 512u
@@ -67,7 +66,6 @@ struct flow_work {
         const struct flow_aliases *aliases; /* own/alias.h */
         const struct flow_protocol *(*protocol_of)(const struct snapshot *s, const struct bucket *b); /* protocol/table.h */
         const struct flow_predecessor *predecessor; /* replica/predecessor.h */
-        const struct write_id_ops *write_ids;       /* object/write_ids.h */
         struct flow_pins *pins;     /* own/pins.h */
         struct flow_limits *limits; /* own/limits.h */
         const struct change_subscriber *_Atomic subscriber; /* changes/log.h; null: none */
@@ -95,7 +93,7 @@ struct flow_work {
                 struct list questions;     /* struct flow_question of read/version.c, by key */
                 struct list staged;        /* struct staged_put of replica/stage.c, by ticket */
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
-                struct list write_ids;     /* struct open_write of object/write_ids.c, by id */
+                struct list write_ids;     /* struct open_write of write/owner.c, by id */
                 struct list changes;       /* struct flow_change of changes/record.h, by name; oldest first */
                 atomic_uint nchanges;      /* may be read without the lock */
                 _Atomic uint64_t full_name; /* the digest of a name at its limit (replica/name_limit.c) */

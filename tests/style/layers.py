@@ -1,7 +1,7 @@
 """Fails on an upward call, between the folders of src/ and between the rooms (sub-folders) of each.
 
 Includes can look clean while calls are circular, so the objects are asked, not the sources: the symbol graph
-is compared with MAY and ROOMS below, and with what the folders' CMakeLists.txt declare. For each folder it also
+is compared with MAY, ROOMS and ONE_WAY below, and with what the folders' CMakeLists.txt declare. For each folder it also
 counts the files of its largest knot, that is, files that call each other in a circle; a knot may not grow.
 
 Usage: layers.py BUILD_DIR [--calls FOLDER]     --calls lists the upward calls of one folder, room by room
@@ -50,6 +50,11 @@ ROOMS = {
 KNOTS = {
     "os": 2, "net": 4, "s3": 2, "store": 16, "backend": 1, "cluster": 10, "flow": 10, "jobs": 5,
     "daemon": 2, "cli": 2,
+}
+
+# Pairs of files of which the first may not lead to the second, through any chain of calls.
+ONE_WAY = {
+    "flow": [("write/owner.c", "object/writer.c")],
 }
 
 
@@ -112,6 +117,17 @@ def knot(graph):
     return sorted(best)
 
 
+def chain(graph: dict[str, set[str]], start: str, end: str) -> list[str]:
+    """A shortest chain of calls from one file to another; empty if there is none."""
+    chains, seen = [[start]], {start}
+    for files in chains:
+        if files[-1] == end:
+            return files
+        chains += [[*files, callee] for callee in sorted(graph[files[-1]] - seen)]
+        seen |= graph[files[-1]]
+    return []
+
+
 def room(unit):
     return str(pathlib.Path(unit).parent)
 
@@ -163,6 +179,11 @@ def main():
                     print(f"{a:32s} -> {b:32s} {s}")
             for a, b, s in climbs:
                 complain(f"{f}/{a} calls upward into {f}/{b}: {s}")
+        for start, end in ONE_WAY.get(f, []):
+            if not {start, end} <= graph.keys():
+                complain(f"ONE_WAY names a file that {f} lacks: {start} or {end}")
+            elif files := chain(graph, start, end):
+                complain(f"{f}/{start} must not lead to {end}: {' -> '.join(files)}")
         largest = knot(graph)
         knots.append(f"{f} {len(largest)}")
         if len(largest) > KNOTS.get(f, 1):

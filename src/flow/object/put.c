@@ -3,17 +3,12 @@
  * Two checksums at most: the bucket's (stored, returned) and, when the client sent one of another algorithm, the
  * client's (only compared). A mismatch drops the write: the object stays what it was.
  *
- * An encrypted write passes through a sealer first. The record's size and checksum are then the ciphertext's, and the
- * plaintext's checksum becomes a pair. */
-#include <stdio.h>
-
+ * An encrypted write passes through write/encrypt.h first. */
 #include "flow/changes/record.h"
 #include "flow/cloud/forward.h"
 #include "flow/crypt/data_key.h"
-#include "flow/crypt/master_keys.h"
-#include "flow/crypt/plaintext.h"
 #include "flow/object/chunks.h"
-#include "flow/write/commit.h"
+#include "flow/write/encrypt.h"
 #include "flow/object/direct.h"
 #include "flow/object/reuse.h"
 #include "flow/object/write.h"
@@ -38,11 +33,7 @@ struct flow_put {
         struct put *kept;           /* the same during the commit, in case the owner has changed */
         struct flow_stream *stream; /* takes the place of `put` */
         struct cksum_ctx *stored, *verify; /* verify null: not asked for, or the same as stored */
-        /* If this write encrypts: */
-        struct s3_sealer *sealer;
-        struct cksum_ctx *plain; /* takes the place of `stored` for the client */
-        char key_pair[DATA_KEY_PAIR_MAX];
-        bool encrypts, customer_key;
+        struct write_cipher cipher;
 };
 
 static enum cksum_type same_algorithm(enum cksum_type t)
@@ -50,12 +41,16 @@ static enum cksum_type same_algorithm(enum cksum_type t)
         return t == CKSUM_XXHASH ? CKSUM_XXHASH2 : t;
 }
 
+static bool encrypts(const struct flow_put *p)
+{
+        return p->cipher.sealer != NULL;
+}
+
 static void put_free(struct flow_put *p)
 {
         cksum_free(p->stored);
         cksum_free(p->verify);
-        cksum_free(p->plain);
-        s3_sealer_free(p->sealer);
+        flow__cipher_fini(&p->cipher);
         flow__writer_free(p->stream);
         store_put_abort(p->kept);
         free(p->custom);
@@ -75,7 +70,7 @@ struct err *flow_put_set_custom(struct flow_put *p, struct str custom)
 
 void flow_put_set_origin(struct flow_put *p, const struct flow_origin *origin)
 {
-        p->origin = p->encrypts ? NULL : origin;
+        p->origin = encrypts(p) ? NULL : origin;
 }
 
 void flow__put_date(struct flow_put *p, const struct obj_meta *as)
@@ -122,17 +117,6 @@ static struct err *choose_key(struct node *n, const struct bucket *b, const stru
         }
         struct encryption by = ciphertext ? (struct encryption){ .kind = ENCRYPTION_NONE } : flow_bucket_encryption(n, b);
         return flow_key_new(n, &by, NULL, false, ret);
-}
-
-static struct err *begin_encryption(struct flow_put *p, const struct data_key *key)
-{
-        p->plain = cksum_new(p->bucket->props.checksum.type);
-        if (p->plain == NULL)
-                return err_static(ERR_NO_MEMORY);
-        memcpy(p->key_pair, key->pair, sizeof(p->key_pair));
-        p->encrypts = true;
-        p->customer_key = key->by.kind == ENCRYPTION_CUSTOMER;
-        return s3_sealer_new(key->bytes, write_stored, p, &p->sealer);
 }
 
 /* The commit of a stream cannot carry other conditions. */
@@ -192,7 +176,7 @@ static struct err *begin_put(struct node *n, const struct bucket *b, struct str 
         if (e == NULL)
                 e = begin_data(p, streams);
         if (e == NULL && flow_key_exists(&data_key))
-                e = begin_encryption(p, &data_key);
+                e = flow__cipher_begin(&p->cipher, &data_key, b->props.checksum.type, write_stored, p);
         if (e != NULL) {
                 store_put_abort(p->put);
                 put_free(p);
@@ -213,23 +197,20 @@ struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
 {
         if (p->verify != NULL)
                 cksum_update(p->verify, data, len);
-        if (p->sealer == NULL)
-                return write_stored(p, data, len);
-        cksum_update(p->plain, data, len);
-        return s3_sealer_write(p->sealer, data, len);
+        return encrypts(p) ? flow__cipher_write(&p->cipher, data, len) : write_stored(p, data, len);
 }
 
 struct lent flow_put_lend(void *put)
 {
         struct flow_put *p = put;
-        if (p->sealer != NULL)
+        if (encrypts(p))
                 return (struct lent){ NULL, 0 };
         return p->stream != NULL ? flow__writer_lend(p->stream) : store_put_lend(p->put);
 }
 
 struct put *flow_put_content(const struct flow_put *p)
 {
-        if (p->sealer != NULL)
+        if (encrypts(p))
                 return NULL;
         return p->stream != NULL ? flow__writer_copy(p->stream) : p->put;
 }
@@ -258,64 +239,23 @@ static struct err *put_verify(struct flow_put *p, const char *stored_hex)
                        cksum_type_name(p->o.verify_type), hex);
 }
 
-/* Ends the ciphertext, verifies the plaintext, and adds the key and the plaintext's checksum to the pairs. Under the
- * client's key no checksum is recorded, because it would tell something about the data. */
 static struct err *end_encryption(struct flow_put *p)
 {
         AUTO_BUF struct buf all = BUF_INIT;
-        enum cksum_type type = p->bucket->props.checksum.type;
-        char hex[CKSUM_HEX_MAX], value[CKSUM_HEX_MAX + 16] = "";
-        cksum_final(p->plain, hex);
+        char hex[CKSUM_HEX_MAX];
+        cksum_final(p->cipher.plain, hex);
         TRY(put_verify(p, hex));
-        TRY(s3_sealer_end(p->sealer));
-        if (type != CKSUM_NONE && !p->customer_key)
-                snprintf(value, sizeof(value), "%s %s", cksum_type_name(type), hex);
-        /* The first pair of a name counts. A merge here would lose the caller's empty values, which remove old pairs. */
-        buf_add_lstr(&all, STR(CUSTOM_SEALED));
-        buf_add_lstr(&all, str_of(p->key_pair));
-        buf_add_lstr(&all, STR(CUSTOM_PLAIN_CKSUM));
-        buf_add_lstr(&all, str_of(value));
-        buf_adds(&all, p->o.custom);
-        TRY(buf_err(&all));
-        return flow_put_set_custom(p, buf_str(&all));
-}
-
-/* The master key may have changed while the data arrived. The job rewrap-keys cannot see this write,
- * so the data key is wrapped again here. */
-static struct err *refresh_key(struct flow_put *p)
-{
-        const struct encryption by = flow_object_encryption(p->o.custom);
-        if (p->encrypts && by.kind != ENCRYPTION_CUSTOMER && !flow_master_keys_exist(p->node->master_keys))
-                return err_new(ERR_UNSUPPORTED, "the object's owner has no master keys: start it with --s3-seal-keys");
-        if (by.kind == ENCRYPTION_NONE || !flow_master_keys_exist(p->node->master_keys) ||
-            flow_key_is_current(p->node, p->o.custom, &by))
-                return NULL;
-        AUTO_KEY struct data_key key;
-        struct err *e = flow_key_open(p->node, p->o.custom, NULL, &key);
-        if (e != NULL && p->encrypts)
-                return err_recode(e, ERR_UNAVAILABLE,
-                                  "the master key was removed during this write: repeat it");
-        if (e != NULL) { /* ciphertext can be copied and restored without its key */
-                err_free(e);
-                return NULL;
-        }
-        TRY(flow_key_rewrap(p->node, &key, &by));
-        AUTO_BUF struct buf all = BUF_INIT; /* flow_pair_set() would drop the empty values */
-        for (struct str rest = p->o.custom, name, value; store_custom_next(&rest, &name, &value);) {
-                buf_add_lstr(&all, name);
-                buf_add_lstr(&all, str_eq(name, STR(CUSTOM_SEALED)) ? str_of(key.pair) : value);
-        }
-        TRY(buf_err(&all));
+        TRY(flow__cipher_end(&p->cipher, hex, p->o.custom, &all));
         return flow_put_set_custom(p, buf_str(&all));
 }
 
 /* Verifies the data, and gives the checksum of the stored bytes. */
 static struct err *end_data(struct flow_put *p, char ret_hex[static CKSUM_HEX_MAX])
 {
-        if (p->sealer != NULL)
+        if (encrypts(p))
                 TRY(end_encryption(p));
         cksum_final(p->stored, ret_hex);
-        return p->sealer == NULL ? put_verify(p, ret_hex) : NULL;
+        return encrypts(p) ? NULL : put_verify(p, ret_hex);
 }
 
 static struct flow_version version_of(const struct flow_put *p, const char *hex)
@@ -323,72 +263,13 @@ static struct flow_version version_of(const struct flow_put *p, const char *hex)
         return (struct flow_version){ .data = flow__put_source(p->put), .cksum_type = p->bucket->props.checksum.type, .cksum = hex };
 }
 
-/* `v` has the data and its checksum, and gets the result. */
-static struct err *commit_version(struct flow_put *p, struct flow_version *v, struct arena *a)
+static struct err *commit_at_owner(struct flow_put *p, struct flow_version *v, struct arena *a)
 {
-        struct str name = { p->name, p->name_len };
-        if (p->encrypts || p->dated == NULL) /* a restored record stays as it was */
-                TRY(refresh_key(p));
         v->put = p->put;
         v->options = &p->o;
         v->dated = p->dated;
         p->put = NULL;
-        struct err *e = flow__commit(p->node, p->bucket, name, v, a);
-        if (e == NULL && p->encrypts)
-                v->meta = flow_plain_meta(&v->meta);
-        return err_code(e) == ERR_BUCKET_NOT_FOUND ? e : flow__object_err(e, p->bucket, name); /* clients parse that text */
-}
-
-static struct err *write_again(void *put, const void *data, size_t len)
-{
-        return flow_put_write(put, data, len);
-}
-
-/* Repeats a plaintext write under the bucket's default key. The caller ends *ret, also after an error. */
-static struct err *encrypt_late(const struct flow_put *p, struct flow_version *v, struct arena *a, struct flow_put **ret)
-{
-        struct flow_put_options o = p->o;
-        char hex[CKSUM_HEX_MAX];
-        o.size = (int64_t)v->data.size;
-        o.verify = o.streams = false;
-        o.has_custom = true;
-        o.key = NULL;
-        TRY(begin_put(p->node, p->bucket, (struct str){ p->name, p->name_len }, &o, false, ret));
-        (*ret)->o.cond = p->o.cond;
-        (*ret)->dated = p->dated;
-        TRY(flow__source_each(&v->data, write_again, *ret));
-        TRY(end_data(*ret, hex));
-        struct flow_version encrypted = version_of(*ret, hex);
-        TRY(commit_version(*ret, &encrypted, a));
-        v->meta = encrypted.meta;
-        return NULL;
-}
-
-static struct err *commit_at_owner(struct flow_put *p, struct flow_version *v, struct arena *a)
-{
-        if (p->encrypts || flow_object_encryption(p->o.custom).kind != ENCRYPTION_NONE ||
-            flow_bucket_encryption(p->node, p->bucket).kind == ENCRYPTION_NONE)
-                return commit_version(p, v, a);
-        /* Encryption was enabled while the data arrived, and the job `encrypt` may have finished. */
-        struct flow_put *encrypted = NULL;
-        struct err *e = encrypt_late(p, v, a, &encrypted);
-        flow_put_abort(encrypted);
-        return e;
-}
-
-struct err *flow__put_commit_streamed(struct node *n, const struct bucket *b, struct str name, bool encrypted,
-                                      struct flow_version *v, struct arena *a)
-{
-        struct flow_put *p = malloc(sizeof(*p));
-        if (p == NULL) {
-                store_put_abort(v->put);
-                return err_static(ERR_NO_MEMORY);
-        }
-        *p = (struct flow_put){ .node = n, .bucket = b, .name_len = name.n, .o = *v->options, .put = v->put, .encrypts = encrypted };
-        ASSERT(str_copy(p->name, sizeof(p->name), name));
-        struct err *e = commit_at_owner(p, v, a);
-        flow_put_abort(p);
-        return e;
+        return flow__commit_with_current_key(p->node, p->bucket, (struct str){ p->name, p->name_len }, encrypts(p), v, a);
 }
 
 static struct err *resend(const struct flow_put *p, struct write_report *r, struct arena *a)
@@ -401,7 +282,7 @@ static struct err *resend(const struct flow_put *p, struct write_report *r, stru
 static struct err *commit_stream(struct flow_put *p, const char *hex, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
 {
         struct write_report r = { .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(hex), .options = p->o,
-                                  .encrypted = p->encrypts };
+                                  .encrypted = encrypts(p) };
         char text[192];
         struct err *e = p->stream == NULL ? resend(p, &r, a)
                         : p->o.streams    ? flow__writer_commit(p->stream, &r, a)

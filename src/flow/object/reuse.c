@@ -2,9 +2,8 @@
 #include "flow/object/reuse.h"
 
 #include "flow/crypt/data_key.h"
-#include "flow/write/commit.h"
+#include "flow/write/encrypt.h"
 #include "flow/object/decrypt.h"
-#include "flow/object/write.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 
@@ -60,7 +59,7 @@ struct err *flow_put_reusing(struct node *n, const struct bucket *b, struct str 
         v.cksum_type = content_meta(data)->cksum_type;
         v.data = flow__content_source(data);
         v.data.origin = origin;
-        struct err *e = flow__put_commit_streamed(n, b, name, false, &v, a);
+        struct err *e = flow__commit_with_current_key(n, b, name, false, &v, a);
         content_unref(data);
         *ret_done = e == NULL;
         *ret_meta = v.meta;

@@ -14,10 +14,6 @@ MUST_CHECK struct err *flow__write_anywhere(struct node *n, const struct bucket 
 MUST_CHECK struct err *flow__write_here(struct node *n, const struct bucket *b, struct str name,
                                         const struct flow_put_options *o,
                                         const struct flow_source *source, struct flow_written *ret);
-struct flow_version;
-/* The owner's half of flow_put_commit() for a streamed write, which has verified the data and may have `encrypted` it. */
-MUST_CHECK struct err *flow__put_commit_streamed(struct node *n, const struct bucket *b, struct str name, bool encrypted,
-                                                 struct flow_version *v, struct arena *a);
 /* Makes a write, whose key may be that of an older version, keep the born, has_id, mtime_ns and version of `as`, which is
  * borrowed until the end. It gets no default retention. The commit can fail with PRECONDITION (put_attrs.born). */
 void flow__put_date(struct flow_put *p, const struct obj_meta *as);

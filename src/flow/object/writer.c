@@ -172,7 +172,7 @@ static struct err *begin(struct flow_stream *x)
         if (into == NULL || plan->bucket == NULL)
                 return err_static(ERR_BUCKET_NOT_FOUND);
         TRY(flow__owner_of(x->snap, into, x->ref.name, &x->owner));
-        TRY(is_owner(x) ? x->node->work->write_ids->open(x->node, x->snap, plan, &x->ref.layout)
+        TRY(is_owner(x) ? flow__write_id_open(x->node, x->snap, plan, &x->ref.layout)
                         : open_remotely(x, plan));
         flow__pin(x->node, &x->pin, x->ref.layout, x->owner);
         if ((x->ref.layout & LAYOUT_SHAPE_MASK) == 0)
@@ -350,7 +350,7 @@ static struct err *report(struct flow_stream *x, struct write_report *r, struct 
 {
         if (!is_owner(x))
                 return commit_remotely(x, r, a);
-        return flow__again_if_unstored(x->node->work->write_ids->commit(x->node, r, a));
+        return flow__again_if_unstored(flow__write_id_commit(x->node, r, a));
 }
 
 static bool has_lost_owner(const struct flow_stream *x)

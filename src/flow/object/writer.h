@@ -1,11 +1,11 @@
 /* flow/object/writer.h: a large write whose bytes go to their targets as they arrive
  * (docs/design/redundancy.md). The writer is the target or gateway that receives the body. The object's owner opens the
- * write and commits it (write_ids.h). Threads: workers, one at a time for each stream. */
+ * write and commits it (owner.h). Threads: workers, one at a time for each stream. */
 #ifndef ORLOP_FLOW_OBJECT_WRITER_H
 #define ORLOP_FLOW_OBJECT_WRITER_H
 
 #include "base/lend.h"
-#include "flow/object/write_ids.h"
+#include "flow/write/owner.h"
 #include "flow/own/source.h"
 
 /* Whether this node would try to stream a body of this size, which is -1 if it is unknown. */

@@ -19,7 +19,7 @@
 #include "flow/list/merge.h"
 #include "flow/migrate/convert.h"
 #include "flow/object/upload_finished.h"
-#include "flow/object/write_ids.h"
+#include "flow/write/owner.h"
 #include "flow/own/ask.h"
 #include "flow/own/claim.h"
 #include "flow/own/owner.h"

@@ -1,10 +1,10 @@
-/* flow/object/write_ids.h (inside flow): the owner's side of a streamed write (writer.h).
+/* flow/write/owner.h (inside flow): the owner's side of a streamed write (writer.h).
  *
  * The owner opens an id, under which the writer stores slices or stages copies. The id stays open while the writer pins
  * it (own/pins.h), and commits at most once. Once its commit is requested, only the owner releases its data.
  * Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_WRITE_IDS_H
-#define ORLOP_FLOW_OBJECT_WRITE_IDS_H
+#ifndef ORLOP_FLOW_WRITE_OWNER_H
+#define ORLOP_FLOW_WRITE_OWNER_H
 
 #include "flow/flow.h"
 #include "net/rpc.h"
@@ -34,16 +34,12 @@ struct write_report {
         bool same;
 };
 
-/* A writer that is the owner calls these through flow_work, because a commit uses the code that uses the writer. */
-struct write_id_ops {
-        /* Checks the quotas, and opens an id for the placement of `s`. It is a layout id, or with the shape 0 a ticket
-         * for copies. NOT_OWNER, QUOTA. */
-        struct err *(*open)(struct node *n, const struct snapshot *s, const struct write_plan *plan,
-                            uint64_t *ret);
-        /* Closes the id, and commits the object or part. UNAVAILABLE: the id is not open, perhaps because it was committed. */
-        struct err *(*commit)(struct node *n, struct write_report *r, struct arena *a);
-};
-extern const struct write_id_ops flow__write_id_ops;
+/* Checks the quotas, and opens an id for the placement of `s`. NOT_OWNER, QUOTA. */
+MUST_CHECK struct err *flow__write_id_open(struct node *n, const struct snapshot *s,
+                                           const struct write_plan *plan, uint64_t *ret);
+/* Closes the id, and commits the object or part. */
+MUST_CHECK struct err *flow__write_id_commit(struct node *n, struct write_report *r,
+                                             struct arena *a);
 /* Closes the ids that their writers have abandoned by `now` (clock_mono). INT64_MAX closes all. */
 void flow__write_ids_expire(struct node *n, int64_t now);
 

@@ -1,16 +1,15 @@
-/* flow/object/write_ids.c: see write_ids.h and docs/format/layout.md.
+/* flow/write/owner.c: see owner.h and docs/format/layout.md.
  *
  * A commit is an ordinary write whose source says what the targets have already. If that is incomplete or belongs to an
  * earlier epoch, the transaction (replica/txn.c) reads the source and stores the data as for any other write. */
-#include "flow/object/write_ids.h"
+#include "flow/write/owner.h"
 
 #include "cluster/gateway.h"
 #include "flow/layout/read.h"
 #include "flow/layout/write.h"
-#include "flow/write/commit.h"
+#include "flow/write/encrypt.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
-#include "flow/object/write.h"
 #include "flow/own/ask.h"
 #include "flow/own/limits.h"
 #include "flow/own/pins.h"
@@ -62,8 +61,8 @@ static void close_write(struct node *n, struct open_write *w)
         free(w);
 }
 
-static struct err *open_id(struct node *n, const struct snapshot *s, const struct write_plan *plan,
-                           uint64_t *ret)
+struct err *flow__write_id_open(struct node *n, const struct snapshot *s,
+                                const struct write_plan *plan, uint64_t *ret)
 {
         const struct bucket *into = snapshot_bucket_by_id(s, plan->key.bid);
         if (into == NULL || !snapshot_owns(s, snapshot_digest(into, plan->key.name)))
@@ -140,7 +139,7 @@ static struct err *commit_data(struct node *n, const struct open_write *w, struc
         }
         if (w->key.bid != w->bid)
                 return commit_part(n, w, &v);
-        TRY(flow__put_commit_streamed(n, b, w->key.name, r->encrypted, &v, a));
+        TRY(flow__commit_with_current_key(n, b, w->key.name, r->encrypted, &v, a));
         r->meta = v.meta;
         r->same = v.same;
         return NULL;
@@ -199,7 +198,7 @@ static struct err *commit_copies(struct node *n, const struct open_write *w, str
         return e;
 }
 
-static struct err *commit_id(struct node *n, struct write_report *r, struct arena *a)
+struct err *flow__write_id_commit(struct node *n, struct write_report *r, struct arena *a)
 {
         struct open_write *w = take(n, r->id);
         if (w == NULL)
@@ -216,8 +215,6 @@ static struct err *commit_id(struct node *n, struct write_report *r, struct aren
                        ? err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing")
                        : e;
 }
-
-const struct write_id_ops flow__write_id_ops = { open_id, commit_id };
 
 /* ---- calls of other nodes ---- */
 
@@ -239,7 +236,7 @@ static struct err *do_open(struct rpc_req *rq)
         TRY(flow__peer_bucket(rq->ctx, bid, &s, &plan.bucket));
         if (s->placement.epoch != epoch)
                 return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
-        TRY(open_id(rq->ctx, s, &plan, &id));
+        TRY(flow__write_id_open(rq->ctx, s, &plan, &id));
         buf_add_u64(&response, id);
         TRY(buf_err(&response));
         return rpc_reply_bytes(rq, buf_str(&response));
@@ -283,7 +280,7 @@ static struct err *do_commit(struct rpc_req *rq)
                     rq->peer_id)) /* no epoch tells that it has died, or has given up waiting */
                 cause.client = rq->http;
         CAUSE_SCOPE(cause);
-        TRY(flow__again_if_unstored(commit_id(rq->ctx, &r, rq->http->arena)));
+        TRY(flow__again_if_unstored(flow__write_id_commit(rq->ctx, &r, rq->http->arena)));
         if (r.meta.size == 0) /* a part */
                 return rpc_reply_bytes(rq, STR(""));
         buf_addc(&response, r.same ? '\1' : '\0');
