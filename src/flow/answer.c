@@ -14,7 +14,7 @@
 #include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
-#include "flow/write/owner.h"
+#include "flow/write/calls.h"
 #include "flow/list/merge.h"
 #include "flow/hub/hub.h"
 #include "flow/own/ask.h"

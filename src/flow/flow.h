@@ -14,8 +14,8 @@
 #include "net/budget.h"
 #include "store/store.h"
 
-struct flow_stream;
 struct flow_work;
+struct flow_writer;
 struct pool;
 struct etls;
 struct host_cache;
@@ -102,7 +102,7 @@ struct flow_put_options {
         bool moves;                   /* the object has another name here, which goes: no quota is touched */
         bool rewrites;                /* other bytes for the version that `cond` names, which stays the same for clients */
         bool parts_suffice;           /* of an upload: its parts have checksums, and are not read to make one of the whole */
-        bool streams;                 /* `size` is exact, and the bytes may go to their targets as they arrive (object/writer.h) */
+        bool streams;                 /* `size` is exact, and the bytes may go to their targets as they arrive (write/writer.h) */
         bool anywhere;                /* with `streams`: such a write may also begin at a node that is not the owner */
         /* Encrypts the bytes (flow/crypt/data_key.h). Without a key the bucket's default encryption applies, unless `custom`
          * has CUSTOM_SEALED at the begin: then the bytes are ciphertext already. Borrowed until the begin returns. */
@@ -122,8 +122,8 @@ MUST_CHECK struct err *flow_put_write(struct flow_put *p, const void *data, size
 MUST_CHECK struct err *flow_put_set_custom(struct flow_put *p, struct str custom);
 /* Where the bytes lie until the commit, for reading them back; not beside flow_put_write(). Null: they are encrypted, or not here. */
 struct put *flow_put_content(const struct flow_put *p);
-/* Null: the write is not streamed. */
-struct flow_stream *flow_put_stream(const struct flow_put *p);
+/* Its writer (write/writer.h). */
+struct flow_writer *flow_put_writer(struct flow_put *p);
 /* Checks the checksum (BAD_CHECKSUM), commits. Ends the put whatever the outcome. *ret_meta (strings in the arena) is what was stored;
  * *ret_noop: the data was the same, so the version stayed. */
 MUST_CHECK struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop);
@@ -153,17 +153,14 @@ MUST_CHECK struct err *flow_head_anywhere(struct node *n, const struct bucket *b
 
 /* A part or a piece that is being written. */
 struct flow_part {
-        struct put *put;            /* with a stream, it is the stream's and may be null */
-        struct flow_stream *stream; /* null: the bytes stay here until the commit */
+        struct put *put;            /* with a writer, it is the writer's and may be null */
+        struct flow_writer *writer; /* null: the upload is not replicated */
         struct s3_sealer *sealer;   /* null: the upload is not encrypted, and `put` may be read back */
         struct {
                 struct node *node;
                 uint64_t bid;
-        } counted; /* the bucket whose quotas apply */
-        /* If the upload is replicated, the object that stores the part; else all zero: */
-        struct node *node;
-        uint64_t bid;
-        char name[112];
+        } counted; /* the bucket whose quotas apply; all zero: none */
+        char name[112]; /* with a writer: of the object that stores the part */
 };
 
 #define FLOW_HANDLE_MAX 80
@@ -199,7 +196,7 @@ MUST_CHECK struct err *flow_upload_create(struct node *n, const struct bucket *b
 /* Begins writing a part. size_hint is exact, or -1. key: the upload's, if the caller has opened it; else null. UPLOAD_NOT_FOUND, NOT_OWNER: the parts are another target's. */
 MUST_CHECK struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struct str name, struct str id, unsigned part, int64_t size_hint,
                                               const struct data_key *key, struct flow_part *ret);
-/* The same, also at a node that is not the owner if the part can be streamed (object/writer.h). The caller has just read
+/* The same, also at a node that is not the owner if the part can be streamed (write/writer.h). The caller has just read
  * the upload with flow_upload_custom(), and `key` is not null. */
 MUST_CHECK struct err *flow_upload_part_begin_anywhere(struct node *n, const struct bucket *b, struct str name, struct str id, unsigned part,
                                                        int64_t size, const struct data_key *key, struct flow_part *ret);

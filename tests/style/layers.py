@@ -54,7 +54,7 @@ KNOTS = {
 
 # Pairs of files of which the first may not lead to the second, through any chain of calls.
 ONE_WAY = {
-    "flow": [("write/owner.c", "object/writer.c")],
+    "flow": [("write/owner.c", "write/writer.c"), ("write/owner.c", "write/stream.c"), ("write/stream.c", "write/writer.c")],
 }
 
 

@@ -11,7 +11,7 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "flow/crypt/data_key.h"
-#include "flow/object/writer.h"
+#include "flow/write/writer.h"
 #include "net/receive.h"
 
 #define PART_MAX 10000

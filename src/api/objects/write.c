@@ -13,7 +13,7 @@
 #include "api/request/request.h"
 #include "api/state.h"
 #include "flow/object/copy.h"
-#include "flow/object/writer.h"
+#include "flow/write/writer.h"
 #include "meta/evictable.h"
 #include "net/receive.h"
 

@@ -4,7 +4,7 @@
 #include "api/s3/encrypt.h"
 #include "api/s3/sums.h"
 #include "api/state.h"
-#include "flow/object/writer.h"
+#include "flow/write/writer.h"
 #include "os/clock.h"
 #include "os/random.h"
 #include "store/put_direct.h"
@@ -82,7 +82,7 @@ static struct err *sum_elsewhere(struct s3_intake *in, struct err *e)
         unsigned char partial[DIGEST_MAX];
         (void)digest_final(&in->md5, partial);
         digest_init(&in->md5, DIGEST_MD5);
-        return flow_stream_read_elsewhere(in->stream, e, add_to_md5, &in->md5);
+        return flow_writer_read_elsewhere(in->writer, e, add_to_md5, &in->md5);
 }
 
 struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[static S3_INTAKE_ETAG_MAX])
@@ -90,7 +90,7 @@ struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[sta
         unsigned char md5[DIGEST_MAX];
         if (e == NULL && in->sums != NULL) { /* without an error, the body has its declared length */
                 e = sum_late(in);
-                if (e != NULL && in->stream != NULL)
+                if (e != NULL && in->writer != NULL)
                         e = sum_elsewhere(in, e);
                 if (err_code(e) == ERR_IO)
                         e = store_unstored(e);

@@ -17,10 +17,10 @@
 #define S3_NO_MD5 "-0"
 #define S3_INTAKE_ETAG_MAX (32 + sizeof(S3_NO_MD5))
 
-/* The data of one upload, and its ETag. The caller fills in `key` and `stream` first. */
+/* The data of one upload, and its ETag. The caller fills in `key` and `writer` first. */
 struct s3_intake {
         struct data_key key;
-        struct flow_stream *stream; /* null: the write is not streamed */
+        struct flow_writer *writer; /* may be null */
         sink_fn *sink;
         void *arg;
         struct digest md5;

@@ -30,7 +30,7 @@
 #include "api/state.h"
 #include "base/log.h"
 #include "cluster/gateway.h"
-#include "flow/object/writer.h"
+#include "flow/write/writer.h"
 #include "flow/own/gate.h"
 #include "flow/read/holders.h"
 #include "flow/replica/alone.h"

@@ -11,7 +11,7 @@
 #include "api/s3/ops.h"
 #include "api/s3/request.h"
 #include "flow/object/condition.h"
-#include "flow/object/writer.h"
+#include "flow/write/writer.h"
 
 /* ---- conditions on what is there ---- */
 
@@ -135,7 +135,7 @@ struct err *s3_put_if(struct s3_req *q, const struct obj_cond *cond, s3_committe
         o.streams = s3_is_upload(q);
         o.anywhere = o.streams && !q->t.appends;
         TRY(flow_put_begin(q->r->node, q->r->bucket, q->r->object, &o, &p->put));
-        p->in.stream = flow_put_stream(p->put);
+        p->in.writer = flow_put_writer(p->put);
         s3_intake_begin(&p->in, q->r, &q->body.rules, flow_put_content(p->put), s3_put_write, p->put);
         s3_body_into(q, flow_put_lend, p->put);
         return s3_take_body(q, s3_intake_write, put_taken, p);

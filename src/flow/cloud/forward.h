@@ -7,7 +7,7 @@
 
 /* Gives the new owner a verified write that has not reached the cloud. *meta has the checksum, and
  * gets the rest. It lacks the cloud's ETag if another write has replaced the object already.
- * NOT_OWNER: it is no cloud bucket, or the condition cannot be forwarded. */
+ * The only possible condition is COND_ABSENT. NOT_OWNER: nothing was stored. */
 MUST_CHECK struct err *flow__cloud_forward(struct node *n, const struct bucket *b, struct str name,
                                            struct flow_put_options o,
                                            const struct flow_source *data, struct arena *a,

@@ -26,6 +26,7 @@
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
 #include "flow/object/reuse.h"
+#include "flow/object/upload.h"
 #include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_sweep.h"
@@ -143,7 +144,8 @@ static struct err *begin_piece(struct node *n, const struct bucket *b, struct st
         TRY(flow_key_open(n, u.custom, NULL, &key));
         TRY(flow__upload_list_parts(&u, known, &a, &later));
         unsigned number = (later.n > 0 ? later.about[later.n - 1].part : known) + 1;
-        TRY(flow__upload_part_new(&u, number, -1, &ret->piece));
+        const struct write_plan plan = flow__writer_plan(n, b, WRITE_PIECE, -1);
+        TRY(flow__part_begin(&u, b, name, number, -1, &plan, &ret->piece));
         snprintf(ret->handle, sizeof(ret->handle), "owner|" STR_FMT "_%u||", STR_ARG(id), number);
         return flow__part_encrypt(&ret->piece, &key);
 }
@@ -185,9 +187,9 @@ static struct err *begin_linked(struct node *n, const struct bucket *b, const st
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_BUF struct buf custom = BUF_INIT;
         AUTO_ARENA struct arena a;
-        char id[FLOW_UPLOAD_ID_MAX];
+        char id[FLOW_UPLOAD_ID_MAX], first[UPLOAD_PART_KEY_SIZE + 1];
         struct content *old;
-        struct flow_part first = { .node = n };
+        struct put *put;
         arena_init(&a, 1024, 0);
         if (internal)
                 TRY(flow_pair_set(STR_NONE, UPLOAD_REQUEST_AT, str_of(s->member_id), &custom));
@@ -197,13 +199,12 @@ static struct err *begin_linked(struct node *n, const struct bucket *b, const st
         if (internal)
                 TRY(flow__claim(n, u->uploads->bid, str_skip(str_of(u->name), UPLOAD_KEY_ID_AT), clock_mono_ns() + FLOW_WAIT_NS, &u->claim));
         u->claimed = internal;
-        first.bid = u->uploads->bid;
-        const struct obj_key key = { first.bid, flow__part_name(str_of(u->parts), 1, first.name) };
-        AUTO_ERR struct err *unlinked = flow__origin_link(n, origin, &key, &first.put, &old);
+        const struct obj_key key = { u->uploads->bid, flow__part_name(str_of(u->parts), 1, first) };
+        AUTO_ERR struct err *unlinked = flow__origin_link(n, origin, &key, &put, &old);
         if (unlinked == NULL) {
                 struct flow_source data = flow__content_source(old);
                 data.origin = origin;
-                struct err *e = flow__upload_part_commit(&first, &data, CKSUM_NONE, STR_NONE);
+                struct err *e = flow__upload_part_commit(n, &key, put, &data, CKSUM_NONE, STR_NONE);
                 content_unref(old);
                 if (err_code(e) != ERR_CONFLICT) /* otherwise the disks have changed, and nothing was done */
                         TRY(e);
@@ -222,7 +223,6 @@ struct err *flow__append_link(struct node *n, const struct bucket *b, struct str
         if (b->props.data_slices > 0 || !may_link(n, b, name, old, &origin))
                 return err_static(ERR_UNSUPPORTED);
         struct err *e = begin_linked(n, b, &origin, true, ret_upload, &a, &linked);
-        a.piece.counted.bid = b->bid; /* without `node`, no quota applies */
         if (e == NULL && !linked)
                 e = err_static(ERR_UNSUPPORTED);
         if (e != NULL)
@@ -276,7 +276,7 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         /* Pieces with one copy cannot be listed while a disk is missing. */
         bool listable = flow_uploads_are_replicated(s, b) || !store_away(n->store, away);
         if (listable && by.kind == ENCRYPTION_NONE && may_link(n, b, key->name, &old, &origin)) {
-                e = flow__upload_count(&(struct flow_part){ .counted = { .node = n, .bid = b->bid } }, origin.size);
+                e = flow__upload_count(n, b->bid, origin.size);
                 if (e == NULL)
                         e = begin_linked(n, b, &origin, false, &upload, ret, &linked);
         } else if (listable && flow__uploads_have_records(s, b)) {
@@ -366,13 +366,13 @@ struct err *flow_append_write(struct flow_append *a, const void *data, size_t le
 
 struct err *flow_append_end(struct flow_append *a)
 {
-        if (a->piece.node != NULL) {
+        if (a->piece.writer != NULL) {
                 struct err *e = flow_part_commit(&a->piece, CKSUM_NONE, STR_NONE);
                 return err_code(e) == ERR_UPLOAD_NOT_FOUND ? err_recode(e, ERR_NOT_FOUND, "the append was flushed meanwhile") : e;
         }
         struct err *e = a->piece.sealer != NULL ? flow__append_encrypt_end(a) : NULL;
         if (e == NULL)
-                e = flow__upload_count(&a->piece, a->size);
+                e = flow__upload_count(a->piece.counted.node, a->piece.counted.bid, a->size);
         if (e != NULL) {
                 flow_append_abort(a);
                 return e;
@@ -562,8 +562,7 @@ static struct err *flush(struct flush *f, struct str handle, enum cksum_type exp
 /* A refused flush can be repeated, unless its pieces leave no quota for other uploads and appends. */
 static bool blocks_quota(const struct flush *f)
 {
-        const struct flow_part all = { .counted = { .node = f->node, .bid = f->bucket->bid } };
-        AUTO_ERR struct err *e = flow__upload_count(&all, f->data.size);
+        AUTO_ERR struct err *e = flow__upload_count(f->node, f->bucket->bid, f->data.size);
         return err_code(e) == ERR_QUOTA;
 }
 

@@ -9,7 +9,7 @@
 #include "flow/object/append.h"
 #include "flow/object/reuse.h"
 #include "flow/object/upload_finished.h"
-#include "flow/object/writer.h"
+#include "flow/write/writer.h"
 #include "flow/own/limits.h"
 
 struct flow_extension {
@@ -123,17 +123,15 @@ static struct err *send_both(struct flow_extension *x, const struct flow_object 
         struct flow_source sources[] = { flow__content_source(x->old), flow__source_of(piece) };
         const struct flow_source data = { .size = sources[0].size + sources[1].size,
                                           .reader = { &ops, sources } };
-        const struct write_plan plan = {
-                x->bucket, x->name, { x->bucket->bid, x->name }, data.size
-        };
-        struct write_report r = { .cksum_type = x->bucket->props.checksum.type,
+        const struct obj_key object = { x->bucket->bid, x->name };
+        struct write_record r = { .cksum_type = x->bucket->props.checksum.type,
                                   .options = x->options };
         char cksum[CKSUM_HEX_MAX];
         if (!flow_can_resend(x->bucket, data.size))
                 return err_new(ERR_UNAVAILABLE, "the bucket has changed: repeat the append");
         TRY(flow__source_cksum(&data, r.cksum_type, cksum));
         r.cksum = str_of(cksum);
-        TRY(flow__writer_resend(x->node, &plan, &data, &r, a));
+        TRY(flow__writer_take_over(x->node, &object, &data, &r, a));
         *ret = r.meta;
         return NULL;
 }

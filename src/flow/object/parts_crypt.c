@@ -1,6 +1,8 @@
 /* flow/object/parts_crypt.c: see parts_crypt.h. */
 #include "flow/object/parts_crypt.h"
 
+#include "flow/write/writer.h"
+
 static struct err *to_put(void *put, const void *p, size_t n)
 {
         return store_put_write(put, p, n);
@@ -8,7 +10,10 @@ static struct err *to_put(void *put, const void *p, size_t n)
 
 struct err *flow__part_encrypt(struct flow_part *p, const struct data_key *key)
 {
-        return flow_key_exists(key) ? s3_sealer_new(key->bytes, to_put, p->put, &p->sealer) : NULL;
+        if (!flow_key_exists(key))
+                return NULL;
+        return p->writer != NULL ? s3_sealer_new(key->bytes, flow__writer_write, p->writer, &p->sealer)
+                                 : s3_sealer_new(key->bytes, to_put, p->put, &p->sealer);
 }
 
 struct err *flow__part_plain_size(const struct upload_part *part, uint64_t *ret)

@@ -1,23 +1,19 @@
-/* flow/object/put.c: one write: bytes go to the store while the checksums that are needed are computed on the way.
+/* flow/object/put.c: the write of an object. It computes checksums, and passes the bytes to write/writer.h.
  *
  * Two checksums at most: the bucket's (stored, returned) and, when the client sent one of another algorithm, the
  * client's (only compared). A mismatch drops the write: the object stays what it was.
  *
  * An encrypted write passes through write/encrypt.h first. */
 #include "flow/changes/record.h"
-#include "flow/cloud/forward.h"
 #include "flow/crypt/data_key.h"
 #include "flow/object/chunks.h"
-#include "flow/write/encrypt.h"
 #include "flow/object/direct.h"
 #include "flow/object/reuse.h"
 #include "flow/object/write.h"
-#include "flow/object/writer.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
-#include "flow/own/limits.h"
-#include "store/put_direct.h"
-#include "store/put_hold.h"
+#include "flow/write/encrypt.h"
+#include "flow/write/writer.h"
 
 struct flow_put {
         struct node *node;
@@ -29,9 +25,7 @@ struct flow_put {
         char *custom;
         const struct obj_meta *dated; /* null: the write is a new version */
         const struct flow_origin *origin;
-        struct put *put;
-        struct put *kept;           /* the same during the commit, in case the owner has changed */
-        struct flow_stream *stream; /* takes the place of `put` */
+        struct flow_writer writer;
         struct cksum_ctx *stored, *verify; /* verify null: not asked for, or the same as stored */
         struct write_cipher cipher;
 };
@@ -44,17 +38,6 @@ static enum cksum_type same_algorithm(enum cksum_type t)
 static bool encrypts(const struct flow_put *p)
 {
         return p->cipher.sealer != NULL;
-}
-
-static void put_free(struct flow_put *p)
-{
-        cksum_free(p->stored);
-        cksum_free(p->verify);
-        flow__cipher_fini(&p->cipher);
-        flow__writer_free(p->stream);
-        store_put_abort(p->kept);
-        free(p->custom);
-        free(p);
 }
 
 struct err *flow_put_set_custom(struct flow_put *p, struct str custom)
@@ -100,7 +83,7 @@ static struct err *write_stored(void *put, const void *data, size_t len)
 {
         struct flow_put *p = put;
         cksum_update(p->stored, data, len);
-        struct err *e = p->stream != NULL ? flow__writer_write(p->stream, data, len) : store_put_write(p->put, data, len);
+        struct err *e = flow__writer_write(&p->writer, data, len);
         return flow__object_err(e, p->bucket, (struct str){ p->name, p->name_len });
 }
 
@@ -119,45 +102,23 @@ static struct err *choose_key(struct node *n, const struct bucket *b, const stru
         return flow_key_new(n, &by, NULL, false, ret);
 }
 
-/* The commit of a stream cannot carry other conditions. */
-static bool may_stream(const struct flow_put_options *o)
+static enum write_kind kind_of(const struct flow_put_options *o)
 {
-        return o->streams && flow_cause().since == 0 &&
-               (o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP);
+        const struct change_cause cause = flow_cause();
+        if (!o->streams)
+                return cause.via == VIA_COPY && !o->rewrites ? WRITE_COPY : WRITE_LOCAL;
+        /* The call to another owner cannot carry other conditions. */
+        bool is_portable = o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP;
+        return is_portable && cause.since == 0 ? WRITE_OBJECT : WRITE_LOCAL;
 }
 
-/* The owner of a copy or a new name cuts the slices as it reads, instead of staging the whole object on its disk. */
-static bool streams_at_owner(const struct bucket *b, const struct flow_put_options *o)
-{
-        return flow_cause().via == VIA_COPY && b->props.data_slices > 0 && !o->streams &&
-               !o->rewrites;
-}
-
-static struct err *begin_data(struct flow_put *p, bool streams)
-{
-        const struct bucket *b = p->bucket;
-        const struct obj_key key = { b->bid, { p->name, p->name_len } };
-        if (streams) {
-                p->stream = flow__writer_begin(p->node, &(struct write_plan){ b, key.name, key, (uint64_t)p->o.size });
-                if (p->stream != NULL)
-                        return NULL;
-                TRY(flow__check_owner(p->node, b, key.name));
-        }
-        if (p->o.size > 0 && !p->o.moves) /* else a client sends much for nothing */
-                TRY(flow__room_check(p->node, b, key.name, (uint64_t)p->o.size));
-        TRY(flow__object_err(flow__store_put_begin(p->node, &key, p->o.size, &p->put), b, key.name));
-        flow__choose_direct(p->node, b, p->put);
-        if (may_stream(&p->o))
-                flow__keep_for_resend(p->node, b, p->put);
-        return NULL;
-}
-
-static struct err *begin_put(struct node *n, const struct bucket *b, struct str name,
-                             const struct flow_put_options *o, bool streams, struct flow_put **ret)
+struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name,
+                           const struct flow_put_options *o, struct flow_put **ret)
 {
         AUTO_KEY struct data_key data_key;
+        const struct write_plan plan = flow__writer_plan(n, b, kind_of(o), o->size);
         TRY(backend_check_writable(&b->bck));
-        if (!streams || !o->anywhere)
+        if (!plan.streams || !o->anywhere)
                 TRY(flow__check_owner(n, b, name));
         TRY(choose_key(n, b, o, &data_key));
         struct flow_put *p = calloc(1, sizeof(*p));
@@ -172,25 +133,18 @@ static struct err *begin_put(struct node *n, const struct bucket *b, struct str 
                 p->o.size = (int64_t)s3_sealed_size((uint64_t)o->size);
         ASSERT(str_copy(p->name, sizeof(p->name), name));
         p->name_len = name.n;
+        const struct obj_key key = { b->bid, { p->name, name.n } };
         struct err *e = put_prepare(p, o);
         if (e == NULL)
-                e = begin_data(p, streams);
+                e = flow__writer_begin(&p->writer, n, b, &(struct write_subject){ key, key, p->o.size, o->moves }, &plan);
         if (e == NULL && flow_key_exists(&data_key))
                 e = flow__cipher_begin(&p->cipher, &data_key, b->props.checksum.type, write_stored, p);
         if (e != NULL) {
-                store_put_abort(p->put);
-                put_free(p);
+                flow_put_abort(p);
                 return e;
         }
         *ret = p;
         return NULL;
-}
-
-struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name,
-                           const struct flow_put_options *o, struct flow_put **ret)
-{
-        bool streams = (may_stream(o) || streams_at_owner(b, o)) && flow_can_stream(n, b, o->size);
-        return begin_put(n, b, name, o, streams, ret);
 }
 
 struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
@@ -203,21 +157,17 @@ struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
 struct lent flow_put_lend(void *put)
 {
         struct flow_put *p = put;
-        if (encrypts(p))
-                return (struct lent){ NULL, 0 };
-        return p->stream != NULL ? flow__writer_lend(p->stream) : store_put_lend(p->put);
+        return encrypts(p) ? (struct lent){ NULL, 0 } : flow__writer_lend(&p->writer);
 }
 
 struct put *flow_put_content(const struct flow_put *p)
 {
-        if (encrypts(p))
-                return NULL;
-        return p->stream != NULL ? flow__writer_copy(p->stream) : p->put;
+        return encrypts(p) ? NULL : flow__writer_copy(&p->writer);
 }
 
-struct flow_stream *flow_put_stream(const struct flow_put *p)
+struct flow_writer *flow_put_writer(struct flow_put *p)
 {
-        return p->stream;
+        return &p->writer;
 }
 
 /* Compares what the client announced with what arrived. */
@@ -258,65 +208,18 @@ static struct err *end_data(struct flow_put *p, char ret_hex[static CKSUM_HEX_MA
         return encrypts(p) ? NULL : put_verify(p, ret_hex);
 }
 
-static struct flow_version version_of(const struct flow_put *p, const char *hex)
+static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
 {
-        return (struct flow_version){ .data = flow__put_source(p->put), .cksum_type = p->bucket->props.checksum.type, .cksum = hex };
-}
-
-static struct err *commit_at_owner(struct flow_put *p, struct flow_version *v, struct arena *a)
-{
-        v->put = p->put;
-        v->options = &p->o;
-        v->dated = p->dated;
-        p->put = NULL;
-        return flow__commit_with_current_key(p->node, p->bucket, (struct str){ p->name, p->name_len }, encrypts(p), v, a);
-}
-
-static struct err *resend(const struct flow_put *p, struct write_report *r, struct arena *a)
-{
-        const struct flow_source data = flow__put_source(p->kept);
-        const struct obj_key key = { p->bucket->bid, { p->name, p->name_len } };
-        return flow__writer_resend(p->node, &(struct write_plan){ p->bucket, key.name, key, data.size }, &data, r, a);
-}
-
-static struct err *commit_stream(struct flow_put *p, const char *hex, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
-{
-        struct write_report r = { .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(hex), .options = p->o,
-                                  .encrypted = encrypts(p) };
-        char text[192];
-        struct err *e = p->stream == NULL ? resend(p, &r, a)
-                        : p->o.streams    ? flow__writer_commit(p->stream, &r, a)
-                                          : flow__writer_commit_here(p->stream, &r, a);
+        char hex[CKSUM_HEX_MAX], text[192];
+        TRY(end_data(p, hex));
+        struct write_record r = { .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(hex), .options = p->o,
+                                  .encrypted = encrypts(p), .bucket = p->bucket, .dated = p->dated, .origin = p->origin };
+        struct err *e = flow__writer_commit(&p->writer, &r, a);
         if (err_code(e) == ERR_BUCKET_NOT_FOUND) /* the owner may no longer know its name */
                 return err_first(err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&p->bucket->bck, text)), e);
         TRY(e);
         *ret_meta = r.meta;
         *ret_noop = r.same;
-        return NULL;
-}
-
-static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
-{
-        char hex[CKSUM_HEX_MAX];
-        TRY(end_data(p, hex));
-        if (p->stream != NULL)
-                return commit_stream(p, hex, a, ret_meta, ret_noop);
-        struct flow_version v = version_of(p, hex);
-        v.data.origin = p->origin;
-        if (may_stream(&p->o))
-                p->kept = store_put_hold(p->put);
-        struct err *e = flow__resend_if_unstored(p->bucket, p->kept, commit_at_owner(p, &v, a));
-        if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL) {
-                err_free(e);
-                if (flow_can_resend(p->bucket, v.data.size))
-                        return commit_stream(p, hex, a, ret_meta, ret_noop);
-                v.data = flow__put_source(p->kept);
-                v.meta = (struct obj_meta){ .cksum_type = v.cksum_type, .cksum = str_arena(a, str_of(hex)) };
-                e = flow__cloud_forward(p->node, p->bucket, (struct str){ p->name, p->name_len }, p->o, &v.data, a, &v.meta);
-        }
-        TRY(e);
-        *ret_meta = v.meta;
-        *ret_noop = v.same;
         return NULL;
 }
 
@@ -339,6 +242,10 @@ void flow_put_abort(struct flow_put *p)
 {
         if (p == NULL)
                 return;
-        store_put_abort(p->put);
-        put_free(p);
+        cksum_free(p->stored);
+        cksum_free(p->verify);
+        flow__cipher_fini(&p->cipher);
+        flow__writer_fini(&p->writer);
+        free(p->custom);
+        free(p);
 }

@@ -10,12 +10,10 @@
 #include "flow/object/parts_crypt.h"
 #include "flow/object/upload_list.h"
 #include "flow/object/upload_quota.h"
-#include "flow/object/writer.h"
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
 #include "meta/placement.h"
 #include "store/put_direct.h"
-#include "store/put_hold.h"
 #include "store/slices.h"
 
 static const struct cluster_node *named_target(const struct snapshot *s, struct str id)
@@ -135,25 +133,56 @@ struct err *flow_upload_abort(struct node *n, const struct bucket *b, struct str
 
 /* ---- parts ---- */
 
-/* Returns whether the part has begun as a stream. */
-static bool stream_part(const struct upload_record *u, const struct bucket *b, struct str name, unsigned part, int64_t size,
-                        const struct data_key *key, struct flow_part *ret)
+/* A flow_part is passed by value, so its writer and the names that this borrows are allocated. */
+struct part_writer {
+        struct flow_writer writer; /* first */
+        char part[UPLOAD_PART_KEY_SIZE + 1], object[];
+};
+_Static_assert(sizeof(((struct flow_part *)NULL)->name) > UPLOAD_PART_KEY_SIZE, "the name of a part fits");
+
+struct err *flow__part_begin(const struct upload_record *u, const struct bucket *b, struct str name, unsigned number,
+                             int64_t size, const struct write_plan *plan, struct flow_part *p)
 {
-        if (!flow_can_stream(u->node, b, size) || part < 1 || part > JOINED_PARTS_MAX)
-                return false;
-        struct flow_part p = { .put = NULL };
-        const struct write_plan plan = { b, name, { u->uploads->bid, flow__part_name(str_of(u->parts), part, p.name) },
-                                         flow_key_exists(key) ? s3_sealed_size((uint64_t)size) : (uint64_t)size };
-        p.stream = flow__writer_begin(u->node, &plan);
-        if (p.stream == NULL)
-                return false;
-        p.put = flow__writer_copy(p.stream);
-        AUTO_ERR struct err *e = flow_key_exists(key) ? s3_sealer_new(key->bytes, flow__writer_write, p.stream, &p.sealer) : NULL;
+        struct part_writer *x = malloc(sizeof(*x) + name.n);
+        if (x == NULL)
+                return err_static(ERR_NO_MEMORY);
+        const struct write_subject subject = { .object = { b->bid, { memcpy(x->object, name.p, name.n), name.n } },
+                                               .key = { u->uploads->bid, flow__part_name(str_of(u->parts), number, x->part) },
+                                               .size = size };
+        memcpy(p->name, x->part, sizeof(x->part));
+        p->writer = &x->writer;
+        TRY(flow__writer_begin(p->writer, u->node, b, &subject, plan));
+        p->put = flow__writer_copy(p->writer);
+        return NULL;
+}
+
+static struct err *begin_in_store(const struct upload *u, const struct bucket *b, unsigned part, int64_t size,
+                                  const struct write_plan *plan, struct flow_part *p)
+{
+        if (size > 0)
+                TRY(flow__room_check(u->node, b, u->key.name, (uint64_t)size));
+        TRY(store_upload_part_begin(u->node->store, &u->key, u->id, part, size, &p->put));
+        store_put_set_direct(p->put, plan->is_direct);
+        return NULL;
+}
+
+static struct err *begin_part(const struct upload *u, const struct bucket *b, unsigned part, int64_t size,
+                              const struct data_key *key, const struct write_plan *plan, struct flow_part *ret)
+{
+        struct flow_part p = { .counted = { u->node, b->bid } };
+        if (part < 1 || part > JOINED_PARTS_MAX)
+                return err_new(ERR_INVALID, "part number %u is not within 1..%u", part, JOINED_PARTS_MAX);
+        if (flow_key_exists(key) && size >= 0)
+                size = (int64_t)s3_sealed_size((uint64_t)size);
+        struct err *e = u->replicated ? flow__part_begin(&u->record, b, u->key.name, part, size, plan, &p)
+                                      : begin_in_store(u, b, part, size, plan, &p);
+        if (e == NULL)
+                e = flow__part_encrypt(&p, key);
         if (e != NULL)
                 flow_part_abort(&p);
         else
                 *ret = p;
-        return e == NULL;
+        return e;
 }
 
 struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struct str name, struct str id,
@@ -162,45 +191,26 @@ struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struc
         AUTO_ARENA struct arena a;
         AUTO_KEY struct data_key opened;
         AUTO_FOUND struct upload u;
-        struct flow_part p = { .put = NULL };
         arena_init(&a, 1024, 0);
         TRY(flow__upload_find(n, b, name, id, false, &a, &u));
-        if (part < 1 || part > JOINED_PARTS_MAX)
-                return err_new(ERR_INVALID, "part number %u is not within 1..%u", part, JOINED_PARTS_MAX);
         if (data_key == NULL) {
                 TRY(flow_key_open(n, u.custom, NULL, &opened));
                 data_key = &opened;
         }
-        if (u.replicated && stream_part(&u.record, b, name, part, size_hint, data_key, ret))
-                return NULL;
-        if (flow_key_exists(data_key) && size_hint >= 0)
-                size_hint = (int64_t)s3_sealed_size((uint64_t)size_hint);
-        if (size_hint > 0)
-                TRY(flow__room_check(n, b, name, (uint64_t)size_hint));
-        TRY(u.replicated ? flow__upload_part_new(&u.record, part, size_hint, &p)
-                         : store_upload_part_begin(n->store, &u.key, u.id, part, size_hint, &p.put));
-        flow__choose_direct(n, b, p.put);
-        if (u.replicated)
-                flow__keep_for_resend(n, b, p.put);
-        p.counted.node = n;
-        p.counted.bid = b->bid;
-        struct err *e = flow__part_encrypt(&p, data_key);
-        if (e != NULL)
-                flow_part_abort(&p);
-        else
-                *ret = p;
-        return e;
+        const struct write_plan plan = flow__writer_plan(n, b, WRITE_PART, size_hint);
+        return begin_part(&u, b, part, size_hint, data_key, &plan, ret);
 }
 
 struct err *flow_upload_part_begin_anywhere(struct node *n, const struct bucket *b, struct str name, struct str id, unsigned part,
                                             int64_t size, const struct data_key *key, struct flow_part *ret)
 {
-        AUTO_UPLOAD struct upload_record u = { .node = NULL };
-        AUTO_ERR struct err *foreign = flow__upload_is_replicated(id) ? flow__check_owner(n, b, name) : NULL;
+        AUTO_FOUND struct upload u = { .node = n, .key = { b->bid, name }, .replicated = flow__upload_is_replicated(id) };
+        AUTO_ERR struct err *foreign = u.replicated ? flow__check_owner(n, b, name) : NULL;
         if (foreign == NULL)
                 return flow_upload_part_begin(n, b, name, id, part, size, key, ret);
-        TRY(flow__upload_locate(n, b, name, id, &u));
-        return stream_part(&u, b, name, part, size, key, ret) ? NULL : err_static(ERR_NOT_OWNER);
+        TRY(flow__upload_locate(n, b, name, id, &u.record));
+        const struct write_plan plan = flow__writer_plan(n, b, WRITE_PART, size);
+        return plan.streams ? begin_part(&u, b, part, size, key, &plan, ret) : err_static(ERR_NOT_OWNER);
 }
 
 struct err *flow_part_write(void *part, const void *data, size_t len)
@@ -208,7 +218,7 @@ struct err *flow_part_write(void *part, const void *data, size_t len)
         struct flow_part *p = part;
         if (p->sealer != NULL)
                 return s3_sealer_write(p->sealer, data, len);
-        return p->stream != NULL ? flow__writer_write(p->stream, data, len) : store_put_write(p->put, data, len);
+        return p->writer != NULL ? flow__writer_write(p->writer, data, len) : store_put_write(p->put, data, len);
 }
 
 struct lent flow_part_lend(void *part)
@@ -216,69 +226,39 @@ struct lent flow_part_lend(void *part)
         struct flow_part *p = part;
         if (p->sealer != NULL)
                 return (struct lent){ NULL, 0 };
-        return p->stream != NULL ? flow__writer_lend(p->stream) : store_put_lend(p->put);
+        return p->writer != NULL ? flow__writer_lend(p->writer) : store_put_lend(p->put);
 }
 
-static struct err *commit_stream(struct flow_part *p, enum cksum_type type, struct str cksum)
+static struct err *commit_part(struct flow_part *p, enum cksum_type type, struct str cksum)
 {
         AUTO_ARENA struct arena a;
+        struct write_record r = { .cksum_type = type, .cksum = cksum, .skips_quota = p->counted.node == NULL };
+        struct put *put = p->put;
         arena_init(&a, 512, 0);
-        struct err *e = flow__writer_commit(p->stream, &(struct write_report){ .cksum_type = type, .cksum = cksum }, &a);
-        flow_part_abort(p);
-        return e;
-}
-
-/* Takes e, the result of the commit here. */
-static struct err *resend_part(const struct flow_part *p, struct put *kept, struct write_report *r, struct err *e)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        AUTO_ARENA struct arena a;
-        const struct obj_key key = { p->bid, str_of(p->name) };
-        const struct flow_source data = flow__put_source(kept);
-        const struct write_plan plan = { snapshot_bucket_by_id(s, p->counted.bid), key.name, key, data.size };
-        arena_init(&a, 512, 0);
-        if (plan.bucket == NULL || !flow_can_resend(plan.bucket, data.size))
-                return e;
-        e = flow__resend_if_unstored(plan.bucket, kept, e);
-        if (e->code != ERR_NOT_OWNER)
-                return e;
-        err_free(e);
-        return flow__writer_resend(p->node, &plan, &data, r, &a);
-}
-
-static struct err *commit_replicated(struct flow_part *p, enum cksum_type type, struct str cksum)
-{
-        struct put *kept = store_put_hold(p->put);
-        const struct flow_source data = flow__put_source(kept);
-        struct err *e = flow__upload_part_commit(p, &data, type, cksum);
-        if (e != NULL)
-                e = resend_part(p, kept, &(struct write_report){ .cksum_type = type, .cksum = cksum }, e);
-        store_put_abort(kept);
-        return e;
+        if (p->sealer != NULL)
+                TRY(s3_sealer_end(p->sealer));
+        if (p->writer != NULL)
+                return flow__writer_commit(p->writer, &r, &a);
+        TRY(flow__upload_count(p->counted.node, p->counted.bid, store_put_size(put)));
+        p->put = NULL;
+        return store_upload_part_commit(put, type, cksum);
 }
 
 struct err *flow_part_commit(struct flow_part *p, enum cksum_type type, struct str cksum)
 {
-        struct err *e = p->sealer != NULL ? s3_sealer_end(p->sealer) : NULL;
-        if (e == NULL && p->stream != NULL)
-                return commit_stream(p, type, cksum);
-        if (e == NULL)
-                e = flow__upload_count(p, store_put_size(p->put));
-        if (e != NULL) {
-                flow_part_abort(p);
-                return e;
-        }
-        s3_sealer_free(p->sealer);
-        return p->node != NULL ? commit_replicated(p, type, cksum) : store_upload_part_commit(p->put, type, cksum);
+        struct err *e = commit_part(p, type, cksum);
+        flow_part_abort(p);
+        return e;
 }
 
 void flow_part_abort(struct flow_part *p)
 {
         s3_sealer_free(p->sealer);
-        if (p->stream != NULL)
-                flow__writer_free(p->stream);
+        if (p->writer != NULL)
+                flow__writer_fini(p->writer);
         else
                 store_put_abort(p->put);
+        free(p->writer);
 }
 
 struct err *flow_upload_parts(struct node *n, const struct bucket *b, struct str name, struct str id, struct arena *a,

@@ -4,6 +4,7 @@
 #define ORLOP_FLOW_OBJECT_UPLOAD_H
 
 #include "flow/object/upload_records.h"
+#include "flow/write/writer.h"
 
 struct upload {
         struct node *node;
@@ -25,5 +26,9 @@ MUST_CHECK struct err *flow__upload_find(struct node *n, const struct bucket *b,
 MUST_CHECK struct err *flow__upload_stored_parts(const struct upload *u, struct arena *a, struct upload_parts *ret);
 /* Removes it with its parts. */
 MUST_CHECK struct err *flow__upload_drop(const struct upload *u);
+/* Gives `p` the writer for a part or piece of a replicated upload. `size` is as stored, or -1.
+ * After an error the caller aborts `p`. */
+MUST_CHECK struct err *flow__part_begin(const struct upload_record *u, const struct bucket *b, struct str name, unsigned number,
+                                        int64_t size, const struct write_plan *plan, struct flow_part *p);
 
 #endif

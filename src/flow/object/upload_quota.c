@@ -66,11 +66,9 @@ static struct err *measure(struct node *n, const uint64_t *bids, size_t count, u
         return add_others(n, question, ret);
 }
 
-struct err *flow__upload_count(const struct flow_part *p, uint64_t size)
+struct err *flow__upload_count(struct node *n, uint64_t bid, uint64_t size)
 {
-        return p->counted.node != NULL
-                       ? flow__room_unfinished(p->counted.node, p->counted.bid, size, measure)
-                       : NULL;
+        return flow__room_unfinished(n, bid, size, measure);
 }
 
 static struct err *answer_unfinished(struct rpc_req *rq)

@@ -6,7 +6,7 @@
 #include "net/rpc.h"
 
 /* Counts a part or piece before it is kept. QUOTA. */
-MUST_CHECK struct err *flow__upload_count(const struct flow_part *p, uint64_t size);
+MUST_CHECK struct err *flow__upload_count(struct node *n, uint64_t bid, uint64_t size);
 
 extern const struct rpc_route flow__upload_quota_routes[];
 

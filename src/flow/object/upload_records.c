@@ -269,45 +269,38 @@ struct err *flow__upload_remove(const struct upload_record *u)
 
 /* ---- parts ---- */
 
-_Static_assert(sizeof(((struct flow_part *)NULL)->name) > UPLOAD_PART_KEY_SIZE, "the name of a part fits");
-
-struct err *flow__upload_part_new(const struct upload_record *u, unsigned number, int64_t size_hint, struct flow_part *ret)
-{
-        *ret = (struct flow_part){ .node = u->node, .bid = u->uploads->bid };
-        const struct obj_key key = { ret->bid, flow__part_name(str_of(u->parts), number, ret->name) };
-        return flow__store_put_begin(u->node, &key, size_hint, &ret->put);
-}
-
 /* A piece of an append is committed under the claim, so that no flush misses a piece that is acknowledged. */
-static struct err *reopen(const struct flow_part *p, bool exclusive, struct arena *a, struct upload_record *ret)
+static struct err *reopen(struct node *n, const struct obj_key *key, bool exclusive, struct arena *a, struct upload_record *ret)
 {
-        struct str id = { p->name + UPLOAD_KEY_ID_AT, UPLOAD_RANDOM_ID };
-        *ret = (struct upload_record){ .node = p->node, .snap = cluster_pin(p->node->cluster) };
-        ret->uploads = snapshot_bucket_by_id(ret->snap, p->bid);
+        struct str id = { key->name.p + UPLOAD_KEY_ID_AT, UPLOAD_RANDOM_ID };
+        *ret = (struct upload_record){ .node = n, .snap = cluster_pin(n->cluster) };
+        ret->uploads = snapshot_bucket_by_id(ret->snap, key->bid);
         if (ret->uploads == NULL)
                 return flow__no_upload(id);
-        memcpy(ret->parts, p->name, UPLOAD_KEY_SIZE);
-        memcpy(ret->name, p->name, UPLOAD_KEY_SIZE);
-        ret->name[UPLOAD_KEY_KIND_AT] = (char)tolower(p->name[UPLOAD_KEY_KIND_AT]);
+        memcpy(ret->parts, key->name.p, UPLOAD_KEY_SIZE);
+        memcpy(ret->name, key->name.p, UPLOAD_KEY_SIZE);
+        ret->name[UPLOAD_KEY_KIND_AT] = (char)tolower(key->name.p[UPLOAD_KEY_KIND_AT]);
         return read_record(ret, id, exclusive, a);
 }
 
-struct err *flow__upload_part_commit(struct flow_part *p, const struct flow_source *data, enum cksum_type type, struct str cksum)
+struct err *flow__upload_part_commit(struct node *n, const struct obj_key *key, struct put *put,
+                                     const struct flow_source *data, enum cksum_type type, struct str cksum)
 {
         AUTO_ARENA struct arena a;
         AUTO_UPLOAD struct upload_record u = { .node = NULL };
         AUTO_BUF struct buf pairs = BUF_INIT;
-        bool piece = tolower(p->name[UPLOAD_KEY_KIND_AT]) == UPLOAD_APPEND;
+        ASSERT(key->name.n == UPLOAD_PART_KEY_SIZE);
+        bool piece = tolower(key->name.p[UPLOAD_KEY_KIND_AT]) == UPLOAD_APPEND;
         arena_init(&a, 1024, 0);
         add_pair(&pairs, PAIR_CKSUM, cksum);
         add_pair(&pairs, PAIR_CKSUM_TYPE, str_of(cksum_type_name(type)));
-        struct err *e = err_first(buf_err(&pairs), reopen(p, piece, &a, &u));
+        struct err *e = err_first(buf_err(&pairs), reopen(n, key, piece, &a, &u));
         if (e != NULL) {
-                store_put_abort(p->put);
+                store_put_abort(put);
                 return e;
         }
         const struct put_attrs attrs = { .custom = buf_str(&pairs), .cond.kind = piece ? COND_ABSENT : COND_NONE };
-        e = commit(p->node, u.uploads, str_of(p->name), (struct flow_write){ .put = p->put, .data = *data, .attrs = attrs });
+        e = commit(n, u.uploads, key->name, (struct flow_write){ .put = put, .data = *data, .attrs = attrs });
         return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_BUSY, "another request is adding to this append") : e;
 }
 

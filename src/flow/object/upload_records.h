@@ -59,12 +59,10 @@ struct str flow__upload_custom_of(const struct obj_meta *record);
 /* Removes the record. Its parts are removed in the background. */
 MUST_CHECK struct err *flow__upload_remove(const struct upload_record *u);
 
-/* Begins to write a part: sets all of *ret but its sealer. */
-MUST_CHECK struct err *flow__upload_part_new(const struct upload_record *u, unsigned number, int64_t size_hint,
-                                             struct flow_part *ret);
-/* Commits it, and ends its put whatever the outcome. A piece of an append replaces no other: BUSY.
+/* Commits a part, and ends its put whatever the outcome. A piece of an append replaces no other: BUSY.
  * It has no put if `data` is stored as slices. */
-MUST_CHECK struct err *flow__upload_part_commit(struct flow_part *p, const struct flow_source *data, enum cksum_type type, struct str cksum);
+MUST_CHECK struct err *flow__upload_part_commit(struct node *n, const struct obj_key *key, struct put *put,
+                                                const struct flow_source *data, enum cksum_type type, struct str cksum);
 /* The parts after a number, ascending, with their stored sizes. Both arrays are in the arena. */
 struct upload_parts {
         struct upload_part *about;

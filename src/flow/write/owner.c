@@ -4,23 +4,21 @@
  * earlier epoch, the transaction (replica/txn.c) reads the source and stores the data as for any other write. */
 #include "flow/write/owner.h"
 
-#include "cluster/gateway.h"
 #include "flow/layout/read.h"
 #include "flow/layout/write.h"
-#include "flow/write/encrypt.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
 #include "flow/own/ask.h"
 #include "flow/own/limits.h"
 #include "flow/own/pins.h"
-#include "flow/replica/routes.h"
 #include "flow/replica/stage.h"
 #include "flow/work.h"
+#include "flow/write/encrypt.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "store/unstored.h"
 
 #define UNPINNED_NS (30 * NS_PER_SEC) /* a new id stays open this long without a pin */
-#define CUSTOM_BYTES_MAX ((size_t)1 << 20)
 
 /* Guarded by its stripe's lock while it is listed, and then owned by the thread that took it. */
 struct open_write {
@@ -62,29 +60,32 @@ static void close_write(struct node *n, struct open_write *w)
 }
 
 struct err *flow__write_id_open(struct node *n, const struct snapshot *s,
-                                const struct write_plan *plan, uint64_t *ret)
+                                const struct write_subject *subject, uint64_t *ret)
 {
-        const struct bucket *into = snapshot_bucket_by_id(s, plan->key.bid);
-        if (into == NULL || !snapshot_owns(s, snapshot_digest(into, plan->key.name)))
+        const struct bucket *into = snapshot_bucket_by_id(s, subject->key.bid);
+        const struct bucket *b = snapshot_bucket_by_id(s, subject->object.bid);
+        ASSERT(b != NULL && subject->size > 0);
+        if (into == NULL || !snapshot_owns(s, snapshot_digest(into, subject->key.name)))
                 return err_static(ERR_NOT_OWNER);
-        if (bck_is_removed(&plan->bucket->bck))
+        if (bck_is_removed(&b->bck))
                 return err_static(ERR_BUCKET_NOT_FOUND);
-        TRY(flow__room_check(n, plan->bucket, plan->name, plan->size));
-        struct open_write *w = malloc(sizeof(*w) + plan->key.name.n);
+        TRY(flow__room_check(n, b, subject->object.name, (uint64_t)subject->size));
+        struct open_write *w = malloc(sizeof(*w) + subject->key.name.n);
         if (w == NULL)
                 return err_static(ERR_NO_MEMORY);
         *w = (struct open_write){ .epoch = s->placement.epoch,
-                                  .size = plan->size,
-                                  .bid = plan->bucket->bid,
+                                  .size = (uint64_t)subject->size,
+                                  .bid = b->bid,
                                   .expires_ns = clock_mono_ns() + UNPINNED_NS,
-                                  .key = { into->bid, { w->name, plan->key.name.n } } };
-        memcpy(w->name, plan->key.name.p, plan->key.name.n);
+                                  .key = { into->bid, { w->name, subject->key.name.n } } };
+        memcpy(w->name, subject->key.name.p, subject->key.name.n);
         uint64_t shape = flow__shape_for_write(s, into, w->size, store_small_max(n->store));
         if (shape != 0)
                 flow__layout_open(n, into->bid, w->key.name, shape, &w->slices);
         w->id = w->slices.ref.layout;
         while (w->id == 0)
                 w->id = random_u64() & ~LAYOUT_SHAPE_MASK;
+        ASSERT((w->id & LAYOUT_SHAPE_MASK) == shape);
         *ret = w->id;
         add(n, w);
         return NULL;
@@ -110,39 +111,70 @@ void flow__write_ids_expire(struct node *n, int64_t now)
 
 /* ---- the commit ---- */
 
-/* Ends v->put, like the next function. */
-static struct err *commit_part(struct node *n, const struct open_write *w,
-                               const struct flow_version *v)
+struct commit_outcome flow__commit_outcome(struct err *e)
 {
-        struct flow_part p = {
-                .put = v->put, .counted = { n, w->bid }, .node = n, .bid = w->key.bid
-        };
-        str_copy(p.name, sizeof(p.name), w->key.name);
-        struct err *e = flow__upload_count(&p, w->size);
         if (e == NULL)
-                return flow__upload_part_commit(&p, &v->data, v->cksum_type, str_of(v->cksum));
-        store_put_abort(v->put);
+                return (struct commit_outcome){ WRITE_COMMITTED, NULL };
+        if (e->code == ERR_NOT_OWNER || store_is_unstored(e))
+                return (struct commit_outcome){ WRITE_NOTHING_STORED, e };
+        /* A temporary failure can also come after the record was written. */
+        return (struct commit_outcome){ err_code_retry(e->code) ? WRITE_UNKNOWN : WRITE_REFUSED,
+                                        e };
+}
+
+/* Ends v.put, like the next functions. `bid` is the bucket of the future object. */
+static struct err *commit_part(struct node *n, uint64_t bid, const struct obj_key *key,
+                               const struct write_record *r, struct flow_version v)
+{
+        struct err *e = r->skips_quota ? NULL : flow__upload_count(n, bid, v.data.size);
+        if (e == NULL)
+                return flow__upload_part_commit(n, key, v.put, &v.data, r->cksum_type, r->cksum);
+        store_put_abort(v.put);
         return e;
 }
 
-static struct err *commit_data(struct node *n, const struct open_write *w, struct write_report *r,
+static struct err *commit_object(struct node *n, const struct bucket *b, struct str name,
+                                 struct write_record *r, struct flow_version v, struct arena *a)
+{
+        char cksum[CKSUM_HEX_MAX];
+        if (!str_copy(cksum, sizeof(cksum), r->cksum)) {
+                store_put_abort(v.put);
+                return err_new(ERR_MALFORMED, "the checksum of a write is too long");
+        }
+        v.options = &r->options;
+        v.cksum_type = r->cksum_type;
+        v.cksum = cksum;
+        TRY(flow__commit_with_current_key(n, b, name, r->encrypted, &v, a));
+        r->meta = v.meta;
+        r->same = v.same;
+        return NULL;
+}
+
+struct commit_outcome flow__write_commit_put(struct node *n, const struct write_subject *subject,
+                                             struct put *put, struct write_record *r,
+                                             struct arena *a)
+{
+        struct flow_version v = { .data = flow__put_source(put), .put = put, .dated = r->dated };
+        if (flow__writes_part(subject))
+                return flow__commit_outcome(
+                        commit_part(n, subject->object.bid, &subject->key, r, v));
+        ASSERT(r->bucket->bid == subject->key.bid);
+        v.data.origin = r->origin;
+        return flow__commit_outcome(commit_object(n, r->bucket, subject->key.name, r, v, a));
+}
+
+static struct err *commit_data(struct node *n, const struct open_write *w, struct write_record *r,
                                struct flow_version v, struct arena *a)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, w->bid);
-        v.options = &r->options;
-        v.cksum_type = r->cksum_type;
-        v.cksum = str_printf(a, STR_FMT, STR_ARG(r->cksum)).p;
-        if (b == NULL || bck_is_removed(&b->bck) || v.cksum == NULL) {
+        ASSERT((v.put != NULL) != (v.data.slices != NULL));
+        if (b == NULL || bck_is_removed(&b->bck)) {
                 store_put_abort(v.put);
-                return err_static(v.cksum == NULL ? ERR_NO_MEMORY : ERR_BUCKET_NOT_FOUND);
+                return err_static(ERR_BUCKET_NOT_FOUND);
         }
-        if (w->key.bid != w->bid)
-                return commit_part(n, w, &v);
-        TRY(flow__commit_with_current_key(n, b, w->key.name, r->encrypted, &v, a));
-        r->meta = v.meta;
-        r->same = v.same;
-        return NULL;
+        return w->key.bid != w->bid ? commit_part(n, w->bid, &w->key, r, v)
+                                    : commit_object(n, b, w->key.name, r, v, a);
 }
 
 /* Most commits never read the slices, so the first read opens them. */
@@ -163,7 +195,8 @@ static struct err *read_slices(void *arg, uint64_t offset, void *p, size_t n)
         return flow_reader_read(x->reader, offset, p, n);
 }
 
-static struct err *commit_slices(struct node *n, struct open_write *w, struct write_report *r,
+static struct err *commit_slices(struct node *n, struct open_write *w,
+                                 const struct write_placed *placed, struct write_record *r,
                                  struct arena *a)
 {
         static const struct flow_reader_ops ops = { .read = read_slices };
@@ -171,19 +204,22 @@ static struct err *commit_slices(struct node *n, struct open_write *w, struct wr
         struct flow_source data = { .size = w->size,
                                     .reader = { &ops, &lazy },
                                     .slices = &w->slices };
-        if (r->slices < layout_data(w->id))
+        if (placed->slices < layout_data(w->id))
                 return err_new(ERR_UNAVAILABLE, "too few targets have stored their slices");
-        if (r->slices == layout_width(w->id))
+        if (placed->slices == layout_width(w->id))
                 w->slices.epoch = w->epoch;
         struct err *e = commit_data(n, w, r, (struct flow_version){ .data = data }, a);
         flow_reader_close(lazy.reader);
+        /* A record that lists the slices closes them, and the writer must not repeat such a write. */
+        ASSERT(err_code(e) != ERR_NOT_OWNER || w->slices.ref.layout == w->id);
         return e;
 }
 
-static struct err *commit_copies(struct node *n, const struct open_write *w, struct write_report *r,
+static struct err *commit_copies(struct node *n, const struct open_write *w,
+                                 const struct write_placed *placed, struct write_record *r,
                                  struct arena *a)
 {
-        struct staging staged = flow__staging_of(n, r->id, r->staged);
+        struct staging staged = flow__staging_of(n, placed->id, placed->staged);
         struct flow_version v = { .put = flow__staged_take(n, w->id) };
         struct err *e;
         if (v.put == NULL) {
@@ -198,101 +234,21 @@ static struct err *commit_copies(struct node *n, const struct open_write *w, str
         return e;
 }
 
-struct err *flow__write_id_commit(struct node *n, struct write_report *r, struct arena *a)
+struct commit_outcome flow__write_id_commit(struct node *n, const struct write_placed *placed,
+                                            struct write_record *r, struct arena *a)
 {
-        struct open_write *w = take(n, r->id);
+        struct open_write *w = take(n, placed->id);
         if (w == NULL)
-                return err_new(ERR_UNAVAILABLE,
-                               "the write is no longer open at the object's owner");
+                return flow__commit_outcome(err_new(
+                        ERR_UNAVAILABLE, "the write is no longer open at the object's owner"));
         struct change_cause cause = flow_cause();
         cause.sent = cause.sent != 0 ? cause.sent : w->epoch;
         CAUSE_SCOPE(cause);
-        struct err *e =
-                w->id & LAYOUT_SHAPE_MASK ? commit_slices(n, w, r, a) : commit_copies(n, w, r, a);
+        struct err *e = w->id & LAYOUT_SHAPE_MASK ? commit_slices(n, w, placed, r, a)
+                                                  : commit_copies(n, w, placed, r, a);
         close_write(n, w);
         /* A rename that has crossed another one begins again after CONFLICT. */
-        return err_code(e) == ERR_CONFLICT && !r->options.moves
-                       ? err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing")
-                       : e;
+        if (err_code(e) == ERR_CONFLICT && !r->options.moves)
+                e = err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
+        return flow__commit_outcome(flow__again_if_unstored(e));
 }
-
-/* ---- calls of other nodes ---- */
-
-static struct err *do_open(struct rpc_req *rq)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = NULL;
-        AUTO_BUF struct buf response = BUF_INIT;
-        struct write_plan plan = { .name = rpc_query(rq, "name") };
-        uint64_t bid, epoch, id = 0;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(rpc_query_u64(rq, "uploads", bid, &plan.key.bid));
-        TRY(rpc_query_u64(rq, "size", 0, &plan.size));
-        TRY(object_stored_name_check(plan.name));
-        plan.key.name = plan.key.bid != bid ? rpc_query(rq, "part") : plan.name;
-        if (plan.size == 0 || plan.size > INT64_MAX ||
-            (plan.key.bid != bid && plan.key.name.n != UPLOAD_PART_KEY_SIZE))
-                return err_new(ERR_MALFORMED, "a streamed write has an invalid size or part");
-        TRY(flow__await_caller_epoch(rq, &epoch));
-        TRY(flow__peer_bucket(rq->ctx, bid, &s, &plan.bucket));
-        if (s->placement.epoch != epoch)
-                return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
-        TRY(flow__write_id_open(rq->ctx, s, &plan, &id));
-        buf_add_u64(&response, id);
-        TRY(buf_err(&response));
-        return rpc_reply_bytes(rq, buf_str(&response));
-}
-
-static bool is_set(const struct rpc_req *rq, const char *key)
-{
-        return str_eq(rpc_query(rq, key), STR("1"));
-}
-
-static struct err *read_report(struct rpc_req *rq, struct write_report *ret)
-{
-        uint64_t hlc, node;
-        *ret = (struct write_report){ .staged = rpc_query(rq, "staged"),
-                                      .cksum = rpc_query(rq, "cksum"),
-                                      .encrypted = is_set(rq, "encrypted"),
-                                      .options = { .custom_replace = !is_set(rq, "merge"),
-                                                   .verify = is_set(rq, "compare") } };
-        TRY(rpc_query_u64(rq, "id", 0, &ret->id));
-        TRY(rpc_query_u64(rq, "slices", 0, &ret->slices));
-        TRY(rpc_query_u64(rq, "if_hlc", 0, &hlc));
-        TRY(rpc_query_u64(rq, "if_node", 0, &node));
-        if (is_set(rq, "absent"))
-                ret->options.cond.kind = COND_ABSENT;
-        if (rpc_query(rq, "if_hlc").n > 0)
-                ret->options.cond =
-                        (struct obj_cond){ .kind = COND_STAMP, .stamp = { hlc, (uint32_t)node } };
-        if (!cksum_type_parse(rpc_query(rq, "cksum_type"), &ret->cksum_type))
-                return err_new(ERR_MALFORMED, "a streamed write has an unknown type of checksum");
-        return http_req_read_all(rq->http, CUSTOM_BYTES_MAX, &ret->options.custom);
-}
-
-static struct err *do_commit(struct rpc_req *rq)
-{
-        AUTO_BUF struct buf response = BUF_INIT;
-        struct write_report r;
-        struct change_cause cause;
-        TRY(read_report(rq, &r));
-        TRY(flow__peer_read_cause(rq, &cause));
-        if (cluster_id_is_gateway(
-                    rq->peer_id)) /* no epoch tells that it has died, or has given up waiting */
-                cause.client = rq->http;
-        CAUSE_SCOPE(cause);
-        TRY(flow__again_if_unstored(flow__write_id_commit(rq->ctx, &r, rq->http->arena)));
-        if (r.meta.size == 0) /* a part */
-                return rpc_reply_bytes(rq, STR(""));
-        buf_addc(&response, r.same ? '\1' : '\0');
-        parcel_encode(&(struct parcel){ .name = STR("-"), .no_content = true, .meta = r.meta },
-                      &response);
-        TRY(buf_err(&response));
-        return rpc_reply_bytes(rq, buf_str(&response));
-}
-
-/* They wait for the PEER workers of other targets, so they need another class. */
-const struct rpc_route flow__write_id_routes[] = {
-        { .method = "PUT", .path = "/data/stream/open", .cls = POOL_DATA, .handle = do_open },
-        { .method = "PUT", .path = "/data/stream/commit", .cls = POOL_DATA, .handle = do_commit },
-        { .method = NULL },
-};
