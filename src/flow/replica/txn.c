@@ -288,7 +288,7 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
                 if (flow__is_damage(e) || (err_code(e) == ERR_UNAVAILABLE && store_disk_is_failing(t->node->store)))
                         e = disk_error(t, e);
                 if (e == NULL && t->change.revised)
-                        e = confirm(t, &locked);
+                        e = store_partly_stored(confirm(t, &locked));
                 for (unsigned i = 0; e == NULL && t->change.revised && i < t->change.nreleased; i++)
                         flow__release_later(t->node, t->change.key.bid,
                                             &(struct layout_ref){ t->change.key.name, t->change.released[i] });

@@ -1062,6 +1062,7 @@ int main(int argc, char **argv)
                 cmocka_unit_test(test_holder_loses_a_write),
                 cmocka_unit_test(test_late_copy_at_a_holder),
                 cmocka_unit_test(test_holders_wait_for_the_upgrade),
+                cmocka_unit_test(test_disk_fails_after_the_record),
                 cmocka_unit_test(test_schedules),
                 cmocka_unit_test(test_restart_schedules),
         };

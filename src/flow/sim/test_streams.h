@@ -3,6 +3,9 @@
 #ifndef ORLOP_FLOW_SIM_TEST_STREAMS_H
 #define ORLOP_FLOW_SIM_TEST_STREAMS_H
 
+#include "flow/replica/sync.h"
+#include "store/unstored.h"
+
 static void (*before_commit)(void);
 
 static bool stream_from(struct cluster *writer, bool (*intercept)(const struct transit *t))
@@ -141,6 +144,32 @@ static void test_response_to_a_commit_is_lost(void **state)
                 "a write without a response was repeated");
         on_all(RELEASE);
         require_all_slices();
+        end();
+}
+
+static bool fail_to_confirm(const struct transit *t)
+{
+        require(histories->n == 1 || !str_starts(t->rq.target, STR("/data/stream/open")),
+                "a write was repeated after its record was written");
+        return is_update(&t->rq);
+}
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+WRAPPED(struct err *, flow__replica_sync_locked,
+        (struct node * n, const struct snapshot *s, const struct bucket *b, struct str name,
+         const struct sync_request *rq, struct revision *ret))
+{
+        if (w.intercept == fail_to_confirm) /* as from a put on a failing disk */
+                return store_unstored(err_static(ERR_IO));
+        return __real_flow__replica_sync_locked(n, s, b, name, rq, ret);
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+static void test_disk_fails_after_the_record(void **state)
+{
+        (void)state;
+        start(4, 2, 2, true);
+        require(!stream_from(D, fail_to_confirm), "an unconfirmed write was acknowledged");
         end();
 }
 
