@@ -140,6 +140,11 @@ struct err *cluster_bucket_create(struct cluster *c, const struct bck *bck, cons
         return (void)c, (void)bck, (void)props, (void)ret_bid, err_static(ERR_UNSUPPORTED);
 }
 
+struct err *cluster_member_remove(struct cluster *c, struct str id, bool lost)
+{
+        return (void)c, (void)id, (void)lost, err_static(ERR_UNSUPPORTED);
+}
+
 struct str cluster_gateway_label(struct cluster *c)
 {
         (void)c;
