@@ -29,6 +29,8 @@ struct gateway {
         _Atomic bool lacks_s3_keys;
         _Atomic bool needs_certificate; /* the cluster has a new CA */
         int64_t joined_ns;              /* the task's: its last attempt to join */
+        struct backoff slow;            /* the task's: its pauses after timeouts */
+        int64_t paused_until_ns;
 
         struct mutex credentials; /* guards many->cred, and the next member */
         struct rpc_peer entry;    /* the proxy that has responded to the last join */

@@ -26,6 +26,7 @@
 #define AGAIN_NS (50 * NS_PER_MS)
 #define RETURN_NS (60 * NS_PER_SEC) /* to the usual member, so that gateways stay spread */
 #define REJOIN_NS (3 * NS_PER_SEC)
+#define PAUSE_MAX_NS (16 * NS_PER_SEC)
 #define ADOPTED_RULES                                                                              \
         (GATEWAY_ASKS_TOKENS | GATEWAY_ASKS_S3 | GATEWAY_REQUIRES_USER | GATEWAY_REFUSES_V2)
 
@@ -332,9 +333,8 @@ static bool should_rejoin(struct gateway *g)
         return g->failing_since_ns != 0 && !g->refused && now > g->failing_since_ns + REJOIN_NS;
 }
 
-static struct err *step(void *gateway)
+static struct err *poll_or_rejoin(struct gateway *g)
 {
-        struct gateway *g = gateway;
         struct err *e = refresh(g, clock_mono_ns() + CALL_NS);
         if (!should_rejoin(g))
                 return e;
@@ -344,6 +344,28 @@ static struct err *step(void *gateway)
         if (refusal != NULL && needed)
                 atomic_store(&g->needs_certificate, true);
         return err_first(refusal, e);
+}
+
+static bool is_failing(struct gateway *g)
+{
+        LOCK_SCOPE(&g->lock);
+        return g->failing_since_ns != 0;
+}
+
+/* A call that times out still costs its node a TLS handshake, so many idle gateways could keep a
+ * slow node from recovering. Requests poll for themselves, and their success ends the pause. */
+static struct err *step(void *gateway)
+{
+        struct gateway *g = gateway;
+        int64_t began = clock_mono_ns();
+        if (!is_failing(g))
+                g->slow.failures = 0;
+        else if (g->slow.failures > 0 && began < g->paused_until_ns)
+                return TASK_SKIPPED;
+        struct err *e = poll_or_rejoin(g);
+        if (e != NULL && clock_mono_ns() - began >= SLOW_CALL_NS)
+                g->paused_until_ns = clock_mono_ns() + backoff_next(&g->slow);
+        return e;
 }
 
 struct err *cluster_gateway_start(struct cluster *c)
@@ -395,6 +417,9 @@ struct err *cluster__gateway_open(struct cluster *c, const struct gateway_opts *
         }
         g->many = c->many;
         g->opts = *o;
+        g->slow = (struct backoff){ .first_ns = SLOW_CALL_NS,
+                                    .max_ns = PAUSE_MAX_NS,
+                                    .jitter = true };
         mutex_init(&g->credentials, "gateway.credentials", RANK_CLUSTER);
         mutex_init(&g->lock, "gateway.polls", RANK_LEAF);
         cond_init(&g->polled);
