@@ -131,6 +131,11 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The 99th percentile of GET latency is {{ $value | humanizeDuration }}" }
+      - alert: OrlopGatewayWithoutCache
+        expr: max by (job, namespace, service, host) (orlop_gateway_unusable_disks) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "A cache disk of the gateway on {{ $labels.host }} is missing, full, failing or hanging" }
       - alert: OrlopSpansDropped
         expr: rate(orlop_trace_spans_dropped_total[5m]) > 0
         for: 15m

@@ -29,7 +29,9 @@ static struct err *note_report(struct api *a, struct http_req *rq, bool trusted)
         struct str body;
         TRY(http_req_read_all(rq, GATEWAY_REPORT_MAX, &body));
         TRY(gateway_report_parse(body, &report));
-        gateway_list_add(a->gateways, &report, api__bare_address(str_of(rq->peer)), trusted);
+        if (http_req_header(rq, STR(GATEWAY_PROBE_HEADER)).p == NULL)
+                gateway_list_add(a->gateways, &report, api__bare_address(str_of(rq->peer)),
+                                 trusted);
         return NULL;
 }
 

@@ -20,7 +20,7 @@ struct warming {
         struct str hub_prefix;    /* of which these are meant */
         bool loads;
         struct cli_work work;
-        _Atomic uint64_t cached;
+        _Atomic uint64_t cached, uncacheable; /* bytes */
 };
 
 /* ---- one object ---- */
@@ -44,11 +44,11 @@ struct count {
         uint64_t bytes;
 };
 
-static enum orlop_code count_cached(struct orlop *h, struct orlop_call call, struct count *ret,
-                                    struct orlop_error *ret_error)
+static enum orlop_code count_cached(struct orlop *h, struct orlop_call call, bool loads,
+                                    struct count *ret, struct orlop_error *ret_error)
 {
         struct orlop_reply *reply = NULL;
-        call.header[0] = COUNT_HEADER ": yes";
+        call.header[0] = loads ? COUNT_HEADER ": load" : COUNT_HEADER ": yes";
         call.header[1] = "Range: bytes=0-0"; /* a trusted gateway passes some reads on */
         enum orlop_code code = orlop_call(h, &call, &reply, ret_error);
         ret->bytes = 0;
@@ -65,7 +65,7 @@ static enum orlop_code load(struct orlop *h, const struct orlop_call *call, stru
         enum orlop_code code = orlop_call_stream(h, call, NULL, discard, l, ret_error);
         if (code || count.is_cacheable)
                 return code;
-        code = count_cached(h, *call, &count, ret_error);
+        code = count_cached(h, *call, true, &count, ret_error);
         if (!count.is_cacheable || count.bytes >= l->bytes)
                 return code;
         atomic_fetch_add(&l->progress->bytes_total, l->bytes);
@@ -90,11 +90,12 @@ static int warm_object(struct cli_work *w, struct cli_item *item)
         if (!call.path)
                 return cli__fail_err(buf_err(&path));
         enum orlop_code code =
-                item->size > 0 ? count_cached(x->cli.h, call, &cached, &error) : ORLOP_OK;
+                item->size > 0 ? count_cached(x->cli.h, call, x->loads, &cached, &error) : ORLOP_OK;
         if (!code && x->loads && cached.bytes < item->size)
                 code = load(x->cli.h, &call, cached, &loading, &error);
         atomic_fetch_add(&w->progress.bytes, item->size - MIN(loading.bytes, item->size));
         atomic_fetch_add(&x->cached, MIN(cached.bytes, item->size));
+        atomic_fetch_add(&x->uncacheable, cached.is_cacheable ? 0 : item->size);
         cli__work_done(w, !code, start);
         return code ? cli__fail(&error, "read %s", item->from) : CLI_OK;
 }
@@ -133,6 +134,7 @@ static int add_all(struct warming *x)
 static int run_pass(struct warming *x, const struct cli_args *a, unsigned jobs)
 {
         x->cached = 0;
+        x->uncacheable = 0;
         struct err *e = cli__work_start(&x->work, &x->cli, a, jobs, warm_object, x);
         if (e)
                 return cli__fail_err(e);
@@ -213,7 +215,25 @@ static int find_cache(struct cli *c, uint64_t *ret_limit)
         return CLI_FAILED;
 }
 
-static int print_result(const struct warming *x, uint64_t limit)
+static void explain_missing(const struct warming *x, uint64_t limit, bool has_loaded)
+{
+        uint64_t cacheable = x->work.progress.bytes_total - x->uncacheable;
+        char size[32];
+        if (x->uncacheable > 0 && has_loaded)
+                cli__error("note: %s cannot be cached: those objects have Cache-Control: no-store, "
+                           "or the cluster does not store them",
+                           cli__bytes(x->uncacheable, size));
+        if (cacheable > limit)
+                cli__error("note: the cache holds at most %s on disk", cli__bytes(limit, size));
+        else if (x->cached < cacheable && has_loaded)
+                cli__error("note: the rest was evicted or replaced meanwhile, or a disk has failed "
+                           "(see the gateway's log); "
+                           "the cache holds %s for all readers, and each object takes up to 4 KiB "
+                           "more than its size",
+                           cli__bytes(limit, size));
+}
+
+static int print_result(const struct warming *x, uint64_t limit, bool has_loaded)
 {
         uint64_t objects = x->work.progress.total, bytes = x->work.progress.bytes_total,
                  cached = x->cached;
@@ -231,8 +251,7 @@ static int print_result(const struct warming *x, uint64_t limit)
                  cli__bytes(bytes, all),
                  cached == bytes ? 100u : (unsigned)(100.0 * (double)cached / (double)bytes),
                  cli__count(objects, count), objects == 1 ? "" : "s");
-        if (bytes > limit)
-                cli__error("note: the cache holds at most %s on disk", cli__bytes(limit, all));
+        explain_missing(x, limit, has_loaded);
         return cached == bytes ? CLI_OK : CLI_PARTIAL;
 }
 
@@ -253,7 +272,7 @@ int cli__run_gateway_warm(struct cli *c, const struct cli_args *a)
                 code = run_pass(&x, a, jobs);
         x.loads = false;
         code = code ? code : run_pass(&x, a, jobs);
-        code = code ? code : print_result(&x, limit);
+        code = code ? code : print_result(&x, limit, !cli_has(a, "check"));
         if (x.cli.h != c->h)
                 orlop_close(x.cli.h);
         json_decref(x.tree);

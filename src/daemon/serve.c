@@ -44,6 +44,7 @@
 #include "flow/accounts/holders.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/replica/baseline.h"
+#include "gateway/saved.h"
 #include "host/cache.h"
 #include "flow/own/owner.h"
 #include "jobs/kinds/kinds.h"
@@ -525,13 +526,11 @@ static struct err *enter_sandbox(const struct settings *s, enum sandbox_mode mod
         for (unsigned i = 0; i < n; i++)
                 TRY(make_dir(paths[i]));
         paths[n++] = settings_is_gateway(s) ? gateway_scratch_dir() : PROMOTE_ROOT;
-        unsigned optional = n;
-        for (unsigned i = 0; i < s->cache_dir_count; i++)
-                paths[n++] = s->cache_dirs[i];
-        if (settings_is_gateway(s) && gateway_state_parent(s) != NULL)
+        for (unsigned i = 0; i < s->cache_dir_count; i++) /* the users of these directories judge a failure */
+                if (gateway_dir_responds(s->cache_dirs[i]))
+                        paths[n++] = s->cache_dirs[i];
+        if (settings_is_gateway(s) && gateway_state_parent(s) != NULL && gateway_dir_responds(gateway_state_parent(s)))
                 paths[n++] = gateway_state_parent(s);
-        for (unsigned i = optional; i < n; i++)
-                err_free(file_mkdir_all(paths[i], 0700)); /* their users judge a failure */
         struct sandbox_options o = { .mode = mode, .paths = paths, .npaths = n };
         return err_wrap(sandbox_enter(&o, ret), "enter the sandbox (--sandbox off disables it)");
 }

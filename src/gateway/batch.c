@@ -18,7 +18,8 @@
 
 struct member {
         struct gateway_item item;
-        uint64_t position; /* of its first byte in the open response, or UNREQUESTED */
+        uint64_t position;     /* of its first byte in the open response, or UNREQUESTED */
+        struct host_hold hold; /* until it is sent, if it is cached */
 };
 
 struct assembly {
@@ -41,12 +42,19 @@ struct assembly {
 
 /* ---- fetching ---- */
 
-static bool is_missing(const struct assembly *a, const struct gateway_extent *x)
+/* A cached member is held, because the batch's own fetches would evict it from a full cache. */
+static bool is_missing(const struct assembly *a, struct member *m)
 {
-        uint64_t from, to;
-        return x->length > 0 && (x->caching == CACHING_NEVER ||
-                                 host_cache_missing(a->r->g->o.cache, x->key, x->size, x->offset,
-                                                    x->offset + x->length, &from, &to));
+        const struct gateway_extent *x = &m->item.extent;
+        uint64_t end = x->offset + x->length, from, to;
+        if (x->length == 0 || x->caching == CACHING_NEVER)
+                return x->length > 0;
+        host_hold_end(&m->hold);
+        host_hold_begin(&m->hold, a->r->cache, x->key, x->offset, end);
+        if (!host_cache_missing(a->r->cache, x->key, x->size, x->offset, end, &from, &to))
+                return false;
+        host_hold_end(&m->hold);
+        return true;
 }
 
 /* Chooses the members from the current one on that must be fetched. `needed` is one in any case. It
@@ -61,7 +69,7 @@ static uint64_t choose_missing(struct assembly *a, const struct member *needed, 
         for (unsigned i = a->current; i < a->count && !line->bad; i++) {
                 struct member *m = &a->members[i];
                 ASSERT(m != NULL);
-                m->position = m == needed || is_missing(a, &m->item.extent) ? length : UNREQUESTED;
+                m->position = m == needed || is_missing(a, m) ? length : UNREQUESTED;
                 if (m->position == UNREQUESTED)
                         continue;
                 gateway_set_add(line->p + set_at, i);
@@ -120,6 +128,21 @@ static struct err *fetch(void *assembly, uint64_t offset, char *p, size_t n)
         }
 }
 
+/* A node sends a whole member, even if a part of it is cached, or another read has just fetched it. */
+static size_t discard(void *assembly, uint64_t offset, size_t n)
+{
+        struct assembly *a = assembly;
+        const struct member *m = &a->members[a->current];
+        if (a->call == NULL || m->position == UNREQUESTED)
+                return 0;
+        uint64_t end = m->position + (offset - m->item.extent.offset) + n;
+        ASSERT(end >= a->position);
+        AUTO_ERR struct err *e = read_at(a, end, NULL, 0);
+        if (e != NULL)
+                gateway__call_close(&a->call);
+        return e == NULL ? n : 0;
+}
+
 /* ---- the archive ---- */
 
 static const char zeros[2 * TAR_BLOCK];
@@ -142,6 +165,7 @@ static struct err *begin_member(struct assembly *a)
         if (item->extent.caching != CACHING_NEVER) {
                 a->cached = gateway__reader_of(a->r->g, &item->extent);
                 a->cached.fetch = fetch;
+                a->cached.discard = discard;
                 a->cached.arg = a;
         }
         return buf_err(&a->frame);
@@ -149,6 +173,7 @@ static struct err *begin_member(struct assembly *a)
 
 static struct err *next_member(struct assembly *a)
 {
+        host_hold_end(&a->members[a->current].hold);
         host_reader_fini(&a->cached);
         buf_clear(&a->frame);
         buf_add(&a->frame, zeros, padding_of(&a->members[a->current++].item));
@@ -192,6 +217,8 @@ static struct err *next_part(void *assembly, const struct body_part **ret, unsig
 static void end_assembly(void *assembly)
 {
         struct assembly *a = assembly;
+        for (unsigned i = a->current; a->members != NULL && i < a->count; i++)
+                host_hold_end(&a->members[i].hold);
         host_reader_fini(&a->cached);
         gateway__call_close(&a->call);
         gateway__buffer_give(&a->r->g->buffers, a->buffer);
@@ -203,7 +230,7 @@ static void end_assembly(void *assembly)
 static void *allocate(struct gateway_req *r, size_t n)
 {
         AUTO_ERR struct err *e = http_budget_take(&r->g->memory, &r->rq->charge, n);
-        return e == NULL ? arena_alloc(r->rq->arena, n) : NULL;
+        return e == NULL ? arena_zalloc(r->rq->arena, n) : NULL;
 }
 
 /* *ret_length is that of the client's response. */

@@ -5,36 +5,32 @@
  * time limit, but ends when its node fails a probe or its client leaves. */
 #include "gateway/call.h"
 
+#include "gateway/fields.h"
 #include "net/http_forward.h"
 
 #include <stdlib.h>
 
 #define CONNECT_NS (3 * NS_PER_SEC)
 #define SILENCE_MAX_NS (NS_PER_SEC * 6 * 3600)
-#define QUIET_NS (2 * NS_PER_SEC)          /* before a probe, and between two */
+#define QUIET_NS (2 * NS_PER_SEC)          /* before a probe */
 #define BODY_SILENCE_NS (300 * NS_PER_SEC) /* no client is watched within a body */
 #define READ_PROBE_NS (2 * NS_PER_SEC)
 #define WRITE_PROBE_NS (6 * NS_PER_SEC) /* longer, because its failure reaches the client */
 
 /* ---- the headers ---- */
 
-static bool signs_connection(const struct http_req *rq)
-{
-        return str_find_str(http_req_header(rq, STR("Authorization")), STR("connection;")) >= 0;
-}
-
 /* A read plan would lead the client past the cache. */
 static bool is_forwarded(const struct http_req *rq, struct str name)
 {
-        static const char *const own[] = { GATEWAY_HEADER,       GATEWAY_CACHED_HEADER,
-                                           GATEWAY_BATCH_HEADER, GATEWAY_COUNT_HEADER,
-                                           "Orlop-Relay",        "Orlop-Plan",
-                                           "X-Forwarded-For",    "X-Forwarded-Proto",
-                                           "Keep-Alive",         "Upgrade" };
+        static const char *const own[] = {
+                GATEWAY_HEADER,       GATEWAY_CACHED_HEADER, GATEWAY_BATCH_HEADER,
+                GATEWAY_COUNT_HEADER, "Orlop-Relay",         "Orlop-Plan",
+                "X-Forwarded-For",    "X-Forwarded-Proto",   "Upgrade"
+        };
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 if (str_eq_nocase(name, str_of(own[i])))
                         return false;
-        return !str_eq_nocase(name, STR("Connection")) || signs_connection(rq);
+        return !gateway__is_request_hop(rq->head, name) || gateway__is_signed(rq->head, name);
 }
 
 /* Whether the node must agree before it gets the body. */
@@ -62,6 +58,9 @@ static void write_head(const struct gateway_req *r, const struct gateway_attempt
                 buf_adds(b, STR("Expect: 100-continue\r\n"));
         if (r->is_remote) /* it counts only at nodes with --trusted-proxies */
                 buf_printf(b, "X-Forwarded-For: %s\r\n", r->rq->peer);
+        if (!gateway__is_signed(h, STR("Via")))
+                buf_adds(b, h->minor == 0 ? STR("Via: 1.0 " GATEWAY_VIA "\r\n")
+                                          : STR("Via: 1.1 " GATEWAY_VIA "\r\n"));
         if (a->relay)
                 buf_adds(b, STR("Orlop-Relay: always\r\n"));
         gateway_mark_write(b, &r->mark);
@@ -77,11 +76,7 @@ static bool times_out(void *call, int64_t waited_ns)
                 return true;
         if (c->choice != NULL && host_choice_gives_up(c->choice, waited_ns))
                 return true;
-        if (waited_ns < QUIET_NS || clock_mono_ns() < c->probed_ns + QUIET_NS)
-                return false;
-        bool is_silent = gateway__node_is_silent(c->g->nodes, &c->url, c->probe_ns);
-        c->probed_ns = clock_mono_ns();
-        return is_silent;
+        return waited_ns >= QUIET_NS && gateway__node_is_silent(c->g->nodes, &c->url, c->probe_ns);
 }
 
 /* ---- sending ---- */
@@ -177,7 +172,7 @@ struct err *gateway__call_read_all(struct gateway_call *c, char *p, size_t n)
 
 struct err *gateway__call_skip(struct gateway_call *c, uint64_t n)
 {
-        char unused[16384];
+        char unused[32768];
         for (size_t got = 0; n > 0; n -= got)
                 TRY(gateway__call_read(c, unused, (size_t)MIN(n, (uint64_t)sizeof(unused)), &got));
         return NULL;

@@ -21,7 +21,7 @@ struct gateway_call {
         struct host_peer *transfer;
         struct host_choice *choice;
         const struct http_req *client;
-        int64_t probe_ns, probed_ns;
+        int64_t probe_ns;
 };
 
 /* *ret_sent is set, also after an error, if the node may have received the whole request. CANCELLED:

@@ -6,6 +6,8 @@
 #include "base/log.h"
 #include "base/xml.h"
 #include "gateway/batch.h"
+#include "gateway/download.h"
+#include "gateway/fields.h"
 #include "gateway/read.h"
 #include "gateway/report.h"
 #include "gateway/response.h"
@@ -190,8 +192,9 @@ static struct err *serve(struct gateway_req *r)
         if (rq->method != HTTP_GET || r->subject.kind == SUBJECT_OTHER ||
             !gateway__body_is_short(&r->body))
                 return gateway__pass_through(r);
+        r->cache = gateway__request_is_no_store(rq->head) ? NULL : r->g->o.cache;
         if (r->subject.kind == SUBJECT_BATCH)
-                return r->g->o.cache != NULL ? gateway__batch(r) : gateway__pass_through(r);
+                return r->cache != NULL ? gateway__batch(r) : gateway__pass_through(r);
         if (http_req_header(rq, STR(GATEWAY_COUNT_HEADER)).p != NULL)
                 return gateway__count_cached(r);
         return gateway__read(r);
@@ -259,10 +262,10 @@ static struct err *make_parts(struct forwarder *g)
         TRY(gateway__nodes_new(&g->o, g->client, &g->nodes));
         g->peers = host_peers_new();
         g->map = gateway__map_new(g->o.label);
-        g->reads = gateway__reads_new();
+        g->downloads = gateway__downloads_new();
         g->versions = gateway__versions_new(MIN(g->o.memory / 8, VERSIONS_MEMORY_MAX));
         bool complete =
-                g->peers != NULL && g->map != NULL && g->reads != NULL && g->versions != NULL;
+                g->peers != NULL && g->map != NULL && g->downloads != NULL && g->versions != NULL;
         return complete ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -299,7 +302,7 @@ void gateway_apps(struct forwarder *g, struct http_app *ret_native, struct http_
 
 struct err *gateway_start(struct forwarder *g)
 {
-        if (host_cache_has_disk(g->o.cache) && g->o.index_dir != NULL)
+        if (g->o.index_dir != NULL)
                 TRY(gateway__versions_start(g->versions, g->o.index_dir));
         return gateway__nodes_start(g->nodes);
 }
@@ -310,7 +313,7 @@ void gateway_free(struct forwarder *g)
                 return;
         gateway__nodes_free(g->nodes);
         gateway__versions_free(g->versions);
-        gateway__reads_free(g->reads);
+        gateway__downloads_free(g->downloads);
         gateway__map_free(g->map);
         free(g->peers);
         http_client_free(g->client);

@@ -1,57 +1,71 @@
 /* gateway/nodes.c: see nodes.h.
  *
  * The endpoints define the cluster. A learned or saved address counts only while the same cluster
- * responds there. */
+ * responds there.
+ *
+ * A probe that times out still costs its node a connection and a TLS handshake. So the pauses grow
+ * after each timeout, or many gateways would keep a slow node from recovering. */
 #define LOG_FOLDER "gateway"
 #include "gateway/nodes.h"
 
 #include "base/log.h"
+#include "gateway/endpoints.h"
 #include "gateway/report.h"
 #include "gateway/saved.h"
 #include "gateway/wire.h"
+#include "net/http_retire.h"
 #include "os/background.h"
 #include "os/random.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-#define URLS_MAX 64u
 #define FAILED_MAX 1024u
-#define RESPONSE_MAX ((size_t)64 << 10)
-#define CONNECT_NS (2 * NS_PER_SEC)
-#define REPORT_CALL_NS (10 * NS_PER_SEC)
-#define PROBE_NS NS_PER_SEC /* for the probes of one step, and between two steps */
+#define SILENCES 64u
+#define SILENCE_NS (2 * NS_PER_SEC)   /* for so long the result of such a probe is shared */
+#define PROBE_MAX_NS (4 * NS_PER_SEC) /* a node that is merely slow must be able to pass */
+#define PAUSE_MAX_NS (16 * NS_PER_SEC)
+#define PROBE_NS NS_PER_SEC       /* for the probes of one step, and between two steps */
+#define SHUN_NS (60 * NS_PER_SEC) /* before the first probe of an address that has no node */
 #define FIRST_ATTEMPT_NS (5 * NS_PER_SEC)
 #define FORGET_NS (3600 * NS_PER_SEC) /* a failed node that no request has wanted for so long */
 
-struct url_list {
-        unsigned n;
-        struct node_url all[URLS_MAX];
-};
+static const struct backoff after_timeouts = { .first_ns = 2 * NS_PER_SEC,
+                                               .max_ns = PAUSE_MAX_NS,
+                                               .jitter = true };
 
 struct gateway_nodes {
         const struct gateway_options *o;
         struct http_client *client;
         struct url_list endpoints;
+        struct gateway_endpoints *watched;
         bool tls;
         struct task task;
         _Atomic int64_t report_ns;      /* when the next one is due */
         _Atomic int64_t refused_second; /* of the last probe after a refusal */
         uint64_t saved;                 /* the task's: the tag of the saved text */
+        uint64_t reported_to;           /* the task's: the cluster of the last attempt */
+        struct backoff slow;            /* the task's: of reports */
         unsigned probed;                /* the task's */
 
-        struct mutex
-                lock; /* guards the rest, which the task may read without it, except `failed` */
+        /* It guards the rest. The task may read the members up to `proxies` without it. */
+        struct mutex lock;
         struct cond attempted;
         bool has_attempted;
-        char failure[512]; /* of the last report; empty after a success */
+        char failure[1024]; /* of the last report; empty after a success */
         struct gateway_contact contact;
         struct url_list proxies;
         unsigned turn, failed_count;
         struct failed_node {
                 struct node_url url;
-                int64_t wanted_ns;
+                int64_t wanted_ns, due_ns;
+                struct backoff pauses;
         } failed[FAILED_MAX];
+        struct silence {
+                uint64_t probe; /* a hash of its node and its time limit */
+                int64_t until_ns;
+                bool is_silent;
+        } silences[SILENCES];
 };
 
 static bool is_same(const struct node_url *a, const struct node_url *b)
@@ -65,25 +79,6 @@ static bool is_listed(const struct url_list *list, const struct node_url *url)
                 if (is_same(&list->all[i], url))
                         return true;
         return false;
-}
-
-static bool has_tls(const struct node_url *url)
-{
-        return str_starts_nocase(str_of(url->text), STR("https:"));
-}
-
-static struct err *add_url(struct url_list *list, struct str text)
-{
-        struct http_endpoint at;
-        TRY(http_endpoint_parse(text, &at));
-        if (at.base.n > 0)
-                return err_new(ERR_INVALID, "expecting the URL of the native API, without a path");
-        text.n -= str_ends(text, STR("/"));
-        if (list->n == URLS_MAX ||
-            !str_copy(list->all[list->n].text, sizeof(struct node_url), text))
-                return err_new(ERR_INVALID, "expecting at most %u short URLs", URLS_MAX);
-        list->n++;
-        return NULL;
 }
 
 /* ---- nodes that have failed ---- */
@@ -101,7 +96,7 @@ static bool is_usable_locked(struct gateway_nodes *n, const struct node_url *url
         struct failed_node *f = find_failed_locked(n, url);
         if (f != NULL)
                 f->wanted_ns = clock_mono_coarse_ns();
-        return f == NULL && (!n->tls || has_tls(url));
+        return f == NULL && (!n->tls || gateway__has_tls(url));
 }
 
 bool gateway__node_is_usable(struct gateway_nodes *n, const struct node_url *url)
@@ -115,8 +110,9 @@ static bool add_failed(struct gateway_nodes *n, const struct node_url *url)
         LOCK_SCOPE(&n->lock);
         if (find_failed_locked(n, url) != NULL || n->failed_count == FAILED_MAX)
                 return false;
-        n->failed[n->failed_count++] = (struct failed_node){ *url, clock_mono_coarse_ns() };
-        if (is_same(url, &n->contact.entry))
+        n->failed[n->failed_count++] =
+                (struct failed_node){ *url, clock_mono_coarse_ns(), .pauses = after_timeouts };
+        if (is_same(url, &n->contact.entry) && n->failure[0] == '\0')
                 n->report_ns = 0;
         return true;
 }
@@ -138,23 +134,12 @@ static void remove_failed(struct gateway_nodes *n, const struct node_url *url)
                 *f = n->failed[--n->failed_count];
 }
 
-static struct err *probe(struct gateway_nodes *n, const struct node_url *url, int64_t wait_ns)
-{
-        AUTO_REPLY struct http_reply *reply = NULL;
-        struct http_client_request rq = { .method = "GET",
-                                          .target = STR("/v1/health?readiness=true"),
-                                          .total_timeout_ns = wait_ns };
-        TRY(http_endpoint_parse(str_of(url->text), &rq.endpoint));
-        TRY(http_client_send(n->client, &rq, &reply));
-        return http_reply_status(reply) == 200 ? NULL : err_static(ERR_UNAVAILABLE);
-}
-
 void gateway__node_refused(struct gateway_nodes *n, const struct node_url *url)
 {
         int64_t second = clock_mono_coarse_ns() / NS_PER_SEC;
         if (atomic_exchange(&n->refused_second, second) == second) /* it may be overloaded */
                 return;
-        AUTO_ERR struct err *e = probe(n, url, PROBE_NS);
+        AUTO_ERR struct err *e = gateway__probe(n->client, url, PROBE_NS);
         if (e != NULL)
                 gateway__node_failed(n, url, e);
 }
@@ -162,9 +147,21 @@ void gateway__node_refused(struct gateway_nodes *n, const struct node_url *url)
 /* A node that refuses connections may be stopping, and then finishes its requests. */
 bool gateway__node_is_silent(struct gateway_nodes *n, const struct node_url *url, int64_t wait_ns)
 {
-        AUTO_ERR struct err *e = probe(n, url, wait_ns);
-        return err_code(e) == ERR_TIMEOUT ||
-               (e != NULL && (e->sys == EHOSTUNREACH || e->sys == ENETUNREACH));
+        uint64_t probe = gateway_tag(str_of(url->text)) + (uint64_t)(wait_ns / NS_PER_SEC);
+        struct silence *s = &n->silences[probe % SILENCES];
+        int64_t now = clock_mono_ns();
+        {
+                LOCK_SCOPE(&n->lock);
+                if (now < s->until_ns && s->probe == probe)
+                        return s->is_silent;
+                *s = (struct silence){ probe, now + wait_ns + SILENCE_NS, false };
+        }
+        AUTO_ERR struct err *e = gateway__probe(n->client, url, wait_ns);
+        bool is_silent = err_code(e) == ERR_TIMEOUT ||
+                         (e != NULL && (e->sys == EHOSTUNREACH || e->sys == ENETUNREACH));
+        LOCK_SCOPE(&n->lock);
+        *s = (struct silence){ probe, clock_mono_ns() + SILENCE_NS, is_silent };
+        return is_silent;
 }
 
 static bool next_failed(struct gateway_nodes *n, unsigned done, struct failed_node *ret)
@@ -176,56 +173,41 @@ static bool next_failed(struct gateway_nodes *n, unsigned done, struct failed_no
         return true;
 }
 
+static void postpone(struct gateway_nodes *n, const struct node_url *url)
+{
+        LOCK_SCOPE(&n->lock);
+        struct failed_node *f = find_failed_locked(n, url);
+        if (f != NULL)
+                f->due_ns = clock_mono_ns() + backoff_next(&f->pauses);
+}
+
 static void probe_failed(struct gateway_nodes *n)
 {
         int64_t began = clock_mono_ns();
         struct failed_node f;
         for (unsigned i = 0; clock_mono_ns() < began + PROBE_NS && next_failed(n, i, &f); i++) {
-                AUTO_ERR struct err *e =
-                        began < f.wanted_ns + FORGET_NS ? probe(n, &f.url, PROBE_NS) : NULL;
+                if (began < f.due_ns)
+                        continue;
+                int64_t wait_ns = MIN(PROBE_NS * (f.pauses.failures + 1), PROBE_MAX_NS);
+                AUTO_ERR struct err *e = began < f.wanted_ns + FORGET_NS
+                                                 ? gateway__probe(n->client, &f.url, wait_ns)
+                                                 : NULL;
                 if (e == NULL)
                         remove_failed(n, &f.url);
+                else if (e->code == ERR_TIMEOUT)
+                        postpone(n, &f.url);
         }
 }
 
 /* ---- reports ---- */
 
-/* `from` is null for the saved response. */
-static struct err *take_response(struct gateway_nodes *n, const struct node_url *from,
-                                 struct str text)
-{
-        AUTO_JSON json_t *j = NULL;
-        struct gateway_contact c = { .entry.text = "" };
-        TRY(json_parse(text, RESPONSE_MAX, &j));
-        if (!str_hex64(json_str(json_object_get(j, "cluster")), &c.cluster))
-                return err_new(ERR_MALFORMED, "the response names no cluster");
-        if (from != NULL && c.cluster != n->contact.cluster && !is_listed(&n->endpoints, from))
-                return err_new(ERR_FOREIGN, "this address now belongs to another cluster");
-        if (from != NULL)
-                c.entry = *from;
-        c.native_is_open = json_is_true(json_object_get(j, "native_is_open"));
-        c.s3_is_open = json_is_true(json_object_get(j, "s3_is_open"));
-        const json_t *proxies = json_object_get(j, "proxies");
-        LOCK_SCOPE(&n->lock);
-        n->contact = c;
-        n->proxies.n = 0;
-        for (size_t i = 0; i < json_array_size(proxies); i++)
-                err_free(add_url(&n->proxies, json_str(json_array_get(proxies, i))));
-        return NULL;
-}
-
-static struct err *explain_refusal(int status, struct str body)
-{
-        AUTO_JSON json_t *j = NULL;
-        err_free(json_parse(body, RESPONSE_MAX, &j));
-        struct str message = json_str(json_object_get(j, "message"));
-        if (message.n > 0 && status != 400)
-                return err_new(ERR_UNAVAILABLE, STR_FMT, STR_ARG(message));
-        return err_new(ERR_UNAVAILABLE,
-                       "HTTP status %d: --endpoint must be the native API (not the S3 port) of a "
-                       "cluster that runs release 0.4.0 or later",
-                       status);
-}
+/* One attempt to find a node that takes the report. */
+struct round {
+        struct cluster_facts named; /* by the endpoints */
+        struct node_url entry;      /* when it began */
+        struct err *failure;        /* the first, unless a later one explains more */
+        bool timed_out;
+};
 
 static void save(struct gateway_nodes *n, struct str text)
 {
@@ -236,81 +218,121 @@ static void save(struct gateway_nodes *n, struct str text)
                 "save the addresses of the proxies");
 }
 
-static struct err *report_to(struct gateway_nodes *n, struct node_url url)
+static struct err *report_to(struct gateway_nodes *n, const struct node_url *url, uint64_t cluster)
 {
-        AUTO_BUF struct buf report = BUF_INIT, body = BUF_INIT;
-        AUTO_REPLY struct http_reply *reply = NULL;
-        gateway_report_own(n->o->cache, NULL, &report);
-        TRY(buf_err(&report));
-        struct http_client_request rq = { .method = "POST",
-                                          .target = STR("/v1/gateways"),
-                                          .body = buf_str(&report),
-                                          .replay_any = true,
-                                          .connect_timeout_ns = CONNECT_NS,
-                                          .total_timeout_ns = REPORT_CALL_NS };
-        TRY(http_endpoint_parse(str_of(url.text), &rq.endpoint));
-        TRY(http_client_send(n->client, &rq, &reply));
-        TRY(http_reply_read_all(reply, RESPONSE_MAX, &body));
-        if (http_reply_status(reply) != 200)
-                return explain_refusal(http_reply_status(reply), buf_str(&body));
-        bool is_new = !is_same(&url, &n->contact.entry) || n->failure[0] != '\0';
-        TRY(take_response(n, &url, buf_str(&body)));
-        if (is_new)
-                log_info("the cluster responds at %s", url.text);
-        remove_failed(n, &url);
-        save(n, buf_str(&body));
+        AUTO_BUF struct buf text = BUF_INIT;
+        struct cluster_facts facts;
+        TRY(gateway__report(n->client, url, n->o->cache, &text));
+        TRY(gateway__facts_parse(buf_str(&text), &facts));
+        if (facts.cluster != cluster)
+                return err_new(ERR_CONFLICT, "this address now belongs to another cluster");
+        if (!is_same(url, &n->contact.entry) || n->failure[0] != '\0')
+                log_info("the cluster responds at %s", url->text);
+        mutex_lock(&n->lock);
+        n->contact =
+                (struct gateway_contact){ *url, cluster, facts.native_is_open, facts.s3_is_open };
+        n->proxies = facts.proxies;
+        mutex_unlock(&n->lock);
+        remove_failed(n, url);
+        save(n, buf_str(&text));
         return NULL;
 }
 
-/* Gateways that start together begin at different nodes. The first error goes to *failure. */
-static bool report_to_any(struct gateway_nodes *n, const struct url_list *list,
-                          struct err **failure)
+/* A load balancer that routes by name may respond with any status, or close the connection. The
+ * report is repeated, because a node may just have become ready. */
+static bool routes_by_name(struct gateway_nodes *n, const struct node_url *url)
 {
-        unsigned first = (unsigned)random_u64() % URLS_MAX;
+        AUTO_BUF struct buf text = BUF_INIT;
+        struct cluster_facts facts;
+        AUTO_ERR struct err *e = gateway__identify(n->client, url, n->o->cache, &facts);
+        if (e != NULL)
+                return false;
+        e = gateway__report(n->client, url, n->o->cache, &text);
+        if (e == NULL)
+                e = gateway__facts_parse(buf_str(&text), &facts);
+        return e != NULL && e->code != ERR_TIMEOUT;
+}
+
+/* Clients would take its responses for the cluster's. The search for a node can take long, so they
+ * get the reason now. */
+static void shun(struct gateway_nodes *n, const struct node_url *url, const struct err *why)
+{
+        (void)add_failed(n, url);
+        LOCK_SCOPE(&n->lock);
+        struct failed_node *f = find_failed_locked(n, url);
+        if (f != NULL)
+                f->due_ns = clock_mono_ns() + SHUN_NS;
+        if (is_same(url, &n->contact.entry))
+                n->contact.cluster = 0;
+        if (n->contact.cluster == 0)
+                err_text(why, n->failure, sizeof(n->failure));
+}
+
+static bool try_report(struct gateway_nodes *n, struct round *r, struct node_url url)
+{
+        struct err *e = err_wrap(report_to(n, &url, r->named.cluster), "%s", url.text);
+        if (e == NULL)
+                return true;
+        r->timed_out |= e->code == ERR_TIMEOUT;
+        bool is_foreign = e->code == ERR_FOREIGN;
+        if (e->code != ERR_TIMEOUT && is_listed(&n->endpoints, &url) && routes_by_name(n, &url)) {
+                err_free(r->failure);
+                r->failure = err_new(
+                        ERR_UNAVAILABLE,
+                        "%s routes by host name, like an Ingress, but a gateway must pass on the "
+                        "Host that its client has signed, "
+                        "and it reaches no node directly; set --endpoint to the nodes or to a TCP "
+                        "load balancer (in the Helm chart: service.type=LoadBalancer)",
+                        url.text);
+        }
+        r->failure = err_first(r->failure, e);
+        if (is_foreign)
+                shun(n, &url, r->failure);
+        return false;
+}
+
+/* Gateways that start together begin at different nodes. */
+static bool report_to_any(struct gateway_nodes *n, struct round *r, const struct url_list *list)
+{
+        size_t first = random_u64() % ARRAY_LEN(list->all);
         for (unsigned i = 0; i < list->n && !task_is_stopping(&n->task); i++) {
-                const struct node_url url = list->all[(first + i) % list->n];
-                if (is_same(&url, &n->contact.entry) || (n->tls && !has_tls(&url)))
-                        continue;
-                struct err *e = report_to(n, url);
-                if (e == NULL)
+                const struct node_url *url = &list->all[(first + i) % list->n];
+                bool was_tried = is_same(url, &r->entry) ||
+                                 (list != &n->endpoints && is_listed(&n->endpoints, url)) ||
+                                 (list == &r->named.proxies && is_listed(&n->proxies, url));
+                if (!was_tried && (!n->tls || gateway__has_tls(url)) && try_report(n, r, *url))
                         return true;
-                *failure = err_first(*failure, err_wrap(e, "%s", url.text));
         }
         return false;
 }
 
 static struct err *report(struct gateway_nodes *n)
 {
-        const struct node_url entry = n->contact.entry;
-        struct err *e =
-                entry.text[0] != '\0' ? err_wrap(report_to(n, entry), "%s", entry.text) : NULL;
-        if (e == NULL && entry.text[0] != '\0')
+        struct round r = { .entry = n->contact.entry };
+        n->report_ns = 0;
+        TRY(gateway__endpoints_facts(n->watched, &r.named));
+        if (r.named.cluster != n->reported_to) /* open connections may lead to the former one */
+                http_client_retire_connections(n->client);
+        n->reported_to = r.named.cluster;
+        n->report_ns = clock_mono_ns() + GATEWAY_REPORT_NS;
+        if ((r.entry.text[0] != '\0' && try_report(n, &r, r.entry)) ||
+            report_to_any(n, &r, &n->endpoints) || report_to_any(n, &r, &n->proxies) ||
+            report_to_any(n, &r, &r.named.proxies)) {
+                n->slow.failures = 0;
+                err_free(r.failure);
                 return NULL;
-        if (!report_to_any(n, &n->endpoints, &e) && !report_to_any(n, &n->proxies, &e))
-                return e != NULL ? e : TASK_SKIPPED;
-        err_free(e);
-        return NULL;
-}
-
-static void load_saved(struct gateway_nodes *n)
-{
-        AUTO_BUF struct buf text = BUF_INIT;
-        gateway_saved_read(n->o->state_dir, n->o->endpoints, &text);
-        n->saved = gateway_tag(buf_str(&text));
-        if (text.n > 0)
-                log_err(LOG_WARN, LOG_FOLDER, take_response(n, NULL, buf_str(&text)),
-                        "the saved addresses of the proxies");
+        }
+        n->report_ns = r.timed_out ? clock_mono_ns() + backoff_next(&n->slow) : 0;
+        return r.failure != NULL ? r.failure : TASK_SKIPPED;
 }
 
 static struct err *step(void *nodes)
 {
         struct gateway_nodes *n = nodes;
-        if (!n->has_attempted)
-                load_saved(n);
         probe_failed(n);
-        if (n->failure[0] == '\0' && clock_mono_ns() < n->report_ns)
+        if (clock_mono_ns() < n->report_ns &&
+            gateway__endpoints_cluster(n->watched) == n->reported_to)
                 return TASK_SKIPPED;
-        n->report_ns = clock_mono_ns() + GATEWAY_REPORT_NS;
         struct err *e = report(n);
         LOCK_SCOPE(&n->lock);
         n->failure[0] = '\0';
@@ -323,20 +345,27 @@ static struct err *step(void *nodes)
 
 /* ---- for requests ---- */
 
+#define UNUSABLE "this gateway cannot use its cluster"
+
 static struct err *explain_locked(const struct gateway_nodes *n)
 {
-        return err_new(ERR_UNAVAILABLE, "this gateway cannot use its cluster: %s", n->failure);
+        return err_new(ERR_UNAVAILABLE, UNUSABLE ": %s", n->failure);
 }
 
 struct err *gateway__contact(struct gateway_nodes *n, struct gateway_contact *ret)
 {
+        uint64_t cluster = gateway__endpoints_cluster(n->watched);
+        if (cluster == 0)
+                TRY_WRAP(gateway__endpoints_facts(n->watched, NULL), UNUSABLE);
         LOCK_SCOPE(&n->lock);
         *ret = n->contact;
-        return ret->entry.text[0] != '\0' ? NULL : explain_locked(n);
+        return cluster != 0 && ret->cluster == cluster ? NULL : explain_locked(n);
 }
 
 struct err *gateway__check_ready(struct gateway_nodes *n)
 {
+        struct gateway_contact contact;
+        TRY(gateway__contact(n, &contact));
         LOCK_SCOPE(&n->lock);
         return n->failure[0] == '\0' ? NULL : explain_locked(n);
 }
@@ -357,12 +386,13 @@ bool gateway__next_proxy(struct gateway_nodes *n, struct node_url *ret)
 static struct err *read_endpoints(struct gateway_nodes *n)
 {
         for (struct str rest = n->o->endpoints; rest.n > 0;) {
-                TRY(add_url(&n->endpoints, str_trim(str_cut(&rest, ','))));
-                n->tls = has_tls(&n->endpoints.all[0]);
-                if (has_tls(&n->endpoints.all[n->endpoints.n - 1]) != n->tls)
+                TRY(gateway__add_url(&n->endpoints, str_trim(str_cut(&rest, ','))));
+                n->tls = gateway__has_tls(&n->endpoints.all[0]);
+                if (gateway__has_tls(&n->endpoints.all[n->endpoints.n - 1]) != n->tls)
                         return err_new(ERR_INVALID, "either all URLs or none must use https");
         }
-        return NULL;
+        n->watched = gateway__endpoints_new(n->o, &n->endpoints, &n->task);
+        return n->watched != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 struct err *gateway__nodes_new(const struct gateway_options *o, struct http_client *client,
@@ -373,6 +403,7 @@ struct err *gateway__nodes_new(const struct gateway_options *o, struct http_clie
                 return err_static(ERR_NO_MEMORY);
         n->o = o;
         n->client = client;
+        n->slow = after_timeouts;
         n->turn = (unsigned)random_u64();
         (void)str_copy(n->failure, sizeof(n->failure), STR("no node has responded yet"));
         mutex_init(&n->lock, "gateway.nodes", RANK_LEAF);
@@ -388,6 +419,14 @@ struct err *gateway__nodes_new(const struct gateway_options *o, struct http_clie
 
 struct err *gateway__nodes_start(struct gateway_nodes *n)
 {
+        AUTO_BUF struct buf text = BUF_INIT;
+        struct cluster_facts saved = { .cluster = 0 };
+        gateway_saved_read(n->o->state_dir, n->o->endpoints, &text);
+        n->saved = gateway_tag(buf_str(&text));
+        if (text.n > 0)
+                log_err(LOG_WARN, LOG_FOLDER, gateway__facts_parse(buf_str(&text), &saved),
+                        "the saved addresses of the proxies");
+        TRY(gateway__endpoints_start(n->watched, &saved));
         int64_t deadline = clock_mono_ns() + FIRST_ATTEMPT_NS;
         task_wake(&n->task);
         TRY(task_start(&n->task, "gateway-nodes", PROBE_NS, step, n));
@@ -402,6 +441,7 @@ void gateway__nodes_free(struct gateway_nodes *n)
         if (n == NULL)
                 return;
         task_stop(&n->task);
+        gateway__endpoints_free(n->watched);
         cond_fini(&n->attempted);
         mutex_fini(&n->lock);
         free(n);

@@ -5,13 +5,7 @@
 #ifndef ORLOP_GATEWAY_NODES_H
 #define ORLOP_GATEWAY_NODES_H
 
-#include "gateway/gateway.h"
-#include "net/http_client.h"
-
-/* "http://HOST:PORT", or https. */
-struct node_url {
-        char text[272];
-};
+#include "gateway/contact.h"
 
 /* What the entry has last said. */
 struct gateway_contact {
@@ -29,9 +23,9 @@ MUST_CHECK struct err *gateway__nodes_start(struct gateway_nodes *n);
 /* Null is fine. */
 void gateway__nodes_free(struct gateway_nodes *n);
 
-/* UNAVAILABLE: the cluster has not responded since the start. */
+/* UNAVAILABLE: no node is known to take requests, or the endpoints name another cluster. */
 MUST_CHECK struct err *gateway__contact(struct gateway_nodes *n, struct gateway_contact *ret);
-/* UNAVAILABLE: no node has responded to the last report. */
+/* UNAVAILABLE: the same, or no node has responded to the last report. */
 MUST_CHECK struct err *gateway__check_ready(struct gateway_nodes *n);
 /* Returns the usable proxies in turn. False: there is none. */
 bool gateway__next_proxy(struct gateway_nodes *n, struct node_url *ret);
@@ -43,7 +37,7 @@ void gateway__node_failed(struct gateway_nodes *n, const struct node_url *url,
                           const struct err *why);
 /* After a response with 503: avoids the node if it is not ready, as in a partition. Workers. */
 void gateway__node_refused(struct gateway_nodes *n, const struct node_url *url);
-/* Whether the node leaves a probe unanswered for so long. Workers. */
+/* Whether the node leaves a probe unanswered for so long. Callers share probes. Workers. */
 bool gateway__node_is_silent(struct gateway_nodes *n, const struct node_url *url, int64_t wait_ns);
 
 #endif

@@ -1,54 +1,43 @@
 /* gateway/read.c: see read.h.
  *
- * The first call names the version that was read last, and the first run of it that the cache lacks.
- * The node decides the request, describes the current version, and sends only that run. No cached
- * byte is used before that response. The request is repeated for each further run, and after a
- * failure; the node must then have the same version.
+ * One call names the version that was read last, and the range from its first missing byte to its
+ * last. The node decides the request, describes the current version, and sends only that range. No
+ * cached byte is used before that response.
  *
- * The cache lets any one of several readers fetch the next bytes. So a response is parked between
- * two fetches, where the next of those readers can take it over. */
+ * A second call could be refused, so the read makes sure of all other bytes before the first: it
+ * holds them in the cache, or joins a download that will bring them. It repeats the request only if
+ * a node or the cache fails, and the node must then have the same version. */
 #include "gateway/read.h"
 
-#include "base/hash.h"
+#include "gateway/download.h"
+#include "gateway/fields.h"
 #include "gateway/forward.h"
-#include "gateway/report.h"
 #include "gateway/response.h"
 #include "gateway/versions.h"
 #include "net/http_forward.h"
 #include "os/pipes.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
-#define SKIP_MAX ((uint64_t)1 << 20) /* discarding more costs more than a new call */
-#define FAILURES_MAX 4u              /* of responses in a row, without a byte between them */
-#define PART_MIN ((size_t)64 << 10)  /* sending less is not worth waking the client */
-#define PIPE_LEAD ((size_t)8 << 10)  /* covers the bytes that arrive with the headers */
-#define FETCH_SLOTS 4096u
-
-/* A response that still has the bytes [at, end) of a version. */
-struct stream {
-        struct gateway_call *call; /* null: there is none */
-        uint64_t at, end;
-};
+#define FAILURES_MAX 4u             /* of responses in a row, without a byte between them */
+#define PART_MIN ((size_t)64 << 10) /* sending less is not worth waking the client */
+#define PIPE_LEAD ((size_t)8 << 10) /* covers the bytes that arrive with the headers */
+#define SHORT ((uint64_t)512 << 10) /* so much is in transit anyway when the headers arrive */
+#define SEEKING ((uint64_t)1 << 20) /* a client that has read more probably wants the rest */
+#define AHEAD_PART 16u /* a long read fetches this part of what it has sent in one step */
 
 struct reading {
         struct gateway_req *r;
-        struct gateway_extent extent;
-        uint64_t at;               /* of the client's next byte */
-        struct body_part parts[2]; /* the second may be empty */
+        struct gateway_extent extent; /* a guess until the node has responded */
+        uint64_t at;                  /* of the client's next byte */
+        struct body_part parts[2];    /* the second may be empty */
+        struct download *download;    /* may be null */
+        struct announcement announcement;
+        struct host_hold hold;
         struct host_reader cached;
-        char *buffer;               /* instead, if the bytes are not cached */
-        struct pooled_pipe *pipe;   /* null, or most bytes bypass the buffer */
-        _Atomic uint64_t *fetching; /* the slot in which it has announced its fetch */
-        struct stream stream;       /* guarded by the lock of all reads while it is parked */
-        struct list parked;
-};
-
-struct gateway_reads {
-        struct mutex lock;
-        struct list parked;
-        _Atomic uint64_t fetching[FETCH_SLOTS]; /* hashes of a name and a range; 0: free */
+        char *buffer;             /* instead, if the bytes are not cached */
+        struct pooled_pipe *pipe; /* null, or most bytes bypass the buffer */
+        bool is_paced;            /* the client's socket takes little more than the client reads */
 };
 
 static uint64_t end_of(const struct reading *x)
@@ -56,45 +45,56 @@ static uint64_t end_of(const struct reading *x)
         return x->extent.offset + x->extent.length;
 }
 
-/* ---- streams ---- */
+/* ---- downloads ---- */
 
-static bool reaches(const struct stream *s, uint64_t offset)
+/* Takes d, which may be null. */
+static void use_download(struct reading *x, struct download *d)
 {
-        return s->call != NULL && s->at <= offset && offset < s->end && offset - s->at <= SKIP_MAX;
+        gateway__download_leave(&x->download);
+        x->download = d;
 }
 
-static void park(struct reading *x)
+/* Readers of one download move at their own speeds, so the cache must have room for all of it. */
+static struct download *join_download(struct reading *x, uint64_t from, uint64_t to)
 {
-        struct gateway_reads *reads = x->r->g->reads;
-        LOCK_SCOPE(&reads->lock);
-        if (x->stream.call != NULL)
-                list_append(&reads->parked, &x->parked);
+        struct download *d = gateway__download_join(x->r->g->downloads, x->extent.key, from, to);
+        if (d != NULL && d->end - from > host_cache_capacity(x->r->cache))
+                gateway__download_leave(&d);
+        return d;
 }
 
-/* If another reader's stream fits the offset better, the two exchange their streams. */
-static void unpark(struct reading *x, uint64_t offset)
+static void hold_extent(struct reading *x)
 {
-        struct gateway_reads *reads = x->r->g->reads;
-        LOCK_SCOPE(&reads->lock);
-        list_remove(&x->parked);
-        list_init(&x->parked);
-        if (offset == end_of(x) || (x->stream.call != NULL && x->stream.at == offset))
-                return;
-        LIST_FOREACH (link, &reads->parked) {
-                struct reading *other = LIST_ENTRY(link, struct reading, parked);
-                const struct stream s = other->stream;
-                if (s.call != NULL && s.at == offset &&
-                    host_key_eq(other->extent.key, x->extent.key)) {
-                        other->stream = x->stream;
-                        x->stream = s;
-                        return;
-                }
+        host_hold_end(&x->hold);
+        host_hold_begin(&x->hold, x->r->cache, x->extent.key, x->extent.offset, end_of(x));
+}
+
+/* Returns what a node must send of the held extent. If that is nothing, the read has joined a
+ * download, or needs none. */
+static struct gateway_want plan(struct reading *x)
+{
+        struct host_cache *cache = x->r->cache;
+        const struct gateway_extent *e = &x->extent;
+        struct gateway_want want = { .key = e->key };
+        struct download *d = join_download(x, e->offset, end_of(x));
+        uint64_t coming = d != NULL ? d->at : 0; /* what arrives from here on is held */
+        if (!host_cache_missing(cache, e->key, e->size, e->offset, end_of(x), &want.from,
+                                &want.to)) {
+                gateway__download_leave(&d);
+                use_download(x, NULL);
+        } else if (d != NULL && d != x->download && coming <= want.from && want.to <= d->end) {
+                host_cache_expect(cache, e->key, coming, d->end);
+                use_download(x, d);
+                want.from = want.to = 0;
+        } else {
+                gateway__download_leave(&d);
         }
+        return want;
 }
 
-/* Takes *c, a response to `want`, as the reading's stream. */
-static struct err *take_stream(struct reading *x, const struct gateway_want *want,
-                               struct gateway_call **c)
+/* Takes *c, a response to `want`. If it has a body, that becomes the read's download. */
+static struct err *take_response(struct reading *x, const struct gateway_want *want,
+                                 struct gateway_call **c)
 {
         struct gateway_extent extent;
         uint64_t offset, length;
@@ -107,65 +107,70 @@ static struct err *take_stream(struct reading *x, const struct gateway_want *wan
         if (http_reply_length((*c)->reply) != (int64_t)length)
                 return err_new(ERR_UNAVAILABLE, "%s has sent other bytes than requested",
                                (*c)->url.text);
-        ASSERT(x->stream.call == NULL);
-        if (length > 0)
-                x->stream = (struct stream){ gateway__call_take(c), offset, offset + length };
-        gateway__call_close(c);
+        if (length == 0) {
+                gateway__call_close(c);
+                return NULL;
+        }
+        use_download(x, gateway__download_new(c, extent.key, offset, offset + length));
+        if (x->download == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (x->extent.caching != CACHING_NEVER)
+                gateway__download_share(x->download);
         return NULL;
 }
 
-/* Requests [from, to), and the bytes after them up to the next that are cached. */
-static struct err *open_stream(struct reading *x, uint64_t from, uint64_t to)
+/* After a failure: gets a download for [from, to), and for all that is missing after it. */
+static struct err *ask_again(struct reading *x, uint64_t from, uint64_t to)
 {
         struct gateway_want want = { .key = x->extent.key, .from = from, .to = end_of(x) };
         AUTO_BUF struct buf line = BUF_INIT;
         AUTO_CALL struct gateway_call *c = NULL;
         uint64_t next;
-        if (x->buffer == NULL && to < want.to &&
-            (!host_cache_missing(x->cached.cache, want.key, x->extent.size, to, end_of(x), &next,
-                                 &want.to) ||
-             next != to))
-                want.to = to;
-        gateway__call_close(&x->stream.call);
+        if (x->extent.caching != CACHING_NEVER) {
+                if (!host_cache_missing(x->r->cache, want.key, x->extent.size, to, end_of(x), &next,
+                                        &want.to))
+                        want.to = to;
+                use_download(x, join_download(x, from, from + 1));
+                if (x->download != NULL && x->download->end >= want.to)
+                        return NULL;
+        }
+        use_download(x, NULL);
         gateway_want_write(&line, &want);
         TRY(buf_err(&line));
         TRY(gateway__forward_again(x->r, buf_str(&line), &c));
-        return take_stream(x, &want, &c);
-}
-
-static struct err *read_stream(struct stream *s, uint64_t offset, char *p, size_t n, size_t *ret_n)
-{
-        ASSERT(reaches(s, offset));
-        TRY(gateway__call_skip(s->call, offset - s->at));
-        TRY(gateway__call_read(s->call, p, n, ret_n));
-        s->at = offset + *ret_n;
-        return NULL;
+        return take_response(x, &want, &c);
 }
 
 /* Reads 1 to n bytes, whichever node fails. */
 static struct err *receive(struct reading *x, uint64_t offset, char *p, size_t n, size_t *ret_n)
 {
         ASSERT(n > 0 && offset >= x->extent.offset && offset + n <= end_of(x));
-        for (unsigned failures = 1;; failures++) {
-                if (!reaches(&x->stream, offset))
-                        TRY(open_stream(x, offset, offset + n));
-                struct err *e = read_stream(&x->stream, offset, p, n, ret_n);
-                if (e != NULL || x->stream.at == x->stream.end)
-                        gateway__call_close(&x->stream.call);
-                if (e == NULL || failures == FAILURES_MAX)
-                        return e;
+        for (unsigned failures = 0;; failures++) {
+                *ret_n = 0;
+                struct err *e = x->download != NULL
+                                        ? gateway__download_read(x->download, offset, p, n, ret_n)
+                                        : NULL;
+                if (e == NULL && *ret_n > 0)
+                        return NULL;
+                if (failures == FAILURES_MAX)
+                        return e != NULL ? e : err_static(ERR_UNAVAILABLE);
                 err_free(e);
+                TRY(ask_again(x, offset, offset + n));
         }
 }
 
 static struct err *fetch(void *reading, uint64_t offset, char *p, size_t n)
 {
-        struct reading *x = reading;
-        unpark(x, offset);
         for (size_t done = 0, got = 0; done < n; done += got)
-                TRY(receive(x, offset + done, p + done, n - done, &got));
-        park(x);
+                TRY(receive(reading, offset + done, p + done, n - done, &got));
         return NULL;
+}
+
+/* A download also brings the cached bytes between two missing ones. */
+static size_t discard(void *reading, uint64_t offset, size_t n)
+{
+        struct reading *x = reading;
+        return x->download != NULL ? (size_t)gateway__download_skip(x->download, offset + n) : 0;
 }
 
 /* ---- the client's body ---- */
@@ -181,26 +186,48 @@ static struct err *fill_buffer(struct reading *x, struct str *ret)
 }
 
 /* Takes only what has already arrived, so fill_buffer() does all waiting and handles all failures. */
-static struct body_part fill_pipe(struct reading *x, uint64_t offset)
+static struct body_part fill_pipe(struct reading *x)
 {
-        struct stream *s = &x->stream;
-        if (x->pipe == NULL || s->call == NULL)
+        if (x->pipe == NULL)
                 return (struct body_part){ .length = 0 };
-        ASSERT(s->at == offset);
-        size_t n = http_reply_splice(s->call->reply, x->pipe->write_fd, PIPE_SIZE);
-        s->at += n;
-        if (s->at == s->end)
-                gateway__call_close(&s->call);
+        size_t n = gateway__download_splice(x->download, x->pipe->write_fd, PIPE_SIZE);
         return (struct body_part){ x->pipe->read_fd, BODY_PART_PIPE, (int64_t)n, NULL };
+}
+
+/* How far the next step may fetch. Many clients seek by asking for the rest of the object, and hang
+ * up after a few bytes. So the steps start small, and grow with what the client has taken. */
+static uint64_t horizon(const struct reading *x)
+{
+        const struct download *d = x->download;
+        if (d == NULL || x->at >= d->end)
+                return end_of(x);
+        uint64_t end = MIN(end_of(x), d->end), arrived = d->at;
+        uint64_t until = host_arriving_until(x->extent.offset, x->at, end);
+        if (x->at < arrived)
+                return MIN(end, arrived);
+        if (x->extent.is_arriving)
+                return until;
+        if (x->extent.length <= SHORT)
+                return end;
+        uint64_t most = MAX(SHORT, (x->at - x->extent.offset) / AHEAD_PART / SHORT * SHORT);
+        return MIN(until, x->at + most);
+}
+
+/* The socket would take megabytes that such a client never reads. */
+static void pace(struct reading *x)
+{
+        bool paces = x->download != NULL && end_of(x) == x->extent.size &&
+                     x->at - x->extent.offset < SEEKING && end_of(x) - x->at > SEEKING;
+        if (paces != x->is_paced)
+                http_req_limit_unsent(x->r->rq, paces ? PART_MIN : 0);
+        x->is_paced = paces;
 }
 
 static struct err *lend_part(struct reading *x)
 {
         struct host_part part;
-        uint64_t until = x->extent.is_arriving
-                                 ? host_arriving_until(x->extent.offset, x->at, end_of(x))
-                                 : end_of(x);
-        TRY(host_reader_lend(&x->cached, x->at, until, !x->r->rq->tls, &part));
+        x->hold.from = x->at;
+        TRY(host_reader_lend(&x->cached, x->at, horizon(x), !x->r->rq->tls, &part));
         x->parts[0] =
                 (struct body_part){ part.pipe_fd, BODY_PART_PIPE, (int64_t)part.length, part.data };
         return NULL;
@@ -213,7 +240,7 @@ static struct err *load_part(struct reading *x)
                 return lend_part(x);
         TRY(fill_buffer(x, &bytes));
         x->parts[0] = (struct body_part){ .mem = bytes.p, .length = (int64_t)bytes.n };
-        x->parts[1] = fill_pipe(x, x->at + bytes.n);
+        x->parts[1] = fill_pipe(x);
         return NULL;
 }
 
@@ -223,6 +250,7 @@ static struct err *next_part(void *reading, const struct body_part **ret, unsign
         if (x->at > x->extent.offset) /* begin_body() has loaded the first */
                 TRY(load_part(x));
         x->at += (uint64_t)(x->parts[0].length + x->parts[1].length);
+        pace(x);
         *ret = x->parts;
         *ret_n = x->parts[1].length > 0 ? 2 : 1;
         return NULL;
@@ -231,13 +259,10 @@ static struct err *next_part(void *reading, const struct body_part **ret, unsign
 static void end_reading(void *reading)
 {
         struct reading *x = reading;
-        if (x->cached.cache != NULL) {
-                unpark(x, end_of(x));
-                host_reader_fini(&x->cached);
-        }
-        if (x->fetching != NULL)
-                atomic_store(x->fetching, 0);
-        gateway__call_close(&x->stream.call);
+        gateway__announcement_end(&x->announcement);
+        host_hold_end(&x->hold);
+        host_reader_fini(&x->cached);
+        gateway__download_leave(&x->download);
         gateway__buffer_give(&x->r->g->buffers, x->buffer);
         pipe_give(x->pipe);
         explicit_bzero(x->extent.secret, sizeof(x->extent.secret));
@@ -252,27 +277,18 @@ struct host_reader gateway__reader_of(struct forwarder *g, const struct gateway_
                                      .secret = x->caching == CACHING_ENCRYPTED ? x->secret : NULL };
 }
 
-static bool is_without_tls(const struct reading *x)
-{
-        return !x->r->rq->tls && x->stream.call != NULL &&
-               str_starts(str_of(x->stream.call->url.text), STR("http://"));
-}
-
-static struct err *begin_body(struct reading *x)
+static struct err *begin_body(struct reading *x, bool has_tls)
 {
         struct forwarder *g = x->r->g;
         x->at = x->extent.offset;
-        if (g->o.cache != NULL && x->extent.caching != CACHING_NEVER) {
-                const struct known_version v = { x->r->subject.version, x->extent.key,
-                                                 x->extent.size };
-                gateway__version_note(g->versions, &v);
+        if (x->extent.caching != CACHING_NEVER) {
                 x->cached = gateway__reader_of(g, &x->extent);
                 x->cached.fetch = fetch;
+                x->cached.discard = discard;
                 x->cached.arg = x;
-                park(x);
         } else if ((x->buffer = gateway__buffer_take(&g->buffers)) == NULL) {
                 return err_static(ERR_OVERLOAD);
-        } else if (x->extent.length > PART_MIN && is_without_tls(x)) {
+        } else if (x->extent.length > PART_MIN && !has_tls) {
                 x->pipe = pipe_take();
         }
         TRY(load_part(x));
@@ -286,37 +302,37 @@ static struct err *begin_body(struct reading *x)
 
 /* ---- the first call ---- */
 
-/* False: another reader has announced the same. */
-static bool announce_fetch(struct reading *x, struct str range)
+static const struct gateway_want everything = { .any_version = true, .to = UINT64_MAX };
+
+/* Guesses the extent from the version that was read last. */
+static struct gateway_want plan_by_name(struct reading *x, struct str range)
 {
-        uint64_t hash = x->r->subject.version + x->r->subject.part + gateway_tag(range), found = 0;
-        _Atomic uint64_t *slot = &x->r->g->reads->fetching[hash % FETCH_SLOTS];
-        if (atomic_compare_exchange_strong(slot, &found, hash))
-                x->fetching = slot;
-        return x->fetching != NULL || found != hash;
+        const struct gateway_req *r = x->r;
+        struct gateway_extent *e = &x->extent;
+        struct known_version v;
+        if (!gateway__version_find(r->g->versions, r->subject.version, &v) &&
+            !gateway__version_find(r->g->versions, r->subject.name, &v))
+                return everything;
+        *e = (struct gateway_extent){ .key = v.key, .size = v.size };
+        if (range.n == 0 || http_range(range, v.size, &e->offset, &e->length) != RANGE_ONE) {
+                e->offset = 0;
+                e->length = v.size;
+        }
+        hold_extent(x);
+        return plan(x);
 }
 
 static struct gateway_want first_want(struct reading *x)
 {
-        struct forwarder *g = x->r->g;
-        struct gateway_want want = { .any_version = true, .to = UINT64_MAX };
-        struct known_version v;
-        if (g->o.cache == NULL)
-                return want;
-        struct str range = http_req_header(x->r->rq, STR("Range"));
-        if (gateway__version_find(g->versions, x->r->subject.version, &v) ||
-            gateway__version_find(g->versions, x->r->subject.name, &v)) {
-                uint64_t offset, length;
-                if (range.n == 0 || http_range(range, v.size, &offset, &length) != RANGE_ONE) {
-                        offset = 0;
-                        length = v.size;
-                }
-                want = (struct gateway_want){ .key = v.key };
-                if (!host_cache_missing(g->o.cache, v.key, v.size, offset, offset + length,
-                                        &want.from, &want.to))
-                        return (struct gateway_want){ .key = v.key };
-        }
-        return announce_fetch(x, range) ? want : (struct gateway_want){ .any_version = true };
+        const struct gateway_req *r = x->r;
+        if (r->cache == NULL)
+                return everything;
+        struct str range = http_req_header(r->rq, STR("Range"));
+        x->announcement = gateway__announcement_of(
+                r->g->downloads, r->subject.version + r->subject.part + gateway_tag(range));
+        struct gateway_want want = plan_by_name(x, range);
+        return want.from == want.to || gateway__announce(&x->announcement) ? want
+                                                                           : plan_by_name(x, range);
 }
 
 /* A response without object data is passed on, and leaves *ret null. */
@@ -332,19 +348,61 @@ static struct err *first_call(struct gateway_req *r, const struct gateway_want *
                 return gateway__pass_response(r, ret);
         if (!gateway_extent_parse(extent, ret_extent))
                 return err_new(ERR_UNAVAILABLE, "%s has sent a malformed header", (*ret)->url.text);
+        if (r->cache == NULL || gateway__response_is_no_store((*ret)->reply))
+                ret_extent->caching = CACHING_NEVER;
         return NULL;
+}
+
+/* After a wrong guess, a download may be needless, or too short: a failed If-Range, for example,
+ * turns a range into the whole object. The client has no byte yet, so a refusal cuts nothing off. */
+static struct err *plan_again(struct reading *x)
+{
+        const struct download *d = x->download;
+        if (d != NULL && d->end - d->at == x->extent.length && x->extent.length <= SHORT)
+                return NULL;
+        uint64_t from = d != NULL ? d->at : 0, to = d != NULL ? d->end : 0;
+        const struct gateway_want want = plan(x);
+        bool is_covered = want.from == want.to || (from <= want.from && want.to <= to);
+        return is_covered ? NULL : ask_again(x, want.from, want.to);
+}
+
+/* The eviction policy knows a model by its folder, but a hub's files are cached by their hashes. */
+static bool is_hub_model(const struct gateway_req *r)
+{
+        return r->subject.kind == SUBJECT_HUB && !str_starts(r->rq->path, STR("/hf/datasets/"));
 }
 
 static struct err *respond(struct reading *x)
 {
+        struct gateway_req *r = x->r;
         const struct gateway_want want = first_want(x);
+        const struct gateway_extent guess = x->extent, *e = &x->extent;
         AUTO_CALL struct gateway_call *c = NULL;
-        TRY(first_call(x->r, &want, &x->extent, &c));
+        TRY(first_call(r, &want, &x->extent, &c));
         if (c == NULL)
                 return NULL;
-        gateway__pass_head(x->r, c);
-        TRY(take_stream(x, &want, &c));
-        return x->extent.length > 0 ? begin_body(x) : NULL;
+        bool has_tls = r->rq->tls || gateway__has_tls(&c->url);
+        bool was_right = host_key_eq(guess.key, e->key) && guess.offset == e->offset &&
+                         guess.length == e->length;
+        if (!was_right || e->caching == CACHING_NEVER)
+                use_download(x, NULL);
+        if (!was_right && e->caching != CACHING_NEVER)
+                hold_extent(x);
+        gateway__pass_head(r, c);
+        TRY(take_response(x, &want, &c));
+        if (e->length == 0)
+                return NULL;
+        if (e->caching != CACHING_NEVER) {
+                TRY(was_right ? NULL : plan_again(x));
+                gateway__version_note(r->g->versions, &(struct known_version){ r->subject.version,
+                                                                               e->key, e->size });
+                if (x->download != NULL && is_hub_model(r))
+                        host_cache_expect(r->cache, e->key, e->offset, end_of(x));
+        } else if (x->download != NULL && x->download->end < end_of(x)) {
+                use_download(x, NULL);
+        }
+        gateway__announcement_end(&x->announcement);
+        return begin_body(x, has_tls);
 }
 
 struct err *gateway__read(struct gateway_req *r)
@@ -353,7 +411,6 @@ struct err *gateway__read(struct gateway_req *r)
         if (x == NULL)
                 return err_static(ERR_NO_MEMORY);
         x->r = r;
-        list_init(&x->parked);
         struct err *e = respond(x);
         if (r->rs->arg != x)
                 end_reading(x);
@@ -369,27 +426,11 @@ struct err *gateway__count_cached(struct gateway_req *r)
                 return NULL;
         http_resp_reset(r->rs);
         http_resp_status(r->rs, 200);
-        if (r->g->o.cache != NULL && x.caching != CACHING_NEVER)
-                http_resp_headerf(r->rs, GATEWAY_COUNT_HEADER, "%" PRIu64,
-                                  gateway_cached_bytes(r->g->o.cache, x.key, x.size));
+        if (x.caching == CACHING_NEVER)
+                return NULL;
+        if (str_eq(http_req_header(r->rq, STR(GATEWAY_COUNT_HEADER)), STR(GATEWAY_COUNT_LOAD)))
+                host_cache_expect(r->cache, x.key, 0, x.size);
+        http_resp_headerf(r->rs, GATEWAY_COUNT_HEADER, "%" PRIu64,
+                          host_cache_count(r->cache, x.key, x.size));
         return NULL;
-}
-
-struct gateway_reads *gateway__reads_new(void)
-{
-        struct gateway_reads *reads = calloc(1, sizeof(*reads));
-        if (reads != NULL) {
-                mutex_init(&reads->lock, "gateway.reads", RANK_LEAF);
-                list_init(&reads->parked);
-        }
-        return reads;
-}
-
-void gateway__reads_free(struct gateway_reads *reads)
-{
-        if (reads == NULL)
-                return;
-        ASSERT(list_empty(&reads->parked));
-        mutex_fini(&reads->lock);
-        free(reads);
 }

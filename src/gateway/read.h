@@ -4,10 +4,6 @@
 
 #include "gateway/request.h"
 
-/* What simultaneous reads share. Null: out of memory. */
-struct gateway_reads *gateway__reads_new(void);
-/* After the last read. Null is fine. */
-void gateway__reads_free(struct gateway_reads *reads);
 /* Makes the response, from the cache as far as the node confirms the version. */
 MUST_CHECK struct err *gateway__read(struct gateway_req *r);
 /* Responds with how many bytes of the object are cached, if a node permits the read. */

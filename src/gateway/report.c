@@ -15,6 +15,7 @@ static const struct json_field numbers[] = {
         JSON_FIELD(struct gateway_report, "cache_bytes", JSON_F_INT, cache_bytes),
         JSON_FIELD(struct gateway_report, "cache_limit_bytes", JSON_F_INT, cache_limit_bytes),
         JSON_FIELD(struct gateway_report, "cache_errors", JSON_F_INT, cache_errors),
+        JSON_FIELD(struct gateway_report, "unusable_disks", JSON_F_INT, unusable_disks),
 };
 
 static struct gateway_report identity; /* immutable after identify() */
@@ -52,6 +53,7 @@ struct gateway_report gateway_report_of(struct host_cache *cache)
         r.cache_bytes = (int64_t)s.disk.bytes;
         r.cache_limit_bytes = (int64_t)s.disk.limit;
         r.cache_errors = (int64_t)(s.disk.errors + s.disk.damaged);
+        r.unusable_disks = s.disk.unusable;
         return r;
 }
 
@@ -65,6 +67,7 @@ void gateway_report_write(struct json_w *w, const struct gateway_report *r)
         jw_int(w, "cache_bytes", r->cache_bytes);
         jw_int(w, "cache_limit_bytes", r->cache_limit_bytes);
         jw_int(w, "cache_errors", r->cache_errors);
+        jw_int(w, "unusable_disks", r->unusable_disks);
 }
 
 void gateway_report_own(struct host_cache *cache, const char *endpoint, struct buf *b)
@@ -89,7 +92,7 @@ struct err *gateway_report_parse(struct str text, struct gateway_report *ret)
         copy_harmless(r.host, sizeof(r.host), json_str(json_object_get(j, "host")));
         copy_harmless(r.release, sizeof(r.release), json_str(json_object_get(j, "release")));
         if (r.id[0] == '\0' || r.hit_bytes < 0 || r.miss_bytes < 0 || r.cache_bytes < 0 ||
-            r.cache_limit_bytes < 0 || r.cache_errors < 0)
+            r.cache_limit_bytes < 0 || r.cache_errors < 0 || r.unusable_disks < 0)
                 return err_new(ERR_MALFORMED, "a gateway's report has no ID, or a negative number");
         *ret = r;
         return NULL;
@@ -131,18 +134,13 @@ void gateway_cache_metrics(struct host_cache *cache, struct buf *b)
         gateway_metric(b, "host_cache_disk_limit_bytes", "gauge",
                        "Disk space that a gateway's cache may use; it drops while the disk is full",
                        s.disk.limit);
+        gateway_metric(b, "host_cache_unusable_disks", "gauge",
+                       "Cache disks of a gateway that are missing, full, failing or hanging",
+                       s.disk.unusable);
         gateway_metric(b, "host_cache_damaged_total", "counter",
                        "Files in a gateway's cache that failed their checksums and were discarded",
                        s.disk.damaged);
         gateway_metric(b, "host_cache_errors_total", "counter",
                        "Reads and writes of a gateway's cache disk that failed or hung",
                        s.disk.errors);
-}
-
-uint64_t gateway_cached_bytes(struct host_cache *cache, struct host_key key, uint64_t size)
-{
-        uint64_t cached = size, from, to = 0;
-        while (to < size && host_cache_missing(cache, key, size, to, size, &from, &to))
-                cached -= to - from;
-        return cached;
 }

@@ -16,6 +16,7 @@ struct gateway_report {
         char id[17]; /* of the process */
         char host[65], release[41];
         int64_t hit_bytes, miss_bytes, cache_bytes, cache_limit_bytes, cache_errors;
+        int64_t unusable_disks;
 };
 
 /* The report of this process. `cache` may be null. */
@@ -32,7 +33,5 @@ void gateway_metric(struct buf *b, const char *name, const char *type, const cha
                     uint64_t value);
 /* Appends the metrics of a cache. */
 void gateway_cache_metrics(struct host_cache *cache, struct buf *b);
-/* How many bytes of a version are cached. Workers. */
-uint64_t gateway_cached_bytes(struct host_cache *cache, struct host_key key, uint64_t size);
 
 #endif

@@ -18,7 +18,7 @@ struct forwarder {
         struct host_peers *peers;
         struct gateway_nodes *nodes;
         struct gateway_map *map;
-        struct gateway_reads *reads;
+        struct gateway_downloads *downloads;
         struct gateway_versions *versions;
         struct buffer_pool buffers;
         struct http_budget memory; /* of batches */
@@ -33,6 +33,7 @@ struct gateway_req {
         struct gateway_subject subject;
         struct gateway_mark mark;
         struct kept_body body;
+        struct host_cache *cache; /* null: this request does not use one */
         struct node_url entry;
         struct str commit; /* of a hub's file, if a redirect has named it */
         bool is_remote;    /* the client does not use loopback */

@@ -1,16 +1,18 @@
 /* gateway/response.c: see response.h. */
 #include "gateway/response.h"
 
+#include "gateway/fields.h"
 #include "gateway/forward.h"
 
 #define CHUNK_MAX ((size_t)64 << 10)
 
 static bool is_for_client(struct str name, struct str value)
 {
-        static const char *const own[] = { "Content-Length",      "Transfer-Encoding",
-                                           "Connection",          "Date",
-                                           GATEWAY_CACHED_HEADER, GATEWAY_BATCH_HEADER,
-                                           GATEWAY_MAP_HEADER,    GATEWAY_PLACEMENT_HEADER };
+        static const char *const own[] = {
+                "Content-Length",        "Transfer-Encoding",  "Date",
+                GATEWAY_CACHED_HEADER,   GATEWAY_BATCH_HEADER, GATEWAY_MAP_HEADER,
+                GATEWAY_PLACEMENT_HEADER
+        };
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 if (str_eq_nocase(name, str_of(own[i])))
                         return false;
@@ -20,10 +22,13 @@ static bool is_for_client(struct str name, struct str value)
 void gateway__pass_head(struct gateway_req *r, const struct gateway_call *c)
 {
         struct buf *b = &r->rs->head;
-        struct str name, value;
+        struct str name, value, date = http_reply_header(c->reply, STR("Date"));
+        ASSERT(b->n == 0);
+        if (date.n > 0) /* as the first field, it replaces the server's own */
+                http_resp_header(r->rs, "Date", date);
         http_resp_status(r->rs, http_reply_status(c->reply));
         for (unsigned i = 0; http_reply_header_at(c->reply, i, &name, &value); i++) {
-                if (!is_for_client(name, value))
+                if (!is_for_client(name, value) || gateway__is_response_hop(c->reply, name))
                         continue;
                 buf_adds(b, name);
                 buf_adds(b, STR(": "));
@@ -32,6 +37,7 @@ void gateway__pass_head(struct gateway_req *r, const struct gateway_call *c)
         }
         if (r->commit.n > 0 && http_reply_header(c->reply, STR("X-Repo-Commit")).p == NULL)
                 http_resp_header(r->rs, "X-Repo-Commit", r->commit);
+        buf_adds(b, STR("Via: 1.1 " GATEWAY_VIA "\r\n"));
         r->has_begun = true;
 }
 

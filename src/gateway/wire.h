@@ -16,7 +16,9 @@
 #define GATEWAY_CACHED_HEADER "Orlop-Cached"
 #define GATEWAY_BATCH_HEADER "Orlop-Batch"
 #define GATEWAY_COUNT_HEADER "Orlop-Count-Cached" /* from a client to either kind of gateway */
-#define GATEWAY_MISDIRECTED 421                   /* the node belongs to another cluster */
+#define GATEWAY_COUNT_LOAD "load"          /* its value if the client will load what is missing */
+#define GATEWAY_PROBE_HEADER "Orlop-Probe" /* with a report that is not to be recorded */
+#define GATEWAY_MISDIRECTED 421            /* the node belongs to another cluster */
 
 /* ---- routing ---- */
 

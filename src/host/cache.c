@@ -5,13 +5,11 @@
  * cache has the rest. */
 #include "host/cache.h"
 
-#include "base/hash.h"
-#include "host/disk.h"
+#include "host/disks.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#define BACKLOG_MAX ((size_t)4 * HOST_SEGMENT) /* for each disk; more would need fresh pages */
 #define LOOKS_MAX 4u /* a reader that others keep overtaking then fetches unannounced */
 #define FIRST_FETCH ((uint64_t)64 << 10) /* of data that is still arriving */
 
@@ -19,27 +17,9 @@
 struct host_cache {
         struct host_memory *memory;
         _Atomic uint64_t bytes[HOST_SOURCES];
-        unsigned disk_count, lost_disks;
-        struct {
-                struct host_disk *disk;
-                uint64_t seed;
-        } disks[];
+        struct host_disks *disks;
+        struct host_holds holds;
 };
-
-/* Rendezvous hashing: if a disk is lost or added, the others retain their segments. Null: no disk. */
-static struct host_disk *disk_of(const struct host_cache *c, struct host_key key)
-{
-        struct host_disk *best = NULL;
-        uint64_t most = 0;
-        for (unsigned i = 0; i < c->disk_count; i++) {
-                uint64_t weight = hash_mix(key.low ^ c->disks[i].seed);
-                if (weight >= most) {
-                        best = c->disks[i].disk;
-                        most = weight;
-                }
-        }
-        return best;
-}
 
 static struct host_span span_of(struct host_key key, uint64_t size, uint64_t offset, uint64_t until)
 {
@@ -60,7 +40,7 @@ static void count(struct host_cache *c, enum host_source source, size_t bytes)
 /* ---- reading ---- */
 
 /* Takes the piece. */
-static struct err *fetch(struct host_reader *r, struct host_disk *disk, struct host_piece *p)
+static struct err *fetch(struct host_reader *r, struct host_piece *p)
 {
         uint32_t n = host_span_length(&p->span);
         struct err *e = r->fetch(r->arg, p->span.segment_at + p->span.from, p->data, n);
@@ -70,7 +50,8 @@ static struct err *fetch(struct host_reader *r, struct host_disk *disk, struct h
                 return e;
         }
         count(r->cache, HOST_CLUSTER, n);
-        if (disk == NULL || !host__disk_write(disk, p, r->secret))
+        struct host_disk *disk = host__disks_choose(r->cache->disks, &p->span);
+        if (!r->no_store && (disk == NULL || !host__disk_write(disk, p, r->secret)))
                 host__piece_retain(p);
         r->piece = p;
         r->source = HOST_CLUSTER;
@@ -81,13 +62,13 @@ static struct err *load(struct host_reader *r, const struct host_span *wanted,
                         struct host_splice *to)
 {
         struct host_memory *m = r->cache->memory;
-        struct host_disk *disk = disk_of(r->cache, wanted->key);
         for (unsigned looks = 1, ticket = 0;; looks++) {
                 struct host_span s = *wanted;
                 r->source = HOST_MEMORY;
                 if ((r->piece = host__memory_find(m, &s, &ticket)) != NULL)
                         return NULL;
                 r->source = HOST_DISK;
+                struct host_disk *disk = host__disks_find(r->cache->disks, &s);
                 if (disk != NULL &&
                     (r->piece = host__disk_read(disk, m, &s, r->secret, to)) != NULL)
                         return NULL;
@@ -95,7 +76,7 @@ static struct err *load(struct host_reader *r, const struct host_span *wanted,
                 if (p == NULL)
                         return err_static(ERR_NO_MEMORY);
                 if (host__piece_begin_fetch(p, ticket) || looks == LOOKS_MAX)
-                        return fetch(r, disk, p);
+                        return fetch(r, p);
                 host__piece_unref(p);
         }
 }
@@ -130,8 +111,12 @@ static struct str take(struct host_reader *r, uint64_t offset, uint64_t most)
         uint64_t at = offset - s->segment_at;
         ASSERT(s->from <= at && at < s->to);
         size_t n = (size_t)MIN(s->to - at, most);
-        if (r->source != HOST_CLUSTER)
-                count(r->cache, r->source, n);
+        if (r->source != HOST_CLUSTER) {
+                size_t fetched = r->discard != NULL ? r->discard(r->arg, offset, n) : 0;
+                ASSERT(fetched <= n);
+                count(r->cache, r->source, n - fetched);
+                count(r->cache, HOST_CLUSTER, fetched);
+        }
         return (struct str){ r->piece->data + (at - s->from), n };
 }
 
@@ -180,52 +165,101 @@ void host_reader_fini(struct host_reader *r)
         r->pipe = NULL;
 }
 
+/* ---- what is cached ---- */
+
+/* Whether the span's first byte is cached. It ends the span where that answer changes. */
+static bool has(struct host_cache *c, struct host_span *s)
+{
+        if (host__memory_has(c->memory, s))
+                return true;
+        struct host_disk *disk = host__disks_find(c->disks, s);
+        return disk != NULL && host__disk_has(disk, s);
+}
+
+uint64_t host_cache_count(struct host_cache *c, struct host_key key, uint64_t size)
+{
+        uint64_t cached = 0;
+        struct host_span s;
+        for (uint64_t at = 0; at < size; at += host_span_length(&s)) {
+                s = span_of(key, size, at, size);
+                cached += has(c, &s) ? host_span_length(&s) : 0;
+        }
+        return cached;
+}
+
+/* The end of the last missing byte in [from, to), or `from`. It searches the last segment first. */
+static uint64_t end_of_missing(struct host_cache *c, struct host_key key, uint64_t size,
+                               uint64_t from, uint64_t to)
+{
+        uint64_t end = from;
+        while (end == from && to > from) {
+                uint64_t first = MAX(from, (to - 1) / HOST_SEGMENT * HOST_SEGMENT);
+                struct host_span s;
+                for (uint64_t at = first; at < to; at += host_span_length(&s)) {
+                        s = span_of(key, size, at, to);
+                        end = has(c, &s) ? end : s.segment_at + s.to;
+                }
+                to = first;
+        }
+        return end;
+}
+
 bool host_cache_missing(struct host_cache *c, struct host_key key, uint64_t size, uint64_t from,
                         uint64_t to, uint64_t *ret_from, uint64_t *ret_to)
 {
-        uint64_t at = from;
-        while (at < to) {
-                struct host_span s = span_of(key, size, at, to);
-                struct host_disk *disk = disk_of(c, s.key);
-                bool has = host__memory_has(c->memory, &s) ||
-                           (disk != NULL && host__disk_has(disk, &s));
-                if (has && from < at)
-                        break;
-                at += host_span_length(&s);
-                if (has)
-                        from = at;
+        for (struct host_span s; from < to; from += host_span_length(&s)) {
+                s = span_of(key, size, from, to);
+                if (has(c, &s))
+                        continue;
+                *ret_from = from;
+                *ret_to = end_of_missing(c, key, size, s.segment_at + s.to, to);
+                return true;
         }
-        *ret_from = from;
-        *ret_to = at;
-        return from < at;
+        return false;
+}
+
+/* ---- what stays ---- */
+
+void host_hold_begin(struct host_hold *h, struct host_cache *c, struct host_key key, uint64_t from,
+                     uint64_t to)
+{
+        h->key = key;
+        h->from = from;
+        h->to = to;
+        host__holds_add(&c->holds, h);
+}
+
+/* A piece that stayed in memory would never be fetched again, and so never reach a disk. */
+void host_cache_expect(struct host_cache *c, struct host_key key, uint64_t from, uint64_t to)
+{
+        if (to - from > host__disks_limit(c->disks))
+                return;
+        for (uint64_t i = from / HOST_SEGMENT; i * HOST_SEGMENT < to; i++) {
+                const struct host_key segment = { key.high, key.low + i };
+                host__disks_expect(c->disks, segment);
+                host__memory_drop(c->memory, segment);
+        }
+}
+
+bool host_is_no_store(struct str cache_control)
+{
+        while (cache_control.n > 0)
+                if (str_eq_nocase(str_trim(str_cut(&cache_control, ',')), STR("no-store")))
+                        return true;
+        return false;
 }
 
 /* ---- life ---- */
 
-static struct err *open_disks(struct host_cache *c, const struct host_cache_options *o)
-{
-        for (unsigned i = 0; i < o->dir_count; i++) {
-                const struct host_disk_options how = { .dir = o->dirs[i],
-                                                       .limit = o->disk_bytes / o->dir_count,
-                                                       .backlog = MIN(o->memory / 4 / o->dir_count,
-                                                                      BACKLOG_MAX),
-                                                       .disks = o->dir_count };
-                struct host_disk *d = NULL;
-                TRY(host__disk_open(&how, &d));
-                c->disks[c->disk_count].disk = d;
-                c->disks[c->disk_count].seed = hash_xxh3(how.dir, strlen(how.dir));
-                ++*(d != NULL ? &c->disk_count : &c->lost_disks);
-        }
-        return NULL;
-}
-
 struct err *host_cache_new(const struct host_cache_options *o, struct host_cache **ret)
 {
-        struct host_cache *c = calloc(1, sizeof(*c) + o->dir_count * sizeof(c->disks[0]));
+        struct host_cache *c = calloc(1, sizeof(*c));
         if (c == NULL)
                 return err_static(ERR_NO_MEMORY);
-        c->memory = host__memory_new(o->memory);
-        struct err *e = c->memory != NULL ? open_disks(c, o) : err_static(ERR_NO_MEMORY);
+        host__holds_init(&c->holds);
+        c->memory = host__memory_new(o->memory, &c->holds);
+        struct err *e = c->memory != NULL ? host__disks_open(o, &c->holds, &c->disks)
+                                          : err_static(ERR_NO_MEMORY);
         if (e != NULL)
                 host_cache_free(c);
         else
@@ -235,13 +269,10 @@ struct err *host_cache_new(const struct host_cache_options *o, struct host_cache
 
 void host_cache_free(struct host_cache *c)
 {
-        bool closed = true;
-        if (c == NULL)
+        if (c == NULL || !host__disks_close(c->disks)) /* a thread that hangs still uses it */
                 return;
-        for (unsigned i = 0; i < c->disk_count; i++)
-                closed &= host__disk_close(c->disks[i].disk);
-        if (closed) /* otherwise a thread that hangs still uses it */
-                host__memory_free(c->memory);
+        host__memory_free(c->memory);
+        host__holds_fini(&c->holds);
         free(c);
 }
 
@@ -252,17 +283,21 @@ void host_cache_set_memory(struct host_cache *c, size_t bytes)
 
 bool host_cache_has_disk(const struct host_cache *c)
 {
-        return c != NULL && c->disk_count > 0;
+        return c != NULL && host__disks_limit(c->disks) > 0;
+}
+
+uint64_t host_cache_capacity(struct host_cache *c)
+{
+        uint64_t on_disks = host__disks_limit(c->disks);
+        return on_disks > 0 ? on_disks
+                            : host__memory_limit(c->memory) / 2; /* fetches need the rest */
 }
 
 struct host_cache_stats host_cache_stats(struct host_cache *c)
 {
-        struct host_cache_stats s = { .from_memory = c->bytes[HOST_MEMORY],
-                                      .from_disk = c->bytes[HOST_DISK],
-                                      .from_cluster = c->bytes[HOST_CLUSTER],
-                                      .memory_bytes = host__memory_bytes(c->memory),
-                                      .disk.errors = c->lost_disks };
-        for (unsigned i = 0; i < c->disk_count; i++)
-                host__disk_add_stats(c->disks[i].disk, &s.disk);
-        return s;
+        return (struct host_cache_stats){ .from_memory = c->bytes[HOST_MEMORY],
+                                          .from_disk = c->bytes[HOST_DISK],
+                                          .from_cluster = c->bytes[HOST_CLUSTER],
+                                          .memory_bytes = host__memory_bytes(c->memory),
+                                          .disk = host__disks_stats(c->disks) };
 }

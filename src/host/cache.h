@@ -7,6 +7,7 @@
 #define ORLOP_HOST_CACHE_H
 
 #include "base/err.h"
+#include "base/list.h"
 #include "host/key.h"
 
 #define HOST_SEGMENT ((uint32_t)4 << 20) /* no fetch crosses a multiple of this offset */
@@ -18,13 +19,14 @@ struct host_cache_options {
         size_t memory;
         const char *const *dirs; /* one on each disk; the cache uses only DIR/orlop-cache */
         unsigned dir_count;
-        uint64_t disk_bytes; /* for all disks, in equal shares; 0: half of each disk's free space */
+        uint64_t disk_bytes; /* for all disks; 0: half of the space that others leave */
 };
 
 struct host_disk_stats {
         uint64_t bytes, limit; /* on the disks */
         uint64_t damaged;      /* segments */
         uint64_t errors;       /* file calls that have failed or hung */
+        unsigned unusable;     /* disks that are missing, full, failing or hanging now */
 };
 
 struct host_cache_stats {
@@ -34,8 +36,8 @@ struct host_cache_stats {
         struct host_disk_stats disk;
 };
 
-/* A missing directory is created. An unusable one is logged, counted as an error and left out.
- * It fails if a path names a file, or if another process uses the directory (IN_USE). */
+/* A missing directory is created. An unusable one is logged, counted as an error and left out
+ * until it works. It fails if a path names a file, or if another process uses it (IN_USE). */
 MUST_CHECK struct err *host_cache_new(const struct host_cache_options *o, struct host_cache **ret);
 /* After the last reader has ended. It waits for the writes. Null is fine. */
 void host_cache_free(struct host_cache *c);
@@ -45,10 +47,35 @@ void host_cache_set_memory(struct host_cache *c, size_t bytes);
 bool host_cache_has_disk(const struct host_cache *c);
 /* The numbers of this moment. Any thread. */
 struct host_cache_stats host_cache_stats(struct host_cache *c);
-/* Finds the first run of [from, to) that a read would have to fetch. The run may include short
- * cached ranges. False: all is cached or being fetched. This is advice, and counts as no use. */
+/* The bytes that it can retain: on its disks, or without those in memory. Any thread. */
+uint64_t host_cache_capacity(struct host_cache *c);
+/* How many bytes of a version are cached. It may overlook short ranges. */
+uint64_t host_cache_count(struct host_cache *c, struct host_key key, uint64_t size);
+/* Finds the range from the first to the last byte of [from, to) that a read would have to fetch.
+ * False: all is cached or being fetched. This is advice, and counts as no use. */
 bool host_cache_missing(struct host_cache *c, struct host_key key, uint64_t size, uint64_t from,
                         uint64_t to, uint64_t *ret_from, uint64_t *ret_to);
+
+/* Has the next read of [from, to) store it on a disk, whatever the eviction policy thinks of it. */
+void host_cache_expect(struct host_cache *c, struct host_key key, uint64_t from, uint64_t to);
+/* Whether a value of Cache-Control forbids storing the data (RFC 9111 5.2). Pure. */
+bool host_is_no_store(struct str cache_control);
+
+/* Protects the cached bytes of a range from eviction, unless the space is needed by others than the
+ * cache. All zero at first. */
+struct host_hold {
+        struct host_key key;
+        _Atomic uint64_t from; /* its owner may raise it */
+        uint64_t to;
+        /* Private: */
+        struct hold_chain *chain;
+        struct list link;
+};
+/* The hold must stay in its place until it ends. */
+void host_hold_begin(struct host_hold *h, struct host_cache *c, struct host_key key, uint64_t from,
+                     uint64_t to);
+/* It does nothing if the hold has not begun. Any thread. */
+void host_hold_end(struct host_hold *h);
 
 enum host_source { HOST_MEMORY, HOST_DISK, HOST_CLUSTER, HOST_SOURCES };
 
@@ -63,7 +90,11 @@ struct host_reader {
         /* Reads exactly n bytes from the cluster, on the reader's thread. They are within
          * [offset, until) of the read. Other readers of these bytes wait for it. */
         struct err *(*fetch)(void *arg, uint64_t offset, char *p, size_t n);
+        /* Null, or is told of each hit. It returns how many of those bytes have come from the
+         * cluster all the same, which then count as fetched. */
+        size_t (*discard)(void *arg, uint64_t offset, size_t n);
         void *arg;
+        bool no_store; /* what it fetches is not retained */
         /* Private, and zero at first: */
         struct host_piece *piece;
         enum host_source source;

@@ -1,13 +1,15 @@
 /* host/disk.c: see disk.h.
  *
  * Files are opened by their whole path, so the cache starts empty if its directory is deleted or its disk is replaced.
- * After a start, the files of earlier runs are added to the index in the background, and can be read meanwhile. */
+ * After a start, the files of earlier runs are added to the index in the background, and can be read meanwhile.
+ * A task opens the disk, and then measures its free space. */
 #define LOG_FOLDER "cache"
 #include "host/disk.h"
 
 #include "base/log.h"
 #include "host/index.h"
 #include "host/segment.h"
+#include "os/background.h"
 #include "os/cached.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -27,6 +29,10 @@
 #define SUBDIRECTORY "orlop-cache"
 #define PATIENCE_NS (3 * NS_PER_SEC)
 #define FULL_NS (60 * NS_PER_SEC) /* for so long a full disk lowers the limit */
+#define CHECK_NS (2 * NS_PER_SEC)
+#define AVOID_NS (10 * NS_PER_SEC) /* after a failed write, other disks take the new segments */
+#define BACKLOG_MAX ((size_t)4 * HOST_SEGMENT) /* more would need fresh pages */
+#define MEASURE_PART 16u /* of the reserve is written between two measurements */
 #define WARN_NS (60 * NS_PER_SEC)
 #define INDEX_MEMORY_PART 8u
 #define FILE_BYTES_LEAST 4096u
@@ -42,17 +48,26 @@
 
 struct host_disk {
         char root[PATH_MAX - SEGMENT_PATH_SIZE - 1];
-        int lock_fd;
+        int lock_fd;      /* the task's */
+        dev_t locked_dev; /* the same */
         size_t backlog_max;
-        bool automatic; /* the limit follows the free space */
+        void (*measured)(void *arg);
+        void *arg;
+        struct task task;
         struct pool *pool;
         struct pool_task scan;
         atomic_bool closing;
 
         struct mutex lock;    /* guards the members below */
-        struct cond progress; /* a write or the scan has ended */
+        struct cond progress; /* a write, a check or the scan has ended */
         struct host_index *index;
         uint64_t limit, full_limit;
+        struct host_space space;
+        uint64_t unmeasured; /* bytes that were written since */
+        enum { DISK_NEW, DISK_MISSING, DISK_OPEN } state;
+        struct err *mistake; /* of the first attempt to open it */
+        int64_t checking_ns; /* since when a check has been running; 0: none is */
+        int64_t failed_ns;   /* of the last write, if that has failed; else 0 */
         int64_t full_until_ns, warned_ns;
         size_t backlog;
         unsigned hung_reads;
@@ -83,9 +98,12 @@ static const char *path_of(const struct host_disk *d, struct host_key key,
         return memory;
 }
 
+/* XFS lends a growing file many blocks beyond its end, and takes them back later. */
 static uint64_t size_on_disk(const struct stat *st)
 {
-        return MAX((uint64_t)st->st_blocks * 512, (uint64_t)FILE_BYTES_LEAST);
+        uint64_t bytes = MIN((uint64_t)st->st_blocks * 512, (uint64_t)st->st_size);
+        return MAX((bytes + FILE_BYTES_LEAST - 1) / FILE_BYTES_LEAST, UINT64_C(1)) *
+               FILE_BYTES_LEAST;
 }
 
 static uint64_t limit_locked(const struct host_disk *d)
@@ -93,9 +111,15 @@ static uint64_t limit_locked(const struct host_disk *d)
         return clock_mono_ns() < d->full_until_ns ? MIN(d->full_limit, d->limit) : d->limit;
 }
 
+static bool hangs_locked(const struct host_disk *d)
+{
+        return d->hung_reads > 0 || d->hung_writes ||
+               (d->checking_ns != 0 && clock_mono_ns() > d->checking_ns + PATIENCE_NS);
+}
+
 static bool is_usable_locked(const struct host_disk *d)
 {
-        return d->hung_reads == 0 && !d->hung_writes;
+        return d->state == DISK_OPEN && !hangs_locked(d);
 }
 
 /* Takes e. */
@@ -128,7 +152,8 @@ static void evict(struct host_disk *d)
         for (;;) {
                 struct host_key key;
                 mutex_lock(&d->lock);
-                bool evicts = host__index_evict(d->index, limit_locked(d), clock_mono_ns(), &key);
+                bool evicts = d->state == DISK_OPEN &&
+                              host__index_evict(d->index, limit_locked(d), clock_mono_ns(), &key);
                 mutex_unlock(&d->lock);
                 if (!evicts)
                         return;
@@ -164,6 +189,74 @@ static void job_free(struct job *j)
         explicit_bzero(j->secret, sizeof(j->secret));
         cond_fini(&j->ended);
         free(j);
+}
+
+/* ---- space ---- */
+
+static uint64_t written_locked(const struct host_disk *d)
+{
+        uint64_t admitted = host__index_bytes(d->index);
+        return admitted - MIN(admitted, (uint64_t)d->backlog);
+}
+
+static struct err *measure(struct host_disk *d)
+{
+        AUTO_FD int dir = -1;
+        struct fs_usage fs;
+        TRY(file_open_dir(AT_FDCWD, d->root, &dir));
+        mutex_lock(&d->lock);
+        uint64_t own =
+                written_locked(d); /* first, so that a write in between errs on the safe side */
+        d->unmeasured = 0;
+        mutex_unlock(&d->lock);
+        TRY(fs_usage(dir, &fs));
+        if (fs.total == 0) /* it has no size, like ramfs, so only failed writes limit it */
+                fs.total = fs.avail = sysinfo_memory_limit();
+        mutex_lock(&d->lock);
+        d->space = (struct host_space){ clock_mono_ns(), fs, own };
+        if (fs.avail < host_reserve_of(&fs)) /* that explains a failed write, and sets the limit */
+                d->full_until_ns = d->failed_ns = 0;
+        mutex_unlock(&d->lock);
+        d->measured(d->arg);
+        return NULL;
+}
+
+static bool is_due_for_measuring(struct host_disk *d)
+{
+        LOCK_SCOPE(&d->lock);
+        return d->unmeasured > host_reserve_of(&d->space.fs) / MEASURE_PART;
+}
+
+struct host_space host__disk_space(struct host_disk *d)
+{
+        LOCK_SCOPE(&d->lock);
+        return d->space;
+}
+
+void host__disk_set_limit(struct host_disk *d, uint64_t limit, uint64_t of_all)
+{
+        LOCK_SCOPE(&d->lock);
+        d->limit = limit;
+        host__index_set_others(d->index, of_all - MIN(limit, of_all));
+}
+
+enum host_fitness host__disk_fitness(struct host_disk *d, const struct host_span *s,
+                                     uint64_t *ret_limit)
+{
+        LOCK_SCOPE(&d->lock);
+        *ret_limit = limit_locked(d);
+        if (!is_usable_locked(d) || *ret_limit < host_segment_size(s) ||
+            (d->failed_ns != 0 && clock_mono_ns() < d->failed_ns + AVOID_NS))
+                return HOST_UNFIT;
+        if (host__index_has_room(d->index, s, *ret_limit))
+                return HOST_HAS_ROOM;
+        return host__index_remembers(d->index, s->key) ? HOST_REMEMBERS : HOST_FULL;
+}
+
+void host__disk_expect(struct host_disk *d, struct host_key segment)
+{
+        LOCK_SCOPE(&d->lock);
+        host__index_expect(d->index, segment, clock_mono_ns());
 }
 
 /* ---- reading ---- */
@@ -281,6 +374,16 @@ bool host__disk_has(struct host_disk *d, struct host_span *s)
         return may_have(d, s->key) && hits(d, s, NULL, NULL, NULL);
 }
 
+bool host__disk_has_file(struct host_disk *d, const struct host_span *s)
+{
+        struct host_span run = *s;
+        mutex_lock(&d->lock);
+        bool is_known = is_usable_locked(d) && host__index_has(d->index, s->key);
+        bool is_scanning = d->scanning;
+        mutex_unlock(&d->lock);
+        return is_known || (is_scanning && (host__disk_has(d, &run) || run.to < s->to));
+}
+
 struct host_piece *host__disk_read(struct host_disk *d, struct host_memory *m, struct host_span *s,
                                    const unsigned char *secret, struct host_splice *to)
 {
@@ -324,15 +427,18 @@ static struct err *write_file(const struct job *j, uint64_t *ret_bytes)
         return NULL;
 }
 
-static void end_write(struct host_disk *d, const struct host_piece *p, uint64_t bytes, bool full)
+static void end_write(struct host_disk *d, const struct host_piece *p, uint64_t bytes,
+                      const struct err *failure)
 {
         LOCK_SCOPE(&d->lock);
         host__index_written(d->index, p->span.key, bytes);
         d->backlog -= host_span_length(&p->span) + WRITE_COST;
         d->ended_writes++;
+        d->unmeasured += host_span_length(&p->span) + WRITE_COST;
+        d->failed_ns = failure != NULL ? clock_mono_ns() : 0;
         d->hung_writes = false;
         /* Others need the disk too. Without the pause, every write would shrink the cache. */
-        if (full && clock_mono_ns() >= d->full_until_ns) {
+        if (err_code(failure) == ERR_NO_SPACE && clock_mono_ns() >= d->full_until_ns) {
                 d->full_limit = host__index_bytes(d->index) / 8 * 7;
                 d->full_until_ns = clock_mono_ns() + FULL_NS;
         }
@@ -350,8 +456,12 @@ static void run_write(struct pool_task *t)
                 err_free(remove_file(d, j->span.key));
                 host__piece_retain(j->piece);
         }
-        end_write(d, j->piece, bytes, err_code(e) == ERR_NO_SPACE);
-        if (err_code(e) == ERR_TOO_LARGE) /* tiny reads have filled its table, so it starts again */
+        bool is_crowded =
+                err_code(e) == ERR_TOO_LARGE; /* by tiny reads, so the file starts again */
+        end_write(d, j->piece, bytes, is_crowded ? NULL : e);
+        if (err_code(e) == ERR_NO_SPACE || is_due_for_measuring(d))
+                err_free(measure(d)); /* the task reports a failure */
+        if (is_crowded)
                 err_free(e);
         else
                 report(d, e);
@@ -385,7 +495,7 @@ bool host__disk_write(struct host_disk *d, struct host_piece *p, const unsigned 
         struct job *j = job_new(d, &p->span, p, secret, run_write);
         if (j != NULL && pool_submit(d->pool, WRITES, &j->task))
                 return true;
-        end_write(d, p, FILE_BYTES_LEAST, false);
+        end_write(d, p, FILE_BYTES_LEAST, NULL);
         if (j != NULL)
                 job_free(j);
         return false;
@@ -409,7 +519,7 @@ static struct err *add_file(void *disk, const char *name, unsigned char type)
                 return NULL;
         LOCK_SCOPE(&d->lock);
         host__index_found(d->index, key, size_on_disk(&st), clock_mono_ns());
-        d->limit += d->automatic ? size_on_disk(&st) / 2 : 0;
+        d->space.own += size_on_disk(&st);
         return NULL;
 }
 
@@ -424,6 +534,7 @@ static void run_scan(struct pool_task *t)
                         err_free(e);
                 else
                         report(d, e);
+                d->measured(d->arg);
                 evict(d);
         }
         LOCK_SCOPE(&d->lock);
@@ -431,19 +542,23 @@ static void run_scan(struct pool_task *t)
         cond_broadcast(&d->progress);
 }
 
-/* ---- life ---- */
+/* ---- opening ---- */
 
 static struct err *take_directory(struct host_disk *d)
 {
         AUTO_FD int dir = -1;
-        struct fs_usage usage;
+        cleanup_fd(&d->lock_fd);
+        d->lock_fd = -1;
         TRY(file_mkdir_all(d->root, 0700));
         TRY(file_open_dir(AT_FDCWD, d->root, &dir));
-        TRY(fs_usage(dir, &usage));
-        if (d->automatic)
-                d->limit = usage.avail / 2;
         TRY(file_open(dir, "lock", O_RDWR | O_CREAT, 0600, &d->lock_fd));
-        return file_lock(d->lock_fd);
+        struct err *e = file_lock(d->lock_fd);
+        if (err_code(e) == ERR_IN_USE)
+                return err_wrap(e, "another gateway uses the cache in %s", d->root);
+        TRY(e);
+        TRY(measure(d));
+        d->locked_dev = host__disk_space(d).fs.dev;
+        return NULL;
 }
 
 static bool is_mistake(const struct err *e)
@@ -454,8 +569,80 @@ static bool is_mistake(const struct err *e)
         return false;
 }
 
-/* An unusable disk gets no pool. */
-static struct err *start(struct host_disk *d, const struct host_disk_options *o)
+/* Takes e. Of several failures in a row, only the first is counted and logged. */
+static void leave_out(struct host_disk *d, struct err *e)
+{
+        mutex_lock(&d->lock);
+        bool is_news = d->state != DISK_MISSING, is_fatal = d->state == DISK_NEW && is_mistake(e);
+        d->mistake = is_fatal ? e : d->mistake;
+        d->state = DISK_MISSING;
+        d->space.measured_ns = 0;
+        d->errors += is_news;
+        mutex_unlock(&d->lock);
+        d->measured(d->arg);
+        if (!is_fatal)
+                log_err(is_news ? LOG_WARN : LOG_DEBUG, LOG_FOLDER, e,
+                        "the cache in %s is left out until its disk is mounted, has free space, "
+                        "and lets user %u write",
+                        d->root, (unsigned)geteuid());
+}
+
+static void take_in(struct host_disk *d)
+{
+        mutex_lock(&d->lock);
+        bool was_missing = d->state == DISK_MISSING, was_scanning = d->scanning;
+        d->state = DISK_OPEN;
+        d->scanning = true;
+        d->failed_ns = 0;
+        mutex_unlock(&d->lock);
+        if (was_missing)
+                log_info("the cache in %s is in use now", d->root);
+        if (!was_scanning && !pool_submit(d->pool, SCANS, &d->scan))
+                run_scan(&d->scan);
+}
+
+/* False: the disk has failed, or another one was mounted there. A deleted directory is no failure,
+ * because the next write creates it. */
+static bool is_still_there(struct host_disk *d)
+{
+        AUTO_ERR struct err *e = measure(d);
+        if (e == NULL)
+                return host__disk_space(d).fs.dev == d->locked_dev;
+        LOCK_SCOPE(&d->lock);
+        return e->code == ERR_NOT_FOUND && d->limit > 0;
+}
+
+static struct err *check(void *disk)
+{
+        struct host_disk *d = disk;
+        mutex_lock(&d->lock);
+        bool is_open = d->state == DISK_OPEN;
+        d->checking_ns = clock_mono_ns();
+        mutex_unlock(&d->lock);
+        if (!is_open || !is_still_there(d)) {
+                struct err *e = take_directory(d);
+                if (e != NULL)
+                        leave_out(d, e);
+                else
+                        take_in(d);
+        }
+        mutex_lock(&d->lock);
+        bool is_counted = d->state == DISK_OPEN && !d->scanning;
+        bool is_full = is_counted && d->limit == 0;
+        d->checking_ns = 0;
+        cond_broadcast(&d->progress);
+        mutex_unlock(&d->lock);
+        if (is_counted)
+                evict(d);
+        return is_full ? err_new(ERR_NO_SPACE,
+                                 "the cache in %s is left out until its disk has more free space",
+                                 d->root)
+                       : NULL;
+}
+
+/* ---- life ---- */
+
+static struct err *make_parts(struct host_disk *d, const struct host_disk_options *o)
 {
         static const struct pool_limits limits = {
                 .max_running = { [READS] = READERS, [WRITES] = WRITERS, [SCANS] = 1 },
@@ -467,70 +654,80 @@ static struct err *start(struct host_disk *d, const struct host_disk_options *o)
                 return err_new(ERR_INVALID, "the path is too long");
         d->index = host__index_new((size_t)((memory != 0 ? memory : UINT64_C(1) << 30) /
                                             INDEX_MEMORY_PART / HOST_INDEX_ENTRY_BYTES / o->disks),
-                                   o->disks);
-        if (d->index == NULL)
-                return err_static(ERR_NO_MEMORY);
-        struct err *e = take_directory(d);
-        if (is_mistake(e))
-                return e->code == ERR_IN_USE
-                               ? err_wrap(e, "another gateway uses the cache in %s", o->dir)
-                               : e;
-        if (e != NULL && e->code != ERR_NO_SPACE) {
-                log_err(LOG_WARN, LOG_FOLDER, e,
-                        "the cache in %s is left out: mount its disk, let user %u write there, and "
-                        "restart the gateway",
-                        o->dir, (unsigned)geteuid());
-                return NULL;
-        }
-        report(d, e);
-        TRY(pool_new(&limits, &d->pool));
-        d->scanning = true;
-        if (pool_submit(d->pool, SCANS, &d->scan))
-                return NULL;
-        d->scanning = false;
-        return err_static(ERR_NO_MEMORY);
+                                   o->holds);
+        return d->index != NULL ? pool_new(&limits, &d->pool) : err_static(ERR_NO_MEMORY);
 }
 
-struct err *host__disk_open(const struct host_disk_options *o, struct host_disk **ret)
+struct err *host__disk_new(const struct host_disk_options *o, struct host_disk **ret)
 {
         struct host_disk *d = calloc(1, sizeof(*d));
         if (d == NULL)
                 return err_static(ERR_NO_MEMORY);
         d->lock_fd = -1;
-        d->limit = o->limit;
-        d->automatic = o->limit == 0;
-        d->backlog_max = MIN(o->backlog, (size_t)QUEUE * WRITE_COST / 2);
+        d->backlog_max = MIN(o->backlog, BACKLOG_MAX);
+        d->measured = o->measured;
+        d->arg = o->arg;
         d->scan.run = run_scan;
         mutex_init(&d->lock, "host.disk", RANK_LEAF);
         cond_init(&d->progress);
-        struct err *e = start(d, o);
-        *ret = e == NULL && d->pool != NULL ? d : NULL;
-        if (*ret == NULL)
-                (void)host__disk_close(d);
+        struct err *e = make_parts(d, o);
+        if (e != NULL)
+                host__disk_free(d);
+        else
+                *ret = d;
         return e;
+}
+
+struct err *host__disk_start(struct host_disk *d)
+{
+        d->task.status.subject = d->root;
+        task_wake(&d->task);
+        return task_start(&d->task, "cache-disk", CHECK_NS, check, d);
+}
+
+struct err *host__disk_await(struct host_disk *d, int64_t deadline_ns)
+{
+        mutex_lock(&d->lock);
+        while (d->state == DISK_NEW && cond_wait_until(&d->progress, &d->lock, deadline_ns))
+                continue;
+        bool hangs = d->state == DISK_NEW;
+        struct err *mistake = d->mistake;
+        d->mistake = NULL;
+        d->state = hangs ? DISK_MISSING : d->state;
+        mutex_unlock(&d->lock);
+        report(d, hangs ? err_new(ERR_TIMEOUT, "its disk hangs") : NULL);
+        return mistake;
 }
 
 static bool await_idle(struct host_disk *d)
 {
         LOCK_SCOPE(&d->lock);
-        while (is_usable_locked(d) && (d->backlog > 0 || d->scanning))
+        while (!hangs_locked(d) && (d->backlog > 0 || d->scanning || d->checking_ns != 0))
                 if (!cond_wait_until(&d->progress, &d->lock, clock_mono_ns() + PATIENCE_NS))
                         return false;
-        return is_usable_locked(d);
+        return !hangs_locked(d);
 }
 
-bool host__disk_close(struct host_disk *d)
+bool host__disk_stop(struct host_disk *d)
 {
         atomic_store(&d->closing, true);
+        task_cancel(&d->task);
         if (!await_idle(d))
                 return false;
+        task_stop(&d->task);
+        pool_stop(d->pool);
+        return true;
+}
+
+void host__disk_free(struct host_disk *d)
+{
         pool_free(d->pool);
         host__index_free(d->index);
+        err_free(d->mistake);
         cleanup_fd(&d->lock_fd);
         cond_fini(&d->progress);
         mutex_fini(&d->lock);
         free(d);
-        return true;
 }
 
 void host__disk_add_stats(struct host_disk *d, struct host_disk_stats *sum)
@@ -540,4 +737,6 @@ void host__disk_add_stats(struct host_disk *d, struct host_disk_stats *sum)
         sum->limit += limit_locked(d);
         sum->damaged += d->damaged;
         sum->errors += d->errors;
+        sum->unusable +=
+                !is_usable_locked(d) || d->failed_ns != 0 || (limit_locked(d) == 0 && !d->scanning);
 }

@@ -7,22 +7,58 @@
 #define ORLOP_HOST_DISK_H
 
 #include "host/memory.h"
+#include "os/file.h"
 #include "os/pipes.h"
 
 struct host_disk;
 
 struct host_disk_options {
         const char *dir;
-        uint64_t limit; /* 0: half of the space that is free or its own */
         size_t backlog; /* the bytes that may wait to be written */
         unsigned disks; /* of the whole cache */
+        struct host_holds *holds;
+        void (*measured)(void *arg); /* its space has changed; it must set the limit */
+        void *arg;
 };
 
-/* Opens the cache below a directory. *ret is null if the disk is unusable, which is logged. The
- * errors are the operator's mistakes: the path is no directory, or IN_USE. */
-MUST_CHECK struct err *host__disk_open(const struct host_disk_options *o, struct host_disk **ret);
-/* Waits for the writes, and frees it. False: the disk hangs, so some pieces are still in use. */
-bool host__disk_close(struct host_disk *d);
+/* The cache below a directory. It does not touch the disk yet. */
+MUST_CHECK struct err *host__disk_new(const struct host_disk_options *o, struct host_disk **ret);
+/* Opens it in the background, and tries again for as long as that fails. */
+MUST_CHECK struct err *host__disk_start(struct host_disk *d);
+/* Waits for the first attempt. The errors are the operator's mistakes: the path is no directory, or
+ * IN_USE. Other failures are logged. */
+MUST_CHECK struct err *host__disk_await(struct host_disk *d, int64_t deadline_ns);
+/* Waits for the writes, and ends its threads. False: the disk hangs, and must not be freed. */
+bool host__disk_stop(struct host_disk *d);
+/* After all disks of the cache have stopped. */
+void host__disk_free(struct host_disk *d);
+
+struct host_space {
+        int64_t measured_ns; /* 0: the disk cannot be used */
+        struct fs_usage fs;
+        uint64_t own; /* the bytes of its files at that time */
+};
+
+/* The bytes of a file system that caches leave free for others. */
+static inline uint64_t host_reserve_of(const struct fs_usage *fs)
+{
+        return MIN(fs->total / 10, UINT64_C(16) << 30);
+}
+/* The last measurement. Any thread. */
+struct host_space host__disk_space(struct host_disk *d);
+/* Sets the bytes that this disk may use, and those of the whole cache. Any thread. */
+void host__disk_set_limit(struct host_disk *d, uint64_t limit, uint64_t of_all);
+
+/* How well a disk suits a new segment; the last is best. Only the disk that has evicted a segment
+ * can judge whether it should return. */
+enum host_fitness { HOST_UNFIT, HOST_FULL, HOST_REMEMBERS, HOST_HAS_ROOM };
+/* It also returns the disk's limit. */
+enum host_fitness host__disk_fitness(struct host_disk *d, const struct host_span *s,
+                                     uint64_t *ret_limit);
+/* See host__index_expect(). */
+void host__disk_expect(struct host_disk *d, struct host_key segment);
+/* Whether the disk has a file for the span's segment, as far as it knows. */
+bool host__disk_has_file(struct host_disk *d, const struct host_span *s);
 /* Whether the disk has the span's first byte. It ends the span where that answer changes. */
 bool host__disk_has(struct host_disk *d, struct host_span *s);
 

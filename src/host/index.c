@@ -18,6 +18,10 @@
 #define IDLE_NS                                                                                    \
         (NS_PER_SEC * 3600 * 24) /* a victim that was not used for so long gives way to anything */
 #define LARGE_PART 3u /* a larger part of the cache than this is no shard of a data set */
+#define MODEL_PART                                                                                 \
+        8u /* and a larger part than this is taken for a model, not for a folder of one */
+#define PAGE 4096u
+#define HELD_EXCESS ((uint64_t)8 * HOST_SEGMENT) /* twice the backlog of writes */
 #define FIRST_BUCKETS 1024u
 
 struct entry {
@@ -27,18 +31,20 @@ struct entry {
         /* If it is retained: its last use, and its size on the disk. If it was evicted: the bytes that were fetched since. */
         int64_t time_ns;
         uint64_t bytes;
-        unsigned writers;
+        uint16_t writers;
+        uint16_t pages; /* its size on the disk, also after it was evicted */
         bool retained;
-        bool was_whole; /* when it was evicted */
         enum __attribute__((packed)) {
                 FIRST_STAY,
                 RETURNED,  /* and not read since */
                 CONFIRMED, /* it was read after its return */
                 IN_CYCLE,  /* another return evicted it before that, so together they do not fit */
+                EXPECTED,  /* it was evicted, and returns in any case */
         } history;
 };
 
 struct group {
+        uint64_t pages;         /* of its retained and remembered segments */
         unsigned evicted : 31;  /* segments that are remembered */
         unsigned overflows : 1; /* new data has arrived since the first of them was evicted */
 };
@@ -52,12 +58,13 @@ struct host_index {
         struct list retained, evicted; /* the oldest first */
         size_t retained_count, evicted_count;
         uint64_t bytes;
-        unsigned disks;
+        uint64_t others; /* the limit of the other disks */
+        struct host_holds *holds;
         uint64_t returning; /* the key's high half, if the last admission was a return; else 0 */
         struct group groups[UINT16_MAX + 1];
 };
 
-struct host_index *host__index_new(size_t entries, unsigned disks)
+struct host_index *host__index_new(size_t entries, struct host_holds *holds)
 {
         struct host_index *x = calloc(1, sizeof(*x));
         struct entry **buckets = calloc(FIRST_BUCKETS, sizeof(*buckets));
@@ -69,7 +76,7 @@ struct host_index *host__index_new(size_t entries, unsigned disks)
         x->buckets = buckets;
         x->bucket_count = FIRST_BUCKETS;
         x->entries_max = MAX(entries, (size_t)4);
-        x->disks = disks;
+        x->holds = holds;
         list_init(&x->retained);
         list_init(&x->evicted);
         return x;
@@ -157,6 +164,7 @@ static struct entry *add(struct host_index *x, struct host_key key, int64_t now_
 static void drop(struct host_index *x, struct entry *e)
 {
         *link_of(x, e->key) = e->next;
+        group_of(x, e)->pages -= e->pages;
         unlist(x, e);
         free(e);
 }
@@ -166,6 +174,9 @@ static void set_size(struct host_index *x, struct entry *e, uint64_t bytes)
         ASSERT(e->retained);
         x->bytes = x->bytes - e->bytes + bytes;
         e->bytes = bytes;
+        group_of(x, e)->pages -= e->pages;
+        e->pages = (uint16_t)((MIN(bytes, (uint64_t)HOST_SEGMENT) + PAGE - 1) / PAGE);
+        group_of(x, e)->pages += e->pages;
 }
 
 static void make_newest(struct host_index *x, struct entry *e)
@@ -200,13 +211,55 @@ static bool is_over(const struct host_index *x, uint64_t limit, uint64_t more_by
                x->retained_count + more_entries > x->entries_max / 4;
 }
 
+bool host__index_remembers(const struct host_index *x, struct host_key key)
+{
+        return *link_of(x, key) != NULL;
+}
+
+bool host__index_has_room(const struct host_index *x, const struct host_span *s, uint64_t limit)
+{
+        return !is_over(x, limit, host_segment_size(s) + PAGE, 1);
+}
+
+void host__index_set_others(struct host_index *x, uint64_t limit)
+{
+        x->others = limit;
+}
+
+void host__index_expect(struct host_index *x, struct host_key key, int64_t now_ns)
+{
+        struct entry *e = *link_of(x, key);
+        if (e != NULL && !e->retained)
+                e->history = EXPECTED;
+        host__index_hit(x, key, now_ns);
+}
+
 static bool fits(struct host_index *x, const struct entry *e, const struct host_span *s,
                  uint64_t limit)
 {
-        uint64_t share = s->object_size / x->disks;
-        bool is_large = share > limit / LARGE_PART &&
-                        (e->was_whole || host_span_length(s) == host_segment_size(s));
-        return e->history != IN_CYCLE && share <= limit && (is_large || !group_of(x, e)->overflows);
+        const struct group *g = group_of(x, e);
+        uint64_t cache = limit + x->others, group = g->pages * PAGE;
+        bool is_whole = MAX(e->pages * PAGE, host_span_length(s)) >= host_segment_size(s);
+        bool is_large = s->object_size > cache / LARGE_PART && is_whole;
+        bool is_model = e->history != IN_CYCLE || (group > limit / MODEL_PART && group <= limit);
+        return s->object_size <= cache && (is_large || (is_model && !g->overflows));
+}
+
+/* A held segment will soon be read, so it counts as used now. */
+static struct entry *oldest_unheld(struct host_index *x, int64_t now_ns)
+{
+        struct list *at = x->retained.next;
+        for (size_t i = 0; i < x->retained_count; i++) {
+                struct entry *e = LIST_ENTRY(at, struct entry, order);
+                at = at->next;
+                if (e->writers > 0)
+                        continue;
+                if (x->holds == NULL || !host__is_held(x->holds, e->key, 0, HOST_SEGMENT))
+                        return e;
+                e->time_ns = now_ns;
+                make_newest(x, e);
+        }
+        return NULL;
 }
 
 /* Between two uses of one sample, any other is read at most twice. */
@@ -214,7 +267,7 @@ static bool may_return(struct host_index *x, struct entry *e, const struct host_
                        uint64_t limit, int64_t now_ns)
 {
         if (!is_over(x, limit, host_segment_size(s), 1) || list_empty(&x->retained) ||
-            fits(x, e, s, limit))
+            e->history == EXPECTED || fits(x, e, s, limit))
                 return true;
         const struct entry *victim = LIST_ENTRY(x->retained.next, struct entry, order);
         if (e->time_ns <= victim->time_ns || e->bytes == 0) {
@@ -223,7 +276,8 @@ static bool may_return(struct host_index *x, struct entry *e, const struct host_
         }
         e->bytes += host_span_length(s);
         make_newest(x, e);
-        return e->bytes > (uint64_t)host_segment_size(s) * 5 / 2 ||
+        /* The margin is less than the first fetch of a third read, so that all of that read returns. */
+        return e->bytes > 2 * host_segment_size(s) + MIN(host_segment_size(s) / 2, 8 * PAGE) ||
                now_ns - victim->time_ns > IDLE_NS;
 }
 
@@ -231,6 +285,8 @@ bool host__index_admit(struct host_index *x, const struct host_span *s, uint64_t
                        int64_t now_ns)
 {
         struct entry *e = *link_of(x, s->key);
+        if (is_over(x, limit, 0, 0) && oldest_unheld(x, now_ns) == NULL)
+                return false;
         if (e != NULL && !e->retained) {
                 if (!may_return(x, e, s, limit, now_ns))
                         return false;
@@ -240,7 +296,8 @@ bool host__index_admit(struct host_index *x, const struct host_span *s, uint64_t
         }
         if (e == NULL && (e = add(x, s->key, now_ns)) == NULL)
                 return false;
-        if (e->history == FIRST_STAY && group_of(x, e)->evicted > 0)
+        if (e->history == FIRST_STAY && group_of(x, e)->evicted > 0 &&
+            is_over(x, limit, host_span_length(s), 0))
                 group_of(x, e)->overflows = true;
         x->returning = e->history == RETURNED ? e->key.high : 0;
         e->writers++;
@@ -290,24 +347,31 @@ static void limit_evicted(struct host_index *x)
         }
 }
 
+/* If all segments are held, the excess stays for as long as it is small, which lets the writes that
+ * were admitted end. A greater one means that the disk is needed by others. */
+static struct entry *choose_victim(struct host_index *x, uint64_t limit, int64_t now_ns)
+{
+        struct entry *e = oldest_unheld(x, now_ns);
+        if (e != NULL || !is_over(x, limit + HELD_EXCESS, 0, 0))
+                return e;
+        LIST_FOREACH (at, &x->retained)
+                if (LIST_ENTRY(at, struct entry, order)->writers == 0)
+                        return LIST_ENTRY(at, struct entry, order);
+        return NULL;
+}
+
 bool host__index_evict(struct host_index *x, uint64_t limit, int64_t now_ns, struct host_key *ret)
 {
-        if (!is_over(x, limit, 0, 0))
+        struct entry *e = is_over(x, limit, 0, 0) ? choose_victim(x, limit, now_ns) : NULL;
+        if (e == NULL)
                 return false;
-        LIST_FOREACH (at, &x->retained) {
-                struct entry *e = LIST_ENTRY(at, struct entry, order);
-                if (e->writers > 0)
-                        continue;
-                *ret = e->key;
-                e->was_whole = e->bytes >= HOST_SEGMENT;
-                if (e->history == RETURNED && x->returning != 0 && x->returning != e->key.high)
-                        e->history = IN_CYCLE;
-                unlist(x, e);
-                enlist(x, e, false, now_ns);
-                limit_evicted(x);
-                return true;
-        }
-        return false;
+        *ret = e->key;
+        if (e->history == RETURNED && x->returning != 0 && x->returning != e->key.high)
+                e->history = IN_CYCLE;
+        unlist(x, e);
+        enlist(x, e, false, now_ns);
+        limit_evicted(x);
+        return true;
 }
 
 uint64_t host__index_bytes(const struct host_index *x)

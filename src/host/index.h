@@ -4,6 +4,7 @@
 #ifndef ORLOP_HOST_INDEX_H
 #define ORLOP_HOST_INDEX_H
 
+#include "host/holds.h"
 #include "host/span.h"
 
 /* The memory for one segment that is retained or remembered. */
@@ -11,13 +12,21 @@
 
 struct host_index;
 
-/* An index of at most `entries` segments, of which a quarter can be retained, for one of so
- * many disks. Null: out of memory. */
-struct host_index *host__index_new(size_t entries, unsigned disks);
+/* An index of at most `entries` segments, of which a quarter can be retained. `holds` may be null.
+ * Null: out of memory. */
+struct host_index *host__index_new(size_t entries, struct host_holds *holds);
 /* Null is fine. */
 void host__index_free(struct host_index *x);
 /* Whether the segment is retained. */
 bool host__index_has(const struct host_index *x, struct host_key key);
+/* Whether the segment is retained, or remembered as evicted. */
+bool host__index_remembers(const struct host_index *x, struct host_key key);
+/* Whether the span's segment could be added without evicting another. */
+bool host__index_has_room(const struct host_index *x, const struct host_span *s, uint64_t limit);
+/* Sets the bytes that the cache's other disks may use. */
+void host__index_set_others(struct host_index *x, uint64_t limit);
+/* Makes a retained segment the newest, and lets an evicted one return with its next read. */
+void host__index_expect(struct host_index *x, struct host_key key, int64_t now_ns);
 /* Notes that bytes of the segment were read from the disk. */
 void host__index_hit(struct host_index *x, struct host_key key, int64_t now_ns);
 /* Whether a piece that was fetched from the cluster is to be written. If so, host__index_written() must follow. */

@@ -53,7 +53,7 @@ static void test_epochs_hit_the_whole_cache(void **state)
 {
         (void)state;
         for (unsigned size = ROOM; size <= SET_MAX; size += 3 * ROOM) {
-                struct host_index *x = host__index_new(1 << 20, 1);
+                struct host_index *x = host__index_new(1 << 20, NULL);
                 assert_int_equal(epoch(x, 1, size), 0);
                 for (unsigned i = 0; i < 5; i++)
                         assert_int_equal(epoch(x, 1, size), ROOM);
@@ -64,7 +64,7 @@ static void test_epochs_hit_the_whole_cache(void **state)
 static void test_what_fits_returns_with_its_next_load(void **state)
 {
         (void)state;
-        struct host_index *x = host__index_new(1 << 20, 1);
+        struct host_index *x = host__index_new(1 << 20, NULL);
         for (unsigned round = 0; round < 3; round++) {
                 for (unsigned model = 1; model <= 3; model++) {
                         assert_int_equal(epoch(x, model, ROOM * 3 / 4), 0);
@@ -75,11 +75,23 @@ static void test_what_fits_returns_with_its_next_load(void **state)
         host__index_free(x);
 }
 
+static void test_models_that_take_turns_are_cached_by_one_load(void **state)
+{
+        (void)state;
+        for (unsigned size = ROOM / 5; size < ROOM; size += ROOM / 5) {
+                struct host_index *x = host__index_new(1 << 20, NULL);
+                for (unsigned turn = 0; turn <= 28; turn++)
+                        (void)epoch(x, 1 + turn % 7, size);
+                assert_int_equal(epoch(x, 1, size), size);
+                host__index_free(x);
+        }
+}
+
 /* Each folder looks like a model, until its return has proved useless. */
 static void test_a_cycle_of_folders_settles(void **state)
 {
         (void)state;
-        struct host_index *x = host__index_new(1 << 20, 1);
+        struct host_index *x = host__index_new(1 << 20, NULL);
         for (unsigned round = 0; round < 6; round++) {
                 unsigned count = 0;
                 for (unsigned folder = 1; folder <= 40; folder++)
@@ -93,7 +105,7 @@ static void test_a_part_of_a_large_set_takes_over(void **state)
 {
         (void)state;
         for (unsigned idle = 0; idle < 2; idle++) {
-                struct host_index *x = host__index_new(1 << 20, 1);
+                struct host_index *x = host__index_new(1 << 20, NULL);
                 (void)epoch(x, 1, 4 * ROOM);
                 (void)epoch(x, 2, ROOM);
                 now += NS_PER_SEC * 3600 * 25 * idle;
@@ -109,6 +121,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_epochs_hit_the_whole_cache),
                 cmocka_unit_test(test_what_fits_returns_with_its_next_load),
+                cmocka_unit_test(test_models_that_take_turns_are_cached_by_one_load),
                 cmocka_unit_test(test_a_cycle_of_folders_settles),
                 cmocka_unit_test(test_a_part_of_a_large_set_takes_over),
         };

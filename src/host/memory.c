@@ -18,12 +18,15 @@
 #define SPARE_BYTES_MAX ((size_t)64 << 20)
 #define SHARE_WAIT_NS (20 * NS_PER_SEC) /* for another reader's fetch */
 #define FIRST_CHAINS 64u
+#define HELD_LOOKS 64u /* held pieces that one eviction passes over */
 #define STRIPES 256u
 #define LONG_PIECES (HOST_SEGMENT / HOST_ISLAND) /* in place of a position */
 
 struct host_memory {
         struct mutex lock; /* guards everything */
         size_t limit, bytes;
+        struct host_holds *holds;
+        size_t retained_bytes;
         struct list retained; /* without a reference; the least recently used first */
         struct list spares;   /* the most recently used first */
         size_t spare_count, spare_bytes;
@@ -89,6 +92,8 @@ static struct host_piece *take_unused_locked(struct host_memory *m, struct list 
         if (p->state != PIECE_RETAINED) {
                 m->spare_count--;
                 m->spare_bytes -= p->capacity;
+        } else {
+                m->retained_bytes -= cost_of(p->capacity);
         }
         return p;
 }
@@ -105,6 +110,27 @@ static bool fits(const struct host_piece *p, uint32_t capacity)
         return p->capacity >= capacity && p->capacity <= capacity + capacity / 4;
 }
 
+static bool is_held(const struct host_piece *p)
+{
+        return host__is_held(p->memory->holds, p->span.key, p->span.from, p->span.to);
+}
+
+/* Held pieces go only if the retained ones alone exceed the limit, and then the newest goes first. */
+static struct list *choose_victim_locked(struct host_memory *m)
+{
+        struct list *newest = m->retained.prev;
+        if (m->spare_count > 0)
+                return m->spares.prev;
+        for (unsigned i = 0; i < HELD_LOOKS && !list_empty(&m->retained); i++) {
+                struct list *oldest = m->retained.next;
+                if (!is_held(LIST_ENTRY(oldest, struct host_piece, unused)))
+                        return oldest;
+                list_remove(oldest);
+                list_append(&m->retained, oldest);
+        }
+        return m->retained_bytes > m->limit ? newest : NULL;
+}
+
 /* Returns an unused buffer that fits. Otherwise it has made as much room for a new one as it can. */
 static struct host_piece *make_room_locked(struct host_memory *m, uint32_t capacity,
                                            struct list *garbage)
@@ -112,10 +138,9 @@ static struct host_piece *make_room_locked(struct host_memory *m, uint32_t capac
         for (struct list *at = m->spares.next; capacity > GRAIN && at != &m->spares; at = at->next)
                 if (fits(LIST_ENTRY(at, struct host_piece, unused), capacity))
                         return take_unused_locked(m, at);
-        while (m->bytes + capacity > m->limit &&
-               (m->spare_count > 0 || !list_empty(&m->retained))) {
-                struct host_piece *p = take_unused_locked(m, m->spare_count > 0 ? m->spares.prev
-                                                                                : m->retained.next);
+        for (struct list *victim;
+             m->bytes + capacity > m->limit && (victim = choose_victim_locked(m)) != NULL;) {
+                struct host_piece *p = take_unused_locked(m, victim);
                 if (fits(p, capacity))
                         return p;
                 discard_locked(m, p, garbage);
@@ -171,6 +196,7 @@ static void release_locked(struct host_memory *m, struct host_piece *p, struct l
                 list_remove(&p->chain);
         if (p->state == PIECE_RETAINED) {
                 list_append(&m->retained, &p->unused);
+                m->retained_bytes += cost_of(p->capacity);
         } else if (p->capacity > GRAIN) {
                 list_prepend(&m->spares, &p->unused);
                 m->spare_count++;
@@ -229,6 +255,7 @@ struct host_piece *host__memory_find(struct host_memory *m, struct host_span *s,
         LOCK_SCOPE(&m->lock);
         while ((p = look_up_locked(m, s)) != NULL) {
                 if (p->state != PIECE_FETCHING) {
+                        m->retained_bytes -= p->refs == 0 ? cost_of(p->capacity) : 0;
                         list_remove(&p->unused);
                         p->refs++;
                         return p;
@@ -312,9 +339,26 @@ void host__piece_retain(struct host_piece *p)
         p->state = PIECE_RETAINED;
 }
 
+void host__memory_drop(struct host_memory *m, struct host_key segment)
+{
+        struct list garbage;
+        list_init(&garbage);
+        mutex_lock(&m->lock);
+        for (uint32_t position = 0; position <= LONG_PIECES; position++) {
+                struct list *chain = chain_of(m, segment, position);
+                LIST_FOREACH_SAFE (at, next, chain) {
+                        struct host_piece *p = LIST_ENTRY(at, struct host_piece, chain);
+                        if (host_key_eq(p->span.key, segment) && p->refs == 0 && !is_held(p))
+                                discard_locked(m, take_unused_locked(m, &p->unused), &garbage);
+                }
+        }
+        mutex_unlock(&m->lock);
+        free_all(&garbage);
+}
+
 /* ---- life ---- */
 
-struct host_memory *host__memory_new(size_t limit)
+struct host_memory *host__memory_new(size_t limit, struct host_holds *holds)
 {
         struct host_memory *m = calloc(1, sizeof(*m));
         if (m != NULL)
@@ -324,6 +368,7 @@ struct host_memory *host__memory_new(size_t limit)
                 return NULL;
         }
         m->limit = limit;
+        m->holds = holds;
         mutex_init(&m->lock, "host.memory", RANK_LEAF);
         list_init(&m->retained);
         list_init(&m->spares);
@@ -359,4 +404,10 @@ size_t host__memory_bytes(struct host_memory *m)
 {
         LOCK_SCOPE(&m->lock);
         return m->bytes;
+}
+
+size_t host__memory_limit(struct host_memory *m)
+{
+        LOCK_SCOPE(&m->lock);
+        return m->limit;
 }

@@ -6,6 +6,7 @@
 #define ORLOP_HOST_MEMORY_H
 
 #include "base/list.h"
+#include "host/holds.h"
 #include "host/span.h"
 
 struct host_memory;
@@ -22,11 +23,15 @@ struct host_piece {
 };
 
 /* Null: out of memory. */
-struct host_memory *host__memory_new(size_t limit);
+struct host_memory *host__memory_new(size_t limit, struct host_holds *holds);
 /* No piece may be in use. Null is fine. */
 void host__memory_free(struct host_memory *m);
 /* Changes the limit, and drops the unused pieces that exceed it. */
 void host__memory_set_limit(struct host_memory *m, size_t limit);
+/* The limit of this moment. */
+size_t host__memory_limit(struct host_memory *m);
+/* Drops the retained pieces of a segment, unless they are in use or held. */
+void host__memory_drop(struct host_memory *m, struct host_key segment);
 /* The bytes of all pieces and spare buffers. */
 size_t host__memory_bytes(struct host_memory *m);
 

@@ -65,19 +65,25 @@ static uint32_t seed_of(struct segment_file f)
 
 /* ---- writing ---- */
 
-/* An empty first extent makes the file end in its table. The kernel then orders the appends. */
-static struct err *append_extents(int fd, int64_t table, const struct extent *all, size_t count)
+/* An empty first extent makes the file end in its table. The kernel then orders the appends. It
+ * precedes the data, because XFS allocates extra space whenever a large file grows. */
+static struct err *begin_table(int fd, const struct host_span *s)
 {
         static const struct extent empty;
+        size_t count = (s->to - 1) / BLOCK - s->from / BLOCK + 1;
+        int64_t table = table_offset(s);
         struct stat st;
         TRY(file_stat(fd, &st));
         if (st.st_size - table > (int64_t)((EXTENTS_MAX - count) * sizeof(empty)))
                 return err_static(ERR_TOO_LARGE);
-        if (st.st_size <= table)
-                TRY(file_pwrite_full(fd, &empty, sizeof(empty), table));
+        return st.st_size <= table ? file_pwrite_full(fd, &empty, sizeof(empty), table) : NULL;
+}
+
+static struct err *append_extents(int fd, const struct extent *all, size_t count)
+{
         if (fcntl(fd, F_SETFL, O_APPEND) != 0)
                 return err_sys(errno, "append to a cached segment");
-        return file_write_full(fd, all, count * sizeof(empty));
+        return file_write_full(fd, all, count * sizeof(*all));
 }
 
 struct err *host__segment_write(struct segment_file f, const struct host_span *s, const char *data)
@@ -88,6 +94,7 @@ struct err *host__segment_write(struct segment_file f, const struct host_span *s
         size_t count = 0;
         if (f.secret != NULL && encrypted == NULL)
                 return err_static(ERR_NO_MEMORY);
+        TRY(begin_table(f.fd, s));
         for (struct extent x = { .from = s->from }; x.from < s->to; x.from = x.to) {
                 const char *p = data + (x.from - s->from);
                 x.to = MIN(x.from - x.from % BLOCK + BLOCK, s->to);
@@ -102,7 +109,7 @@ struct err *host__segment_write(struct segment_file f, const struct host_span *s
         }
         if (f.secret == NULL)
                 TRY(file_pwrite_full(f.fd, data, host_span_length(s), s->from));
-        return append_extents(f.fd, table_offset(s), all, count);
+        return append_extents(f.fd, all, count);
 }
 
 /* ---- reading ---- */

@@ -26,6 +26,9 @@ MUST_CHECK struct err *http_forward_finish(struct http_reply *r, struct err *sen
 /* Moves up to n bytes of the response's body into a pipe, if they have arrived and can be moved
  * without a copy. Returns their number. It never waits, and leaves any failure to the next read. */
 size_t http_reply_splice(struct http_reply *r, int pipe_fd, size_t n);
+struct http_req;
+/* Lets the client's socket take only about so many bytes that it cannot send yet. 0 ends that. */
+void http_req_limit_unsent(struct http_req *rq, size_t bytes);
 /* As the offset of a body_part: its descriptor is a pipe that already holds all of the part.
  * The client's connection must not have TLS. */
 #define BODY_PART_PIPE INT64_C(-1)

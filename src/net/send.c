@@ -17,6 +17,7 @@
 #include <sys/uio.h>
 
 #include "base/log.h"
+#include "net/http_forward.h"
 #include "net/priv.h"
 #include "os/date.h"
 #include "os/tls_plain.h"
@@ -182,7 +183,8 @@ static void render_head(struct conn *c, bool head_method)
                 buf_adds(b, STR("\r\n"));
         }
         buf_adds(b, buf_str(&rs->head));
-        buf_adds(b, date_line());
+        if (!str_starts(buf_str(&rs->head), STR("Date: "))) /* a gateway passes on the node's */
+                buf_adds(b, date_line());
         render_framing(x, b, head_method);
         if (rs->taker)
                 buf_adds(b, STR("Connection: Upgrade\r\n"));
@@ -203,6 +205,13 @@ static void share_kernel_memory(struct conn *c)
             atomic_load_explicit(&c->lp->count[CONN_SEND], memory_order_relaxed) < NET_TAILS_FEW)
                 return;
         c->lean = true;
+        (void)setsockopt(c->w.fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &most, sizeof(most));
+}
+
+void http_req_limit_unsent(struct http_req *rq, size_t bytes)
+{
+        const struct conn *c = CONTAINER_OF(rq, struct exchange, rq)->conn;
+        int most = bytes == 0 && c->lean ? NET_UNSENT : (int)bytes;
         (void)setsockopt(c->w.fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &most, sizeof(most));
 }
 

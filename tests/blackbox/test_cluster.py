@@ -294,7 +294,8 @@ def test_watchers_ask_for_what_there_is(wire, name):
     asked = set(re.findall(r"\b(?:ais|orlop)_[a-z_]+", (pathlib.Path(__file__).parents[2] / "dist" / name).read_text()))
     # there once a job has run, where there are certificates, for replicated buckets, and with gateways
     sometimes = {"orlop_jobs_running", "orlop_jobs_bytes_total", "orlop_certificate_ends_seconds", "orlop_replication_lag_seconds",
-                 "orlop_replication_failed_objects", *(f"orlop_gateway_{x}_total" for x in ("hit_bytes", "miss_bytes", "cache_errors"))}
+                 "orlop_replication_failed_objects", "orlop_gateway_unusable_disks",
+                 *(f"orlop_gateway_{x}_total" for x in ("hit_bytes", "miss_bytes", "cache_errors"))}
     text = wire.request("GET", "/metrics").text
     assert asked and {a for a in asked if f"\n{a}{{" not in text and f"\n{a} " not in text} <= sometimes
 

@@ -150,6 +150,31 @@ def test_its_files_have_no_secret_and_no_plaintext(cluster, user, bucket, gatewa
         assert secret not in stored
 
 
+def stored_by(gateway):
+    assert gateway.stop() == 0
+    return b"".join(p.read_bytes() for p in gateway.cache.rglob("*") if p.is_file())
+
+
+def test_an_object_with_no_store_stays_off_the_disk(user, bucket, either):
+    private, usual = os.urandom(300 * KIB), write(user, bucket, {"usual": os.urandom(300 * KIB)})["usual"]
+    user.s3().put_object(Bucket=bucket, Key="o.tar", Body=shard_of({"m": private}), CacheControl="max-age=0, No-Store")
+    assert read(user, either.start(), f"/s3/{bucket}/usual") == usual
+    for api in ("s3", "v1/objects"):
+        assert private in read(user, either, f"/{api}/{bucket}/o.tar")
+    for item in ({"objname": "o.tar"}, {"objname": "o.tar", "archpath": "m"}):
+        assert private in batch(user, either, bucket, [item])
+    stored = stored_by(either)
+    assert (usual in stored, private[:99] in stored) == (True, False)
+
+
+def test_a_request_with_no_store_leaves_nothing_on_the_disk(user, bucket, gateway):
+    data = write(user, bucket, {"o": os.urandom(300 * KIB)})["o"]
+    assert read(user, gateway, f"/s3/{bucket}/o", Cache_Control="no-store") == data
+    assert user.s3(gateway).get_object(Bucket=bucket, Key="o", ResponseCacheControl="private, no-store")["Body"].read() == data
+    assert data in batch(user, gateway, bucket, [{"objname": "o"}], {"Cache-Control": "no-store"})
+    assert len(stored_by(gateway)) < 10 * KIB
+
+
 @pytest.mark.parametrize("redundancy", ["1", "3", "2+1"])
 def test_batches_equal_those_of_nodes_and_are_cached(admin, user, bucket, gateway, tap, redundancy):
     admin.orlop("bucket", "props", "set", f"ais://{bucket}", f"redundancy={redundancy}")

@@ -22,6 +22,9 @@ def test_both_kinds_are_listed_with_hit_rate_and_errors(cluster, admin, user, bu
     assert rows[0][3] in admin.orlop("--version").stdout
     for name in ("hit_bytes", "miss_bytes", "cache_errors"):
         assert sum(metric(m, f"orlop_gateway_{name}_total") for m in cluster.members) >= 2
+    assert sum(metric(m, "orlop_gateway_unusable_disks") for m in cluster.members) == 2
+    health = admin.json("health")
+    assert health["healthy"] and any("cache disk" in x and "gpu-False" in x and "gpu-True" in x for x in health["warnings"])
     assert b"gpu-" not in read(user, None, "/metrics", Authorization="")
     read(user, None, "/v1/gateways", 401, Authorization="")
 
@@ -61,3 +64,14 @@ def test_warming_says_what_is_wrong(user, bucket, add_gateway):
     assert "no cache disk" in user.orlop(*warm, f"ais://{bucket}", at=diskless.start(), status=1).stderr
     assert "matches no object" in user.orlop(*warm, f"ais://{bucket}/typo", at=small, status=3).stderr
     assert "holds at most 8" in user.orlop(*warm, f"ais://{bucket}", at=small, status=4).stderr
+    user.s3().put_object(Bucket=bucket, Key="private", Body=b"x", CacheControl="no-store")
+    assert "no-store" in user.orlop(*warm, f"ais://{bucket}/private", at=small, status=4).stderr
+
+
+def test_one_warming_is_enough_whatever_was_read_before(user, bucket, either):
+    """The models share a folder, so the eviction policy takes them for one data set that does not fit."""
+    write(user, bucket, {f"{model}-{i}": os.urandom(MIB) for model in "abc" for i in range(6)})
+    either.start("--cache-size", "8MiB", "--memory", "16MiB")
+    for model in "abcabca":
+        read(user, either, f"/s3/{bucket}/{model}-0")
+        assert "(100%)" in user.orlop("gateway", "warm", f"ais://{bucket}/{model}", at=either).stdout

@@ -34,6 +34,7 @@ def test_several_disks_are_used_and_may_be_lost(user, bucket, either):
     second.parent.symlink_to("/proc")  # like an empty mount point, where nobody may create anything
     assert errors_of_a_run() > 0 and str(second) in either.log()
     second.parent.unlink()
+    objects = write(user, bucket, objects)  # the old versions are all on the first disk now, and stay there
     assert errors_of_a_run() == 0 and any(second.glob("orlop-cache/*/*"))
 
 

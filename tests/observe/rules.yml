@@ -329,6 +329,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: orlop }
             exp_annotations: { summary: "The cluster serves requests, but no primary reports the state of its objects; run orlop health" }
+  # One gateway's disk is full for a moment, and another's stays away.
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_gateway_unusable_disks{job="orlop", instance="a", host="gpu-01"}', values: 1x15 }
+      - { series: 'orlop_gateway_unusable_disks{job="orlop", instance="a", host="gpu-02"}', values: 0x9 1x5 }
+    alert_rule_test:
+      - { alertname: OrlopGatewayWithoutCache, eval_time: 9m }
+      - alertname: OrlopGatewayWithoutCache
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, host: gpu-01 }
+            exp_annotations: { summary: "A cache disk of the gateway on gpu-01 is missing, full, failing or hanging" }
   # One burst of failed writes does not count. After 20 minutes a tenth of the requests are failed reads, and after 40 a few writes fail too.
   - interval: 1m
     input_series:

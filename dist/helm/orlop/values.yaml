@@ -104,7 +104,7 @@ ingress:
     nginx.ingress.kubernetes.io/proxy-body-size: "0"
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
   s3Host: ""                    # "": no ingress for S3
-  apiHost: ""                   # "": none for the native API
+  apiHost: ""                   # "": none for the native API. Gateways cannot forward through it: give them service.type LoadBalancer
   tlsSecretName: ""
 # Who may use S3 and the native API, as `from` of a NetworkPolicy; []: everybody. Only nodes and trusted gateways can reach the cluster port.
 networkPolicy:

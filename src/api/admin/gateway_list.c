@@ -8,6 +8,8 @@
 
 #define ENTRIES_MAX 2048u
 #define PER_ADDRESS_MAX 256u /* hosts behind a load balancer or NAT share one */
+#define HOSTS_SHOWN 10u
+#define SHARE_KEY "gateways_without_cache"
 #define LIFE_NS (3 * GATEWAY_REPORT_NS)
 
 struct gateway_list {
@@ -86,22 +88,27 @@ void gateway_list_json(struct gateway_list *l, struct buf *b)
 void gateway_list_metrics(struct gateway_list *l, struct buf *b)
 {
         static const struct {
-                const char *name, *help;
+                const char *name, *type, *help;
         } families[] = {
-                { "hit_bytes_total", "Bytes that a gateway says it has read from its cache" },
-                { "miss_bytes_total", "Bytes that a gateway says it has fetched into its cache" },
-                { "cache_errors_total",
-                  "Disk errors and damaged files that a gateway reports for its cache" }
+                { "hit_bytes_total", "counter",
+                  "Bytes that a gateway says it has read from its cache" },
+                { "miss_bytes_total", "counter",
+                  "Bytes that a gateway says it has fetched into its cache" },
+                { "cache_errors_total", "counter",
+                  "Disk errors and damaged files that a gateway reports for its cache" },
+                { "unusable_disks", "gauge",
+                  "Cache disks that a gateway reports as missing, full, failing or hanging" }
         };
         LOCK_SCOPE(&l->lock);
         expire_locked(l);
         for (size_t i = 0; i < ARRAY_LEN(families); i++) {
                 const char *name = families[i].name;
-                buf_printf(b, "# HELP orlop_gateway_%s %s\n# TYPE orlop_gateway_%s counter\n", name,
-                           families[i].help, name);
+                buf_printf(b, "# HELP orlop_gateway_%s %s\n# TYPE orlop_gateway_%s %s\n", name,
+                           families[i].help, name, families[i].type);
                 for (const struct entry *x = l->entries; x < l->entries + l->n; x++) {
                         const struct gateway_report *r = &x->report;
-                        const int64_t values[] = { r->hit_bytes, r->miss_bytes, r->cache_errors };
+                        const int64_t values[] = { r->hit_bytes, r->miss_bytes, r->cache_errors,
+                                                   r->unusable_disks };
                         buf_printf(b,
                                    "orlop_gateway_%s{gateway=\"%s\",host=\"%s\",address=\"%s\","
                                    "version=\"%s\",trusted=\"%d\"} %" PRId64 "\n",
@@ -119,4 +126,40 @@ unsigned gateway_list_count_untrusted(struct gateway_list *l)
         for (unsigned i = 0; i < l->n; i++)
                 count += !l->entries[i].trusted;
         return count;
+}
+
+void gateway_list_share(struct gateway_list *l, json_t *share)
+{
+        AUTO_JSON json_t *hosts = json_object();
+        LOCK_SCOPE(&l->lock);
+        expire_locked(l);
+        for (const struct entry *x = l->entries; x < l->entries + l->n; x++)
+                if (x->report.unusable_disks > 0)
+                        json_object_set_new(hosts, x->report.host, json_true());
+        if (json_object_size(hosts) > 0)
+                json_object_set(share, SHARE_KEY, hosts);
+}
+
+void gateway_list_judge(const json_t *shares, json_t *warnings)
+{
+        AUTO_JSON json_t *hosts = json_object();
+        AUTO_BUF struct buf b = BUF_INIT;
+        const char *host;
+        json_t *unused;
+        unsigned n = 0;
+        for (size_t i = 0; i < json_array_size(shares); i++)
+                json_object_update(hosts, json_object_get(json_array_get(shares, i), SHARE_KEY));
+        json_object_foreach (hosts, host, unused)
+                if (n++ < HOSTS_SHOWN)
+                        buf_printf(&b, "%s%s",
+                                   n == 1 ? "a gateway's cache disk is missing, full, failing or "
+                                            "hanging on "
+                                          : ", ",
+                                   host);
+        if (n == 0)
+                return;
+        if (n > HOSTS_SHOWN)
+                buf_printf(&b, " and %u more hosts", n - HOSTS_SHOWN);
+        buf_adds(&b, STR(": the gateway's log names the disk"));
+        json_array_append_new(warnings, json_string(buf_cstr(&b)));
 }

@@ -18,5 +18,9 @@ void gateway_list_json(struct gateway_list *l, struct buf *b);
 void gateway_list_metrics(struct gateway_list *l, struct buf *b);
 /* How many are not trusted ones. */
 unsigned gateway_list_count_untrusted(struct gateway_list *l);
+/* Adds the hosts whose gateways lack a cache disk to this node's share of the health report. */
+void gateway_list_share(struct gateway_list *l, json_t *share);
+/* Appends one warning for those hosts of all shares, if there are any. */
+void gateway_list_judge(const json_t *shares, json_t *warnings);
 
 #endif

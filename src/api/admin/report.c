@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "api/admin/gateway_list.h"
 #include "api/admin/leave.h"
 #include "api/admin/report_metadata.h"
 #include "api/admin/report_time.h"
@@ -503,6 +504,7 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         add_nodes(&r);
         for (size_t i = 0; i < json_array_size(nodes); i++)
                 report_time_judge(json_array_get(shares, i), json_array_get(nodes, i), problems, warnings);
+        gateway_list_judge(shares, warnings);
         AUTO_JSON json_t *majority = o->lost != NULL ? add_majority(&r) : NULL;
         if (detailed)
                 report_domains(a->node->cluster, s, notes);

@@ -1,6 +1,7 @@
 /* api/admin/report_share.c: one node's share of the health report, and the call that fetches it from all nodes. */
 #include <stdio.h>
 
+#include "api/admin/gateway_list.h"
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
 #include "api/admin/report_metadata.h"
@@ -211,6 +212,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
                 return err_static(ERR_NO_MEMORY);
         TRY(report_time_share(a, share));
         report_metadata_share(a->node->cluster, share);
+        gateway_list_share(a->gateways, share);
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
                 add_links(a->node, s, share);

@@ -6,7 +6,6 @@
 #include "flow/crypt/plaintext.h"
 #include "flow/read/cached.h"
 #include "flow/read/version.h"
-#include "gateway/report.h"
 #include "meta/hub.h"
 
 #include <inttypes.h>
@@ -70,6 +69,10 @@ void api__omit(const struct api_req *r, const struct obj_meta *stored, uint64_t 
         struct gateway_extent x = api__extent_of(r->node, r->snap, &v, *offset, *length);
         if (v.encrypted && has_customer_key(r->rq))
                 x.caching = CACHING_NEVER;
+        if (flow_is_no_store(stored)) {
+                x.caching = CACHING_NEVER;
+                x.key.low = ~x.key.low; /* so that no byte is left out if it was cached before */
+        }
         x.is_arriving = flow_is_arriving(stored);
         gateway_extent_write(&r->rs->head, &x);
         /* Another HTTP cache must not take this response for the whole one. */
@@ -79,15 +82,17 @@ void api__omit(const struct api_req *r, const struct obj_meta *stored, uint64_t 
 }
 
 /* At a trusted gateway, for `orlop gateway warm`. Its cache has the stored bytes, which may be more. */
-static uint64_t count_cached(const struct flow_object *o)
+static uint64_t count_cached(const struct api_req *r, const struct flow_object *o)
 {
         const struct host_reader *stored, *plain;
         if (!flow_object_lends(flow_object_stored(o)))
                 return 0;
         flow_object_readers(flow_object_stored(o), &stored, &plain);
+        if (str_eq(http_req_header(r->rq, STR(GATEWAY_COUNT_HEADER)), STR(GATEWAY_COUNT_LOAD)))
+                host_cache_expect(stored->cache, stored->key, 0, stored->size);
         uint64_t missing =
-                stored->size - gateway_cached_bytes(stored->cache, stored->key, stored->size);
-        uint64_t samples = gateway_cached_bytes(plain->cache, plain->key, plain->size);
+                stored->size - host_cache_count(stored->cache, stored->key, stored->size);
+        uint64_t samples = host_cache_count(plain->cache, plain->key, plain->size);
         return missing < o->meta.size - samples ? o->meta.size - missing : samples;
 }
 
@@ -95,7 +100,7 @@ struct err *api__select(const struct api_req *r, struct flow_object *o, uint64_t
                         uint64_t *length)
 {
         if (r->api->is_gateway && http_req_header(r->rq, STR(GATEWAY_COUNT_HEADER)).p != NULL) {
-                http_resp_headerf(r->rs, GATEWAY_COUNT_HEADER, "%" PRIu64, count_cached(o));
+                http_resp_headerf(r->rs, GATEWAY_COUNT_HEADER, "%" PRIu64, count_cached(r, o));
                 *length = 0;
         }
         /* A range far ahead of a running fetch comes straight from the cloud. No checksum covers those

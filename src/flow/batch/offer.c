@@ -5,6 +5,7 @@
  *
  * A gateway with a disk offers to read every item, so that the next epoch finds it in the cache. */
 #include "flow/batch/batch_priv.h"
+#include "flow/read/cached.h"
 #include "flow/read/version.h"
 #include "host/cache.h"
 #include "flow/read/heat.h"
@@ -35,7 +36,8 @@ enum batch_offer flow__batch_offer(struct flow_batch *b, const struct snapshot *
 static bool accept_host(struct flow_batch *b, struct batch_entry *x, const struct flow_object *o)
 {
         const struct flow_object *stored = flow_object_stored(o);
-        if (x->size == 0 || (stored->content == NULL && stored->meta.layout == 0))
+        if (x->size == 0 || (stored->content == NULL && stored->meta.layout == 0) ||
+            flow_is_no_store(&stored->meta))
                 return false;
         if (stored->content != NULL) {
                 content_touch(stored->content);

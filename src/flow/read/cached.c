@@ -117,6 +117,11 @@ struct err *flow__cached_read_sample(const struct flow_object *stored, uint64_t 
 
 /* ---- opening ---- */
 
+bool flow_is_no_store(const struct obj_meta *meta)
+{
+        return host_is_no_store(store_custom_get(meta->custom, STR("cache-control")));
+}
+
 struct err *flow__read_cached(struct node *n, const struct bucket *b, struct str name,
                               uint64_t data_id, struct flow_object *o)
 {
@@ -140,6 +145,7 @@ struct err *flow__read_cached(struct node *n, const struct bucket *b, struct str
         c->stored = (struct host_reader){
                 .cache = n->host, .size = o->meta.size, .fetch = fetch_stored, .arg = &c->source
         };
+        c->stored.no_store = n->store == NULL && flow_is_no_store(&o->meta);
         c->stored.key = host_key_of(s->uuid, b->bid, object_name_of(name), data_id, o->meta.size);
         if (flow_is_encrypted(&o->meta) && o->meta.layout == 0 &&
             s->feature_level >= FEATURE_LEVEL_10) {

@@ -11,6 +11,8 @@ struct host_reader;
 
 /* Whether the object is read straight from the cache, which can lend its bytes. */
 bool flow_object_lends(const struct flow_object *o);
+/* Whether the object's Cache-Control keeps it out of the caches of gateways. */
+bool flow_is_no_store(const struct obj_meta *meta);
 /* Lends at least one byte of [offset, end), until the object's next read (host_reader_lend()). */
 MUST_CHECK struct err *flow_object_lend(const struct flow_object *o, uint64_t offset, uint64_t end,
                                         bool splices, struct host_part *ret);
