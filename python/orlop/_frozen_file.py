@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import json
 import os
@@ -66,7 +67,8 @@ def cached(bucket: Bucket, name: str, digest: int | None) -> Path:
             return path
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         with open(f"{path}.lock", "wb") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+            with contextlib.suppress(OSError):  # without locks, as on some Lustre mounts, each process downloads
+                fcntl.flock(lock, fcntl.LOCK_EX)
             if not _is_whole(path, digest):
                 _download(bucket, name, digest, path)
     except Error:
@@ -96,7 +98,7 @@ def _is_whole(path: Path, digest: int) -> bool:
 
 
 def _download(bucket: Bucket, name: str, digest: int, path: Path) -> None:
-    part = Path(f"{path}.{os.getpid()}.{os.uname().nodename}")  # locks may not reach other hosts
+    part = Path(f"{path}.{os.urandom(8).hex()}")  # locks may fail, or not reach other hosts
     version = _streams.Version(bucket, name)
     try:
         with part.open("w+b") as f:
