@@ -10,6 +10,7 @@
 #include "cli/profile.h"
 #include "cli/whoami.h"
 #include "meta/bucket.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/random.h"
@@ -17,6 +18,7 @@
 
 #define PASSWORD_MOST 1024
 #define PASSWORD_MADE 20
+#define LOGIN_WAIT_NS (300 * NS_PER_SEC)
 #define USERS "/v1/authn/users"
 
 /* ---- passwords ---- */
@@ -103,6 +105,33 @@ int cli__authn_send_token(struct cli *c, const char *method, const char *place, 
         return code;
 }
 
+/* A node checks few passwords at a time, so the tasks of a large job wait for their turns. */
+static int request_login(struct cli *c, const char *name, struct buf *body, char **ret_text)
+{
+        AUTO_ARENA struct arena arena;
+        arena_init(&arena, 0, 0);
+        struct str encoded = str_percent_encode(&arena, str_of(name), false);
+        const struct orlop_call rq = { .method = "POST",
+                                       .path = str_printf(&arena, USERS "/" STR_FMT, STR_ARG(encoded)).p,
+                                       .json = buf_cstr(body) };
+        if (rq.path == NULL || rq.json == NULL)
+                return cli__fail_err(err_static(ERR_NO_MEMORY));
+        struct backoff pause = { .first_ns = NS_PER_SEC, .max_ns = 8 * NS_PER_SEC, .jitter = true,
+                                 .deadline_ns = clock_mono_ns() + LOGIN_WAIT_NS, .cancelled = cli__cancels_pause };
+        struct orlop_reply *reply;
+        struct orlop_error e;
+        while (orlop_call(c->h, &rq, &reply, &e)) {
+                bool is_crowded = e.status == 503 && strstr(e.message, "in progress") != NULL;
+                if (is_crowded && pause.failures == 0 && !c->quiet)
+                        cli__error("note: the node is busy, so the login waits for up to 5 minutes");
+                if (!is_crowded || !backoff_wait(&pause))
+                        return cli__fail(&e, "%s", name);
+        }
+        *ret_text = strdup(orlop_reply_body(reply, NULL));
+        orlop_reply_free(reply);
+        return CLI_OK;
+}
+
 int cli__run_login(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf password = BUF_INIT, body = BUF_INIT;
@@ -125,7 +154,7 @@ int cli__run_login(struct cli *c, const struct cli_args *a)
         if (expires > 0)
                 jw_int(&w, "expires_in", expires);
         jw_object_end(&w);
-        code = cli__authn_call(c, "POST", USERS, a->pos[0], &body, &text);
+        code = request_login(c, a->pos[0], &body, &text);
         wipe(&password);
         wipe(&body);
         if (code)

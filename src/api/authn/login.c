@@ -72,16 +72,24 @@ static uint64_t who_tries(const struct api_req *r, struct str name)
         return hash_xxh64(name.p, name.n, hash_xxh64(address.p, address.n, 1)) | 1;
 }
 
-/* Takes one of the tries, and a place among those that work. RATE_LIMIT, OVERLOAD. */
+static bool has_try_locked(const struct authn *a, uint64_t who)
+{
+        struct tries t = a->tries[who % SLOTS];
+        return t.who != who || rate_take(&t.left, TRIES_PER_S, TRIES, clock_mono_ns());
+}
+
+static struct err *too_many_tries(void)
+{
+        return err_new(ERR_RATE_LIMIT, "too many wrong passwords: try again in a minute");
+}
+
+/* Takes a place among those that work. RATE_LIMIT, OVERLOAD. */
 static struct err *try_begin(struct authn *a, uint64_t who)
 {
         int64_t now = clock_mono_ns();
         LOCK_SCOPE(&a->lock);
-        struct tries *t = &a->tries[who % SLOTS];
-        if (t->who != who)
-                *t = (struct tries){ .who = who };
-        if (!rate_take(&t->left, TRIES_PER_S, TRIES, now))
-                return err_new(ERR_RATE_LIMIT, "too many wrong passwords: try again in a minute");
+        if (!has_try_locked(a, who))
+                return too_many_tries();
         if (a->busy == AT_ONCE && a->waiting == WAITING)
                 return err_new(ERR_OVERLOAD, "too many logins are in progress: try again");
         a->waiting++;
@@ -95,14 +103,23 @@ static struct err *try_begin(struct authn *a, uint64_t who)
         return NULL;
 }
 
-static void try_end(struct authn *a, uint64_t who, bool right)
+/* Counts a wrong password. If concurrent guesses have used up the tries, the result stays secret. RATE_LIMIT. */
+static struct err *try_end(struct authn *a, uint64_t who, bool right)
 {
         LOCK_SCOPE(&a->lock);
-        struct tries *t = &a->tries[who % SLOTS];
-        if (right && t->who == who)
-                t->who = 0;
         a->busy--;
         cond_broadcast(&a->changed);
+        if (!has_try_locked(a, who))
+                return too_many_tries();
+        struct tries *t = &a->tries[who % SLOTS];
+        if (!right) {
+                if (t->who != who)
+                        *t = (struct tries){ .who = who };
+                (void)rate_take(&t->left, TRIES_PER_S, TRIES, clock_mono_ns());
+        } else if (t->who == who) {
+                t->who = 0;
+        }
+        return NULL;
 }
 
 static struct err *check_password(struct api_req *r, struct str name, struct str password, const json_t *user)
@@ -111,7 +128,7 @@ static struct err *check_password(struct api_req *r, struct str name, struct str
         uint64_t who = who_tries(r, name);
         TRY(try_begin(a, who));
         bool right = password_check(password, json_str(json_object_get(user, "password")));
-        try_end(a, who, right);
+        TRY(try_end(a, who, right));
         return right ? NULL : err_new(ERR_UNAUTHORIZED, "invalid credentials");
 }
 
