@@ -8,7 +8,6 @@ stack (docs/design/training.md).
 from __future__ import annotations
 
 import multiprocessing
-import os
 import sys
 from collections.abc import Iterator
 from types import FrameType
@@ -17,6 +16,8 @@ from typing import Any, NamedTuple
 import torch.distributed as dist
 from torch.utils.data import DataLoader, get_worker_info
 from torch.utils.data.dataloader import _BaseDataLoaderIter
+
+from . import _launchers
 
 _TORCH = "torch.utils.data.dataloader"
 _FETCHER = "torch.utils.data._utils.fetch"
@@ -211,12 +212,17 @@ class Parent:
         loader = calling_loader()
         return {"_ranks": distributed_ranks(), "_loader": loader if loader != Loader() else None}
 
+    def _group_ranks(self) -> tuple[int, int] | None:
+        return distributed_ranks() or (self._ranks if get_worker_info() else None)
+
     def ranks(self) -> tuple[int, int]:
-        return (
-            distributed_ranks()
-            or (self._ranks if get_worker_info() else None)
-            or (int(os.environ.get("RANK", "0")), int(os.environ.get("WORLD_SIZE", "1")))
-        )
+        return self._group_ranks() or _launchers.ranks()
+
+    def warn_if_rank_is_guessed(self) -> None:
+        """Call it when reading begins, because a program may ask for the length before it has a process group."""
+        worker = get_worker_info()
+        if not self._group_ranks() and (worker is None or worker.id == 0):
+            _launchers.warn_if_guessed()
 
     def loader(self) -> Loader:
         return _under_datasets((self._loader if get_worker_info() else None) or calling_loader())

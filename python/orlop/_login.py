@@ -5,9 +5,9 @@ from __future__ import annotations
 import base64
 import json
 import logging
-import os
 import time
 
+from . import _launchers
 from .bucket import Bucket
 
 _LOGIN_CLAIMS = ("orlop_user", "orlop_login")  # with a password, and with single sign-on
@@ -28,7 +28,7 @@ def _expiry(token: str) -> str | None:
 def warn_of_expiry(bucket: Bucket) -> None:
     """It warns once, and only on the first rank."""
     expiry = _expiry(bucket._core.token())
-    if expiry and expiry not in _warned and os.environ.get("RANK", "0") == "0":
+    if expiry and expiry not in _warned and _launchers.is_first():
         _warned.add(expiry)
         logging.getLogger("orlop").warning(
             "this job uses a login that expires at %s, and then it can neither read nor save. For a longer job, "

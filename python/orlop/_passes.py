@@ -127,6 +127,8 @@ class _Start:
     def __init__(self, data: Samples) -> None:
         self._data, self.loader, self.loop = data, data._parent.loader(), _loop(data)
         share, info = data._share(self.loader), get_worker_info()
+        if not data._ranks and not self.loader.divides_among:
+            data._parent.warn_if_rank_is_guessed()
         if share.n and share.is_over(0):
             raise ValueError(
                 f"drop_last=True leaves nothing: the data set has {share.n} samples, "

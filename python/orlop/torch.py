@@ -91,6 +91,7 @@ class Samples(_Data, IterableDataset[Any]):
     Each complete pass is followed by the next epoch. All ranks take the same number of steps: the last step's samples are
     divided among the ranks, and a rank that would get none repeats one (`pad`). `drop_last` leaves out an incomplete last
     step instead. `rank` and `world` default to those of torch.distributed, else to RANK and WORLD_SIZE.
+    Without RANK, the rank is that of Slurm or MPI if WORLD_SIZE is the number of tasks.
     `split_workers=False` gives every worker all samples of its rank, for a wrapper that divides them itself.
 
     `skip_bad` is True to log, or a function of name and exception to report, samples that are missing or cannot be

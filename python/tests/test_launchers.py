@@ -1,0 +1,70 @@
+"""Data sets under srun and mpirun, without a process group."""
+
+import errno
+import fcntl
+import warnings
+
+import pytest
+
+import orlop
+from orlop import _launchers
+from orlop.torch import Samples
+
+SLURM = "SLURM_PROCID", "SLURM_STEP_NUM_TASKS"
+SECOND_TASK = dict(zip(SLURM, "12"))
+
+
+@pytest.fixture
+def read(filled, monkeypatch):
+    def two_epochs(env, **options):
+        """The names in the second epoch, and the warnings of both."""
+        with monkeypatch.context() as patch, warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            patch.setattr(_launchers, "_warned", [0])
+            for name, value in env.items():
+                patch.setenv(name, value)
+            data = Samples(filled, seed=1, decode=lambda sample: sample.name, **options)
+            list(data)
+            data.set_epoch(1)
+            return list(data), [str(w.message) for w in caught]
+
+    return two_epochs
+
+
+@pytest.mark.parametrize("names", [SLURM, ("OMPI_COMM_WORLD_RANK", "OMPI_COMM_WORLD_SIZE"), ("PMI_RANK", "PMI_SIZE")])
+def test_the_launcher_gives_the_rank(read, names):
+    first, second = (read({**SECOND_TASK, "WORLD_SIZE": "2", names[0]: task, names[1]: "2"}) for task in "01")
+    assert len(first[0] + second[0]) == len(set(first[0] + second[0])) == 500
+    assert first[1] == second[1] == []
+
+
+@pytest.mark.parametrize(
+    ("env", "warning"),
+    [
+        (SECOND_TASK, "each of the 2 tasks reads all samples"),
+        ({"WORLD_SIZE": "2"}, "RANK is not set"),
+        ({**SECOND_TASK, "WORLD_SIZE": "4"}, "RANK is not set"),
+        ({**SECOND_TASK, "WORLD_SIZE": "2", "RANK": "0"}, "RANK is 0 in task 1"),
+    ],
+)
+def test_a_guess_gives_one_warning(read, env, warning):
+    (said,) = read(env)[1]
+    assert warning in said
+    assert read(env, rank=0, world=1)[1] == []
+
+
+def test_a_batch_script_and_torchrun_get_no_warning(read):
+    assert read({"SLURM_PROCID": "0", "SLURM_NTASKS": "4"})[1] == []
+    assert read({**SECOND_TASK, "RANK": "3", "WORLD_SIZE": "4"})[1] == []
+
+
+def test_a_frozen_set_opens_without_flock(node, bucket, tmp_path, monkeypatch):
+    def refuse(*_):
+        raise OSError(errno.ENOSYS, "Function not implemented")
+
+    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+    bucket.put("set/a", b"one")
+    orlop.freeze(f"{bucket.uri}/set/", f"{bucket.uri}/set.frozen")
+    monkeypatch.setenv("ORLOP_CACHE", str(tmp_path / "empty"))
+    monkeypatch.setattr(fcntl, "flock", refuse)
+    assert list(Samples(f"{bucket.uri}/set.frozen", decode=bytes)) == [b"one"]
