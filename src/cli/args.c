@@ -289,6 +289,8 @@ struct err *cli_args_parse(int argc, char **argv, struct cli_args *ret)
                         TRY(parse_short(ret, argc, argv, &i));
                 else
                         ret->pos[ret->npos++] = argv[i];
+                if (ret->npos > 0 && ret->command && str_starts(str_of(ret->command->synopsis), STR("-- ")))
+                        options = false; /* the rest is another program's command line */
         }
         return check_count(ret);
 }

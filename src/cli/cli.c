@@ -7,6 +7,7 @@
 #include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/profile.h"
+#include "cli/run/run.h"
 #include "os/clock.h"
 
 static int open_handle(struct cli *c, const struct cli_args *a)
@@ -92,6 +93,8 @@ static int help_or_version(struct cli *c, const struct cli_args *a)
 int cli_main(int argc, char **argv)
 {
         struct cli_args a;
+        if (argc == 2 && strcmp(argv[1], RUN_WITNESS_WORD) == 0)
+                return run_witness();
         cli__signals();
         cli__table_use();
         if (argc > 1 && strcmp(argv[1], "__complete") == 0)

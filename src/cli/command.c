@@ -12,6 +12,7 @@
 #include "cli/priv.h"
 #include "cli/profile.h"
 #include "cli/replication.h"
+#include "cli/run/run.h"
 
 #define VERSION_ID_OPTION { 0, "version-id", "ID", "a version of the object instead of the current one", CLI_NOTHING }
 #define BYPASS_OPTION { 0, "bypass-governance", NULL, "override retention in governance mode", CLI_NOTHING }
@@ -329,6 +330,12 @@ static const struct cli_option fsck_options[] = {
         { 0 },
 };
 
+static const struct cli_option run_options[] = {
+        { 0, "cache", "DIR", "cache reads below this directory, until the program exits", CLI_DIR },
+        { 0, "cache-size", "SIZE", "limit of the cache (default: half of the free space)", CLI_NOTHING },
+        { 0, "mount", "URI=DIR", "mount a bucket or a folder, and create DIR if necessary; repeatable", CLI_NOTHING },
+        { 0 },
+};
 static const struct cli_option mount_options[] = {
         { 0, "prefix", "FOLDER", "mount only this folder; can also be given in the URI", CLI_NOTHING },
         { 0, "read-only", NULL, "mount read-only", CLI_NOTHING },
@@ -489,6 +496,14 @@ static const struct cli_command commands[] = {
           .examples = "  orlop mount ais://train /mnt/train --read-only\n"
                       "  orlop mount ais://runs/2026 ~/runs -o allow_other",
           .options = mount_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .offline = true, .run = cli__run_mount },
+        { .name = "run", .synopsis = "-- PROGRAM [ARG...]", .summary = "run a program with its own gateway, cache and mounts",
+          .details = "Sets ORLOP_ENDPOINT, AIS_ENDPOINT, AWS_ENDPOINT_URL and HF_ENDPOINT to the gateway, extends no_proxy, and\n"
+                     "passes on your login. The program gets all signals, and the gateway and the mounts stay until it has exited.\n"
+                     "The tasks of a Slurm step share them on each host. The exit status is the program's.\n"
+                     "With --json, the gateway's URL is printed before the program starts.",
+          .examples = "  orlop run --cache /scratch -- python train.py\n"
+                      "  orlop run --mount ais://runs=/tmp/runs -- python train.py --output /tmp/runs",
+          .options = run_options, .min_args = 1, .max_args = UINT32_MAX, .complete = CLI_FILE, .offline = true, .run = cli__run_run },
         { .name = "gateway ls", .synopsis = "", .summary = "list the gateways with their releases, hit rates and cache errors",
           .details = "Gateways report every 10 seconds, with counts since their start. Anybody who reaches a node can send\n"
                      "such a report, so only ADDRESS and TRUSTED are verified.",

@@ -37,8 +37,7 @@ int cli__run_man(struct cli *c, const struct cli_args *a)
         return CLI_OK;
 }
 
-/* The program that lies beside this one, else its name for the search path. */
-static char *path_of(const char *program)
+char *cli__program_path(const char *program)
 {
         char self[4096];
         ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
@@ -57,13 +56,13 @@ static char *path_of(const char *program)
 
 char *cli__daemon_path(void)
 {
-        return path_of("orlopd");
+        return cli__program_path("orlopd");
 }
 
 /* Becomes that program. Returns only when it can not. */
 static int become(const char *program, const char **argv, const char *hint)
 {
-        AUTO_FREE char *path = path_of(program);
+        AUTO_FREE char *path = cli__program_path(program);
         if (!path)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         argv[0] = program;

@@ -254,6 +254,8 @@ int cli__copy_object(struct cli_work *w, const struct orlop_bucket *from, const 
 
 /* The daemon's program: that which lies beside this one, else "orlopd" for the search path. Heap. */
 char *cli__daemon_path(void);
+/* The path of a program in the directory of this one, or else its name, for a search in PATH. Heap. */
+char *cli__program_path(const char *program);
 
 /* ---- generated texts ---- */
 

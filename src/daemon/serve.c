@@ -58,6 +58,7 @@
 #include "os/sandbox.h"
 #include "os/sock.h"
 #include "os/subnet.h"
+#include "os/supervised.h"
 #include "os/sysinfo.h"
 #include "store/detached.h"
 #include "store/disks/trust.h"
@@ -936,11 +937,19 @@ struct err *serve(struct settings *s)
         struct service v = { .set = s };
         sigset_t signals;
         sigemptyset(&signals);
-        sigaddset(&signals, SIGTERM);
-        sigaddset(&signals, SIGINT);
+        if (getenv(SUPERVISED_VARIABLE) != NULL) {
+                sigaddset(&signals, SUPERVISED_STOP);
+        } else {
+                sigaddset(&signals, SIGTERM);
+                sigaddset(&signals, SIGINT);
+        }
         sigaddset(&signals, SIGHUP);
         pthread_sigmask(SIG_BLOCK, &signals, NULL); /* before any thread exists */
         signal(SIGPIPE, SIG_IGN);
+        if (settings_is_gateway(s)) { /* schedulers warn all processes of a job with these */
+                signal(SIGUSR1, SIG_IGN);
+                signal(SIGUSR2, SIG_IGN);
+        }
         struct err *e = start(&v, s);
         starting_done();
         if (e == NULL) {

@@ -18,6 +18,7 @@
 #include "mount/flock.h"
 #include "mount/reopen.h"
 #include "os/clock.h"
+#include "os/supervised.h"
 #include "os/thread.h"
 
 #define WRITE_MAX (1u << 20)
@@ -464,6 +465,24 @@ static void ignore_signals(void)
         signal(SIGHUP, SIG_IGN);
         signal(SIGINT, SIG_IGN);
         signal(SIGTERM, SIG_IGN);
+        signal(SUPERVISED_STOP, SIG_IGN);
+}
+
+static void on_stop(int unused)
+{
+        (void)unused;
+        fuse_session_exit(session);
+}
+
+static bool handle_signals(void)
+{
+        if (!getenv(SUPERVISED_VARIABLE))
+                return fuse_set_signal_handlers(session) == 0;
+        sigset_t stop;
+        sigemptyset(&stop);
+        sigaddset(&stop, SUPERVISED_STOP);
+        return sigaction(SUPERVISED_STOP, &(struct sigaction){ .sa_handler = on_stop }, NULL) == 0 &&
+               pthread_sigmask(SIG_UNBLOCK, &stop, NULL) == 0;
 }
 
 bool kernel_serve(struct fuse_args *args, const struct kernel_mount *k)
@@ -473,7 +492,7 @@ bool kernel_serve(struct fuse_args *args, const struct kernel_mount *k)
         if (!session)
                 return false;
         reopens = mount_reopens_new(k->m);
-        bool ok = reopens && fuse_set_signal_handlers(session) == 0 && fuse_session_mount(session, k->at) == 0;
+        bool ok = reopens && handle_signals() && fuse_session_mount(session, k->at) == 0;
         if (ok) {
                 k->ready(k->arg);
                 ok = fuse_daemonize(k->foreground) == 0;

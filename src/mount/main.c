@@ -1,13 +1,10 @@
 /* mount/main.c: orlop-mount, which `orlop mount` and mount(8) start: options, and what is said to whom. */
 #include <errno.h>
 #include <malloc.h>
-#include <spawn.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
-#include <sys/wait.h>
 #include <syslog.h>
 #include <unistd.h>
 
@@ -15,6 +12,7 @@
 #include "mount/call.h"
 #include "mount/kernel.h"
 #include "os/clock.h"
+#include "os/unmount.h"
 
 #define MEMORY ((size_t)256 << 20)
 #define GRACE_MS 10000u /* longer than a failover */
@@ -90,24 +88,10 @@ static int fail(int code, const char *what, const char *why)
         return code;
 }
 
-/* Only root can unmount without fusermount3. */
-static bool detach(const char *at)
-{
-        const char *const words[] = { "fusermount3", "-uzq", "--", at, NULL };
-        pid_t child;
-        int status;
-        if (umount2(at, MNT_DETACH) == 0)
-                return true;
-        return errno == EPERM && posix_spawnp(&child, words[0], NULL, NULL, (char *const *)(uintptr_t)words, environ) == 0 &&
-               waitpid(child, &status, 0) == child && status == 0;
-}
-
-/* A mount whose process has died fails every call. The kernel may have cached stat(), but never statvfs(). */
 static bool remove_dead_mounts(const char *at)
 {
-        struct statvfs s;
-        while (statvfs(at, &s) != 0 && (errno == ENOTCONN || errno == ECONNABORTED)) {
-                if (!detach(at)) {
+        while (unmount_is_needed(at)) {
+                if (!unmount_lazily(at)) {
                         fail(0, at, "an earlier mount there has lost its process: remove it with \"umount -l\" as root, and mount again");
                         return false;
                 }
@@ -308,6 +292,8 @@ int main(int argc, char **argv)
 {
         struct fuse_args args = FUSE_ARGS_INIT(argc, argv);
         struct settings s = { .uid = NO_ID, .gid = NO_ID };
+        signal(SIGUSR1, SIG_IGN); /* schedulers warn all processes of a job with these */
+        signal(SIGUSR2, SIG_IGN);
         if (fuse_opt_parse(&args, &s, options, take_word))
                 return USAGE;
         if (s.version)
