@@ -3,7 +3,9 @@
  * travels and a request can neither be changed nor used by another. The joiner has pinned the authority by the token.
  * POST /cluster/renew gives a member a new certificate.
  *
- * A use of a token is consumed by the same command that writes the member down. Refusals are logged and counted. */
+ * A use of a token is consumed by the same command that writes the member down. Refusals are logged and counted.
+ * The response may come too late, so that command also leaves a receipt. With it, the same token admits a node at the
+ * same address in place of that member, until the member has been up. */
 #define LOG_FOLDER "cluster"
 
 #include "base/hash.h"
@@ -146,23 +148,47 @@ static struct err *secret_use(const struct many *m, struct str nonce, struct str
         return proof_check(k, nonce, request, proof);
 }
 
-/* Takes one use of the token out of the state, if the proof is right. */
-static struct err *token_use(struct many *m, struct state *s, struct str id, struct str nonce, struct str request,
-                             struct str proof)
+static struct err *token_put(struct state *s, const char *key, const struct token_doc *d, int64_t uses)
 {
-        char key[64];
+        AUTO_BUF struct buf next = BUF_INIT;
+        struct json_w w;
+        jw_init(&w, &next, false);
+        jw_object(&w, NULL);
+        jw_str(&w, "key", d->key);
+        jw_i64s(&w, "expires", d->expires);
+        jw_int(&w, "uses", uses);
+        jw_object_end(&w);
+        TRY(buf_err(&next));
+        return cluster__docs_put(&s->docs, str_of(key), buf_str(&next), 0);
+}
+
+/* The member at the same address that has joined, but has never been up, or null. */
+static const struct member *unfinished_join(const struct state *s, const struct member *new)
+{
+        for (const struct member *x = s->members; x < s->members + s->member_count; x++)
+                if (!x->m.up && x->since == 0 && x->m.down_ns == x->m.joined_ns && x->m.port == new->m.port &&
+                    strcmp(x->m.host, new->m.host) == 0)
+                        return x;
+        return NULL;
+}
+
+/* Takes one use of the token out of the state, or the receipt of the member `earlier` (may be empty), if the proof is right. */
+static struct err *token_use(struct many *m, struct state *s, struct str id, struct str nonce, struct str request,
+                             struct str proof, const char *earlier, const char *member)
+{
+        char key[64], receipt[sizeof(key) + NODE_ID_MAX + 1];
         unsigned char k[TOKEN_KEY_BYTES];
         AUTO_JSON json_t *j = NULL;
-        AUTO_BUF struct buf next = BUF_INIT;
         struct token_doc d = { .uses = 0 };
-        struct json_w w;
         if (str_eq(id, STR(TOKEN_OF_SECRET)))
                 return secret_use(m, nonce, request, proof);
         if (str_starts(id, STR(TOKEN_OF_GATEWAYS)))
                 return err_new(ERR_FORBIDDEN, "this join token admits only gateways: add --role gateway, or create a token for nodes");
         snprintf(key, sizeof(key), "join/%.*s", (int)MIN(id.n, (size_t)32), id.p ? id.p : "");
-        const struct doc_ref *doc = cluster__docs_get(&s->docs, str_of(key));
-        if (!doc)
+        snprintf(receipt, sizeof(receipt), "%s/%s", key, earlier);
+        bool repeats = cluster__docs_get(&s->docs, str_of(receipt)) != NULL;
+        const struct doc_ref *doc = cluster__docs_get(&s->docs, str_of(repeats ? receipt : key));
+        if (!doc || strchr(key + strlen("join/"), '/')) /* a receipt is no token */
                 return err_new(ERR_FORBIDDEN, "the join token is not known, or used up");
         TRY(json_parse(doc->body, DOC_BODY_MAX, &j));
         TRY(token_decode(j, &d));
@@ -170,16 +196,12 @@ static struct err *token_use(struct many *m, struct state *s, struct str id, str
         TRY(proof_check(k, nonce, request, proof));
         if (date_now_ns() > d.expires)
                 return err_new(ERR_FORBIDDEN, "the join token has expired");
-        if (d.uses <= 1)
-                return cluster__docs_put(&s->docs, str_of(key), STR_NONE, 0);
-        jw_init(&w, &next, false);
-        jw_object(&w, NULL);
-        jw_str(&w, "key", d.key);
-        jw_i64s(&w, "expires", d.expires);
-        jw_int(&w, "uses", d.uses - 1);
-        jw_object_end(&w);
-        TRY(buf_err(&next));
-        return cluster__docs_put(&s->docs, str_of(key), buf_str(&next), 0);
+        if (d.uses > 1)
+                TRY(token_put(s, key, &d, d.uses - 1));
+        else
+                TRY(cluster__docs_put(&s->docs, str_of(repeats ? receipt : key), STR_NONE, 0));
+        snprintf(receipt, sizeof(receipt), "%s/%s", key, member);
+        return s->feature_level >= FEATURE_LEVEL_11 ? token_put(s, receipt, &d, 0) : NULL;
 }
 
 /* ---- nonces: the time, and our mark on it; no memory of them is needed ---- */
@@ -307,8 +329,16 @@ static struct err *join_decided(struct many *m, struct rpc_req *rq, const struct
         TRY(rpc_query_u64(rq, "weight", 0, &weight));
         char *csr = str_dup(r->csr);
         struct err *e = csr ? cluster__change_begin(c, &ch) : err_static(ERR_NO_MEMORY);
+        const struct member *unfinished = e ? NULL : unfinished_join(&ch.next, new);
+        char earlier[NODE_ID_MAX + 1];
+        str_copy(earlier, sizeof(earlier), str_of(unfinished ? unfinished->m.id : ""));
+        /* Another commit could time out as the first one did. */
+        bool is_stored = unfinished && strcmp(earlier, new->m.id) == 0 && unfinished->voter_id == new->voter_id &&
+                         strcmp(unfinished->m.proxy, new->m.proxy) == 0;
         if (!e)
-                e = token_use(m, &ch.next, r->token, d->nonce, d->request, d->proof);
+                e = token_use(m, &ch.next, r->token, d->nonce, d->request, d->proof, earlier, new->m.id);
+        if (!e && unfinished)
+                cluster__state_member_remove(&ch.next, str_of(earlier));
         if (!e && new->feature_level < ch.next.feature_level)
                 e = err_new(ERR_FORMAT,
                             "the joining node is too old for this cluster: it supports feature level %llu, and the cluster requires %llu; "
@@ -336,7 +366,7 @@ static struct err *join_decided(struct many *m, struct rpc_req *rq, const struct
         }
         if (!e)
                 e = cluster__ca_sign(m, csr, new->m.id, &cert);
-        if (!e)
+        if (!e && !is_stored)
                 e = cluster__change_commit(&ch);
         if (!e) {
                 log_info("node %s joined from %s", new->m.id, rq->http->peer ? rq->http->peer : "somewhere");

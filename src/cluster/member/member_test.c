@@ -345,6 +345,29 @@ static void test_targets_follow(void **state)
         assert_err(cluster_node_set_flags(leader()->c, STR("nobody"), NODE_MAINTENANCE, 0), ERR_NODE_NOT_FOUND);
 }
 
+/* To the primary, a node that never starts is one whose response came too late. */
+static void test_join_is_repeated(void **state)
+{
+        (void)state;
+        grow(1);
+        AUTO_FREE char *once = token(1);
+        test_member_place(&nodes[2]);
+        assert_ok(test_member_open(&nodes[2], once, NULL));
+        test_member_close(&nodes[2]);
+        test_member_place(&nodes[1]);
+        assert_err(test_member_open(&nodes[1], once, NULL), ERR_FORBIDDEN); /* at another address */
+        rpc_server_free(nodes[1].rpc);
+        nodes[1].port = nodes[2].port;
+        start_node(&nodes[1], once);
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(nodes[0].c);
+        assert_int_equal(s->member_count, 2);
+
+        struct test_member late = { .dir = test_dir_new(), .port = nodes[1].port };
+        assert_err(test_member_open(&late, once, NULL), ERR_FORBIDDEN); /* the member has been up */
+        rpc_server_free(late.rpc);
+        test_dir_free(late.dir);
+}
+
 static void test_tokens(void **state)
 {
         (void)state;
@@ -482,6 +505,7 @@ int main(void)
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
         const struct CMUnitTest tests[] = {
                 T(test_one_with_a_port), T(test_three), T(test_tokens), T(test_targets_follow),
+                T(test_join_is_repeated),
                 T(test_any_member_is_asked), T(test_voter_moves), T(test_leases_under_overload), T(test_change_without_the_primary),
                 cmocka_unit_test(test_who_follows),
                 T(test_leader_dies_and_returns),
