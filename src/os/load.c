@@ -2,12 +2,20 @@
 #include "os/load.h"
 
 #include <stdatomic.h>
+#include <sys/stat.h>
 
+#include "base/macros.h"
 #include "os/clock.h"
+
+#define SPARED_NS_PER_BYTE 25 /* 40 MB/s */
 
 static _Atomic int64_t queue_limit_ns = INT64_MAX;
 static atomic_int disk_pause_pct;
 static atomic_bool wanted;
+static struct {
+        _Atomic uint64_t device;
+        _Atomic int64_t until_ns, next_read_ns;
+} spared;
 
 static int64_t queue_limit_of(const struct load *l)
 {
@@ -53,4 +61,29 @@ int load_disk_pause_pct(void)
 {
         want();
         return atomic_load(&disk_pause_pct);
+}
+
+void load_spare_disk(int fd, int64_t until_ns)
+{
+        struct stat st;
+        if (fstat(fd, &st) != 0)
+                return;
+        atomic_store(&spared.device, st.st_dev);
+        atomic_store(&spared.until_ns, until_ns);
+}
+
+int64_t load_stream_delay_ns(uint64_t device, uint64_t bytes)
+{
+        if (device != atomic_load(&spared.device))
+                return 0;
+        int64_t now = clock_mono_ns(), until = atomic_load(&spared.until_ns), start;
+        int64_t next = atomic_load(&spared.next_read_ns);
+        if (now >= until)
+                return 0;
+        do
+                start = MAX(next, now);
+        while (start < until &&
+               !atomic_compare_exchange_weak(&spared.next_read_ns, &next,
+                                             start + (int64_t)bytes * SPARED_NS_PER_BYTE));
+        return MIN(start, until) - now;
 }

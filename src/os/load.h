@@ -25,4 +25,9 @@ int64_t load_queue_limit_ns(void);
 /* How long a job pauses for the sake of the disks, in percent of the time that it has worked. */
 int load_disk_pause_pct(void);
 
+/* Asks streams to leave room on the file system of fd until then (clock_mono), because a failover waits for its syncs. */
+void load_spare_disk(int fd, int64_t until_ns);
+/* How long a stream must wait before it reads so many bytes from this device (st_dev). */
+int64_t load_stream_delay_ns(uint64_t device, uint64_t bytes);
+
 #endif

@@ -2,6 +2,7 @@
 #include "os/load.h"
 
 #include "os/clock.h"
+#include "os/file.h"
 #include "os/test_util.h"
 
 static void test_levels(void **state)
@@ -35,8 +36,25 @@ static void test_levels(void **state)
         assert_int_equal(load_queue_limit_ns(), INT64_MAX);
 }
 
+static void test_spared_disk(void **state)
+{
+        const uint64_t minute = UINT64_C(60) * 40000000; /* of reading */
+        AUTO_FD int fd = open(".", O_RDONLY | O_CLOEXEC);
+        struct stat st;
+        (void)state;
+        assert_int_equal(fstat(fd, &st), 0);
+        load_spare_disk(fd, clock_mono_ns() + 600 * NS_PER_SEC);
+        assert_int_equal(load_stream_delay_ns(st.st_dev, 5 * minute), 0);
+        assert_in_range(load_stream_delay_ns(st.st_dev, 50 * minute), 1, 300 * NS_PER_SEC);
+        assert_in_range(load_stream_delay_ns(st.st_dev, 1), 300 * NS_PER_SEC, 600 * NS_PER_SEC);
+        assert_int_equal(load_stream_delay_ns(st.st_dev + 1, 1), 0);
+        load_spare_disk(fd, clock_mono_ns());
+        assert_int_equal(load_stream_delay_ns(st.st_dev, 1), 0);
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_levels) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_levels),
+                                            cmocka_unit_test(test_spared_disk) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,6 +11,7 @@
 #undef MAX
 
 #include "cluster/raft/fresh.h"
+#include "cluster/raft/patience.h"
 #include "cluster/raft/priv.h"
 
 enum {
@@ -63,6 +64,7 @@ struct raft_core {
         bool led, ready, readying;
         raft_term led_term;
         struct raft_fresh fresh;
+        struct raft_patience patience;
         struct engine_role told;
         bool told_fresh;
 
@@ -155,6 +157,8 @@ bool raft__disk_failed(struct raft_core *c);
 int raft__barrier_start(struct raft_core *c, raft_barrier_cb cb, struct list *calls);
 /* Whether this voter still leads in the term that it led when something was begun. */
 bool raft__still_leading(struct raft_core *c, raft_term term);
+/* A term or a vote has been stored. If that was slow, the election gets more time, and more of the disk. */
+void raft__note_stored(struct raft_core *c, int64_t began_ns);
 /* Looks what has changed: role, readiness, configuration. */
 void raft__look(struct raft_core *c);
 /* Makes what this thread knows the view of others. */

@@ -72,8 +72,10 @@ static int store_metadata(struct raft_core *c, const char *action,
 
         if (raft__disk_failed(c))
                 return 0;
+        int64_t began = clock_mono_ns();
         while ((status = store(&c->io, value)) != 0 && backoff_wait(&pause))
                 continue;
+        raft__note_stored(c, began);
         return hide_error(c, action, status);
 }
 

@@ -6,6 +6,10 @@
 #include "cluster/state/state.h"
 
 #include "os/clock.h"
+#include "os/load.h"
+
+#define SLOW_STORE_NS (150 * NS_PER_MS)
+#define FAILOVER_NS (8 * NS_PER_SEC) /* an election, the end of old leases, and a new epoch */
 
 int raft__barrier_start(struct raft_core *c, raft_barrier_cb cb, struct list *calls)
 {
@@ -141,6 +145,28 @@ static void say_role(struct raft_core *c, int64_t now)
 
 void raft__hand_over(struct raft_core *c, int64_t now);
 
+static void set_timeout(struct raft_core *c)
+{
+        raft_id leader = 0;
+        const char *address = NULL;
+
+        raft_leader(&c->raft, &leader, &address);
+        unsigned ms = raft_patience_ms(&c->patience, c->e->o.election_ms, leader != 0, clock_mono_ns() / NS_PER_MS);
+        ASSERT(ms >= c->e->o.election_ms); /* leases rely on it */
+        if (ms != c->raft.election_timeout)
+                raft_set_election_timeout(&c->raft, ms);
+}
+
+void raft__note_stored(struct raft_core *c, int64_t began_ns)
+{
+        int64_t now = clock_mono_ns();
+
+        raft_patience_stored(&c->patience, (now - began_ns) / NS_PER_MS);
+        set_timeout(c);
+        if (now - began_ns >= SLOW_STORE_NS)
+                load_spare_disk(c->e->dir_fd, now + FAILOVER_NS);
+}
+
 /* Sees what has changed in libraft. */
 void raft__look(struct raft_core *c)
 {
@@ -148,6 +174,7 @@ void raft__look(struct raft_core *c)
         raft_term term = raft_current_term(&c->raft);
 
         raft_fresh_run(&c->fresh, now);
+        set_timeout(c);
         if (raft_state(&c->raft) != RAFT_LEADER) {
                 c->led = c->ready = false;
         } else if (!c->led || c->led_term != term) {
