@@ -8,6 +8,7 @@
 #include "api/s3/keys.h"
 #include "api/users/docs.h"
 #include "api/users/s3_keys.h"
+#include "cluster/unreachable.h"
 #include "meta/unused.h"
 #include "orlop_version.h"
 #include "os/background.h"
@@ -147,6 +148,7 @@ static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
                                                     failure.n > 0 ? failure.p : "", failure.n, "tasks")) != 0)
                 return err_static(ERR_NO_MEMORY);
         json_object_set_new(facts, "unused_settings", unused_settings(s));
+        json_object_set_new(facts, "state_write_ns", json_integer(cluster_state_write_ns(a->node->cluster)));
         json_object_set_new(facts, "date_ns", json_integer(date_now_ns()));
         json_object_set_new(facts, "earliest_date_ns", json_integer(date_earliest_ns()));
         task_each(add_task, json_object_get(facts, "tasks"));

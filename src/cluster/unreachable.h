@@ -12,8 +12,10 @@ MUST_CHECK struct err *cluster_report_unreachable(struct cluster *c, const char 
 /* Stops or resumes this node's heartbeats, so that it is declared down or up. A primary first hands over its role.
  * Repeat the call while the node is to stay out, because it still votes and may be elected. */
 MUST_CHECK struct err *cluster_withdraw(struct cluster *c, bool out);
-/* Whether a write to the state directory has not returned for 20 s. The node then sends no heartbeats. */
+/* Whether a write to the state directory has made no progress for 20 s. The node then sends no heartbeats. */
 bool cluster_state_hangs(struct cluster *c);
+/* The median time of the last three writes to the state directory. 0: unknown. */
+int64_t cluster_state_write_ns(struct cluster *c);
 /* Whether this mountpath is also the node's state directory. */
 bool cluster_keeps_state_in(struct cluster *c, const char *path);
 /* Whether this proxy has no usable Raft log until it is restarted. */

@@ -9,6 +9,8 @@
 MUST_CHECK struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size);
 /* Whether all writes are refused: a disk is at the limit, or has spent its reserve. */
 bool store_is_full(struct store *s);
+/* Whether a lack of inodes is the reason. */
+bool store_lacks_inodes(struct store *s);
 /* store_put_begin() for data that replaces a damaged file of that size, and ends with store_put_stage(). It may use
  * half of the space beyond the limit, because the old file is then removed. */
 MUST_CHECK struct err *store_put_begin_replacement(struct store *s, const struct obj_key *key,

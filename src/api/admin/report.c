@@ -178,7 +178,8 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         r->repairing = r->repairing || running;
         r->rate += json_number_value(json_object_get(rebalance, "rate"));
         if (json_is_true(json_object_get(share, "full")))
-                say(r->problems, "node %s is out of space and refuses writes", m->id);
+                say(r->problems, "node %s is out of %s and refuses writes", m->id,
+                    json_is_true(json_object_get(share, "lacks_inodes")) ? "inodes" : "space");
         if (json_is_true(json_object_get(share, "lost_chunks")))
                 say(r->notes, "node %s keeps chunks for a disk that is out of service, in case it returns: to free their space, "
                               "detach that disk and run \"orlop job start cleanup-store --lost-disks\"", m->id);

@@ -59,6 +59,7 @@ static struct err *add_disks(struct store *store, json_t *share)
         json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
         json_object_set_new(share, "postponed", json_integer((json_int_t)postponed));
         json_object_set_new(share, "full", json_boolean(store_is_full(store)));
+        json_object_set_new(share, "lacks_inodes", json_boolean(store_lacks_inodes(store)));
         json_object_set_new(share, "lost_chunks", json_boolean(store_has_homeless_chunks(store)));
         json_object_set_new(share, "refuses_moves", json_boolean(store_refuses_moves(store)));
         return NULL;

@@ -14,6 +14,7 @@
 #define SKEW_WARNING_NS (2 * NS_PER_SEC)
 #define SKEW_ERROR_NS (30 * NS_PER_SEC) /* what tokens tolerate */
 #define TASK_FAILING_NS (60 * NS_PER_SEC) /* longer than a failover */
+#define STATE_WRITE_SLOW_NS (NS_PER_SEC / 2) /* the usual election timeout */
 #define NAMES_SHOWN 10u
 
 const char *const doctor_level_names[DOCTOR_LEVELS] = { "error", "warning", "unchecked", "note" };
@@ -239,6 +240,10 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
         check_dirs(d, json_object_get(machine, "dirs"));
         check_limits(d, machine);
         check_features(d, json_object_get(machine, "missing"));
+        if (cli__number(machine, "state_write_ns") >= STATE_WRITE_SLOW_NS)
+                doctor_say(d, DOCTOR_WARNING, "slow-state", "Put the state directory on an SSD with --state.",
+                           "a synced write to the state directory takes %.1f s, which prolongs every failover",
+                           (double)cli__number(machine, "state_write_ns") / NS_PER_SEC);
         if (is_true(machine, "clock_adrift"))
                 doctor_say(d, DOCTOR_WARNING, "clock", "Run a time service such as systemd-timesyncd or chrony.", "the clock is not synchronized");
         check_certificate(d, machine, "clients", "Replace the certificate's files. The node loads them within 5 seconds.");

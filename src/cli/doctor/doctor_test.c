@@ -62,6 +62,8 @@ static void test_machines(void **state)
                 { "{'type':'fuse.s3fs'}", "error file-system" },
                 { "{'type':'overlay'}", "error file-system" },
                 { "{'type':'zfs'}", "warning file-system" },
+                { "{'state_write_ns':40000000}", "" },
+                { "{'state_write_ns':900000000}", "warning slow-state" },
                 { "{'available':99}", "warning space" },
                 { "{'available':49}", "error space" },
                 { "{'inodes':1000,'inodes_free':60}", "warning inodes" },

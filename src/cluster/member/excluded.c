@@ -70,6 +70,15 @@ bool cluster_state_hangs(struct cluster *c)
         return clock_mono_ns() - MAX(since_ns, atomic_load(&c->many->state_backlog.write_ns)) > HUNG_NS;
 }
 
+int64_t cluster_state_write_ns(struct cluster *c)
+{
+        int64_t x = c->places.took_ns[0], y = c->places.took_ns[1], z = c->places.took_ns[2];
+        int64_t low = MIN(x, y), high = MAX(x, y);
+        if (c->many == NULL) /* no failover depends on it */
+                return 0;
+        return z < low ? low : MIN(z, high);
+}
+
 bool cluster_keeps_state_in(struct cluster *c, const char *path)
 {
         return c->many != NULL && strcmp(c->many->state_path, path) == 0;

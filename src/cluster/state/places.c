@@ -400,7 +400,9 @@ struct err *cluster__places_write(struct places *p, const char *name, struct str
         LOCK_SCOPE(&p->lock);
         if (p->list[0].behind)
                 return write_elsewhere(p, name, content, err_new(ERR_IO, "no disk of this node can store %s", name));
+        int64_t began = clock_mono_ns();
         struct err *e = replace(p->list[0].dir, name, content);
+        p->took_ns[p->writes++ % ARRAY_LEN(p->took_ns)] = clock_mono_ns() - began;
         note_result(p, e);
         if (e)
                 return write_elsewhere(p, name, content, e);

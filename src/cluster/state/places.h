@@ -36,6 +36,8 @@ struct places {
         struct mutex error_lock;         /* guards `error`, and is not held during I/O */
         char error[PLACES_ERROR_SIZE];   /* why the state directory cannot be written, or "" */
         _Atomic bool gone;               /* with an error: its files have vanished */
+        _Atomic int64_t took_ns[3]; /* how long the last writes to the state directory took; readers need no lock */
+        unsigned writes;
 };
 /* Begins with the directory `control` alone, which stays the caller's. */
 void cluster__places_init(struct places *p, int control);

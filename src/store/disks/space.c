@@ -49,6 +49,7 @@ struct fullest {
         int permille; /* all of it when it is below its reserve */
         unsigned mp;  /* index of a mountpath on it */
         uint64_t files_left; /* UINT64_MAX: no limit */
+        bool lacks_inodes;
 };
 
 struct space {
@@ -118,10 +119,14 @@ static uint64_t reserve_of(const struct fs_usage *fs)
         return MIN(RESERVE, fs->total / 8);
 }
 
+static bool lacks_inodes(const struct fs_usage *fs)
+{
+        return fs->files > 0 && fs->files_free < MIN(RESERVE_FILES, fs->files / 8);
+}
+
 static bool below_reserve(const struct fs_usage *fs)
 {
-        return fs->avail < reserve_of(fs) ||
-               (fs->files > 0 && fs->files_free < MIN(RESERVE_FILES, fs->files / 8));
+        return fs->avail < reserve_of(fs) || lacks_inodes(fs);
 }
 
 /* The bytes up to space.out_of_space, or until only `reserve` is left. */
@@ -202,7 +207,7 @@ static void sum_up(const struct fs_usage *fs, const unsigned *mp_of, unsigned n,
                 int permille = permille_of(&fs[i]), judged = below_reserve(&fs[i]) ? PERMILLE : permille;
 
                 if (judged > ret->permille)
-                        *ret = (struct fullest){ judged, mp_of[i], fs[i].files > 0 ? fs[i].files_free : UINT64_MAX };
+                        *ret = (struct fullest){ judged, mp_of[i], fs[i].files > 0 ? fs[i].files_free : UINT64_MAX, lacks_inodes(&fs[i]) };
 
                 u->used += fs[i].used;
                 u->avail += fs[i].avail;
@@ -256,7 +261,10 @@ static void sample(struct store *s, struct space *sp)
         note_plenty_locked(sp);
         clean = sp->marks.cleanup_pct > 0 && max.permille >= sp->marks.cleanup_pct * 10;
         mutex_unlock(&sp->lock);
-        if (before != after)
+        if (before != after && max.lacks_inodes)
+                log_warn("space: the file system of %s has only %llu free inodes: writes are refused until objects are deleted",
+                         s->mp[max.mp]->path, (unsigned long long)max.files_left);
+        else if (before != after)
                 log_write(after > before ? LOG_WARN : LOG_INFO, LOG_FOLDER, "space: %s, fullest file system %d%% (%s)",
                           state_name(after), u.pct_max, s->mp[max.mp]->path);
         if (clean)
@@ -516,6 +524,12 @@ void store__space_throttle(struct store *s, const struct obj_key *key)
                 clock_sleep_ns(THROTTLE_LOOK_NS);
         }
         mountpath_leave(mp);
+}
+
+bool store_lacks_inodes(struct store *s)
+{
+        LOCK_SCOPE(&s->space->lock);
+        return s->space->fullest.lacks_inodes;
 }
 
 bool store_is_full(struct store *s)
