@@ -87,6 +87,7 @@ static struct err *prepare(struct node *n, const struct obj_key *key, struct are
                 TRY(store_open_object(n->store, key, &c));
                 ret->parcel.meta = *content_meta(c); /* of this very content; lives as long */
                 ret->source = flow__content_source(c);
+                ret->local = c;
         }
         *ret_any = true;
         return NULL;

@@ -8,6 +8,7 @@
 
 #define BUFFERS_MIN 4u
 #define BUFFERS_MAX 4096u
+#define SHARE_MIN 2u
 #define SPARE_GROWTH_MAX 16u
 
 struct buffers {
@@ -111,6 +112,15 @@ unsigned buffers_for_read_ahead(struct buffers *b)
         unsigned most = b->max - b->max / 4;
         LOCK_SCOPE(&b->lock);
         return most - MIN(most, b->taken);
+}
+
+unsigned buffers_share(struct buffers *b, unsigned own, unsigned readers)
+{
+        ASSERT(readers > 0);
+        unsigned most = b->max / 2 + own;
+        LOCK_SCOPE(&b->lock);
+        unsigned left = most - MIN(most, b->taken);
+        return MAX(left / readers, SHARE_MIN);
 }
 
 static char *take_unneeded(struct buffers *b)

@@ -24,6 +24,9 @@ void buffers_give(struct buffers *b, char *p);
 unsigned buffers_left(struct buffers *b);
 /* How many more buffers may be taken for reading ahead. The last quarter of the pool is excluded. */
 unsigned buffers_for_read_ahead(struct buffers *b);
+/* How many buffers one of `readers` may have, if it has `own` now. They share what is free in one
+ * half of the pool, because a reader that stalls cannot give any back. Each may have two. */
+unsigned buffers_share(struct buffers *b, unsigned own, unsigned readers);
 /* Unmaps the buffers that were not needed since the last call. Null is fine. */
 void buffers_trim(struct buffers *b);
 

@@ -1,6 +1,7 @@
 /* os/large_io.c: see large_io.h. */
 #include "os/large_io.h"
 
+#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -46,6 +47,71 @@ struct err *large_io_write(int fd, const void *p, size_t n, int64_t offset)
         if (n >= FILE_ALIGN)
                 TRY(write_direct(fd, p, n - n % FILE_ALIGN, offset, &done));
         return file_pwrite_full(fd, (const char *)p + done, n - done, offset + (int64_t)done);
+}
+
+/* Writes the leading whole pages with one call. It can write fewer bytes, or none. */
+static struct err *write_run_direct(int fd, const struct iovec *pieces, unsigned count,
+                                    int64_t offset, size_t *ret_n)
+{
+        struct iovec whole[LARGE_RUN_PIECES];
+        ssize_t r;
+
+        if (!large_io_set_direct(fd, true))
+                return NULL;
+        memcpy(whole, pieces, count * sizeof(*pieces));
+        whole[count - 1].iov_len -= whole[count - 1].iov_len % FILE_ALIGN;
+        CALL(r, "pwrite", true, NULL, pwritev(fd, whole, (int)count, offset));
+        struct err *e = r < 0 && errno != EINVAL ? err_sys(errno, "write") : NULL;
+        *ret_n = r > 0 ? (size_t)r - (size_t)r % FILE_ALIGN : 0;
+        return large_io_set_direct(fd, false) ? e : err_first(e, err_sys(errno, "clear O_DIRECT"));
+}
+
+struct err *large_io_write_run(int fd, const struct iovec *pieces, unsigned count, int64_t offset)
+{
+        size_t written = 0;
+
+        ASSERT(count <= LARGE_RUN_PIECES);
+        if (count > 1)
+                TRY(write_run_direct(fd, pieces, count, offset, &written));
+        for (const struct iovec *x = pieces; x < pieces + count; x++) {
+                size_t done = MIN(written, x->iov_len);
+                TRY(large_io_write(fd, (char *)x->iov_base + done, x->iov_len - done,
+                                   offset + (int64_t)done));
+                written -= done;
+                offset += (int64_t)x->iov_len;
+        }
+        return NULL;
+}
+
+/* What the one call has not read is read piece by piece, which also reports its error. */
+struct err *large_io_read_run(int fd, const struct iovec *pieces, unsigned count, int64_t offset)
+{
+        AUTO_FD int direct = count > 1 ? large_io_reopen(fd) : -1;
+        ssize_t got = 0;
+
+        ASSERT(count <= LARGE_RUN_PIECES);
+        if (direct >= 0) {
+                struct iovec whole[LARGE_RUN_PIECES];
+                memcpy(whole, pieces, count * sizeof(*pieces));
+                whole[count - 1].iov_len = file_direct_room(whole[count - 1].iov_len);
+                CALL(got, "pread", false, NULL, preadv(direct, whole, (int)count, offset));
+        }
+        for (const struct iovec *x = pieces; x < pieces + count; x++) {
+                got -= (ssize_t)x->iov_len;
+                if (got < 0)
+                        TRY(file_read_direct(fd, x->iov_base, x->iov_len, offset));
+                offset += (int64_t)x->iov_len;
+        }
+        return NULL;
+}
+
+bool large_io_is_rotational(const char *disk)
+{
+        char path[96], flag = '0';
+
+        (void)snprintf(path, sizeof(path), "/sys/block/%s/queue/rotational", disk);
+        AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+        return fd >= 0 && read(fd, &flag, 1) == 1 && flag == '1';
 }
 
 struct err *large_io_allocate(int fd, int64_t offset, int64_t n)

@@ -5,15 +5,25 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/uio.h>
 
 #include "base/err.h"
 
 #define LARGE_IO_SIZE ((size_t)2 << 20) /* a huge page, if pages have 4 KiB */
+#define LARGE_RUN_PIECES 8u             /* the most buffers of one call */
 
 /* As file_pwrite_full(), but whole multiples of FILE_ALIGN bypass the page cache if the file system
  * allows that. p and offset are aligned to FILE_ALIGN. No other thread may read or write fd meanwhile.
  * The data is durable only after file_datasync(). */
 MUST_CHECK struct err *large_io_write(int fd, const void *p, size_t n, int64_t offset);
+/* The same for consecutive pieces, which reach the disk together. */
+MUST_CHECK struct err *large_io_write_run(int fd, const struct iovec *pieces, unsigned count,
+                                          int64_t offset);
+/* As file_read_direct() for consecutive pieces. Only the last one may have an unaligned length. */
+MUST_CHECK struct err *large_io_read_run(int fd, const struct iovec *pieces, unsigned count,
+                                         int64_t offset);
+/* Whether the kernel calls this disk (fs_usage.disk) rotational. */
+bool large_io_is_rotational(const char *disk);
 /* Opens the file of fd once more, for direct reads. -1: that is impossible. file_read_direct() does this
  * for each read, unless it is given such a descriptor; it then has no fallback. */
 int large_io_reopen(int fd);

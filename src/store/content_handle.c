@@ -31,8 +31,6 @@
 #define VERIFY_RUN 16u /* blocks that are read and then published together */
 #define FILES_SHARE 8u /* one content keeps at most this part of all data files open */
 #define SPREAD_FILES_SHARE 64u /* the same if it is spread, as all large objects may be */
-#define SPREAD_WINDOW_MAX ((uint64_t)256 << 20)
-#define SPREAD_WINDOW_SHARE 16u /* of the page cache */
 #define FETCH_STEP ((uint64_t)1 << 20)
 
 static int64_t expiry_ns(const struct content *c)
@@ -351,11 +349,17 @@ bool content_range_ready(const struct content *c, uint64_t offset, uint64_t leng
         return true;
 }
 
+/* A hard disk reads a chunk and its footer in one run. */
+static enum content_opening later_opening(const struct content *c, const struct content_slot *s)
+{
+        return s->size > RUN_ABOVE && s->size < RUN_MAX && disk_may_seek(c->mp) ? CONTENT_LAZY : CONTENT_DEFERRED;
+}
+
 /* The first footer is awaited, so that a failed disk shows while the reader can still choose another holder. */
 static enum content_opening opening_of(const struct content *c, const struct content_slot *s)
 {
         if (s != c->slots)
-                return CONTENT_DEFERRED;
+                return later_opening(c, s);
         if (c->unshared)
                 return CONTENT_WHOLE;
         return c->may_pass && c->nslots == 1 ? CONTENT_PASSING : CONTENT_CHECKED;
@@ -418,22 +422,13 @@ struct err *content__slot_file(struct content_slot *s, struct content_file **ret
         return open_slot_locked(s->content, s, ret);
 }
 
-uint64_t content_window(const struct content *c)
-{
-        uint64_t window = c->spread ? MIN((atomic_load(&c->store->nmp) + 2) * c->record.max_chunk_size, SPREAD_WINDOW_MAX) : 0;
-        if (c->store->o.page_cache > 0)
-                window = MIN(window, c->store->o.page_cache / SPREAD_WINDOW_SHARE);
-        uint64_t share = MAX(window, READ_AHEAD_WINDOW) / (1 + atomic_load_explicit(&c->mp->reading, memory_order_relaxed));
-        return MAX(share / READ_AHEAD_STEP, 1) * READ_AHEAD_STEP;
-}
-
 /* The disk goes on reading after the file is closed. */
 static void will_need_unopened(struct content_slot *s, uint64_t offset, uint64_t n)
 {
         AUTO_MOUNTPATH struct mountpath *disk = chunk_disk_enter(s->content->mp, s->id);
         struct content_file *f = NULL;
         if (disk)
-                err_free(content_file_open_as(disk->contents, s->id, s->size, CONTENT_DEFERRED, &f)); /* the read reports it */
+                err_free(content_file_open_as(disk->contents, s->id, s->size, later_opening(s->content, s), &f)); /* the read reports it */
         if (f)
                 content_file_will_need(f, offset, n);
         content_file_close(f);
@@ -517,8 +512,7 @@ static struct err *verify_slot(struct content_slot *s, uint64_t offset, struct r
                 forget_evicted(s, from, to - from);
         for (uint64_t b = from / CONTENT_BLOCK; (b = skip_blocks(s, true, b, end)) < end;) {
                 uint64_t run_end = skip_blocks(s, false, b + 1, MIN(end, b + VERIFY_RUN)), n = bytes_of(s, b, run_end);
-                if (for_reader) /* a scrub must not fill the disk's queue */
-                        content_read_ahead(c, ahead, s->offset + b * CONTENT_BLOCK);
+                (for_reader ? content_read_ahead_at_once : content_read_ahead_for_repair)(c, ahead, s->offset + b * CONTENT_BLOCK);
                 TRY(read_slot(c, s, b * CONTENT_BLOCK, NULL, (size_t)n));
                 atomic_fetch_add(&c->store->stat_verify_bytes, n);
                 publish_verified(s, b, run_end, for_reader);

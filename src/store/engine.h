@@ -75,6 +75,8 @@ struct mountpath {
         _Atomic unsigned users; /* scans, puts in progress, background: close waits for them */
         _Atomic unsigned reading; /* threads that read its data files now */
         struct read_queue read_queue;
+        _Atomic bool rotational; /* says the kernel */
+        _Atomic int speed_score; /* disks/runs.c */
         _Atomic uint64_t unrepaired; /* see mountpath_info */
         _Atomic uint64_t postponed;  /* store_scrub_postponed() */
         /* lost.c: a count of added notes, and its value when the disk was last seen to have none. */
@@ -159,6 +161,7 @@ struct store {
         char *_Atomic spare_windows[WINDOW_CLASSES][WINDOWS_SPARE]; /* memory.c */
         struct recent *recent;                                      /* recent.h */
         struct buffers *buffers;
+        _Atomic unsigned direct_readers; /* they share the buffers; large_read.c */
         _Atomic uint64_t watched_bytes; /* of the contents with watched_whole; large_read.c */
         struct readers readers;
         _Atomic unsigned content_files; /* open in contents, cached or not */

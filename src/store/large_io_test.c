@@ -18,6 +18,7 @@
 
 static struct test_store t;
 static char *data;
+static bool rotational; /* all tests run both ways */
 
 static int make_data(void **state)
 {
@@ -35,6 +36,7 @@ static void reopen(void)
 {
         test_store_reopen(&t);
         background_stop(t.s->background);
+        t.s->mp[0]->rotational = rotational;
 }
 
 static int setup(void **state)
@@ -157,8 +159,10 @@ static void test_write_sizes(void **state)
 
 static void test_write_is_refused(void **state)
 {
-        static const char *const refusals[] = { "direct:1+:EINVAL", "pwrite:2:EINVAL",
-                                                "pwrite:2:short", "fallocate:1+:EOPNOTSUPP" };
+        /* A hard disk may get all pieces in its first call. */
+        const char *const refusals[] = { "direct:1+:EINVAL",
+                                         rotational ? "pwrite:1:EINVAL" : "pwrite:2:EINVAL",
+                                         "pwrite:2:short", "fallocate:1+:EOPNOTSUPP" };
         (void)state;
         for (unsigned i = 0; i < ARRAY_LEN(refusals); i++) {
                 assert_ok(fault_set(str_of(refusals[i])));
@@ -172,10 +176,13 @@ static void test_write_is_refused(void **state)
 /* The helper's error must fail the put, whichever piece it was writing. */
 static void test_write_fails(void **state)
 {
-        static const char *const faults[] = { "pwrite:1:EIO", "pwrite:5:EIO", "pwrite:6:EIO",
-                                              "pwrite:7:EIO", "fallocate:2:EIO" };
+        static const char *const faults[] = { "fallocate:2:EIO", "pwrite:1:EIO", "pwrite:2:EIO",
+                                              "pwrite:3:EIO",    "pwrite:5:EIO", "pwrite:6:EIO",
+                                              "pwrite:7:EIO" };
+        /* If all pieces form one run, the third call can be the last that the put depends on. */
+        size_t count = rotational ? 4 : ARRAY_LEN(faults);
         (void)state;
-        for (unsigned i = 0; i < ARRAY_LEN(faults); i++) {
+        for (unsigned i = 0; i < count; i++) {
                 assert_ok(fault_set(str_of(faults[i])));
                 assert_err(finish(begin(SIZE), 0, SIZE), ERR_IO);
                 assert_ok(fault_set(STR_NONE));
@@ -475,6 +482,29 @@ static void test_stalled_reader_releases_its_disk(void **state)
         content_unref(c);
 }
 
+static void test_slow_readers_share_the_buffers(void **state)
+{
+        struct large_read *readers[32];
+        struct large_piece x;
+        (void)state;
+        t.o.page_cache = LARGE_IO_SIZE * 32 * 96;
+        reopen();
+        AUTO_FD int fd = store_cold();
+        struct content *c = open_object();
+        for (unsigned i = 0; i < ARRAY_LEN(readers); i++) {
+                c->mp->speed_score = 64; /* an SSD, whatever this machine has */
+                free(t.s->recent);       /* so that each is a first read */
+                t.s->recent = recent_new(t.o.page_cache);
+                assert_non_null(readers[i] = large_read_new(c, 0, SIZE, false));
+                assert_true(large_read_next(readers[i], &x));
+                assert_true(large_read_next(readers[i], &x));
+                assert_memory_equal(x.mem, data + LARGE_IO_SIZE, FILE_ALIGN);
+        }
+        for (unsigned i = 0; i < ARRAY_LEN(readers); i++)
+                large_read_free(readers[i]);
+        content_unref(c);
+}
+
 static void test_range_with_its_own_checksum(void **state)
 {
         const uint64_t at = 3 * LARGE_IO_SIZE - 5000, n = 10240;
@@ -536,8 +566,11 @@ int main(void)
                 TEST(test_download_of_a_replaced_version),
                 TEST(test_old_reads_are_forgotten),
                 TEST(test_stalled_reader_releases_its_disk),
+                TEST(test_slow_readers_share_the_buffers),
                 TEST(test_range_with_its_own_checksum),
                 TEST(test_large_object_is_cached_at_once),
         };
-        return cmocka_run_group_tests(tests, make_data, NULL);
+        int failed = cmocka_run_group_tests(tests, make_data, NULL);
+        rotational = true;
+        return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,19 +9,25 @@
 #include "store/upload/upload.h"
 
 #define PIECES_MAX 128u     /* the widest content_window() */
-#define PIECES_TO_BEGIN 3u  /* with fewer buffers, the page cache reads further ahead */
+#define PIECES_TO_BEGIN 2u  /* with fewer buffers, the page cache reads further ahead */
+#define PIECES_TO_SEEK 6u   /* with a smaller share, the page cache gives a hard disk longer runs */
 #define WATCHED_MEMORIES 8u /* their page tables take at most 1/64 of the memory */
 
 /* A reader belongs to one thread at a time. */
 struct large_read {
         struct content *c;
-        uint64_t at, end;
+        uint64_t begin, at, end;
         uint64_t requested; /* the disk was asked for the bytes before this offset */
         bool direct;
+        bool is_whole;                  /* the caller needs all pieces before it sends one */
+        uint64_t window;                /* of direct reads */
+        unsigned nbuffers;              /* in `buffer`, `arrived` and `reads` */
+        struct read_pieces arrived;     /* of the last read that was finished */
+        unsigned nreturned;             /* of those */
         char *buffer;                   /* of the piece that was returned last */
         char *held[LARGE_WHOLE_PIECES]; /* of earlier pieces, for large_read_whole() */
         unsigned first, nreads;
-        struct handover *reads[PIECES_MAX]; /* a ring: the direct reads from `at` to `requested` */
+        struct handover *reads[PIECES_MAX]; /* a ring: the direct reads up to `requested` */
 };
 
 /* Whole blocks of one file, within one aligned step. The offsets are the file's. */
@@ -83,20 +89,27 @@ struct large_read *large_read_new(struct content *c, uint64_t offset, uint64_t e
         ASSERT(offset < end && end <= c->record.size);
         if (!has_open_files(c))
                 return NULL;
-        struct large_read r = { .c = c, .at = offset, .end = end, .requested = offset };
+        struct large_read r = { .c = c,
+                                .begin = offset,
+                                .at = offset,
+                                .end = end,
+                                .requested = offset,
+                                .window = READ_AHEAD_WINDOW };
         struct span x = span_at(&r, offset);
         int fd = descriptor_of(x);
         if (fd < 0)
                 return NULL;
         r.direct = end - offset >= RECENT_UNIT && !is_cached(fd, x) &&
-                   buffers_for_read_ahead(c->store->buffers) >= PIECES_TO_BEGIN &&
+                   buffers_left(c->store->buffers) >= PIECES_TO_BEGIN &&
                    recent_note(c->store->recent, c->slots[0].id.lo, offset, end - offset);
         if (!r.direct && !(takes_files && can_watch(x.slot)))
                 return NULL;
         atomic_fetch_add(&c->store->stat_passed, r.direct);
         struct large_read *ret = malloc(sizeof(*ret));
-        if (ret != NULL)
-                *ret = r;
+        if (ret == NULL)
+                return NULL;
+        *ret = r;
+        atomic_fetch_add(&c->store->direct_readers, r.direct);
         return ret;
 }
 
@@ -107,40 +120,127 @@ static uint64_t window_end(const struct large_read *r)
 
 /* ---- past the page cache ---- */
 
+static unsigned share_of(const struct large_read *r)
+{
+        struct store *s = r->c->store;
+        return r->is_whole
+                       ? PIECES_MAX
+                       : buffers_share(s->buffers, r->nbuffers, atomic_load(&s->direct_readers));
+}
+
+/* Extends x to a run of at most `share` pieces, if the disk needs one. Returns the pieces. */
+static unsigned extend(const struct large_read *r, const struct mountpath *disk, unsigned share,
+                       struct span *x)
+{
+        if (!disk_may_seek(disk) || (r->requested == r->begin && !r->is_whole))
+                return 1;
+        unsigned count = 1, most = MIN(share, (unsigned)(disk_run_length(disk) / LARGE_IO_SIZE));
+        uint64_t to = x->to;
+        for (; count < most && to < x->slot->size && x->slot->offset + to < r->end; count++)
+                to = span_at(r, x->slot->offset + to).to;
+        if (to - x->from <= RUN_ABOVE)
+                return 1;
+        x->to = to;
+        return count;
+}
+
+/* The size of the footer if the run x of `count` pieces is to include it, which saves a seek. It must fit into one buffer. */
+static size_t footer_after(struct span x, unsigned count)
+{
+        const struct content_file *f = atomic_load(&x.slot->file);
+        size_t n = content_file_footer_size(f);
+        bool fits = count < LARGE_RUN_PIECES && x.to % LARGE_IO_SIZE + n <= LARGE_IO_SIZE;
+        return count > 1 && x.to == x.slot->size && fits && content_file_is_unread(f) ? n : 0;
+}
+
+/* Removes such a footer from the run that has arrived, and that begins with x. */
+static void take_footer(struct large_read *r, struct span x)
+{
+        uint64_t end = x.from;
+        for (unsigned i = 0; i < r->arrived.count; i++)
+                end += r->arrived.list[i].iov_len;
+        if (end <= x.slot->size)
+                return;
+        struct iovec *last = &r->arrived.list[r->arrived.count - 1];
+        last->iov_len -= (size_t)(end - x.slot->size);
+        content_file_offer_footer(atomic_load(&x.slot->file),
+                                  (char *)last->iov_base + last->iov_len);
+        if (last->iov_len == 0) {
+                buffers_give(r->c->store->buffers, last->iov_base);
+                r->arrived.count--;
+        }
+}
+
 static bool start_read(struct large_read *r)
 {
         struct span x = span_at(r, r->requested);
-        bool ahead = r->nreads > 0;
-        if (r->nreads == PIECES_MAX || (ahead && buffers_for_read_ahead(r->c->store->buffers) == 0))
+        unsigned share = share_of(r);
+        if (r->nreads == PIECES_MAX || r->nbuffers >= share)
                 return false;
         int fd = descriptor_of(x);
         AUTO_MOUNTPATH struct mountpath *disk =
                 fd >= 0 ? chunk_disk_enter(r->c->mp, x.slot->id) : NULL;
+        if (disk == NULL ||
+            (share < PIECES_TO_SEEK && disk_seeks(disk) && r->end - r->requested > RUN_ABOVE))
+                return false;
+        unsigned count = extend(r, disk, share, &x);
+        bool delays_first_piece = count > 1 && r->at == r->begin && !r->is_whole;
+        if (delays_first_piece || r->nbuffers + count > share)
+                return false;
         struct handover *h =
-                disk != NULL ? disk_read_start(disk, fd, x.from, (size_t)(x.to - x.from), ahead)
-                             : NULL;
+                disk_read_start(disk, fd, x.from, (size_t)(x.to - x.from) + footer_after(x, count),
+                                r->requested > r->at);
         if (h == NULL)
                 return false;
         r->reads[(r->first + r->nreads++) % PIECES_MAX] = h;
+        r->nbuffers += count;
         r->requested = x.slot->offset + x.to;
         return true;
+}
+
+static void start_reads(struct large_read *r)
+{
+        uint64_t window = content_window(r->c);
+        if (content_reads_in_runs(
+                    r->c)) /* a second run keeps a disk working that has no other readers */
+                window = MAX(window, RUN_MAX + (content_disk_is_busy(r->c) ? 0 : LARGE_IO_SIZE));
+        if (!r->is_whole)
+                window = MIN(window, r->window);
+        for (uint64_t end = MIN(r->end, r->at + window); r->requested < end;)
+                if (!start_read(r))
+                        break;
+}
+
+/* The window widens only while the reader waits for the disk, and only by what it has read. */
+static bool finish_read(struct large_read *r, struct span x)
+{
+        if (r->nreads == 0)
+                return false;
+        if (!disk_is_done(r->reads[r->first])) {
+                r->window = MIN(2 * r->window, READ_AHEAD_WINDOW + r->at - r->begin);
+                start_reads(r);
+        }
+        r->arrived.count = r->nreturned = 0;
+        AUTO_ERR struct err *e = disk_read_finish(r->reads[r->first], &r->arrived);
+        r->first = (r->first + 1) % PIECES_MAX;
+        r->nreads--;
+        take_footer(r, x);
+        return e == NULL;
 }
 
 static bool next_direct(struct large_read *r, struct span x, struct large_piece *ret)
 {
         size_t n = (size_t)(x.to - x.from);
         buffers_give(r->c->store->buffers, r->buffer);
+        r->nbuffers -= r->buffer != NULL;
         r->buffer = NULL;
-        for (uint64_t end = window_end(r); r->requested < end;)
-                if (!start_read(r))
-                        break;
-        if (r->nreads == 0)
+        start_reads(r);
+        if (r->nreturned == r->arrived.count && !finish_read(r, x))
                 return false;
-        AUTO_ERR struct err *e = disk_read_finish(r->reads[r->first], &r->buffer);
-        r->first = (r->first + 1) % PIECES_MAX;
-        r->nreads--;
-        if (e == NULL)
-                e = content_file_check(atomic_load(&x.slot->file), x.from, r->buffer, n);
+        ASSERT(r->arrived.list[r->nreturned].iov_len == n);
+        r->buffer = r->arrived.list[r->nreturned++].iov_base;
+        AUTO_ERR struct err *e =
+                content_file_check(atomic_load(&x.slot->file), x.from, r->buffer, n);
         if (e != NULL)
                 return false;
         atomic_fetch_add(&r->c->store->stat_verify_bytes, n);
@@ -168,6 +268,12 @@ static void load(struct large_read *r, struct span x, bool ahead)
 /* x is the span that is due. */
 static void load_window(struct large_read *r, struct span x)
 {
+        if (disk_seeks(r->c->mp)) { /* huge pages are read one at a time */
+                struct read_ahead a = { r->end, r->requested > r->begin ? r->requested : 0 };
+                (r->is_whole ? content_read_ahead_at_once : content_read_ahead)(r->c, &a, r->at);
+                r->requested = a.requested;
+                return;
+        }
         r->requested = MAX(r->requested, x.slot->offset + x.to);
         for (uint64_t end = window_end(r); r->requested < end;) {
                 struct span later = span_at(r, r->requested);
@@ -196,7 +302,9 @@ bool large_read_caches(const struct content *c, uint64_t offset, uint64_t end)
 
 struct err *large_read_verify(struct content *c, uint64_t offset, uint64_t end)
 {
-        struct large_read r = { .c = c, .at = offset, .end = end, .requested = offset };
+        struct large_read r = {
+                .c = c, .at = offset, .end = end, .requested = offset, .is_whole = true
+        };
         ASSERT(has_open_files(c) && end == c->record.size);
         while (r.at < end) {
                 struct span x = span_at(&r, r.at);
@@ -234,6 +342,7 @@ unsigned large_read_whole(struct large_read *r, struct large_piece ret[static LA
 {
         unsigned n = 0;
         ASSERT(r->direct);
+        r->is_whole = true;
         if (buffers_for_read_ahead(r->c->store->buffers) <= (r->end - r->at) / LARGE_IO_SIZE)
                 return 0;
         for (; r->at < r->end; n++) {
@@ -253,7 +362,10 @@ void large_read_free(struct large_read *r)
                 disk_forget(r->reads[(r->first + i) % PIECES_MAX]);
         for (unsigned i = 0; i < LARGE_WHOLE_PIECES; i++)
                 buffers_give(r->c->store->buffers, r->held[i]);
+        for (unsigned i = r->nreturned; i < r->arrived.count; i++)
+                buffers_give(r->c->store->buffers, r->arrived.list[i].iov_base);
         buffers_give(r->c->store->buffers, r->buffer);
+        atomic_fetch_sub(&r->c->store->direct_readers, r->direct);
         free(r);
 }
 

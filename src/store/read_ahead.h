@@ -9,7 +9,6 @@
 #include "store/store.h"
 
 #define READ_AHEAD_WINDOW ((uint64_t)8 << 20)
-/* The window moves in large steps, so that a rotating disk seeks rarely among several readers. */
 #define READ_AHEAD_STEP ((uint64_t)2 << 20)
 
 /* Belongs to one reader, which sets `end` and starts with `requested` at 0. */
@@ -22,16 +21,17 @@ struct read_ahead {
  * requests do not queue behind a whole window of each stream. That of a spread object covers all disks. */
 uint64_t content_window(const struct content *c);
 
-/* The reader is at `offset`. Starts the reads of the next window, and does not wait for them. */
-static inline void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
-{
-        uint64_t from = MAX(a->requested, offset);
-        uint64_t to = MIN(a->end, offset / READ_AHEAD_STEP * READ_AHEAD_STEP + content_window(c));
-        if (from >= to)
-                return;
-        content_will_need(c, from, to - from);
-        a->requested = to;
-}
+/* The reader is at `offset`. Starts the reads of the next window, and does not wait for them. A hard
+ * disk reads one step first, so that the first bytes wait for no run. */
+void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset);
+/* The same without that first step. */
+void content_read_ahead_at_once(struct content *c, struct read_ahead *a, uint64_t offset);
+/* The same for a scrub or a rebuild, which have their own share of a busy disk. */
+void content_read_ahead_for_repair(struct content *c, struct read_ahead *a, uint64_t offset);
+/* Whether long ranges are read in long runs, because the disk may be a hard disk. */
+bool content_reads_in_runs(const struct content *c);
+/* Whether streams wait for the disk. */
+bool content_disk_is_busy(const struct content *c);
 
 /* As content_read_ahead(), for a reader that can send from a buffer. Returns 0 if the reads have
  * started. Otherwise content_collect() does them, and this is the size of the buffer for it. */

@@ -66,6 +66,8 @@ struct flow_batch {
         bool has_other_source;         /* for an item that this round has not found, so the next one need not wait */
         uint64_t requested;            /* the sum of the entries' `requested` */
         unsigned unrequested;          /* no earlier entry waits for its read-ahead */
+        struct read_ahead run;         /* of members that are requested in the order of their shard */
+        unsigned run_first, run_last;  /* their entries so far */
         struct arena scratch;          /* until what was taken has left */
         struct arena records;          /* of encrypted items that a gateway reads itself */
         struct batch_shard {           /* shards that stay open because members will be unpacked from them */

@@ -17,6 +17,8 @@
 #define VERIFY_STEP ((uint64_t)4 << 20)
 #define REQUESTED_MAX ((uint64_t)32 << 20) /* read ahead for the items that are not due yet */
 #define NEIGHBOR_MAX ((uint64_t)64 * 1024)
+#define RUN_AFTER 16u /* members in order; a shuffled batch has the files of each sample in order too */
+#define RUN_GROWTH 8u /* so many times more are expected to follow */
 #define JOIN_MAX ((uint64_t)32 * 1024)
 
 /* The content that has the object's stored bytes, if it is on this node. */
@@ -36,6 +38,34 @@ static bool follows_closely(const struct flow_batch *b, const struct batch_entry
         return x > b->entries && x[-1].content == x->content && x->offset - x[-1].offset <= NEIGHBOR_MAX;
 }
 
+/* How many items from the i-th on name the same object. */
+static unsigned items_of_object(const struct flow_batch *b, unsigned i)
+{
+        unsigned end = i;
+        while (end < b->count && b->items[end].bucket == b->items[i].bucket && str_eq(b->items[end].name, b->items[i].name))
+                end++;
+        return end - i;
+}
+
+/* A hard disk reads members that are in order in long runs. Later members may not have been found yet, so their size is
+ * estimated. */
+static void request_run(struct flow_batch *b, const struct batch_entry *x)
+{
+        unsigned i = (unsigned)(x - b->entries);
+        bool continues = i == b->run_last + 1 && x[-1].content == x->content && x->offset - (x[-1].offset + x[-1].size) <= NEIGHBOR_MAX;
+        b->run_last = i;
+        if (!continues) {
+                b->run_first = i;
+                b->run = (struct read_ahead){ .end = 0 };
+        }
+        unsigned seen = i - b->run_first;
+        if (seen < RUN_AFTER)
+                return;
+        if (b->run.end <= x->offset)
+                b->run.end = x->offset + (x->offset - b->entries[b->run_first].offset) / seen * MIN(items_of_object(b, i), RUN_GROWTH * seen);
+        content_read_ahead_at_once(x->content, &b->run, x->offset);
+}
+
 /* The room that an item needs in a window. 0: the store has started to read it into the page cache. */
 static size_t request_stored(const struct flow_batch *b, struct batch_entry *x)
 {
@@ -51,6 +81,8 @@ static void request(struct flow_batch *b, struct batch_entry *x)
         if (!c || content_mem(c).p || x->room > 0 || x->mem || x->ahead.end > 0 || b->requested >= REQUESTED_MAX)
                 return;
         x->ahead.end = x->offset + x->size;
+        if (x->content && content_reads_in_runs(c))
+                request_run(b, x);
         if (x->content && !b->window.refused)
                 flow__batch_window_expect(b, x, request_stored(b, x));
         else

@@ -123,6 +123,8 @@ static struct err *request(struct slice_reader *r, unsigned slice, uint64_t from
         disconnect(in);
         flow__layout_target(&target, "/data/layout/slice", r->bid, &r->ref);
         buf_printf(&target, "&index=%u&offset=%lu&length=%lu", slice, (unsigned long)from, (unsigned long)(to - from));
+        if (r->computes_until > 0)
+                buf_adds(&target, STR("&repair=1"));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
         TRY(rpc_send(cluster_rpc(r->node->cluster), &in->peer, &rq, &in->stream));
@@ -166,7 +168,7 @@ static struct err *try_slice(struct slice_reader *r, unsigned slice, uint64_t fr
                 uint64_t end = MAX(slice_end(r, slice), from + length);
                 if (end != in->ahead.end)
                         in->ahead = (struct read_ahead){ .end = end };
-                content_read_ahead(in->content, &in->ahead, from);
+                (r->computes_until > 0 ? content_read_ahead_for_repair : content_read_ahead)(in->content, &in->ahead, from);
         }
         if (p == NULL)
                 return NULL;

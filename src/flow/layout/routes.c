@@ -107,6 +107,7 @@ struct sending {
         struct node *node;
         uint64_t bid, at;
         struct read_ahead ahead;
+        bool repairs;
         struct layout_ref ref;
         struct content *content;
 };
@@ -125,7 +126,7 @@ static struct err *send_next(void *arg, struct buf *out, bool *ret_end)
         char *p = buf_reserve(out, n);
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        content_read_ahead(x->content, &x->ahead, x->at);
+        (x->repairs ? content_read_ahead_for_repair : content_read_ahead)(x->content, &x->ahead, x->at);
         TRY(note_damage(x, content_read(x->content, x->at, p, n)));
         out->n += n;
         x->at += n;
@@ -159,6 +160,7 @@ static struct err *do_send(struct rpc_req *rq)
                 return err_new(ERR_RANGE, "the range is outside the slice");
         }
         x->ahead = (struct read_ahead){ .end = x->at + length };
+        x->repairs = rpc_query(rq, "repair").n > 0;
         stat_sent(&x->node->stats, length);
         stat_activity(&x->node->stats, x->bid, ACTIVITY_EC_RESP, 1, length);
         http_resp_gen(rq->resp, send_next, (int64_t)length, send_end, x);

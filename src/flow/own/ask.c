@@ -24,6 +24,7 @@
 #include "meta/evictable.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "store/read_ahead.h"
 #include "store/unstored.h"
 
 #define NEWS_WAIT_NS (5 * NS_PER_SEC)
@@ -209,7 +210,7 @@ struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_
         arena_init(&a, 1024, 0);
         TRY(rpc_of(n, &c));
         flow__peer_target(&target, "/data/object", bid, name, &a);
-        buf_printf(&target, "&hlc=%lu&node=%u", (unsigned long)stamp.hlc, stamp.node);
+        buf_printf(&target, "&hlc=%lu&node=%u&repair=1", (unsigned long)stamp.hlc, stamp.node);
         flow__name_client(&target);
         TRY(buf_err(&target));
         const struct rpc_request rq = { .method = "GET",
@@ -248,6 +249,7 @@ struct outgoing {
         struct buf head;      /* its length and record; then its content; then the checksum */
         uint64_t pos;         /* within the current one */
         uint32_t crc;
+        struct read_ahead ahead;
 };
 
 static uint64_t outgoing_length(struct outgoing *o)
@@ -266,6 +268,7 @@ static struct err *outgoing_begin(struct outgoing *o)
         buf_clear(&o->head);
         o->pos = 0;
         o->crc = 0;
+        o->ahead.requested = 0;
         if (o->at < o->count)
                 parcel_encode(&o->list[o->at].parcel, &o->head);
         return buf_err(&o->head);
@@ -289,6 +292,9 @@ static struct err *outgoing_piece(struct outgoing *o, char *p, size_t n, size_t 
         } else if (o->pos < head + size) {
                 n = (size_t)MIN((uint64_t)n, head + size - o->pos);
                 int64_t began = clock_mono_ns();
+                o->ahead.end = size;
+                if (s->local != NULL)
+                        content_read_ahead_for_repair(s->local, &o->ahead, o->pos - head);
                 TRY(flow__source_read(&s->source, o->pos - head, p, n));
                 if (size > FLOW_FETCH_MAX) /* no client waits for one like this */
                         flow__rest(o->node, clock_mono_ns() - began);

@@ -56,6 +56,7 @@ MUST_CHECK struct err *flow__peer_write(struct node *n, const struct cluster_mem
 struct flow_sending {
         struct parcel parcel;
         struct flow_source source;
+        struct content *local; /* what `source` reads in a rebalance, or null */
         struct parcel_result result; /* out */
 };
 /* Sends records with their contents to their owner under this epoch and waits until it has taken

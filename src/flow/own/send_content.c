@@ -11,6 +11,7 @@ struct reading {
         struct content *c;
         uint64_t at;
         struct read_ahead ahead;
+        bool repairs;
         struct large_read *direct; /* of a first read, until it fails */
         struct body_part part;
         struct buf piece;
@@ -23,7 +24,7 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
         char *p = buf_reserve(out, n);
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        content_read_ahead(r->c, &r->ahead, r->at);
+        (r->repairs ? content_read_ahead_for_repair : content_read_ahead)(r->c, &r->ahead, r->at);
         TRY(content_read(r->c, r->at, p, n));
         out->n += n;
         r->at += n;
@@ -79,7 +80,9 @@ struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t o
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
         *r = (struct reading){ .c = c, .at = offset, .ahead.end = offset + length };
-        r->direct = large_read_new(c, offset, offset + length, false);
+        r->repairs = rpc_query(rq, "repair").n > 0;
+        if (!r->repairs || !content_disk_is_busy(c)) /* direct reads have no share of their own */
+                r->direct = large_read_new(c, offset, offset + length, false);
         if (r->direct != NULL)
                 http_resp_parts(rq->resp, next_direct, (int64_t)length, read_release, r);
         else

@@ -134,10 +134,11 @@ struct err *content_writer_new_at(struct content_dir *d, struct content_id place
         return NULL;
 }
 
-void content_writer_go_direct(struct content_writer *w, struct buffers *buffers, struct pool *helpers, int64_t size_hint)
+void content_writer_go_direct(struct content_writer *w, struct buffers *buffers, struct pool *helpers, struct write_turns turns,
+                              int64_t size_hint)
 {
         if (!w->direct)
-                w->direct = direct_writer_new(w->fd, buffers, helpers, size_hint);
+                w->direct = direct_writer_new(w->fd, buffers, helpers, turns, size_hint);
 }
 
 /* ---- writing ---- */

@@ -83,6 +83,7 @@ enum content_opening {
         CONTENT_CHECKED,  /* it waits for the footer */
         CONTENT_PASSING,  /* the same, but nothing is read of a file up to 256 KiB: see content_file_pass() */
         CONTENT_WHOLE,    /* nothing is read of a file that is not all cached: see content_file_pass_alone() */
+        CONTENT_LAZY, /* the footer is not requested yet, because a long read may include it */
         CONTENT_DEFERRED, /* it starts to read the footer, and the first read of data checks it */
 };
 /* As content_file_open(), which uses CONTENT_CHECKED. */
@@ -123,6 +124,10 @@ bool content_file_open_direct(struct content_file *f);
 bool content_file_has_direct(const struct content_file *f);
 /* Whether not even the footer has been read. */
 bool content_file_is_unread(const struct content_file *f);
+/* The bytes that follow the data. */
+size_t content_file_footer_size(const struct content_file *f);
+/* Takes a copy of those bytes, if they are intact. Otherwise they are read again when they are needed. */
+void content_file_offer_footer(struct content_file *f, const char *footer);
 /* The memory that content_file_pass() takes for a range. 0: the page cache has the range. */
 size_t content_file_passing(const struct content_file *f, uint64_t offset, uint64_t length);
 /* Reads and checks the blocks of a range by one read past the page cache, or (keep) through it.

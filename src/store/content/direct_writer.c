@@ -8,7 +8,10 @@
 #include "os/thread.h"
 
 /* A whole chunk fits, so that one upload keeps several disks busy. */
-#define QUEUE_MAX 4u
+#define QUEUE_USUAL 4u
+#define QUEUE_MAX                                                                                  \
+        (LARGE_RUN_PIECES + QUEUE_USUAL) /* for a hard disk, while buffers are plentiful */
+#define ALLOCATE_GROWTH 4u
 
 struct piece {
         char *p;
@@ -20,6 +23,7 @@ struct direct_writer {
         struct pool_task task;
         struct buffers *buffers;
         struct pool *helpers;
+        struct write_turns turns;
         int fd;
         uint64_t size; /* announced, or UINT64_MAX */
 
@@ -34,31 +38,60 @@ struct direct_writer {
         struct err *err; /* of a write, until it is reported */
 };
 
+/* The first queued pieces, which are consecutive: all other writes to the file flush the queue. */
+static unsigned next_run_locked(const struct direct_writer *d,
+                                struct iovec ret[static LARGE_RUN_PIECES])
+{
+        unsigned count = d->turns.take != NULL ? MIN(d->queued, LARGE_RUN_PIECES) : 1;
+        uint64_t offset = d->queue[d->first].offset;
+        for (unsigned i = 0; i < count; i++) {
+                const struct piece *x = &d->queue[(d->first + i) % QUEUE_MAX];
+                ASSERT(x->offset == offset);
+                ret[i] = (struct iovec){ x->p, x->n };
+                offset += x->n;
+        }
+        return count;
+}
+
+/* A short file does not wait for the runs of others. */
+static void *take_turn(const struct direct_writer *d)
+{
+        return d->turns.take != NULL && d->size > 2 * LARGE_IO_SIZE ? d->turns.take(d->turns.disk)
+                                                                    : NULL;
+}
+
 /* The writer may be freed as soon as the lock is released with an empty queue. */
 static void write_queue(struct pool_task *task)
 {
         struct direct_writer *d = CONTAINER_OF(task, struct direct_writer, task);
-        mutex_lock(&d->lock);
-        while (d->queued > 0) {
-                struct piece x = d->queue[d->first];
+        for (bool more = true; more;) {
+                struct iovec run[LARGE_RUN_PIECES];
+                void *turn = take_turn(d);
+                mutex_lock(&d->lock);
+                unsigned count = next_run_locked(d, run);
+                int64_t offset = (int64_t)d->queue[d->first].offset;
                 bool drops = d->drops;
                 mutex_unlock(&d->lock);
-                struct err *e = drops ? NULL : large_io_write(d->fd, x.p, x.n, (int64_t)x.offset);
-                buffers_give(d->buffers, x.p);
+                struct err *e = drops ? NULL : large_io_write_run(d->fd, run, count, offset);
+                if (turn != NULL)
+                        d->turns.give(turn);
+                for (unsigned i = 0; i < count; i++)
+                        buffers_give(d->buffers, run[i].iov_base);
                 mutex_lock(&d->lock);
                 if (e != NULL) {
                         d->err = e;
                         d->drops = true;
                 }
-                d->first = (d->first + 1) % QUEUE_MAX;
-                d->queued--;
+                d->first = (d->first + count) % QUEUE_MAX;
+                d->queued -= count;
+                more = d->queued > 0;
                 cond_signal(&d->progress);
+                mutex_unlock(&d->lock);
         }
-        mutex_unlock(&d->lock);
 }
 
 struct direct_writer *direct_writer_new(int fd, struct buffers *buffers, struct pool *helpers,
-                                        int64_t size_hint)
+                                        struct write_turns turns, int64_t size_hint)
 {
         struct direct_writer *d = malloc(sizeof(*d));
         if (d == NULL)
@@ -66,6 +99,7 @@ struct direct_writer *direct_writer_new(int fd, struct buffers *buffers, struct 
         *d = (struct direct_writer){ .task.run = write_queue,
                                      .buffers = buffers,
                                      .helpers = helpers,
+                                     .turns = turns,
                                      .fd = fd,
                                      .size = size_hint < 0 ? UINT64_MAX : (uint64_t)size_hint };
         mutex_init(&d->lock, "direct writer", RANK_LEAF);
@@ -112,7 +146,9 @@ static struct err *take_error(struct direct_writer *d)
 /* If the pool is exhausted, a writer waits only for its own buffers. */
 static void take_buffer(struct direct_writer *d, uint64_t offset)
 {
-        for (unsigned queued = QUEUE_MAX; queued > 0 && d->filling.p == NULL;) {
+        bool gathers = d->turns.take != NULL && buffers_for_read_ahead(d->buffers) > 0;
+        for (unsigned queued = gathers ? QUEUE_MAX : QUEUE_USUAL;
+             queued > 0 && d->filling.p == NULL;) {
                 queued = await_queue(d, queued - 1);
                 d->filling = (struct piece){ .p = buffers_take(d->buffers), .offset = offset };
         }
@@ -123,7 +159,11 @@ static struct err *allocate(struct direct_writer *d, uint64_t end)
 {
         if (end < d->allocated || d->allocated >= d->size)
                 return NULL;
-        uint64_t to = MIN((end / DIRECT_ALLOCATE_STEP + 1) * DIRECT_ALLOCATE_STEP, d->size);
+        uint64_t ahead = d->turns.take != NULL
+                                 ? MIN(ALLOCATE_GROWTH * d->allocated, DIRECT_ALLOCATE_MAX)
+                                 : 0;
+        uint64_t to = end - end % DIRECT_ALLOCATE_STEP + MAX(ahead, DIRECT_ALLOCATE_STEP);
+        to = MIN(to, d->size);
         TRY(large_io_allocate(d->fd, (int64_t)d->allocated, (int64_t)(to - d->allocated)));
         d->allocated = to;
         return NULL;

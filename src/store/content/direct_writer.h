@@ -13,13 +13,23 @@
 /* The file's space is allocated in steps of this size. Queued data then counts as used space, and
  * files that are written at the same time get long extents. */
 #define DIRECT_ALLOCATE_STEP ((uint64_t)8 << 20)
+/* On a hard disk, a step is four times the bytes received, up to this size. */
+#define DIRECT_ALLOCATE_MAX ((uint64_t)64 << 20)
 
 struct direct_writer;
 struct content_writer;
 
+/* A hard disk's writers take turns, and each writes what has been queued meanwhile as one run.
+ * All zero: the disk has no seeks. */
+struct write_turns {
+        void *(*take)(void *disk);
+        void (*give)(void *turn);
+        void *disk;
+};
+
 /* Has a content writer use a direct writer from now on, if memory allows. Repeated calls do nothing. */
 void content_writer_go_direct(struct content_writer *w, struct buffers *buffers,
-                              struct pool *helpers, int64_t size_hint);
+                              struct pool *helpers, struct write_turns turns, int64_t size_hint);
 /* See lend_fn. Only a direct writer lends memory. */
 struct lent content_writer_lend(struct content_writer *w);
 /* Continues a CRC32C over all data of the writer. It is derived from the block checksums. */
@@ -27,7 +37,7 @@ uint32_t content_writer_crc32c(const struct content_writer *w, uint32_t crc);
 
 /* All arguments must outlive it. size_hint: of the whole file, or -1. Null: out of memory. */
 struct direct_writer *direct_writer_new(int fd, struct buffers *buffers, struct pool *helpers,
-                                        int64_t size_hint);
+                                        struct write_turns turns, int64_t size_hint);
 /* The free part of the buffer for `offset`, which is the end of all data so far. If it is empty, there is no
  * buffer or the offset is not aligned: flush the writer, and write to the file yourself. */
 struct lent direct_writer_room(struct direct_writer *d, uint64_t offset);

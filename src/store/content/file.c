@@ -29,6 +29,7 @@ struct content_file {
         uint64_t size;
         struct timespec modified; /* when it was opened */
         size_t footer_n;
+        bool is_lazy; /* CONTENT_LAZY */
         bool reads_whole; /* a direct read of its last block includes the footer */
         _Atomic(char *) footer; /* checked; set once. It begins with the sums, one for each block */
 };
@@ -51,12 +52,21 @@ static void start_reading(const struct content_file *f, uint64_t offset, uint64_
                 file_will_need(f->fd, (int64_t)offset, (int64_t)n);
 }
 
+/* For a read that does not include the footer, so that it does not wait for the disk twice. */
+static void request_lazy_footer(struct content_file *f)
+{
+        if (f->is_lazy && content_file_is_unread(f) && !file_is_cached(f->fd, (int64_t)f->size, (int64_t)f->footer_n))
+                start_reading(f, f->size, f->footer_n);
+}
+
 void content_file_will_need(struct content_file *f, uint64_t offset, uint64_t length)
 {
         uint64_t from = offset - offset % CONTENT_BLOCK, to = content__blocks(offset + length) * CONTENT_BLOCK;
 
         if (to >= f->size)
                 to = f->size + (atomic_load(&f->footer) ? 0 : f->footer_n);
+        else if (length > 0)
+                request_lazy_footer(f);
         if (length > 0 && !file_is_cached(f->fd, (int64_t)from, (int64_t)(to - from)))
                 start_reading(f, from, to - from);
 }
@@ -143,6 +153,9 @@ static struct err *open_file(struct content_file *f, enum content_opening how)
         TRY(f->io.open ? f->io.open(f->io.arg, f->dir->content_fd, path, &f->fd)
                        : file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
         TRY(measure_footer(f));
+        f->is_lazy = how == CONTENT_LAZY;
+        if (f->is_lazy)
+                return file_is_cached(f->fd, (int64_t)f->size, (int64_t)f->footer_n) ? read_footer(f) : NULL;
         if (how == CONTENT_WHOLE) {
                 f->reads_whole = !file_is_cached(f->fd, 0, (int64_t)(f->size + f->footer_n));
                 return f->reads_whole ? NULL : read_footer(f);
@@ -421,6 +434,20 @@ bool content_file_is_unread(const struct content_file *f)
         return !atomic_load(&f->footer);
 }
 
+size_t content_file_footer_size(const struct content_file *f)
+{
+        return f->footer_n;
+}
+
+void content_file_offer_footer(struct content_file *f, const char *footer)
+{
+        AUTO_ERR struct err *e = check_footer(f, footer);
+        char *copy = e ? NULL : malloc(f->footer_n);
+
+        if (copy)
+                keep_footer(f, memcpy(copy, footer, f->footer_n));
+}
+
 /* Where one read for the bytes before `end` stops. It includes the footer of a small or unread file. */
 static uint64_t pass_end(const struct content_file *f, uint64_t end)
 {
@@ -443,6 +470,7 @@ struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t 
         size_t n = (size_t)(end - from), data = (size_t)(MIN(end, f->size) - from);
 
         ASSERT(in_file(f, offset, length));
+        request_lazy_footer(f);
         if (keep)
                 start_reading(f, from, n);
         TRY(keep ? in_its_file(f, read_at(f, to, n, (int64_t)from)) : read_direct(f, f->fd, from, to, n));

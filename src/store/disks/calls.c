@@ -3,6 +3,7 @@
 
 #include "store/content/direct_writer.h"
 #include "store/disks/handover.h"
+#include "store/disks/runs.h"
 #include "store/put_direct.h"
 
 #define COPY_PIECE ((uint64_t)1 << 20)
@@ -115,16 +116,29 @@ struct err *disk_writer_new_at(struct mountpath *mp, struct content_id place, in
         return NULL;
 }
 
+static void *take_turn(void *queue)
+{
+        return read_queue_take_write(queue);
+}
+
+static void give_turn(void *slot)
+{
+        read_queue_give(slot);
+}
+
 /* What a direct writer allocates ahead of its data is taken from the disk's credit. */
 void disk_writer_go_direct(struct mountpath *mp, struct content_writer *w, int64_t size)
 {
-        uint64_t ahead =
-                size < 0 ? DIRECT_ALLOCATE_STEP : MIN((uint64_t)size, DIRECT_ALLOCATE_STEP);
+        struct write_turns turns = { .take = NULL };
+        if (disk_may_seek(mp) && atomic_load(&mp->credit) >= 2 * (int64_t)DIRECT_ALLOCATE_MAX)
+                turns = (struct write_turns){ take_turn, give_turn, &mp->read_queue };
+        uint64_t step = turns.take != NULL ? DIRECT_ALLOCATE_MAX : DIRECT_ALLOCATE_STEP;
+        uint64_t ahead = size < 0 ? step : MIN((uint64_t)size, step);
         if (ahead < STORE_DIRECT_MIN ||
             atomic_load(&mp->credit) < 2 * (int64_t)DIRECT_ALLOCATE_STEP)
                 return;
         atomic_fetch_sub(&mp->credit, (int64_t)ahead);
-        content_writer_go_direct(w, mp->store->buffers, mp->store->helpers, size);
+        content_writer_go_direct(w, mp->store->buffers, mp->store->helpers, turns, size);
 }
 
 struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w, struct str data)

@@ -56,7 +56,8 @@ static void help(struct pool_task *task)
         int64_t began = clock_mono_ns();
         h->err = c->perform(c);
         if (h->err == NULL && clock_mono_ns() - began >= PROGRESS_SLOW_NS)
-                atomic_store(c->reads ? &c->mp->backlog.read_ns : &c->mp->backlog.write_ns, clock_mono_ns());
+                atomic_store(c->reads ? &c->mp->backlog.read_ns : &c->mp->backlog.write_ns,
+                             clock_mono_ns());
         mutex_lock(&h->lock);
         bool abandoned = h->abandoned, stuck = h->stuck;
         if (!abandoned) /* a result that nobody collects yet must not keep the disk in service */
@@ -100,7 +101,8 @@ static bool is_hopeless(const struct disk_call *c, int64_t waited_ns)
                 return hangs;
         if (hangs)
                 return waited_ns >= READ_GRACE_NS;
-        return waited_ns >= DISK_HANG_NS && clock_mono_ns() - atomic_load(&c->mp->backlog.read_ns) >= DISK_HANG_NS;
+        return waited_ns >= DISK_HANG_NS &&
+               clock_mono_ns() - atomic_load(&c->mp->backlog.read_ns) >= DISK_HANG_NS;
 }
 
 /* False: the call was abandoned. Counts its waits, so that a pause of the process is no hang. */
@@ -153,6 +155,12 @@ struct err *disk_finish(struct handover *h, struct disk_call *c, size_t size)
 {
         *c = *h->call; /* the helper changes only what follows this struct */
         return collect(h, c, size, disk_hands_over(c->mp));
+}
+
+bool disk_is_done(struct handover *h)
+{
+        LOCK_SCOPE(&h->lock);
+        return h->done;
 }
 
 void disk_forget(struct handover *h)

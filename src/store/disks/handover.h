@@ -42,6 +42,8 @@ struct handover *disk_start(const struct disk_call *c, size_t size);
 /* Waits for a started call as disk_run() does, and copies its struct to c. Of an abandoned call, only
  * c->abandoned is valid. */
 MUST_CHECK struct err *disk_finish(struct handover *h, struct disk_call *c, size_t size);
+/* Whether disk_finish() would return at once. */
+bool disk_is_done(struct handover *h);
 /* Has a started call discarded when it ends. It does not count as hung. Loops may call it. */
 void disk_forget(struct handover *h);
 

@@ -1,4 +1,5 @@
 /* store/disks/mountpath.c: one directory: opening and closing what lies in it. */
+#include "os/large_io.h"
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
 #include "store/disks/health.h"
@@ -123,6 +124,8 @@ struct err *mountpath__open(struct mountpath *mp, enum mountpath_make make)
                 str_copy(mp->id, sizeof mp->id, str_of(id.id));
                 str_copy(mp->disk, sizeof mp->disk, str_of(fs.disk));
                 mp->dev = fs.dev;
+                atomic_store(&mp->rotational, large_io_is_rotational(fs.disk));
+                atomic_store(&mp->speed_score, 0);
                 mp->size = fs.total;
                 mp->digest = hash_xxh64(mp->id, strlen(mp->id), 0);
                 e = open_parts(mp);

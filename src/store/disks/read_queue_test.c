@@ -73,11 +73,41 @@ static void test_readers_are_served_in_order(void **state)
         read_queue_fini(&queue);
 }
 
+static void take_for_repair(void *ret)
+{
+        read_queue_set_repairing(true);
+        take_large(ret);
+}
+
+static void test_repairs_get_every_third_slot(void **state)
+{
+        static const unsigned order[] = { 0, 1, 5, 2, 3, 6, 4 }; /* 5 and 6 repair */
+        struct read_slot *slots[ARRAY_LEN(queue.slots)] = { NULL }, *got[ARRAY_LEN(order)];
+        struct thread *readers[ARRAY_LEN(got)];
+        (void)state;
+        read_queue_init(&queue);
+        (void)take_all(READ_LARGE_MAX, slots);
+        for (unsigned i = 0; i < ARRAY_LEN(got); i++) {
+                assert_ok(thread_start(&readers[i], "reader", THREAD_OTHER,
+                                       i < 5 ? take_large : take_for_repair, &got[i]));
+                while (count_waiting() <= i)
+                        clock_sleep_ns(NS_PER_MS);
+        }
+        for (unsigned i = 0; i < ARRAY_LEN(got); i++)
+                read_queue_give(slots[i]);
+        for (unsigned i = 0; i < ARRAY_LEN(got); i++) {
+                thread_join(readers[order[i]]);
+                assert_ptr_equal(got[order[i]], slots[i]);
+        }
+        read_queue_fini(&queue);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_depth_and_reuse),
                 cmocka_unit_test(test_readers_are_served_in_order),
+                cmocka_unit_test(test_repairs_get_every_third_slot),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 
 #include "os/buffers.h"
 #include "os/cached.h"
+#include "os/load.h"
 #include "os/pool.h"
 
 #define BATCH_ROWS_MIN 16u
@@ -10,7 +11,7 @@
 #define BATCH_BYTES ((size_t)128 * 1024)
 
 /* How a range gets into the page cache. */
-enum load { LOAD_PAGES, LOAD_HUGE, LOAD_HUGE_AHEAD };
+enum load_kind { LOAD_PAGES, LOAD_HUGE, LOAD_HUGE_AHEAD };
 
 /* The arguments and results of a read. It owns fd, aligned, value, data, out and rows. */
 struct read {
@@ -18,7 +19,7 @@ struct read {
         int dirfd, fd;
         int64_t offset, length;
         char *aligned;
-        enum load load;
+        enum load_kind load;
         struct started_read previous; /* of its slot in the read queue */
         struct content_id id;
         struct err *(*read_self)(struct content_file *f, struct buf *b);
@@ -130,6 +131,13 @@ static void await_previous(struct mountpath *mp, const struct started_read *prev
         mountpath_leave(mp);
 }
 
+static void yield_to_failover(const struct mountpath *mp, uint64_t bytes)
+{
+        int64_t delay_ns = bytes > READ_SMALL_MAX ? load_stream_delay_ns(mp->dev, bytes) : 0;
+        if (delay_ns > 0)
+                clock_sleep_ns(delay_ns);
+}
+
 struct huge_load {
         struct pool_task task;
         int fd;
@@ -166,6 +174,7 @@ static struct err *perform_queued(void *call)
 {
         struct read *r = call;
         await_previous(r->base.mp, &r->previous);
+        yield_to_failover(r->base.mp, (uint64_t)r->length);
         if (r->aligned != NULL)
                 return file_read_direct(r->fd, r->aligned, (size_t)r->length, r->offset);
         if (r->load == LOAD_HUGE)
@@ -196,7 +205,7 @@ static struct err *perform_on_helper(const struct read *borrowed)
 
 /* With p null, the range goes into the page cache. */
 static struct err *submit(struct mountpath *mp, int fd, struct started_read range, void *p,
-                          enum load load)
+                          enum load_kind load)
 {
         struct read_slot *slot =
                 read_queue_take(&mp->read_queue, (uint64_t)range.length, &mp->stuck_reads);
@@ -226,7 +235,9 @@ static void will_need(void *mp, struct content_id id, int fd, int64_t offset, in
 {
         AUTO_ERR struct err *e = NULL; /* the read reports a hang */
         for (int64_t done = 0, step; e == NULL && done < n; done += step) {
-                step = MIN(n - done, (int64_t)READ_LARGE_MAX);
+                /* A range has grown to whole blocks here, and perhaps by its footer. */
+                bool is_run = n - done > (int64_t)(RUN_ABOVE + READ_SMALL_MAX) && disk_may_seek(mp);
+                step = MIN(n - done, (int64_t)(is_run ? RUN_MAX + READ_SMALL_MAX : READ_LARGE_MAX));
                 e = submit(mp, fd, (struct started_read){ id, offset + done, step }, NULL,
                            LOAD_PAGES);
         }
@@ -245,24 +256,33 @@ void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t
         err_free(submit(mp, fd, range, NULL, ahead ? LOAD_HUGE_AHEAD : LOAD_HUGE));
 }
 
-/* It owns its slot and descriptor until it has run, and its buffer. */
+/* It owns its slot and descriptor until it has run, and its buffers. */
 struct buffer_read {
         struct disk_call base;
-        struct read_slot *slot;
+        struct read_slot *slot; /* null: the helper waits for one */
         int fd;
         int64_t offset;
         size_t n;
-        char *buffer;
+        struct read_pieces pieces;
 };
 
 static struct err *perform_buffer_read(void *call)
 {
         struct buffer_read *r = call;
-        await_previous(r->base.mp, &r->slot->last);
-        struct err *e = file_read_direct(r->fd, r->buffer, r->n, r->offset);
-        r->slot->last.length = 0;
-        read_queue_give(r->slot);
-        cleanup_fd(&r->fd);
+        struct mountpath *mp = r->base.mp;
+        AUTO_FD int fd = r->fd;
+        struct read_slot *slot = r->slot != NULL
+                                         ? r->slot
+                                         : read_queue_take(&mp->read_queue, r->n, &mp->stuck_reads);
+        if (slot == NULL)
+                return disk_hung(mp);
+        await_previous(mp, &slot->last);
+        yield_to_failover(mp, r->n);
+        int64_t began = clock_mono_ns();
+        struct err *e = large_io_read_run(fd, r->pieces.list, r->pieces.count, r->offset);
+        disk_note_read(mp, r->n, clock_mono_ns() - began);
+        slot->last.length = 0;
+        read_queue_give(slot);
         return e;
 }
 
@@ -270,13 +290,27 @@ static void discard_buffer_read(void *call, bool succeeded)
 {
         struct buffer_read *r = call;
         (void)succeeded;
-        buffers_give(r->base.mp->store->buffers, r->buffer);
+        for (unsigned i = 0; i < r->pieces.count; i++)
+                buffers_give(r->base.mp->store->buffers, r->pieces.list[i].iov_base);
+}
+
+static bool take_buffers(struct buffer_read *r)
+{
+        for (size_t done = 0, n; done < r->n; done += n) {
+                ASSERT(r->pieces.count < LARGE_RUN_PIECES);
+                char *p = buffers_take(r->base.mp->store->buffers);
+                if (p == NULL)
+                        return false;
+                n = MIN(r->n - done, LARGE_IO_SIZE - ((size_t)r->offset + done) % LARGE_IO_SIZE);
+                r->pieces.list[r->pieces.count++] = (struct iovec){ p, n };
+        }
+        return true;
 }
 
 struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, size_t n,
                                  bool ahead)
 {
-        ASSERT(n <= LARGE_IO_SIZE && offset % FILE_ALIGN == 0);
+        ASSERT(offset % FILE_ALIGN == 0);
         if (atomic_load(&mp->stuck_reads) > 0)
                 return NULL;
         struct buffer_read r = { .base = { .mp = mp,
@@ -284,30 +318,31 @@ struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, 
                                            .discard = discard_buffer_read,
                                            .step = "disk wait",
                                            .reads = true },
-                                 .slot = ahead ? read_queue_take_spare(&mp->read_queue)
-                                               : read_queue_take(&mp->read_queue, n,
-                                                                 &mp->stuck_reads),
                                  .offset = (int64_t)offset,
                                  .n = n };
-        if (r.slot == NULL)
-                return NULL;
-        r.buffer = buffers_take(mp->store->buffers);
+        if (n <= READ_LARGE_MAX) {
+                r.slot = ahead ? read_queue_take_spare(&mp->read_queue)
+                               : read_queue_take(&mp->read_queue, n, &mp->stuck_reads);
+                if (r.slot == NULL)
+                        return NULL;
+        }
         r.fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-        struct handover *h = r.buffer != NULL && r.fd >= 0 ? disk_start(&r.base, sizeof(r)) : NULL;
+        struct handover *h = r.fd >= 0 && take_buffers(&r) ? disk_start(&r.base, sizeof(r)) : NULL;
         if (h == NULL) {
-                read_queue_give(r.slot);
+                if (r.slot != NULL)
+                        read_queue_give(r.slot);
                 cleanup_fd(&r.fd);
                 discard_buffer_read(&r, false);
         }
         return h;
 }
 
-struct err *disk_read_finish(struct handover *h, char **ret_buffer)
+struct err *disk_read_finish(struct handover *h, struct read_pieces *ret)
 {
         struct buffer_read r = { .fd = -1 };
         struct err *e = disk_finish(h, &r.base, sizeof(r));
         if (e == NULL)
-                *ret_buffer = r.buffer;
+                *ret = r.pieces;
         else if (!r.base.abandoned)
                 discard_buffer_read(&r, false);
         return e;
@@ -419,7 +454,8 @@ static struct err *perform_batch(void *call)
         struct read *r = call;
         if (r->seeks)
                 records_iter_seek(r->rows, r->base.bytes);
-        int64_t until = clock_mono_coarse_ns() + PROGRESS_SLOW_NS; /* its caller times the whole batch */
+        int64_t until =
+                clock_mono_coarse_ns() + PROGRESS_SLOW_NS; /* its caller times the whole batch */
         for (unsigned i = 0;
              i < r->max_rows && r->out.n < BATCH_BYTES && records_iter_valid(r->rows); i++) {
                 buf_add_lstr(&r->out, records_iter_key(r->rows));

@@ -10,6 +10,7 @@
 #include "store/find.h"
 #include "store/lost.h"
 #include "store/mirror/mirror.h"
+#include "store/read_ahead.h"
 
 #include "store/cache.h"
 #include "store/disks/background.h"
@@ -33,8 +34,10 @@ static struct err *self_of(struct content *c, unsigned slot, const struct record
 static struct err *copy_slot(struct content *c, const struct content_slot *s, char *piece, struct mountpath *to,
                              struct content_writer **w)
 {
+        struct read_ahead ahead = { .end = s->offset + s->size };
         for (uint64_t at = 0; at < s->size;) {
                 size_t n = (size_t)MIN(s->size - at, (uint64_t)PIECE);
+                content_read_ahead_for_repair(c, &ahead, s->offset + at);
                 TRY(content_read(c, s->offset + at, piece, n));
                 TRY(disk_writer_write(to, w, (struct str){ piece, n }));
                 at += n;
