@@ -383,13 +383,24 @@ static struct err *open_whole(struct fsck_disk *d, const char *name)
         return e;
 }
 
+/* Reading the records does not show a missing or truncated blob file. The check continues with what is there. */
+static struct err *check_files(struct fsck_disk *d)
+{
+        struct err *e = records_check_files(d->records);
+        if (err_code(e) != ERR_CORRUPT)
+                return e;
+        d->fsck->report.corrupt++;
+        fsck_say_err(d->fsck, e, "%s: the metadata database requires --repair", d->path);
+        return NULL;
+}
+
 struct err *fsck_open_records(struct fsck_disk *d)
 {
         struct err *e = twice(open_whole, d, NULL);
         bool absent = err_code(e) == ERR_NOT_FOUND;
 
         if (!e)
-                return NULL;
+                return d->fsck->mode == FSCK_CHECK ? check_files(d) : NULL;
         if (!absent && err_code(e) != ERR_CORRUPT && err_code(e) != ERR_IO)
                 return e;
         d->lossy = d->fresh = true;

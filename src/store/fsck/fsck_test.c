@@ -833,6 +833,8 @@ static void test_truncated_blob(void **state)
         open_store();
         assert_true(records_damaged(store->mp[0]->records));
         close_store();
+        assert_true(check(FSCK_CHECK).corrupt > 0);
+        assert_non_null(strstr(said, ".blob is missing or too short"));
         assert_int_equal(check(FSCK_REPAIR).missing, 1);
         assert_clean();
         open_store();
