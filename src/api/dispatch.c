@@ -18,6 +18,7 @@
 #include "api/request/browser.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/current.h"
 #include "api/request/gateway.h"
 #include "api/request/rate.h"
 #include "api/request/redirect.h"
@@ -326,7 +327,7 @@ static void refuse_unjudged(struct api *api, struct http_req *rq, struct http_re
 void api__core_handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         struct api *api = ctx;
-        struct err *e = is_probe(rq->path) ? NULL : api__gateway_admit(api, rq);
+        struct err *e = is_probe(rq->path) ? NULL : api__admit(api, rq);
         if (e != NULL) {
                 refuse_unjudged(api, rq, rs, e);
                 return;

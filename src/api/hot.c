@@ -33,6 +33,7 @@
 #include "api/request/traffic.h"
 #include "api/state.h"
 #include "api/users/certificates.h"
+#include "cluster/condition.h"
 #include "cluster/encryption.h"
 #include "etl/quick.h"
 #include "flow/object/direct.h"
@@ -492,7 +493,7 @@ enum http_next api__hot_on_loop(void *ctx, struct http_req *rq, struct http_resp
         }
         if (UNLIKELY(rq->client != NULL) && h != NULL)
                 certificates_recall(a->certificates, cluster_snapshot_cached(a->node->cluster, &h->snap)->seq, rq);
-        if (a->is_gateway) /* it judges no request before api__gateway_admit() */
+        if (a->is_gateway || cluster_staleness(a->node->cluster) != NULL) /* it judges no request before api__admit() */
                 return *ret_class == POOL_UPLOAD ? receive_message(ctx, rq, rs) : HTTP_WORKER;
         if (rq->method == HTTP_GET)
                 next = hot_get(ctx, rq, rs);

@@ -1172,7 +1172,9 @@ static const struct cli_command commands[] = {
         { .name = "control recover", .synopsis = "STATE-DIR", .summary = "make a stopped node the only voter after the majority is lost",
           .details = "Copies the state directory first. Stop all other voters and never start them with their old\n"
                      "directories; they must join as new nodes. Changes that only they knew about are lost. Without --yes,\n"
-                     "only prints what it would do.",
+                     "only prints what it would do.\n"
+                     "A node without a usable Raft log continues from its copy of the cluster metadata. Other such nodes\n"
+                     "can be started afterwards with their directories, and vote again.",
           .examples = "  orlop control recover /var/lib/orlop --yes",
           .options = control_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .offline = true, .run = cli__run_control },
         { .name = "completion", .synopsis = "bash|zsh|fish", .summary = "print a shell completion script",

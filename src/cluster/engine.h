@@ -37,9 +37,9 @@ struct engine_events {
         void (*applied)(void *arg, uint64_t index, bool whole, const struct doc *docs, size_t n);
         /* Leadership or its freshness has changed. */
         void (*role)(void *arg, const struct engine_role *role);
-        /* Something that a person must look at: a full disk, a follower that stands still, two hashes for one index. */
+        /* Something that a person must look at: a full disk, or a follower that stands still. */
         void (*alarm)(void *arg, const char *text);
-        /* The directory can not be written any more: this voter takes no part until the next start. May be null. */
+        /* A write has failed, or commands cannot be applied: this voter takes no part until the next start. May be null. */
         void (*failed)(void *arg);
 };
 
@@ -47,6 +47,7 @@ struct raft_voter {
         uint64_t id;               /* not 0 */
         char address[272];         /* host:port of its cluster port */
         bool voting;               /* false: standby or spare */
+        bool stuck;                /* at the leader: it lacks entries, and has stored none for stall_ms */
 };
 #define RAFT_VOTERS_MAX 16
 
@@ -62,7 +63,7 @@ struct raft_options {
         struct err *(*dial)(void *arg, uint64_t id, const char *address, int *ret_fd);
         struct engine_events events; /* events.arg is dial's arg too */
         uint64_t min_free_bytes;   /* below this much room on the disk: alarm, and a leader hands over; 0: 256 MiB */
-        unsigned watch_ms;         /* how often the disk and the followers are looked at; 0: 5000 */
+        unsigned watch_ms;         /* how often the disk and the followers are looked at; 0: 1000 */
         unsigned stall_ms;         /* a follower that answers but stores nothing for so long stands still; 0: 10000 */
 };
 /* Starts it: tries the directory in a child process first, so that a damaged one is CORRUPT and not a crash. IO, CORRUPT,
@@ -103,9 +104,15 @@ struct engine_status {
         uint64_t last_index, applied_index, snapshot_index;
         uint64_t state_hash, documents, bytes;
         uint64_t messages_sent, bytes_sent;
+        uint64_t command_index;    /* of the last command, to which state_hash belongs */
+        const char *hindrance;     /* why its disk could fail the next vote or entry, as static text; or null */
 };
 /* Numbers of this moment. */
 void engine_status(struct engine *e, struct engine_status *ret);
+/* The state's hash after the command with this index. False: that is not one of the last commands applied here. */
+bool engine_hash_at(struct engine *e, uint64_t index, uint64_t *ret);
+/* Leaves Raft as after a failed write. `why` is static text. On success, no more commands are reported. TIMEOUT. */
+MUST_CHECK struct err *engine_resign(struct engine *e, const char *why, int64_t deadline_mono_ns);
 /* Stops it; pending proposals end with UNAVAILABLE. Null is fine. */
 void engine_close(struct engine *e);
 

@@ -10,7 +10,6 @@ from control_tools import (
     identity,
     leader,
     raft_dir,
-    refusal,
     same_state,
     state,
     vote,
@@ -133,20 +132,15 @@ def full_disks(seed):
 
 
 def damaged_voter(seed):
-    """A voter's log, snapshot or term is damaged: it says so and ends, each time it is started, and the others go on."""
+    """A voter's log or term is damaged under load: it sets the log aside, and votes again under a new ID."""
     with Cluster(3, 0, seed=seed) as c:
         vote(c, 3)
         load = Changes(c, 4).start()
         time.sleep(2)
         m = next(x for x in c.proxies if x is not leader(c))
-        assert m.stop() == 0
-        kept = m.dir.with_suffix(".kept")
-        shutil.copytree(raft_dir(m), kept)
-        said = []
         for kind in ("metadata", "segment", "truncated"):
+            assert m.stop() == 0
             d = raft_dir(m)
-            shutil.rmtree(d)
-            shutil.copytree(kept, d)
             files = sorted(f for f in d.iterdir() if f.is_file() and f.stat().st_size > 64)
             pick = [f for f in d.iterdir() if f.name.startswith("metadata")] if kind == "metadata" else [f for f in files if f.name[0].isdigit()]
             for f in pick:
@@ -156,16 +150,12 @@ def damaged_voter(seed):
                 else:
                     data[len(data) // 2 if kind == "segment" else 0] ^= 0x10
                 f.write_bytes(data)
-            first = refusal(m.start)
-            assert refusal(m.start).split(": ", 1)[-1] == first.split(": ", 1)[-1], "another answer at the second start"
-            said.append(f"{kind}: {first[-60:]!r}")
-        shutil.rmtree(raft_dir(m))
-        shutil.copytree(kept, raft_dir(m))
-        shutil.rmtree(kept)
-        m.start()
+            m.start()
+            assert "the Raft log does not load" in m.log(), m.log()[-2000:]
+            c.settle()
         load.end()
         n = load.judge(same_state(c))
-        return f"{len(said)} kinds refused twice each, {n} changes meanwhile; " + ", ".join(said)
+        return f"3 kinds of damage repaired, {n} changes meanwhile"
 
 
 def lost_quorum_recovered(seed):

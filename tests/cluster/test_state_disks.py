@@ -1,12 +1,14 @@
 """The cluster metadata survives full, failing and damaged state directories, and health reports them."""
 
+import os
 import shutil
 
 import pytest
 
-from control_tools import control, control_dir, framed, raft_dir
+from control_tools import control, control_dir, framed, hand_over, identity, leader, raft_dir, refusal
+from lib.cluster import Cluster
 from lib.node import until
-from state_tools import FULL, Voters, inspect, logs_set_aside
+from state_tools import FULL, Voters, falsify, inspect, last_segment, logs_set_aside
 
 UNWRITABLE = "cannot write to its state directory"
 
@@ -15,6 +17,24 @@ UNWRITABLE = "cannot write to its state directory"
 def voters(tmp_path, monkeypatch):
     with Voters(tmp_path, monkeypatch) as c:
         yield c
+
+
+@pytest.fixture
+def proxies(tmp_path, monkeypatch):
+    """Their state directories are their only disks."""
+    with Voters(tmp_path, monkeypatch, "proxies") as c:
+        yield c
+
+
+def list_buckets(member):
+    with member.wire() as w:
+        status, _, body = w.request("GET", "/s3/")
+    return status, body.decode()
+
+
+def cut_short(member):
+    segment = last_segment(member)
+    os.truncate(segment, segment.stat().st_size - 11)
 
 
 def starts(folder):
@@ -76,3 +96,89 @@ def test_recovery_without_any_log(voters):
     newest.start()
     voters.start_all([m for m in voters.members if m is not newest])
     voters.check()
+
+
+@pytest.mark.parametrize(("kind", "pattern", "cause"), [
+    ("create", "raft/tmp-0*", "the log could not be truncated"),
+    ("truncate", "raft/open-*", "a segment could not be closed"),
+])
+def test_a_voter_appends_nothing_after_an_error_that_libraft_drops(proxies, kind, pattern, cause):
+    m = proxies.strand_entry()
+    proxies.fail(m, kind, pattern, times="once")
+    m.go_on()
+    until("the voter to leave Raft", lambda: cause in m.log())
+    until("its metadata to follow", lambda: proxies.last in list_buckets(m)[1])
+    assert not any(proxies.last.encode() in f.read_bytes() for f in raft_dir(m).iterdir())
+    until("health to report it", lambda: proxies.problems("no usable Raft log"))
+    m.kill()
+    m.start()
+    proxies.check()
+
+
+def test_a_damaged_log_is_set_aside_and_fetched_again(proxies):
+    m = proxies.followers()[0]
+    for expected in ["raft.old"], ["raft.old", "raft.old-2"]:
+        voter = identity(m)["voter"]
+        assert m.stop() == 0
+        cut_short(m)
+        m.start()
+        proxies.check()
+        assert logs_set_aside(m) == expected and identity(m)["voter"] != voter
+
+
+def test_the_only_voter_says_how_to_replace_its_log():
+    with Cluster(1, 0) as c:
+        m = c.members[0]
+        with m.wire() as w:
+            w.expect(w.create_bucket("retained"))
+        assert m.stop() == 0
+        cut_short(m)
+        refusal(m.start, f"orlop control recover {m.dir}/state --yes")
+        control(m, "recover", "--yes")
+        m.start()
+        assert "retained" in list_buckets(m)[1]
+
+
+@pytest.mark.parametrize("leads", [False, True])
+def test_only_a_majority_outvotes_a_voter(proxies, leads):
+    proxies.check()
+    name = proxies.last
+    wrong, absent = proxies.followers()
+    assert wrong.stop() == 0
+    absent.kill()
+    falsify(wrong, name.encode(), name.upper().encode())
+    wrong.start()
+    until("health to report the difference", lambda: len(proxies.problems("differs from that of another voter")) == 2)
+    hand_over(proxies, wrong if leads else next(m for m in proxies.up() if m is not wrong))
+    proxies.change()
+    assert name.upper() in list_buckets(wrong)[1]
+
+    absent.start()
+    until("the right metadata", lambda: name in list_buckets(wrong)[1])
+    assert name.upper() not in list_buckets(wrong)[1] and leader(proxies) is not wrong
+    assert [m for m in proxies.members if "differs from that of most voters" in m.log()] == [wrong]
+    wrong.kill()
+    wrong.start()
+    proxies.check()
+    until("a healthy cluster", lambda: not proxies.problems())
+
+
+def test_a_node_that_stores_no_changes_serves_no_metadata_and_is_no_spare_vote(proxies):
+    full, other = proxies.followers()
+    primary = leader(proxies)
+
+    def without(m):
+        report = primary.ask(f"/v1/orlop/health?without={identity(m)['member']}", 20)
+        return report["majority"], report["may_stop"]
+
+    assert without(other) == (True, True)
+    proxies.fail(full, FULL)
+    proxies.change([primary])
+    until("health to report it", lambda: proxies.problems("refuses requests"))
+    assert list_buckets(full)[0] == 503 and not full.ready()
+    with full.wire() as w:
+        assert w.action("GET", "/v1/buckets", "list")[0] == 503
+    assert without(other) == (False, False) and without(full) == (True, True)
+    proxies.repair()
+    until("a healthy cluster", lambda: not proxies.problems())
+    assert proxies.last in list_buckets(full)[1] and without(other) == (True, True)

@@ -9,6 +9,7 @@
 #include "api/request/address.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "cluster/condition.h"
 #include "net/http_client.h"
 #include "os/clock.h"
 
@@ -26,7 +27,7 @@ static bool takes_part(const struct api_req *r)
 
 bool api__is_ready(const struct api_req *r)
 {
-        return knows_primary(r) && takes_part(r);
+        return knows_primary(r) && takes_part(r) && cluster_staleness(r->node->cluster) == NULL;
 }
 
 /* For a client whose target is silent. Its token may lack the right to read the whole map. */

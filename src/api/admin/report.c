@@ -156,7 +156,7 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (member_is_stopping(m))
                 say(r->problems, "node %s is stopping", m->id);
         add_links(r, m, json_object_get(share, "bad_links"));
-        report_metadata_judge(m, share, r->problems, r->warnings);
+        report_metadata_judge(r->snap, r->shares, (unsigned)(m - r->snap->members), r->problems, r->warnings);
         long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));
         if (unrepaired > 0)
                 say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "
@@ -241,6 +241,7 @@ static void add_nodes(struct report *r)
                                                           "uploads", (json_int_t)number(share, "uploads"),
                                                           "rebalance_due", json_is_true(json_object_get(share, "rebalance_due")),
                                                           "slices", add_slice_blocker(r, m, needs)));
+                json_object_set_new(json_array_get(r->nodes, i), "can_vote", json_boolean(report_can_vote(r->snap, r->shares, i)));
                 if (m->host[0] != '\0')
                         json_object_set_new(json_array_get(r->nodes, i), "address",
                                             json_sprintf(str_find(str_of(m->host), ':') >= 0 ? "[%s]:%u" : "%s:%u", m->host, m->port));
@@ -476,7 +477,7 @@ static struct err *add_replication(struct report *r, json_t *warnings, json_t **
 
 static json_t *add_majority(struct report *r)
 {
-        json_t *majority = report_majority(r->api->node->cluster, r->snap, r->options->lost);
+        json_t *majority = report_majority(r->api->node->cluster, r->snap, r->shares, r->options->lost);
         if (json_is_false(majority))
                 say(r->problems, "no majority of the voters would be left, so the whole cluster would be unavailable");
         else if (json_is_null(majority))

@@ -1,5 +1,6 @@
 /* api/admin/report_losses.c: the part of the health report about losses that have not happened yet. */
 #include "api/admin/report.h"
+#include "api/admin/report_metadata.h"
 #include "cluster/handover.h"
 #include "meta/placement.h"
 
@@ -42,13 +43,17 @@ struct err *report_read_without(struct api_req *r, struct str list, struct repor
         return count == 0 || o->without != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-json_t *report_majority(struct cluster *c, const struct snapshot *s, const bool *lost)
+/* The primary's list comes first, because a voter that was removed still has its old one. */
+json_t *report_majority(struct cluster *c, const struct snapshot *s, const json_t *shares,
+                        const bool *lost)
 {
+        const json_t *listed = report_voters(shares);
         unsigned voters = 0, left = 0;
         for (unsigned i = 0; i < s->member_count; i++)
-                if (cluster_member_votes(c, &s->members[i])) {
+                if (listed != NULL ? json_object_get(listed, s->members[i].id) != NULL
+                                   : cluster_member_votes(c, &s->members[i])) {
                         voters++;
-                        left += s->members[i].up && !lost[i];
+                        left += !lost[i] && report_can_vote(s, shares, i);
                 }
         return voters == 0 ? json_null() : json_boolean(2 * left > voters);
 }
@@ -79,7 +84,18 @@ static bool is_whole(const struct snapshot *s, const json_t *report)
         return s->earlier_count == 0 && json_array_size(json_object_get(report, "disks_down")) == 0;
 }
 
-/* The report's majority counts the voters that are up, including those that are about to be declared down. */
+/* Whether a running proxy that is to stay cannot vote. */
+static bool lacks_a_vote(const struct snapshot *s, const bool *lost, const json_t *report)
+{
+        const json_t *nodes = json_object_get(report, "nodes");
+        for (unsigned i = 0; i < s->member_count; i++)
+                if (!lost[i] && s->members[i].proxy[0] != '\0' && responds(s, report, i) &&
+                    json_is_false(json_object_get(json_array_get(nodes, i), "can_vote")))
+                        return true;
+        return false;
+}
+
+/* The report's majority also counts voters that are stopping. */
 static bool leaves_a_majority(const struct snapshot *s, const json_t *report)
 {
         const json_t *majority = json_object_get(report, "majority");
@@ -111,6 +127,8 @@ bool report_may_stop(const struct snapshot *s, const bool *lost, const json_t *r
         for (unsigned i = 0; i < s->member_count; i++)
                 count += lost[i];
         if (!json_is_true(json_object_get(report, "serving")))
+                return false;
+        if (lacks_a_vote(s, lost, report) && !json_is_true(json_object_get(report, "majority")))
                 return false;
         return (count == 1 && is_whole(s, report)) ||
                (leaves_a_majority(s, report) && leaves_all_objects(report));

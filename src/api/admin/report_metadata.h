@@ -7,9 +7,13 @@
 #include "cluster/control.h"
 
 /* Adds this node's findings to its share of the report. */
-void report_metadata_share(struct cluster *c, json_t *share);
-/* Appends the findings of a member's share. */
-void report_metadata_judge(const struct cluster_member *m, const json_t *share, json_t *problems,
-                           json_t *warnings);
+void report_metadata_share(struct cluster *c, const struct snapshot *s, json_t *share);
+/* Appends the findings about member i of `s`, which has responded. `shares` are those of report_gather(). */
+void report_metadata_judge(const struct snapshot *s, const json_t *shares, unsigned i,
+                           json_t *problems, json_t *warnings);
+/* Whether member i is a proxy that responds, and could store a vote and an entry. */
+bool report_can_vote(const struct snapshot *s, const json_t *shares, unsigned i);
+/* {MEMBER: whether it stores entries} for the voters, from the primary's share. Null if there is none. */
+const json_t *report_voters(const json_t *shares);
 
 #endif

@@ -212,7 +212,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         if (share == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(report_time_share(a, share));
-        report_metadata_share(a->node->cluster, share);
+        report_metadata_share(a->node->cluster, s, share);
         gateway_list_share(a->gateways, share);
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));

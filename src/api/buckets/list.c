@@ -12,6 +12,7 @@
 #include "api/request/access.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/current.h"
 #include "api/request/effects.h"
 #include "api/request/rate.h"
 #include "api/request/reply.h"
@@ -128,6 +129,7 @@ static struct err *list_buckets(struct api_req *r)
         struct bck *clouds = NULL;
         size_t left = 0;
 
+        TRY(api__await_current(r));
         bool all;
         TRY(api_permit_bucket_list(r, &all));
         TRY(decode_wanted(r, &wanted));

@@ -3,6 +3,7 @@
 #include "api/buckets/removed.h"
 #include "api/request/access.h"
 #include "api/request/ask.h"
+#include "api/request/current.h"
 #include "api/request/request.h"
 #include "api/s3/body.h"
 #include "api/s3/headers.h"
@@ -21,6 +22,7 @@ static bool is_ours(const struct bucket *b)
 
 struct err *s3__list_buckets(struct s3_req *q)
 {
+        TRY(api__await_current(q->r));
         AUTO_BUF struct buf b = BUF_INIT;
         const struct s3_owner o = s3_named(q, q->user);
         struct str prefix = s3_param(q, S3_P_PREFIX), after = s3_param(q, S3_P_CONTINUATION_TOKEN), last = STR_NONE;

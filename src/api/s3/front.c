@@ -8,6 +8,7 @@
 #include "api/request/body.h"
 #include "api/request/browser.h"
 #include "api/request/count.h"
+#include "api/request/current.h"
 #include "api/request/gateway.h"
 #include "api/request/loop.h"
 #include "api/request/rate.h"
@@ -37,6 +38,7 @@
 #include "api/users/last_use.h"
 #include "api/users/sessions.h"
 #include "base/log.h"
+#include "cluster/condition.h"
 #include "cluster/gateway.h"
 #include "meta/features.h"
 #include "net/server.h"
@@ -427,7 +429,7 @@ static void serve(struct api *a, struct http_req *rq, struct http_resp *rs, cons
 /* On a loop: see cached.h. False: the request is a worker's. */
 static bool serve_cached(struct api *a, struct http_req *rq, struct http_resp *rs, const struct s3_target_rules *rules)
 {
-        if (a->is_gateway || !s3_cached_wants(rq))
+        if (a->is_gateway || cluster_staleness(a->node->cluster) != NULL || !s3_cached_wants(rq))
                 return false;
         struct s3_req *q = request_new(a, rq, rs, cluster_pin(a->node->cluster));
         if (q == NULL) {
@@ -488,7 +490,7 @@ static struct s3_target_rules own_rules(const struct api *a)
 static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         const struct s3_target_rules rules = own_rules(ctx);
-        struct err *e = api__gateway_admit(ctx, rq);
+        struct err *e = api__admit(ctx, rq);
         if (e != NULL)
                 s3_refuse_with(ctx, rq, rs, e);
         else

@@ -103,7 +103,7 @@ static void lease_got(struct many *m, int64_t sent_ns, int64_t length_ns, uint64
                 cluster__clock_follow(m, time_ns);
         observe_stamp(m, observe);
         cluster__gate_open(&c->gate, open);
-        if (!atomic_load(&m->broken) && !atomic_load(&m->c->ending) && !cluster_has_unrecorded_crash(c)) {
+        if (!atomic_load(&m->broken) && !atomic_load(&m->outvoted) && !atomic_load(&m->c->ending) && !cluster_has_unrecorded_crash(c)) {
                 if (m->had_lease && !before) /* first, so that a thread that sees the lease also sees the gap */
                         atomic_store(&c->gate.regained_ns, clock_mono_ns());
                 cluster__gate_lease(&c->gate, cluster__lease_end(sent_ns, length_ns));
@@ -178,7 +178,7 @@ static void take_hint(struct many *m, const json_t *extra)
 
 struct beat_answer {
         struct str lease;
-        uint64_t open, observe, term;
+        uint64_t open, observe, term, index;
         int64_t time, lasts, mark;
 };
 
@@ -218,6 +218,7 @@ static struct err *beat_once(struct many *m, const struct rpc_peer *peer)
                 JSON_FIELD(struct beat_answer, "time", JSON_F_I64S, time),
                 JSON_FIELD(struct beat_answer, "lasts", JSON_F_I64S, lasts),
                 JSON_FIELD(struct beat_answer, "term", JSON_F_U64S, term),
+                JSON_FIELD(struct beat_answer, "index", JSON_F_U64S, index),
                 JSON_FIELD(struct beat_answer, "mark", JSON_F_I64S, mark),
         };
         AUTO_JSON json_t *out = NULL, *extra = NULL;
@@ -234,6 +235,7 @@ static struct err *beat_once(struct many *m, const struct rpc_peer *peer)
         /* before the time, with which this node begins to sign */
         cluster__pepper_take(&m->c->peppers, PEPPER_CURRENT, json_str(json_object_get(out, "pepper")));
         m->hint = *peer;
+        atomic_store(&m->primary_index, a.index);
         cluster__watch_primary(m, peer);
         mark_take(m, a.term, a.mark);
         cluster__date_hear(out, sent);
@@ -412,6 +414,7 @@ static struct err *take_beat(struct rpc_req *rq)
         const struct { const char *key; uint64_t value; } numbers[] = {
                 { "open", said.open }, { "observe", said.observe }, { "time", (uint64_t)cluster_time_ns(m->c) },
                 { "lasts", (uint64_t)said.lasts }, { "term", said.term }, { "mark", (uint64_t)said.mark },
+                { "index", s->index },
         };
         char pepper[2 * PEPPER_BYTES + 1];
         json_t *out = json_pack("{s:s, s:s}", "lease", answers[a], "pepper", cluster__pepper_text(&m->c->peppers, pepper));
@@ -459,10 +462,12 @@ static void send_beat(struct many *m)
                 return;
         if (cluster__many_leads(m)) {
                 m->hint.port = 0;
+                atomic_store(&m->primary_index, 0);
                 beat_self(m);
                 return;
         }
-        if (atomic_load(&m->withdrawn))
+        /* A node that applies no change must be declared down. One that is outvoted still has to find the primary. */
+        if (atomic_load(&m->withdrawn) || (atomic_load(&m->broken) && !atomic_load(&m->refetch)))
                 return;
         /* Who does not lead says who does: that one is asked at once. */
         for (unsigned tries = 0; tries < 2; tries++) {

@@ -28,6 +28,7 @@
 #define ASK_ALL_NS (3 * NS_PER_SEC)
 #define RENEW_NS (15 * NS_PER_SEC)
 #define ALONE_FILE "alone"
+#define IF_MOST_ARE_LOST "if most voters have no usable log, see \"orlop control recover --help\""
 
 /* ---- asking the others ---- */
 
@@ -95,22 +96,28 @@ static bool leads(struct many *m, struct rpc_peer *peer)
         return yes;
 }
 
-bool cluster_is_taken_out(struct cluster *c)
+/* Whether another node is the primary. */
+static bool find_primary(struct cluster *c, struct rpc_peer *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         int64_t end = clock_mono_ns() + ASK_ALL_NS;
         for (unsigned i = 0; c->many && i < s->member_count && clock_mono_ns() < end && !atomic_load(&c->ending); i++) {
                 const struct cluster_member *x = &s->members[i];
-                struct rpc_peer peer = cluster_peer_of(x);
-                if (!x->proxy[0] || !x->port || strcmp(x->id, s->member_id) == 0 || !leads(c->many, &peer))
-                        continue;
-                /* A call that members alone may make. */
-                struct err *e = rpc_call_json(c->many->client, &peer, "GET", "/cluster/index", NULL, clock_mono_ns() + ASK_NS, NULL);
-                bool unknown = err_code(e) == ERR_FORBIDDEN;
-                err_free(e);
-                return unknown;
+                *ret = cluster_peer_of(x);
+                if (x->proxy[0] && x->port && strcmp(x->id, s->member_id) != 0 && leads(c->many, ret))
+                        return true;
         }
         return false;
+}
+
+bool cluster_is_taken_out(struct cluster *c)
+{
+        struct rpc_peer peer;
+        if (!find_primary(c, &peer))
+                return false;
+        /* A call that members alone may make. */
+        AUTO_ERR struct err *e = rpc_call_json(c->many->client, &peer, "GET", "/cluster/index", NULL, clock_mono_ns() + ASK_NS, NULL);
+        return err_code(e) == ERR_FORBIDDEN;
 }
 
 /* This member as the answer has it, or else as the state that was found. False: neither knows it. */
@@ -230,21 +237,26 @@ struct err *cluster__refound(struct many *m, const struct found *f, bool *ret)
 
 /* ---- one of several voters ---- */
 
+struct err *cluster__disown_log(struct many *m)
+{
+        AUTO_FD int dir = -1;
+        atomic_store(&m->log_lost, true);
+        TRY(file_open_dir(m->c->dir, "../raft", &dir));
+        if (cluster__places_has(dir, "voter"))
+                TRY(file_unlink(dir, "voter"));
+        return file_sync(dir);
+}
+
 /* With its higher terms, such a log would win an election against the new one. */
 void cluster__outdate_log(struct many *m)
 {
         struct engine_status st = { .last_index = 0 };
-        AUTO_FD int dir = -1;
         if (m->engine)
                 engine_status(m->engine, &st);
         if (st.last_index == 0)
                 return;
-        atomic_store(&m->log_lost, true);
         log_warn("the Raft log of this node is from before a recovery: restart the node");
-        struct err *e = file_open_dir(m->c->dir, "../raft", &dir);
-        if (!e)
-                e = file_unlink(dir, "voter");
-        log_err(LOG_WARN, LOG_FOLDER, e ? e : file_sync(dir), "mark the Raft log as outdated");
+        log_err(LOG_WARN, LOG_FOLDER, cluster__disown_log(m), "mark the Raft log as outdated");
 }
 
 /* Until the leader has written down this voter's new number. */
@@ -264,26 +276,66 @@ static struct err *tell_number(struct many *m, const struct found *f)
         }
 }
 
-struct err *cluster__renew_voter(struct many *m, const struct found *f, bool *ret_votes)
+static struct err *take_new_number(struct many *m)
 {
         struct cluster *c = m->c;
+        AUTO_FD int orlop = -1;
+        TRY(file_open_dir(c->dir, "..", &orlop));
+        TRY(cluster__places_old_log(orlop));
+        c->id.voter_id = random_u64() >> 1 | 1;
+        TRY(cluster__identity_write(&c->places, &c->id));
+        TRY(cluster__places_remove(&c->places, "voter"));
+        log_warn("the Raft log of this voter is lost: it rejoins as a new voter");
+        return NULL;
+}
+
+/* Whether the node may vote under its new number. */
+static bool announce_number(struct many *m, const struct found *f)
+{
+        struct err *e = tell_number(m, f);
+        bool accepted = !e;
+        atomic_store(&m->refetch, true);
+        log_err(LOG_WARN, LOG_FOLDER, e, "this node does not vote until it is restarted (" IF_MOST_ARE_LOST ")");
+        return accepted;
+}
+
+struct err *cluster__renew_voter(struct many *m, const struct found *f, bool *ret_votes)
+{
         struct member self;
         bool lost;
-        *ret_votes = true;
         TRY(log_is_lost(m, &lost));
-        if (lost) {
-                AUTO_FD int orlop = -1;
-                TRY(file_open_dir(c->dir, "..", &orlop));
-                TRY(cluster__places_old_log(orlop));
-                c->id.voter_id = random_u64() >> 1 | 1;
-                TRY(cluster__identity_write(&c->places, &c->id));
-                TRY(cluster__places_remove(&c->places, "voter"));
-                log_warn("the Raft log of this voter is lost: it rejoins as a new voter");
-        } else if (!self_in(m, f, NULL, &self) || self.voter_id == c->id.voter_id) {
+        if (lost)
+                TRY(take_new_number(m));
+        bool known = !lost && (!self_in(m, f, NULL, &self) || self.voter_id == m->c->id.voter_id);
+        *ret_votes = known || announce_number(m, f);
+        return NULL;
+}
+
+static bool await_primary(struct cluster *c)
+{
+        struct rpc_peer peer;
+        for (int64_t end = clock_mono_ns() + RENEW_NS; clock_mono_ns() < end; clock_sleep_ns(NS_PER_SEC / 5))
+                if (find_primary(c, &peer))
+                        return true;
+        return false;
+}
+
+/* The error may be a passing one, and the same at every voter. So a log stays in place until a primary proves that the
+ * cluster can do without it. */
+struct err *cluster__replace_log(struct many *m, const struct found *f, struct err *cause, bool *ret_votes)
+{
+        if (err_code(cause) != ERR_CORRUPT && err_code(cause) != ERR_IO)
+                return cause;
+        if (was_alone(m->c))
+                return err_wrap(cause, "the only voter cannot load its Raft log. Check the disk. If the log is damaged, run "
+                                       "\"orlop control recover %s --yes\" and start the node again. Cause", m->state_dir);
+        log_err(LOG_ERROR, LOG_FOLDER, cause, "the Raft log does not load");
+        *ret_votes = false;
+        if (!await_primary(m->c)) {
+                log_error("no primary can replace the Raft log: start the other voters, and then restart this node (" IF_MOST_ARE_LOST ")");
                 return NULL;
         }
-        struct err *e = tell_number(m, f);
-        *ret_votes = !e;
-        log_err(LOG_WARN, LOG_FOLDER, e, "this node does not vote until it is restarted");
+        TRY(take_new_number(m));
+        *ret_votes = announce_number(m, f);
         return NULL;
 }

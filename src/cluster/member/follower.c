@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #define WATCH_WAIT_NS (2 * NS_PER_SEC)
+#define ENGINE_LAG_NS (2 * NS_PER_SEC)
 #define WHOLE_MAX ((size_t)2 * DOC_TOTAL_LARGE) /* JSON escapes the quotes in documents */
 
 struct watch_waiter {
@@ -165,6 +166,8 @@ static struct err *handle_watch(struct rpc_req *rq)
         uint64_t from, generation;
         TRY(rpc_query_u64(rq, "from", 0, &from));
         TRY(rpc_query_u64(rq, "generation", 0, &generation));
+        if (atomic_load(&m->outvoted))
+                return err_new(ERR_UNAVAILABLE, "this node's cluster metadata differs from that of the other voters");
         AUTO_BUF struct buf b = BUF_INIT;
         encode_changes(m, generation, from, &b);
         TRY(buf_err(&b));
@@ -314,14 +317,27 @@ static bool prefer_primary(struct many *m, bool failed, struct rpc_peer *peer)
         return peer->port != 0;
 }
 
+/* Whether the engine has not delivered for a while what the primary has published, as with a log that takes no entries. */
+static bool engine_lags(struct many *m, int64_t *current_ns)
+{
+        struct engine_status st;
+        int64_t now = clock_mono_ns();
+        engine_status(m->engine, &st);
+        if (st.command_index >= atomic_load(&m->primary_index))
+                *current_ns = now;
+        return now - *current_ns > ENGINE_LAG_NS;
+}
+
 static void follower_main(void *arg)
 {
         struct many *m = arg;
         unsigned turn = 0;
         bool failed = false;
+        int64_t current_ns = clock_mono_ns();
         while (!atomic_load(&m->c->ending)) {
                 struct rpc_peer peer = any_proxy(m, turn);
-                if (takes_part(m) || !prefer_primary(m, failed, &peer)) {
+                bool is_fed = atomic_load(&m->outvoted) || (takes_part(m) && !engine_lags(m, &current_ns));
+                if (is_fed || !prefer_primary(m, failed, &peer)) {
                         clock_sleep_ns(NS_PER_SEC / 5);
                         continue;
                 }

@@ -2,6 +2,7 @@
  *
  * A gateway's ID contains the ID of its token. Each of its calls is admitted only while that token exists. */
 #define LOG_FOLDER "cluster"
+#include "cluster/condition.h"
 #include "cluster/member/gateway.h"
 
 #include "base/log.h"
@@ -122,6 +123,7 @@ static const struct doc_ref *valid_token(const struct snapshot *s, struct str to
 
 static struct err *check_lease(struct cluster *c)
 {
+        TRY(cluster_check_current(c));
         if (cluster_has_lease(c, clock_mono_ns()))
                 return NULL;
         return err_new(ERR_UNAVAILABLE, "this node has no contact with the cluster's majority");

@@ -27,7 +27,7 @@ bool cluster__many_leads(const struct many *m)
         return m->engine && atomic_load(&m->deciding) && engine_is_fresh_leader(m->engine, NULL);
 }
 
-static const struct cluster_member *member_of_voter(struct cluster *c, const struct snapshot *s, uint64_t voter)
+const struct cluster_member *cluster__member_of_voter(struct cluster *c, const struct snapshot *s, uint64_t voter)
 {
         const struct cluster_member *found = NULL;
         LOCK_SCOPE(&c->pin);
@@ -50,7 +50,7 @@ bool cluster__leader_peer(struct cluster *c, struct rpc_peer *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         uint64_t voter = voted_leader(c->many, c->id.voter_id);
-        const struct cluster_member *leader = voter ? member_of_voter(c, s, voter) : cluster_leader(s);
+        const struct cluster_member *leader = voter ? cluster__member_of_voter(c, s, voter) : cluster_leader(s);
         if (!leader || !leader->port || strcmp(leader->id, c->id.member) == 0)
                 return false;
         *ret = cluster_peer_of(leader);
@@ -190,7 +190,7 @@ static bool address_told(struct many *m, uint64_t voter, char ret[static 272])
 static struct err *find_voter(struct many *m, uint64_t id, const char *address, struct rpc_peer *p, bool *ret_told)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(m->c);
-        const struct cluster_member *member = member_of_voter(m->c, s, id);
+        const struct cluster_member *member = cluster__member_of_voter(m->c, s, id);
         char told[272];
         *p = (struct rpc_peer){ .port = 0 };
         *ret_told = member && address_told(m, id, told);
@@ -201,8 +201,8 @@ static struct err *find_voter(struct many *m, uint64_t id, const char *address, 
         return *ret_told ? cluster__address_parse(str_of(told), p) : NULL;
 }
 
-/* Logs of different generations must never meet. Fails if this log belongs to none at the moment. */
-static struct err *log_generation(struct many *m, uint64_t *ret)
+/* Logs of different generations must never meet. */
+struct err *cluster__log_generation(struct many *m, uint64_t *ret)
 {
         bool recovering = atomic_load(&m->refounding);
         LOCK_SCOPE(&m->feed);
@@ -218,7 +218,7 @@ static struct err *dial(void *arg, uint64_t id, const char *address, int *ret_fd
         struct rpc_peer p;
         bool told;
         uint64_t generation;
-        TRY(log_generation(m, &generation));
+        TRY(cluster__log_generation(m, &generation));
         TRY(find_voter(m, id, address, &p, &told));
         char target[400];
         snprintf(target, sizeof(target), "/cluster/raft?voter=%llu&to=%llu&generation=%llu&address=%s",
@@ -259,7 +259,7 @@ static struct err *handle_stream(struct rpc_req *rq)
 {
         struct many *m = rq->ctx;
         uint64_t voter, to, ours, theirs;
-        TRY(log_generation(m, &ours));
+        TRY(cluster__log_generation(m, &ours));
         TRY(rpc_query_u64(rq, "generation", ours, &theirs)); /* earlier releases send none */
         if (theirs != ours)
                 return err_new(ERR_UNAVAILABLE, "one of the two voters has not seen the last recovery");
@@ -272,7 +272,7 @@ static struct err *handle_stream(struct rpc_req *rq)
         if (!m->engine || atomic_load(&m->c->ending) || !http_req_upgrades(rq->http, STR(STREAM_PROTOCOL)))
                 return err_new(ERR_INVALID, "no connection to a voter");
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(m->c);
-        const struct cluster_member *member = member_of_voter(m->c, snap, voter);
+        const struct cluster_member *member = cluster__member_of_voter(m->c, snap, voter);
         if (!member || strcmp(member->id, rq->peer_id) != 0)
                 return err_new(ERR_FORBIDDEN, "%s is not voter %llu", rq->peer_id, (unsigned long long)voter);
         struct stream *s = calloc(1, sizeof(*s));
@@ -352,6 +352,7 @@ static struct err *routes_add(struct many *m)
         TRY(rpc_server_add(m->rpc, cluster__join_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__find_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__heir_routes, m));
+        TRY(rpc_server_add(m->rpc, cluster__compare_routes, m));
         return rpc_server_add(m->rpc, cluster__relay_routes, m);
 }
 
@@ -512,6 +513,19 @@ struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, 
         return import_state(m, f);
 }
 
+/* Opens this proxy's log, or a new one in its place. Without either, the node runs but does not vote. */
+static struct err *resume_voting(struct many *m, const struct found *f)
+{
+        bool votes;
+        TRY(cluster__renew_voter(m, f, &votes));
+        struct err *unloaded = votes ? engine_start(m, false) : NULL;
+        if (unloaded)
+                TRY(cluster__replace_log(m, f, unloaded, &votes));
+        if (!votes)
+                atomic_store(&m->log_lost, true);
+        return votes && !m->engine ? engine_start(m, false) : NULL;
+}
+
 struct err *cluster__many_run(struct cluster *c, const struct found *f)
 {
         struct many *m = c->many;
@@ -522,15 +536,10 @@ struct err *cluster__many_run(struct cluster *c, const struct found *f)
         mutex_unlock(&m->feed);
         m->removed_floor = f->index;
         rpc_client_expect(m->client, c->state.member_count);
-        bool votes = c->id.proxy[0] != '\0';
         if (!m->engine)
                 TRY(cluster__check_newest(m, f));
-        if (votes && !m->engine)
-                TRY(cluster__renew_voter(m, f, &votes));
-        if (!votes && c->id.proxy[0])
-                atomic_store(&m->log_lost, true);
-        if (votes && !m->engine)
-                TRY(engine_start(m, false));
+        if (c->id.proxy[0] && !m->engine)
+                TRY(resume_voting(m, f));
         cluster__gate_follow(m);
         TRY(routes_add(m));
         return cluster__feed_start(m);
@@ -568,12 +577,14 @@ void cluster_stop(struct cluster *c)
         if (m->engine && atomic_load(&m->led) && engine_voters(m->engine, voters) > 1)
                 log_err(LOG_WARN, LOG_FOLDER, hand_over(c), "transfer the primary role");
         cluster__gate_revoke(&c->gate);
+        task_cancel(&m->compare);
         cluster__duties_stop(m);
         cluster__beats_stop(m);
         task_stop(&m->local_state);
         cluster__gate_revoke(&c->gate); /* the last answer may have come in between */
         cluster__beat_goodbye(m);
         cluster__watch_stop(m);
+        task_stop(&m->compare);
         cluster__feed_stop(m);
         cluster__news(c);
 }

@@ -84,6 +84,15 @@ struct many {
         bool fed_last;                 /* nothing is published any more; guarded by feed */
         struct thread *publisher;
         _Atomic bool broken; /* a state came that this program does not understand */
+        _Atomic uint64_t unstored_index; /* of the command that no disk accepts at present, or 0 */
+        _Atomic uint64_t primary_index;  /* what the primary had published at the last heartbeat; 0 at the primary */
+
+        /* compare.c */
+        struct task compare;
+        uint64_t compare_index, agreed_index; /* owned by the task */
+        _Atomic uint64_t differs_at; /* the last comparison found another hash at this index, or 0 */
+        _Atomic bool outvoted;       /* a majority has another hash, and its state is not published here yet */
+        _Atomic bool refetch;        /* the state has come from a log that was set aside, and is to be replaced */
 
         /* Of the engine's last report. */
         _Atomic bool led;              /* its role is leader */
@@ -211,6 +220,10 @@ bool cluster__leader_peer(struct cluster *c, struct rpc_peer *ret);
 MUST_CHECK struct err *cluster__not_leader(struct many *m, struct rpc_req *rq);
 /* Where it is by such an error's extra; false: not said, and *ret stays as it is. */
 bool cluster__leader_told(const json_t *extra, struct rpc_peer *ret);
+/* The member with this voter ID, or null. */
+const struct cluster_member *cluster__member_of_voter(struct cluster *c, const struct snapshot *s, uint64_t voter);
+/* The generation of this node's log. UNAVAILABLE: it belongs to none at the moment. */
+MUST_CHECK struct err *cluster__log_generation(struct many *m, uint64_t *ret);
 /* How this process describes itself to the leader. */
 void cluster__many_self(const struct many *m, struct member *ret);
 
@@ -226,8 +239,19 @@ MUST_CHECK struct err *cluster__refound(struct many *m, const struct found *f, b
 /* A voter whose log is lost gets a new number, and the leader is told. *ret_votes false: it may not open an engine in this
  * run. */
 MUST_CHECK struct err *cluster__renew_voter(struct many *m, const struct found *f, bool *ret_votes);
+/* After the engine has failed to start with `cause`, which this takes: replaces the log if the other voters have a primary.
+ * *ret_votes as above. Fails if this is the only voter, or if a new log would not help. */
+MUST_CHECK struct err *cluster__replace_log(struct many *m, const struct found *f, struct err *cause, bool *ret_votes);
+/* Makes the log count as lost, now and at the next start. */
+MUST_CHECK struct err *cluster__disown_log(struct many *m);
 /* Before a newer generation is stored: a log with entries of the earlier one counts as lost. */
 void cluster__outdate_log(struct many *m);
+
+/* ---- compare.c ---- */
+
+/* Starts the task that compares this proxy's state with that of the voters. */
+MUST_CHECK struct err *cluster__compare_start(struct many *m);
+extern const struct rpc_route cluster__compare_routes[];
 
 /* ---- migrate.c ---- */
 
@@ -304,6 +328,8 @@ MUST_CHECK struct err *cluster__feed_start(struct many *m);
 void cluster__feed_stop(struct many *m);
 /* Documents from an engine or a watch, borrowed; older than what is here is dropped. Any thread, does not block. */
 void cluster__feed(struct many *m, uint64_t generation, uint64_t index, bool whole, const struct doc *docs, size_t n);
+/* Replaces all documents, even those of the same index. UNAVAILABLE: this node has a later index. */
+MUST_CHECK struct err *cluster__feed_anew(struct many *m, uint64_t generation, uint64_t index, const struct doc *docs, size_t n);
 
 /* Ends the calls to members that have been declared down since this snapshot. */
 void cluster__cut_dead(struct many *m, const struct snapshot *before);

@@ -17,6 +17,7 @@ struct feed_item {
         struct feed_item *next;
         uint64_t index;
         bool whole;
+        bool replaces; /* of cluster__feed_anew() */
         size_t n;
         struct doc_ref **refs;
         bool *removed;
@@ -56,6 +57,18 @@ static struct feed_item *item_new(uint64_t index, bool whole, const struct doc *
         return i;
 }
 
+static void enqueue_locked(struct many *m, uint64_t generation, struct feed_item *i)
+{
+        m->fed_index = i->index;
+        m->fed_generation = generation;
+        if (m->last)
+                m->last->next = i;
+        else
+                m->first = i;
+        m->last = i;
+        cond_signal(&m->fed);
+}
+
 void cluster__feed(struct many *m, uint64_t generation, uint64_t index, bool whole, const struct doc *docs, size_t n)
 {
         LOCK_SCOPE(&m->feed);
@@ -69,14 +82,20 @@ void cluster__feed(struct many *m, uint64_t generation, uint64_t index, bool who
                 m->broken = true;
                 return;
         }
-        m->fed_index = index;
-        m->fed_generation = generation;
-        if (m->last)
-                m->last->next = i;
-        else
-                m->first = i;
-        m->last = i;
-        cond_signal(&m->fed);
+        enqueue_locked(m, generation, i);
+}
+
+struct err *cluster__feed_anew(struct many *m, uint64_t generation, uint64_t index, const struct doc *docs, size_t n)
+{
+        LOCK_SCOPE(&m->feed);
+        if (m->fed_last || generation < m->fed_generation || (generation == m->fed_generation && index < m->fed_index))
+                return err_new(ERR_UNAVAILABLE, "the cluster metadata has changed meanwhile");
+        struct feed_item *i = item_new(index, true, docs, n);
+        if (!i)
+                return err_static(ERR_NO_MEMORY);
+        i->replaces = true;
+        enqueue_locked(m, generation, i);
+        return NULL;
 }
 
 uint64_t cluster__fed_index(struct many *m)
@@ -126,6 +145,11 @@ static struct err *publish_item(struct many *m, const struct feed_item *i)
         for (size_t k = 0; k < i->n; k++)
                 if (i->removed[k])
                         cluster__watch_removed(m, i->index, i->refs[k]->key);
+        if (i->whole) { /* it does not say what was removed */
+                LOCK_SCOPE(&m->watch);
+                m->removed_floor = i->index;
+                m->removed_count = 0;
+        }
         uint64_t generation = p.state.generation;
         AUTO_SNAPSHOT const struct snapshot *before = cluster_pin(c);
         cluster__publish(c, &p);
@@ -151,8 +175,11 @@ void cluster__gate_follow(struct many *m)
 static void take(struct many *m, const struct feed_item *i)
 {
         bool told = false;
+        if (i->replaces)
+                m->broken = false;
         while (!m->broken) {
                 struct err *e = publish_item(m, i);
+                atomic_store(&m->unstored_index, e ? i->index : 0);
                 if (!e)
                         break;
                 enum err_code code = err_code(e);
@@ -175,6 +202,8 @@ static void take(struct many *m, const struct feed_item *i)
         }
         if (m->broken)
                 return;
+        if (i->replaces && atomic_exchange(&m->outvoted, false))
+                log_warn("this node has fetched the cluster metadata again, and serves requests: restart it, so that it votes");
         cluster__gate_follow(m);
         cluster__watch_wake(m, NULL);
         cluster__duty_kick(m);

@@ -22,6 +22,8 @@ struct err *cluster_start(struct cluster *c, int64_t deadline_mono_ns)
         TRY(cluster__watch_start(m));
         if (m->engine)
                 TRY(cluster__duties_start(m));
+        if (c->id.proxy[0] != '\0')
+                TRY(cluster__compare_start(m));
         cluster_await_lease(c, deadline_mono_ns);
         return NULL;
 }

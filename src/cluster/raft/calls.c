@@ -340,14 +340,15 @@ void raft__watch_disk(struct raft_core *c, int64_t now)
         struct err *e = fs_usage(c->e->dir_fd, &u);
 
         if (e) {
-                log_err(LOG_WARN, LOG_FOLDER, e, "disk space for the cluster metadata");
+                log_err(LOG_DEBUG, LOG_FOLDER, e, "disk space for the cluster metadata");
                 return;
         }
         bool low = u.avail < c->e->o.min_free_bytes;
         if (low && !c->low)
                 raft__alarm(c, "only %llu MiB are free", (unsigned long long)(u.avail >> 20));
         c->low = low;
-        if (low)
+        c->full = u.avail < FULL_BYTES;
+        if (low || raft__hindrance(c))
                 away(c, now, 0);
 }
 

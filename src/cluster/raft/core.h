@@ -7,6 +7,7 @@
 
 #include <raft.h>
 #include <raft/uv.h>
+#include <setjmp.h>
 #undef MIN /* libuv brings <sys/param.h> */
 #undef MAX
 
@@ -24,6 +25,7 @@ enum {
         CONNECT_RETRY_MS = 200,
         DISK_RETRY_MS = 5000,
         INSTALL_MS = 10000,
+        FULL_BYTES = 1 << 20, /* with less free space, the next term or vote may not fit */
 };
 #define AWAY_NS (60 * NS_PER_SEC) /* between two transfers that a watch asks for */
 #define LOG_WATCH_NS (NS_PER_SEC / 4)
@@ -43,6 +45,13 @@ struct batch_sent {
         int64_t at_ns;
 };
 
+/* What libraft's trace has shown (trace.c). The threads of libuv's pool write it too. */
+struct raft_trace {
+        struct raft_tracer tracer;
+        jmp_buf escape; /* out of the loop, for good */
+        atomic_bool truncating, close_failed, lacks_segment, lacks_snapshot;
+};
+
 struct raft_core {
         struct engine *e; /* null: offline */
         uv_loop_t loop;
@@ -54,6 +63,7 @@ struct raft_core {
         struct raft_io io;
         struct raft_io plain_io; /* the functions of `io` before net.c and disk.c replaced them */
         raft_io_recv_cb recv;
+        struct raft_trace trace;
         struct raft_fsm fsm;
         struct raft raft;
 
@@ -86,7 +96,7 @@ struct raft_core {
         int64_t next_log_ns;
         int64_t vanished_ns; /* when the log was found missing, or 0 */
         bool marked;         /* the directory had a mark (mark.h) at the start */
-        bool low, frozen, running, closing, dirty;
+        bool low, full, frozen, running, closing, dirty;
         char failure[RAFT_ERRMSG_BUF_SIZE]; /* the first error of the log's disk, or empty */
         bool abandoned;      /* after that error, the loop ends without closing libraft, whose memory stays */
         struct follower follower[RAFT_VOTERS_MAX];
@@ -150,6 +160,13 @@ void raft__disk_guard(struct raft_core *c);
 void raft__disk_fail(struct raft_core *c, const char *why);
 /* Whether the disk has failed. The voter must then neither send nor receive a message. */
 bool raft__disk_failed(struct raft_core *c);
+
+/* ---- trace.c ---- */
+
+/* Begins to read libraft's trace. c->trace.escape must be set before the loop runs. */
+void raft__trace_start(struct raft_core *c);
+/* See engine_status.hindrance. */
+const char *raft__hindrance(const struct raft_core *c);
 
 /* ---- lead.c ---- */
 

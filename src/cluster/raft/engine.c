@@ -46,7 +46,7 @@ static struct err *engine_new(const struct raft_options *o, struct engine **ret)
         e->o.election_ms = o->election_ms ? o->election_ms : 500;
         e->o.heartbeat_ms = o->heartbeat_ms ? o->heartbeat_ms : 50;
         e->o.min_free_bytes = o->min_free_bytes ? o->min_free_bytes : UINT64_C(256) << 20;
-        e->o.watch_ms = o->watch_ms ? o->watch_ms : 5000;
+        e->o.watch_ms = o->watch_ms ? o->watch_ms : 1000;
         e->o.stall_ms = o->stall_ms ? o->stall_ms : 10000;
         if (!e->o.dir || !e->o.address) {
                 engine_free(e);
@@ -253,6 +253,28 @@ void engine_status(struct engine *e, struct engine_status *ret)
         LOCK_SCOPE(&e->lock);
 
         *ret = e->view.status;
+}
+
+bool engine_hash_at(struct engine *e, uint64_t index, uint64_t *ret)
+{
+        LOCK_SCOPE(&e->lock);
+
+        if (index == 0 || e->hashes[index % HASHES_RETAINED].index != index)
+                return false;
+        *ret = e->hashes[index % HASHES_RETAINED].hash;
+        return true;
+}
+
+struct err *engine_resign(struct engine *e, const char *why, int64_t deadline_mono_ns)
+{
+        ASSERT_MAY_BLOCK();
+        LOCK_SCOPE(&e->lock);
+
+        e->resignation = why;
+        while (!e->ended)
+                if (!cond_wait_until(&e->changed, &e->lock, deadline_mono_ns))
+                        return err_new(ERR_TIMEOUT, "the Raft thread has not stopped yet");
+        return NULL;
 }
 
 /* ---- changes of voters: a few steps, each of which may have to be tried again ---- */

@@ -110,11 +110,16 @@ void raft__publish(struct raft_core *c, int64_t now)
                 .bytes = c->set.bytes,
                 .messages_sent = c->messages,
                 .bytes_sent = c->bytes,
+                .command_index = c->set.index,
+                .hindrance = raft__hindrance(c),
         };
         for (unsigned i = 0; c->led && i < v->members; i++) {
                 raft_index match = 0;
                 if (raft_match_index(&c->raft, v->member[i].voter.id, &match) == 0)
                         v->member[i].match = match;
+                const struct follower *f = &c->follower[i];
+                v->member[i].voter.stuck = f->id == v->member[i].voter.id && f->match == match && match < v->status.last_index &&
+                                           now - f->since_ns > (int64_t)c->e->o.stall_ms * NS_PER_MS;
         }
         c->dirty = false;
         if (news)

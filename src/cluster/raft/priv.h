@@ -50,6 +50,8 @@ struct raft_view {
         unsigned members;
 };
 
+#define HASHES_RETAINED 4096u /* the commands of several seconds at the highest rate */
+
 struct raft_core;
 struct engine {
         struct raft_options o;  /* dir and address are copies of our own */
@@ -65,6 +67,10 @@ struct engine {
         bool changing;          /* a change of voters or a transfer is under way */
         struct err *start_error;
         struct raft_view view;
+        const char *resignation; /* of engine_resign() */
+        struct {
+                uint64_t index, hash;
+        } hashes[HASHES_RETAINED]; /* by index, modulo their number */
 };
 
 /* ---- raft.c, load.c ---- */

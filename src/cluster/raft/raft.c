@@ -1,8 +1,8 @@
 /* The raft thread: libraft 0.22 behind the seam of engine.h.
  *
- * One thread, one libuv loop, nothing else on it. Workers hand over calls (priv.h). Seven files see libraft, by
+ * One thread, one libuv loop, nothing else on it. Workers hand over calls (priv.h). Eight files see libraft, by
  * core.h: this one, which opens, serves and closes; state.c, the state machine; net.c, transport and
- * messages; disk.c, errors of the disk; lead.c, leadership and what others see of it; calls.c, what is asked of the
+ * messages; disk.c and trace.c, errors of the disk; lead.c, leadership and what others see of it; calls.c, what is asked of the
  * thread; and load.c, which reads a directory that nobody serves.
  *
  * Failing: assertions inside libraft end the process; the log is safe then. Closing: pending requests end with UNAVAILABLE,
@@ -95,6 +95,16 @@ static void leave(struct raft_core *c)
         c->holding = false;
 }
 
+static void report_failure(struct engine *e)
+{
+        const struct engine_role none = { .leader = false };
+
+        if (e->o.events.role)
+                e->o.events.role(e->o.events.arg, &none);
+        if (e->o.events.failed)
+                e->o.events.failed(e->o.events.arg);
+}
+
 static void stop_timer(uv_handle_t *h, void *arg)
 {
         (void)arg;
@@ -109,17 +119,13 @@ static void stop_timer(uv_handle_t *h, void *arg)
 static void give_up(struct raft_core *c)
 {
         struct engine *e = c->e;
-        const struct engine_role none = { .leader = false };
 
-        raft__alarm(c, "%s cannot be written (%s): this voter no longer takes part in Raft", e->o.dir, c->failure);
+        raft__alarm(c, "%s cannot be used (%s): this voter no longer takes part in Raft", e->o.dir, c->failure);
         leave(c);
         c->abandoned = true;
         uv_walk(&c->loop, stop_timer, NULL);
         uv_stop(&c->loop);
-        if (e->o.events.role)
-                e->o.events.role(e->o.events.arg, &none);
-        if (e->o.events.failed)
-                e->o.events.failed(e->o.events.arg);
+        report_failure(e);
 }
 
 static void begin_close(struct raft_core *c)
@@ -131,6 +137,8 @@ static void begin_close(struct raft_core *c)
                 return;
         }
         leave(c);
+        if (c->frozen)
+                report_failure(c->e);
         uv_close((uv_handle_t *)&c->timer, NULL);
         uv_close((uv_handle_t *)&c->wake, NULL);
         raft_close(&c->raft, raft__closed);
@@ -163,6 +171,13 @@ static bool must_resign(const struct raft_core *c, int64_t now)
         for (unsigned i = 0; i < c->raft.configuration.n; i++)
                 voters += c->raft.configuration.servers[i].role == RAFT_VOTER;
         return c->led ? voters > 1 : now - c->vanished_ns > RESIGN_NS;
+}
+
+static void take_resignation(struct raft_core *c)
+{
+        LOCK_SCOPE(&c->e->lock);
+        if (c->e->resignation)
+                raft__disk_fail(c, c->e->resignation);
 }
 
 static bool must_stop(struct raft_core *c)
@@ -208,6 +223,7 @@ static void on_timer(uv_timer_t *t)
         int64_t now = clock_mono_ns();
 
         watch_log(c, now);
+        take_resignation(c);
         if (must_resign(c, now))
                 raft__disk_fail(c, "the log has vanished");
         if (raft__disk_failed(c)) {
@@ -323,6 +339,7 @@ static void serve(struct raft_core *c)
         uv_timer_start(&c->timer, on_timer, TICK_MS, TICK_MS);
         c->running = true;
         raft__disk_guard(c);
+        raft__trace_start(c);
         c->marked = !raft__mark_gone(c->e->dir_fd, c->e->o.dir);
         raft__report_whole(c);
         raft__look(c);
@@ -332,7 +349,10 @@ static void serve(struct raft_core *c)
         c->e->started = true;
         cond_broadcast(&c->e->changed);
         mutex_unlock(&c->e->lock);
-        uv_run(&c->loop, UV_RUN_DEFAULT);
+        if (setjmp(c->trace.escape) == 0)
+                uv_run(&c->loop, UV_RUN_DEFAULT);
+        else if (!c->abandoned)
+                give_up(c);
 }
 
 void raft__run(void *engine)

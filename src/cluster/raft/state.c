@@ -10,6 +10,10 @@
 static void report(struct raft_core *c, bool whole, const struct doc *docs, size_t n)
 {
         c->dirty = true;
+        mutex_lock(&c->e->lock);
+        c->e->hashes[c->set.index % HASHES_RETAINED].index = c->set.index;
+        c->e->hashes[c->set.index % HASHES_RETAINED].hash = c->set.hash;
+        mutex_unlock(&c->e->lock);
         if (c->running && c->e->o.events.applied)
                 c->e->o.events.applied(c->e->o.events.arg, c->set.index, whole, docs, n);
 }
