@@ -91,6 +91,7 @@ def full_disks(seed):
                 if who == "leader":
                     until("leadership to move", lambda: leader(c) is not m, 30)
                     moved = time.monotonic() - t
+                until("health to report it", lambda: "Raft log is full" in str(leader(c).ask("/v1/orlop/health?objects=false")["problems"]))
                 load.wait_ack(time.monotonic() + 2)
                 time.sleep(4)
                 assert all(x.alive() for x in c.members), "a daemon has ended"

@@ -11,7 +11,17 @@ import struct
 import subprocess
 import zlib
 
-from control_tools import buckets, control, leader, peer, raft_dir, same_state, watch
+from control_tools import (
+    buckets,
+    control,
+    control_dir,
+    framed,
+    leader,
+    peer,
+    raft_dir,
+    same_state,
+    watch,
+)
 from lib.cluster import Cluster
 from lib.node import note_fault, until
 from lib.wire import DISCONNECTED
@@ -99,6 +109,18 @@ class Voters(Cluster):
             with contextlib.closing(peer(self, m)) as p:
                 found.append(p.json("GET", f"/cluster/hash?generation={at['generation']}&index={at['index']}").get("hash"))
         return found if all(found) else None
+
+
+def starts(folder):
+    return int(framed(folder / "local.json")["starts"])
+
+
+def fall_behind(c, members):
+    """The control files of the state directory miss a change and a start count."""
+    for m in members:
+        c.fail(m, FULL, "control/*")
+    c.change()
+    until("later start counts", lambda: all(starts(m.dirs[-1] / "orlop/control") > starts(control_dir(m)) for m in members))
 
 
 def inspect(member):

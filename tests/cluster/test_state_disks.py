@@ -5,10 +5,19 @@ import shutil
 
 import pytest
 
-from control_tools import control, control_dir, framed, hand_over, identity, leader, raft_dir, refusal
+from control_tools import control, control_dir, hand_over, identity, leader, raft_dir, refusal
 from lib.cluster import Cluster
 from lib.node import until
-from state_tools import FULL, Voters, falsify, inspect, last_segment, logs_set_aside
+from state_tools import (
+    FULL,
+    Voters,
+    fall_behind,
+    falsify,
+    inspect,
+    last_segment,
+    logs_set_aside,
+    starts,
+)
 
 UNWRITABLE = "cannot write to its state directory"
 
@@ -35,18 +44,6 @@ def list_buckets(member):
 def cut_short(member):
     segment = last_segment(member)
     os.truncate(segment, segment.stat().st_size - 11)
-
-
-def starts(folder):
-    return int(framed(folder / "local.json")["starts"])
-
-
-def fall_behind(c, members):
-    """The control files of the state directory miss a change and a start count."""
-    for m in members:
-        c.fail(m, FULL, "control/*")
-    c.change()
-    until("later start counts", lambda: all(starts(m.dirs[0] / "orlop/control") > starts(control_dir(m)) for m in members))
 
 
 def test_full_state_disks_keep_their_logs(voters):
@@ -175,8 +172,9 @@ def test_a_node_that_stores_no_changes_serves_no_metadata_and_is_no_spare_vote(p
     proxies.fail(full, FULL)
     proxies.change([primary])
     until("health to report it", lambda: proxies.problems("refuses requests"))
-    assert list_buckets(full)[0] == 503 and not full.ready()
+    assert list_buckets(full)[0] == 503
     with full.wire() as w:
+        assert w.request("GET", "/v1/health?readiness=true")[0] == 503
         assert w.action("GET", "/v1/buckets", "list")[0] == 503
     assert without(other) == (False, False) and without(full) == (True, True)
     proxies.repair()

@@ -11,7 +11,7 @@ import pytest
 
 from control_tools import leader, raft_dir
 from lib.node import StartFailed, until
-from state_tools import Voters
+from state_tools import Voters, fall_behind, logs_set_aside
 
 WRITES = ["create", "allocate", "write", "sync", "truncate", "rename", "unlink"]
 READS = ["open", "list", "read"]
@@ -81,7 +81,7 @@ def test_a_voter_without_a_segment_is_reported_and_follows_the_primary(tmp_path,
 def test_failed_snapshots_are_reported_and_retried(tmp_path, monkeypatch):
     with Voters(tmp_path, monkeypatch, "proxies") as c:
         unwritten, unnamed = c.followers()
-        c.fail(unwritten, "create", "raft")  # a file without a name
+        c.fail(unwritten, "create", "raft/")  # a file without a name
         c.fail(unnamed, "rename", "raft/snapshot-*")
         for _ in range(1030):
             c.change()
@@ -90,3 +90,15 @@ def test_failed_snapshots_are_reported_and_retried(tmp_path, monkeypatch):
         until("a healthy cluster", lambda: not c.problems())
         assert all(list(raft_dir(m).glob("snapshot-*")) for m in (unwritten, unnamed))
         recover(c)
+
+
+def test_a_first_mountpath_that_was_full_stays_the_state_directory(tmp_path, monkeypatch):
+    c = Voters(tmp_path, monkeypatch)
+    for m in c.members:  # without --state
+        m.dirs.insert(0, m.dir / "state")
+        m.args = lambda *more, m=m: ["--cluster-listen", f"{m.host}:{m.cluster_port}", *more]
+    with c:
+        fall_behind(c, c.members)
+        c.kill_all()
+        recover(c)
+        assert not any(map(logs_set_aside, c.members))
