@@ -1,4 +1,4 @@
-/* cluster/condition.c: see condition.h. */
+/* cluster/member/condition.c: see cluster/condition.h. */
 #include "cluster/condition.h"
 
 #include "cluster/migration.h"
