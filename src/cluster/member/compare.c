@@ -17,25 +17,6 @@
 #define ASK_NS NS_PER_SEC
 #define FETCH_NS (10 * NS_PER_SEC)
 
-/* The response has no hash if this node has none to compare. */
-static struct err *handle_hash(struct rpc_req *rq)
-{
-        struct many *m = rq->ctx;
-        uint64_t generation, ours, index, hash;
-        TRY(rpc_query_u64(rq, "generation", 0, &generation));
-        TRY(rpc_query_u64(rq, "index", 0, &index));
-        AUTO_ERR struct err *no_log = cluster__log_generation(m, &ours);
-        if (no_log || generation != ours || !m->engine || !engine_hash_at(m->engine, index, &hash))
-                return rpc_reply_json(rq, json_object());
-        return rpc_reply_json(
-                rq, json_pack("{s:o}", "hash", json_sprintf("%llu", (unsigned long long)hash)));
-}
-
-const struct rpc_route cluster__compare_routes[] = {
-        { .method = "GET", .path = "/cluster/hash", .cls = POOL_CONTROL, .handle = handle_hash },
-        { .method = NULL },
-};
-
 static bool ask_hash(struct many *m, const struct cluster_member *voter, const char *target,
                      uint64_t *ret)
 {

@@ -286,7 +286,22 @@ static struct err *handle_stream(struct rpc_req *rq)
         return NULL;
 }
 
-static const struct rpc_route stream_routes[] = {
+/* For compare.c. The response has no hash if this node has none to compare. */
+static struct err *handle_hash(struct rpc_req *rq)
+{
+        struct many *m = rq->ctx;
+        uint64_t generation, ours, index, hash;
+        TRY(rpc_query_u64(rq, "generation", 0, &generation));
+        TRY(rpc_query_u64(rq, "index", 0, &index));
+        AUTO_ERR struct err *no_log = cluster__log_generation(m, &ours);
+        if (no_log || generation != ours || !m->engine || !engine_hash_at(m->engine, index, &hash))
+                return rpc_reply_json(rq, json_object());
+        return rpc_reply_json(
+                rq, json_pack("{s:o}", "hash", json_sprintf("%llu", (unsigned long long)hash)));
+}
+
+static const struct rpc_route voter_routes[] = {
+        { .method = "GET", .path = "/cluster/hash", .cls = POOL_CONTROL, .handle = handle_hash },
         { .method = "GET", .path = "/cluster/raft", .cls = POOL_CONTROL, .handle = handle_stream },
         { .method = NULL },
 };
@@ -344,7 +359,7 @@ static struct err *routes_add(struct many *m)
                 return NULL;
         rpc_server_set_uuid(m->rpc, m->c->id.uuid);
         rpc_server_set_peer_allowed(m->rpc, peer_allowed, m);
-        TRY(rpc_server_add(m->rpc, stream_routes, m));
+        TRY(rpc_server_add(m->rpc, voter_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__beat_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__moved_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__reach_routes, m));
@@ -352,7 +367,6 @@ static struct err *routes_add(struct many *m)
         TRY(rpc_server_add(m->rpc, cluster__join_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__find_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__heir_routes, m));
-        TRY(rpc_server_add(m->rpc, cluster__compare_routes, m));
         return rpc_server_add(m->rpc, cluster__relay_routes, m);
 }
 

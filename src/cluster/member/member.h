@@ -251,7 +251,6 @@ void cluster__outdate_log(struct many *m);
 
 /* Starts the task that compares this proxy's state with that of the voters. */
 MUST_CHECK struct err *cluster__compare_start(struct many *m);
-extern const struct rpc_route cluster__compare_routes[];
 
 /* ---- migrate.c ---- */
 
