@@ -34,6 +34,11 @@ def recover(c):
     c.repair()
     c.kill_all()
     c.start_all()
+    c.change()
+    for m in c.members:  # a log is replaced only if there is a primary within 15 s of the start
+        if "no primary can replace" in m.log() or "does not vote until it is restarted" in m.log():
+            m.kill()
+            m.start()
     c.check()
 
 
