@@ -231,7 +231,8 @@ static void resume(struct gateway_endpoints *all, const struct cluster_facts *sa
         const struct cluster_facts named = all->facts;
         bool is_settled = all->agreement.rival != 0 || named.cluster == saved->cluster;
         if (!is_settled) {
-                all->agreement.cluster = all->usable = saved->cluster;
+                all->agreement.cluster = saved->cluster;
+                all->usable = saved->cluster;
                 all->facts = *saved;
         }
         mutex_unlock(&all->lock);
