@@ -24,6 +24,7 @@ from .checkpoints import _MARKER
 from .errors import Error, Exists, Invalid, NotFound, TimedOut
 
 _STATE = "trainer_state.json"
+_BEGUN = ".upload.tmp"  # tells an interrupted upload from a checkpoint that was stored in another way
 _Listing = dict[str, tuple[int, int]]  # each file's modification time and size
 
 _log = logging.getLogger("orlop")
@@ -66,13 +67,13 @@ class Checkpoints(TrainerCallback):
         folder = Path(args.output_dir, f"checkpoint-{state.global_step}")
         prefix, is_first = f"{self._prefix}{folder.name}/", args.process_index == 0
         # This also waits until all ranks have written their files.
-        _on_ranks(args, lambda: self._bucket.delete(prefix + _MARKER, missing_ok=True), is_first)
+        _on_ranks(args, lambda: self._begin(prefix), is_first)
         shares = _divide(_on_ranks(args, lambda: _list(folder)))
         files = {name: size for share in shares for name, size in share.items()}
         if _STATE not in files:
             raise NotFound(f"{folder} has no {_STATE}, so it is not stored as a checkpoint")
         _on_ranks(args, lambda: self._upload(folder, prefix, shares[args.process_index]))
-        _on_ranks(args, lambda: checkpoints._write_marker(self._bucket, prefix, files), is_first)
+        _on_ranks(args, lambda: self._commit(prefix, files), is_first)
         if is_first and self._keep is not None:
             try:
                 self._prune(state.global_step, _best_step(state))
@@ -90,6 +91,11 @@ class Checkpoints(TrainerCallback):
                 f"training starts at step {step}, but {found} exists: pass resume_from_checkpoint=checkpoints.resume(arguments) "
                 "to train(), or give this run another folder"
             )
+        if step == 0 and (others := [each for each, files in self._stored().items() if _STATE in files and _BEGUN not in files]):
+            raise Exists(
+                f"training from step 0 would overwrite {self._bucket.uri}/{self._prefix}checkpoint-{max(others)}, which is not "
+                "marked as whole: if it is whole, call orlop.checkpoints.mark() on it; otherwise give this run another folder"
+            )
 
     def _download(self, args: Any, found: str) -> None:
         _log.warning("resuming from %s", found)
@@ -103,16 +109,29 @@ class Checkpoints(TrainerCallback):
                 return
         _log.warning("the best checkpoint, %s, is no longer in %s", best, " or ".join(self._places))
 
+    def _begin(self, prefix: str) -> None:
+        self._bucket.put(prefix + _BEGUN, b"")
+        self._bucket.delete(prefix + _MARKER, missing_ok=True)
+
+    def _commit(self, prefix: str, files: dict[str, int]) -> None:
+        checkpoints._write_marker(self._bucket, prefix, files)
+        self._bucket.delete(prefix + _BEGUN, missing_ok=True)
+
     def _upload(self, folder: Path, prefix: str, names: dict[str, int]) -> None:
         for name in names:
             _log.info("uploading %s", folder / name)
             _streams.upload(self._bucket, prefix + name, partial(_copy, folder / name))
 
-    def _prune(self, step: int, best: int | None) -> None:
+    def _stored(self) -> dict[int, list[str]]:
+        """The files of each step."""
         stored: dict[int, list[str]] = {}
         for name in self._bucket.names(f"{self._prefix}checkpoint-"):
-            if (found := re.match(r"checkpoint-([1-9]\d*)/(.*)", name[len(self._prefix) :])) and int(found[1]) <= step:
+            if found := re.match(r"checkpoint-([1-9]\d*)/(.*)", name[len(self._prefix) :]):
                 stored.setdefault(int(found[1]), []).append(found[2])
+        return stored
+
+    def _prune(self, step: int, best: int | None) -> None:
+        stored = {each: files for each, files in self._stored().items() if each <= step}
         retained = sorted((each for each, files in stored.items() if _MARKER in files), reverse=True)[: self._keep]
         for old in stored.keys() - {*retained, best}:
             prefix = f"{self._prefix}checkpoint-{old}/"

@@ -139,8 +139,11 @@ def test_the_trainer_resumes_on_other_machines(bucket, tmp_path):
         assert torch.equal(train(rank, "stopped", "resumed", 6), best)
         with pytest.raises(orlop.Exists, match="resume_from_checkpoint"):
             train(rank, "stopped", "forgetful", 6, resumes=False)
+        with pytest.raises(orlop.Exists, match="not marked"):
+            train(rank, "copied", "new", 6)
 
-    put(bucket, "stopped/checkpoint-4/trainer_state.json", "stopped/notes")  # as after a killed upload
+    put(bucket, "stopped/checkpoint-4/trainer_state.json", "stopped/checkpoint-4/.upload.tmp")  # as after a killed upload
+    put(bucket, "stopped/notes", "copied/checkpoint-4/trainer_state.json")
     on_ranks(2, job)
     assert {name.split("/")[1] for name in bucket.names("stopped/")} == {"checkpoint-1", "checkpoint-5", "checkpoint-6", "notes"}
     assert "stopped/checkpoint-6/rng_state_1.pth" in bucket and not (tmp_path / "resumed0/checkpoint-2").exists()
