@@ -3,22 +3,24 @@
 
 #include <stdatomic.h>
 
+#include "os/progress_hook.h"
+
 #define QUEUED_MS 100u /* no disk takes this long for a request without a queue */
 #define SAMPLE_VALID_NS (3 * NS_PER_SEC)
 
 static _Thread_local _Atomic int64_t *tracked;
 
+static void store_time(void)
+{
+        atomic_store_explicit(tracked, clock_mono_ns(), memory_order_relaxed);
+}
+
 _Atomic int64_t *progress_track(_Atomic int64_t *stamp)
 {
         _Atomic int64_t *previous = tracked;
         tracked = stamp;
+        progress_set_hook(stamp != NULL ? store_time : NULL);
         return previous;
-}
-
-void progress_note(void)
-{
-        if (tracked != NULL)
-                atomic_store_explicit(tracked, clock_mono_ns(), memory_order_relaxed);
 }
 
 /* The differences are negative if a counter has wrapped. */

@@ -21,6 +21,7 @@
 #include "store/find.h"
 #include "store/mirror/mirror.h"
 #include "store/read_ahead.h"
+#include "store/read_ahead_priv.h"
 #include "store/readers.h"
 #include "store/recent.h"
 #include "store/upload/upload.h"
@@ -452,6 +453,37 @@ void content_will_need(struct content *c, uint64_t offset, uint64_t length)
                 forget_evicted(s, from - s->offset, to - from);
                 content_file_will_need(f, from - s->offset, to - from);
         }
+}
+
+static void request_ahead(struct content *c, struct read_ahead *a, uint64_t offset, uint64_t limit)
+{
+        uint64_t from = MAX(a->requested, offset), end = MIN(a->end, c->record.size);
+        if (from >= end || c->nslots == 0)
+                return;
+        uint64_t to = MIN(read_ahead_next_end(content__slot_at(c, from), offset, from, end), end);
+        to = MIN(to, limit);
+        if (from >= to)
+                return;
+        content_will_need(c, from, to - from);
+        a->requested = to;
+}
+
+void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
+{
+        bool begins = a->requested == 0 && a->end - offset > RUN_ABOVE && content_reads_in_runs(c);
+        request_ahead(c, a, offset, begins ? offset + READ_AHEAD_STEP : UINT64_MAX);
+}
+
+void content_read_ahead_at_once(struct content *c, struct read_ahead *a, uint64_t offset)
+{
+        request_ahead(c, a, offset, UINT64_MAX);
+}
+
+void content_read_ahead_for_repair(struct content *c, struct read_ahead *a, uint64_t offset)
+{
+        read_queue_set_repairing(true);
+        request_ahead(c, a, offset, UINT64_MAX);
+        read_queue_set_repairing(false);
 }
 
 /* An I/O error of a guest counts against its own disk. For the record's disk it is a damaged copy. */

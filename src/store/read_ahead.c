@@ -3,6 +3,7 @@
 
 #include "store/cache.h"
 #include "store/disks/runs.h"
+#include "store/read_ahead_priv.h"
 
 #define SPREAD_WINDOW_MAX ((uint64_t)256 << 20)
 #define SPREAD_WINDOW_SHARE 16u /* of the page cache */
@@ -30,45 +31,14 @@ bool content_disk_is_busy(const struct content *c)
         return c->nslots > 0 && read_queue_is_busy(&c->mp->read_queue);
 }
 
-/* Where the next request ends, if the disk has been asked for everything up to `from`. */
-static uint64_t next_end(const struct content *c, uint64_t offset, uint64_t from, uint64_t end)
+uint64_t read_ahead_next_end(const struct content_slot *s, uint64_t offset, uint64_t from,
+                             uint64_t end)
 {
+        const struct content *c = s->content;
         if (!content_reads_in_runs(c) || end - offset <= RUN_ABOVE)
                 return offset / READ_AHEAD_STEP * READ_AHEAD_STEP + content_window(c);
         if (from - offset >= (c->spread ? content_window(c) : RUN_ABOVE))
                 return from;
-        const struct content_slot *s = content__slot_at(c, from);
         uint64_t to = MIN(from + disk_run_length(c->mp), s->offset + s->size);
         return MAX(to, offset + READ_AHEAD_STEP);
-}
-
-static void request(struct content *c, struct read_ahead *a, uint64_t offset, uint64_t limit)
-{
-        uint64_t from = MAX(a->requested, offset), end = MIN(a->end, c->record.size);
-        if (from >= end)
-                return;
-        uint64_t to = MIN(next_end(c, offset, from, end), end);
-        to = MIN(to, limit);
-        if (from >= to)
-                return;
-        content_will_need(c, from, to - from);
-        a->requested = to;
-}
-
-void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
-{
-        bool begins = a->requested == 0 && a->end - offset > RUN_ABOVE && content_reads_in_runs(c);
-        request(c, a, offset, begins ? offset + READ_AHEAD_STEP : UINT64_MAX);
-}
-
-void content_read_ahead_at_once(struct content *c, struct read_ahead *a, uint64_t offset)
-{
-        request(c, a, offset, UINT64_MAX);
-}
-
-void content_read_ahead_for_repair(struct content *c, struct read_ahead *a, uint64_t offset)
-{
-        read_queue_set_repairing(true);
-        request(c, a, offset, UINT64_MAX);
-        read_queue_set_repairing(false);
 }

@@ -61,6 +61,13 @@ struct err *cluster__exclude(struct many *m, const char *reporter, struct str ta
         return NULL;
 }
 
+void cluster__local_state_sample(struct many *m)
+{
+        int64_t since_ns = atomic_load(&m->storing_since_ns);
+        if (since_ns != 0 && clock_mono_ns() - since_ns >= PROGRESS_SLOW_NS)
+                backlog_sample(&m->state_backlog, m->state_disk);
+}
+
 bool cluster_state_hangs(struct cluster *c)
 {
         int64_t since_ns = c->many != NULL ? atomic_load(&c->many->storing_since_ns) : 0;

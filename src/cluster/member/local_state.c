@@ -118,17 +118,11 @@ static struct err *step(void *arg)
         return NULL;
 }
 
-void cluster__local_state_sample(struct many *m)
-{
-        int64_t since_ns = atomic_load(&m->storing_since_ns);
-        if (since_ns != 0 && clock_mono_ns() - since_ns >= PROGRESS_SLOW_NS)
-                backlog_sample(&m->state_backlog, m->state_disk);
-}
-
 struct err *cluster__local_state_start(struct many *m)
 {
         struct fs_usage fs = { .disk = "" };
-        err_free(fs_usage(m->c->places.list[0].dir, &fs)); /* only its own calls show progress then */
+        /* If the device is unknown, only the task's own calls show progress. */
+        err_free(fs_usage(m->c->places.list[0].dir, &fs));
         str_copy(m->state_disk, sizeof(m->state_disk), str_of(fs.disk));
         m->renew_at_ns = clock_mono_ns() + renew_ns(m) / 10;
         confirm_and_report(m); /* for the first heartbeat */
