@@ -48,7 +48,8 @@ struct batch_sent {
 /* What libraft's trace has shown (trace.c). The threads of libuv's pool write it too. */
 struct raft_trace {
         struct raft_tracer tracer;
-        jmp_buf escape; /* out of the loop, for good */
+        jmp_buf escape;      /* out of the loop, for good */
+        const char *failure; /* the reason for that jump */
         atomic_bool truncating, close_failed, lacks_segment, lacks_snapshot;
 };
 

@@ -349,10 +349,12 @@ static void serve(struct raft_core *c)
         c->e->started = true;
         cond_broadcast(&c->e->changed);
         mutex_unlock(&c->e->lock);
-        if (setjmp(c->trace.escape) == 0)
+        if (setjmp(c->trace.escape) == 0) {
                 uv_run(&c->loop, UV_RUN_DEFAULT);
-        else if (!c->abandoned)
+        } else if (!c->abandoned) {
+                raft__disk_fail(c, c->trace.failure);
                 give_up(c);
+        }
 }
 
 void raft__run(void *engine)

@@ -15,7 +15,7 @@ static void leave_loop(struct raft_core *c, const char *why)
             !c->abandoned) /* libraft has cancelled the appends and truncations that waited */
                 return;
         ASSERT(c->running);
-        raft__disk_fail(c, why);
+        c->trace.failure = why;
         longjmp(c->trace.escape, 1);
 }
 
