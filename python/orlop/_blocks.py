@@ -443,6 +443,7 @@ class Blocks(Selection):
 
     def warn_of_by(self, by: Any) -> None:
         _sides.warn_of_by(self._frozen, by)
+        _sides.warn_of_columns(self._frozen, by)
 
     def split_by_place(self, weights: Sequence[float], seed: int, run: int) -> list[Selection]:
         """The side of a sample follows from the name of its file and its number in that file."""
@@ -475,7 +476,7 @@ class Blocks(Selection):
             raise Invalid(f"{self._frozen.uri} has tokens, so it cannot be split with `by`: split the documents before tokenize()")
         return _keys.of_rows(self, by)
 
-    def whole(self, blocks: range) -> Iterator[Iterable[Any]]:
+    def whole(self, blocks: Iterable[int]) -> Iterator[Iterable[Any]]:
         """The samples of each chunk of these blocks, selected or not."""
         opened = self.opener()
         for block in map(self._block, blocks):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import logging
 from collections.abc import Callable
 from contextlib import suppress
@@ -43,6 +44,26 @@ def edits(frozen: SampleList) -> str | None:
 def warn_of_edits(frozen: SampleList) -> None:
     advice = f'A split by an ID, as in by="id", survives edits, but changing to it {REDRAWS}'
     warn(frozen, edits(frozen), "" if frozen.unit == "text" else advice)
+
+
+def edited_columns(frozen: SampleList) -> set[str] | None:
+    """The columns that may have been edited since any earlier data set, or None if that is unknown."""
+    if "columns" in frozen._moved:
+        return set(json.loads(frozen._moved["columns"]))
+    return None if edits(frozen) else set()
+
+
+def warn_of_columns(frozen: SampleList, by: str | list[str] | Callable[[Any], Any]) -> None:
+    if (edited := edited_columns(frozen)) is None:
+        warn(frozen, edits(frozen), "This concerns only edits of the values that `by` uses, which freeze() could not compare")
+        return
+    if not callable(by):
+        used = {column.strip() for column in ([by] if isinstance(by, str) else by)}
+        edited = {column for column in edited if column.strip() in used}
+    if edited:
+        uses = "may use" if callable(by) else "uses"
+        why = f"`by` {uses} the columns {sorted(edited)}, in which values were edited or replaced since an earlier data set"
+        warn(frozen, why, "To keep the sides, restore those values, and freeze with `previous` set to a data set from before the change")
 
 
 def warn_of_by(frozen: SampleList, by: object) -> None:

@@ -5,13 +5,14 @@ The new data set stores the reasons under the keys of docs/format/frozen-set.md,
 
 from __future__ import annotations
 
+import json
 import logging
 from collections.abc import Container, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from itertools import pairwise
 
-from . import _formats, _renames, _sides, shards
+from . import _csv, _formats, _renames, _sides, shards
 from ._formats import File
 from ._identity import columns_of
 from ._sample_list import SampleList
@@ -123,6 +124,31 @@ def _of_rows(earlier: SampleList, table: SampleList) -> str | None:
     return f"{min(old)!r} has changed, its earlier rows could not be compared, and an edited row counts as new"
 
 
+def _are_retyped(earlier: SampleList, table: SampleList) -> bool:
+    """A new CSV file can change the type of a column in all files, as from 1.5 to "1.50"."""
+    if not all("delimiter" in each._files[0] for each in (earlier, table)):
+        return False
+    before, after = (_csv.Records(None, each._files)._types for each in (earlier, table))
+    return any(after.get(column, kind) != kind for column, kind in before.items())
+
+
+def _of_columns(earlier: SampleList, table: SampleList, edits: str | None, is_rewritten: bool) -> set[str] | None:
+    """The columns that may have been edited since any earlier data set, or None if that is unknown."""
+    if (inherited := _sides.edited_columns(earlier)) is None:
+        return None
+    if _are_retyped(earlier, table):
+        old, new = ({file["name"] for file in each._files} for each in (earlier, table))
+    elif edits or is_rewritten:
+        old, new = _differing(earlier, table), _differing(table, earlier)
+    else:
+        return inherited
+    with suppress(Changed, Denied, ImportError, Invalid, NotFound, UnicodeError):
+        from . import _edited_columns  # which requires NumPy
+
+        return inherited | _edited_columns.find(earlier, table, old, new)
+    return None if edits else inherited
+
+
 def _remedy(earlier: SampleList, table: SampleList) -> dict[str, str]:
     """The argument of split() that gives the earlier sides, if columns were added or the table has outgrown its split."""
     before, after = columns_of(earlier._files), columns_of(table._files)
@@ -133,7 +159,7 @@ def _remedy(earlier: SampleList, table: SampleList) -> dict[str, str]:
 
 def since(earlier: SampleList, new: SampleList, forms: Mapping[str, Form]) -> tuple[dict[str, str], _renames.History]:
     """The reasons and the earlier names that `new` stores. They are inherited, because any earlier data set may have a model."""
-    moves, found, edits = _renames.Moves({}, ""), {}, None
+    moves, found, edits, columns = _renames.Moves({}, ""), {}, None, None
     if not new._has_blocks:
         moves = _renames.find(partial(_named, earlier), partial(_named, new))
     elif new._tokenizer is not None:
@@ -142,6 +168,7 @@ def since(earlier: SampleList, new: SampleList, forms: Mapping[str, Form]) -> tu
         found = {**of_size(earlier, new), **of_files(earlier, new)}
         if new.unit != "tokens":
             edits = _of_rows(earlier, new)
+            columns = _of_columns(earlier, new, edits, "place" in found)
             found |= _remedy(earlier, new) if "identity" in found and "identity" not in earlier._moved else {}
     if earlier._pins and new._pins:
         from . import _edits  # which requires NumPy
@@ -154,6 +181,10 @@ def since(earlier: SampleList, new: SampleList, forms: Mapping[str, Form]) -> tu
         found["edits"] = f"since {earlier.uri}, {edits}" if edits else _sides.edits(earlier) or ""
     if moves.doubt:
         found["objects"] = f"since {earlier.uri}, {moves.doubt}"
+    if columns is None:
+        found.pop("columns", None)
+    elif columns or edits:
+        found["columns"] = json.dumps(sorted(columns))
     return found, _renames.extended(earlier._history(), moves)
 
 

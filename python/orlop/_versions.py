@@ -27,6 +27,7 @@ class Stored(NamedTuple):
     size: int
     etag: str
     modified: str  # ISO 8601, in UTC
+    is_current: bool
 
     def fetch(self, header: str | None = None) -> bytearray:
         request = f"{_path(self.bucket)}/{quote(_raw(self.key))}", urlencode({"versionId": self.id})
@@ -66,7 +67,7 @@ def _listed(bucket: Bucket, key: str) -> Iterator[Stored]:
             if version.findtext("{*}Key") == key:
                 size, etag = int(version.findtext("{*}Size", "0")), version.findtext("{*}ETag", "").strip('"')
                 number, modified = version.findtext("{*}VersionId", "null"), version.findtext("{*}LastModified", "")
-                yield Stored(bucket, key, number, size, etag, modified)
+                yield Stored(bucket, key, number, size, etag, modified, version.findtext("{*}IsLatest") == "true")
         if page.findtext("{*}IsTruncated") != "true" or page.findtext("{*}NextKeyMarker") != key:
             return
         query["key-marker"] = _raw(key)
@@ -101,7 +102,8 @@ def _frozen_among(versions: list[Stored], file: File) -> Stored | None:
     same = [v for v in alike if v.etag and v.etag in (etag, file["checksum"])][:1]
     if not same and (native := re.fullmatch(r"v1-\w*-([0-9a-z]+)", etag)):
         second = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(int(native[1], 36) // 10**9))
-        same = [v for v in alike if v.modified.startswith(second)]
+        # The current version has replaced the frozen one, possibly within that second.
+        same = [v for v in alike if v.modified.startswith(second) and not v.is_current]
     if len(same) == 1:
         return same[0]
     return next((v for v in alike if file["checksum_type"] == "xxhash2" and _checksum(v) == file["checksum"]), None)

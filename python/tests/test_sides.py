@@ -10,7 +10,7 @@ import pytest
 from corpora import SEED, frozen, jsonl, keep_versions, parquet, rows, tar
 
 import orlop
-from orlop import _renames, _succession
+from orlop import _renames, _succession, _versions
 from orlop.corpus import load
 
 
@@ -201,8 +201,68 @@ def test_one_corrected_label_is_reported_also_on_later_days(bucket, caplog, kind
     for label in 0, 1:
         frozen(bucket, unit, {"a": write({"n": n, "label": label * (n == 500)} for n in range(2000))})
     corpus = load(frozen(bucket, unit, {"b": write([{"n": -1, "label": 0}])}))
-    assert corpus.split([1, 1], by="n") and "sides" not in caplog.text
+    assert corpus.split([1, 1], by="n") and "`by` uses, which freeze() could not compare" in caplog.text
+    caplog.clear()
     assert corpus.split([1, 1]) and why in caplog.text
+
+
+@pytest.mark.parametrize("kind", ["jsonl", "parquet", "csv"])
+@pytest.mark.parametrize("edit", [
+    {},
+    {3: {"id": 99}},
+    {3: {"text": "corrected"}},
+    {3: {"speaker": "s4"}},
+    {3: {"speaker": "s3 "}},
+    {3: {"speaker": "s4", "text": "corrected"}},
+    {3: {"id": 99, "text": "corrected"}},
+])
+def test_by_warns_only_of_edits_in_its_own_columns(bucket, with_versions, caplog, kind, edit):
+    unit, write = TABLES[kind]
+    table = [{"id": n, "speaker": f"s{n % 20}", "text": f"t{n}"} for n in range(60)]
+    frozen(bucket, unit, {f"a.{kind}": write(table[:40])})
+    table = [row | edit.get(row["id"], {}) for row in table]
+    edited = {column for values in edit.values() for column in values}
+    for day in table, table[::-1]:
+        corpus = load(version := frozen(bucket, unit, {f"a.{kind}": write(day)}))
+        for by, used in [*((c, {c}) for c in table[0]), (["id", "text"], {"id", "text"}), (str, edited)]:
+            caplog.clear()
+            corpus.split([1, 1], by=by)
+            assert ("may have changed sides" in caplog.text) == bool(used & edited), by
+    assert frozen(bucket, unit, {}).digest == version.digest
+
+
+def test_renumbered_ids_are_reported_until_the_advice_is_followed(bucket, with_versions, caplog):
+    def version(ids, **how):
+        return frozen(bucket, "lines", {"a": jsonl({"id": i, "text": f"t{n // 2}"} for n, i in enumerate(ids))}, **how)
+
+    first = version(range(40))
+    assert load(version(reversed(range(40)))).split([1, 1], by="id") and "uses the columns ['id']" in caplog.text
+    caplog.clear()
+    assert load(version(range(40), previous=first)).split([1, 1], by="id") and not caplog.text
+
+
+def test_a_new_file_that_changes_the_type_of_by_is_reported(bucket, caplog):
+    frozen(bucket, "rows", {"a.csv": b"id,x\n" + b"".join(b"%d,%d.50\n" % (n, n) for n in range(40))})
+    corpus = load(frozen(bucket, "rows", {"b.csv": b"id,x\n40,?\n"}))
+    assert corpus.split([1, 1], by="id") and "sides" not in caplog.text
+    assert corpus.split([1, 1], by="x") and "uses the columns ['x']" in caplog.text
+
+
+@pytest.mark.parametrize("line", [[1], {"a": "\ud800"}, {"a": float("inf")}])
+def test_unusual_lines_do_not_stop_the_comparison(bucket, with_versions, caplog, line):
+    for first in 0, 1:
+        version = frozen(bucket, "lines", {"a": jsonl([*rows(first, first + 40), line])})
+    assert load(version).split([1, 1], by=repr) and "may have changed sides" in caplog.text
+
+
+def test_a_replacement_within_the_same_second_is_not_taken_for_the_frozen_file(bucket, monkeypatch):
+    old, new = (jsonl({"n": n, "label": label * (n == 500)} for n in range(2000)) for label in (0, 1))
+    version, listed = frozen(bucket, "lines", {"a": old}), _versions._listed
+    written = next(listed(bucket, "f/a")).modified
+    bucket.put("f/a", new)
+    monkeypatch.setattr(_versions, "_listed", lambda *where: (each._replace(modified=written) for each in listed(*where)))
+    with pytest.raises(orlop.Changed):
+        list(load(version))
 
 
 @pytest.mark.parametrize("before,now", [
