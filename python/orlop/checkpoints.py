@@ -26,7 +26,13 @@ _MARKER = ".complete"
 _SINGLE_FILES = (".ckpt", ".pt", ".pth", ".safetensors")
 _POINTERS = ("latest", "latest_checkpointed_iteration.txt")  # of DeepSpeed and Megatron
 _DCP_FILE = re.compile(rb"__\d+_\d+\.distcp")  # found without unpickling, which could run code
-_STEP_PATTERNS = (r"(?:step|iter)s?[=_-]?(\d+)", r"epoch[=_-]?(\d+)", r"(\d+)\D*$")
+_STEP_PATTERNS = (
+    r"(?:step|iter)s?[=_-]?(\d+)",
+    r"epoch[=_-]?(\d+)",
+    r"[=_-](\d+)(?:[_-]\D*\d+\.\d+)+\D*$",  # before metrics, as in resnet-02-0.31.ckpt
+    r"(\d+)\D*$",
+)
+_LIGHTNING_METRIC = re.compile(r"(?<!global)_(?:step|epoch)=\d+\.\d+")  # as in train_loss_step=0.52
 _COPY_BYTES = 64 << 20
 
 _log = logging.getLogger("orlop")
@@ -35,7 +41,7 @@ _log = logging.getLogger("orlop")
 def newest(where: str, *archives: str, **options: Any) -> str | None:
     """The address of the whole checkpoint with the highest step directly below these folders, or None.
 
-    The step is the number after `step`, `iter` or `epoch` in its name, or else the last number. Of equal steps, the first
+    The step is the number after `step`, `iter` or `epoch` in its name, or else the last integer. Of equal steps, the first
     folder's is returned. A file is a checkpoint if it ends with `.ckpt`, or has a step and ends with `.pt`, `.pth` or
     `.safetensors`. A folder is whole if it has all files that `mark()` or `torch.distributed.checkpoint` has recorded, or
     if the pointer of DeepSpeed or Megatron names it.
@@ -73,6 +79,8 @@ def download(where: str, to: str | os.PathLike[str], **options: Any) -> str:
     """Copies a checkpoint into the local folder `to`, under its own name, and returns its path there.
 
     It replaces local files of the same names. Several ranks may download to one folder at the same time."""
+    if not where:
+        raise Invalid("there is no checkpoint to download: newest() returns None until the job has saved one, so check its result")
     bucket, name = locate_object(where.rstrip("/"), options)
     files = _files(bucket, f"{name}/")
     recorded = _read_marker(bucket, f"{name}/") if _MARKER in files else files
@@ -127,6 +135,7 @@ def _read_marker(bucket: Bucket, prefix: str) -> dict[str, int]:
 def _step(name: str) -> int:
     """It is -1 for a name without a number. Lightning appends -v1 to a name that exists."""
     base = re.sub(r"-v\d+\.ckpt$", "", name.rstrip("/").rpartition("/")[2])
+    base = _LIGHTNING_METRIC.sub("", base) if re.search(r"\b(?:step|epoch)=", base) else base
     return next((int(found[1]) for pattern in _STEP_PATTERNS if (found := re.search(pattern, base))), -1)
 
 

@@ -33,6 +33,10 @@ def put(bucket, *names):
     (["tokenizer.pt", "notes-5.txt", "checkpoint-7/trainer_state.json"], None),
     (["epoch=0-step=9-loss=0.9.ckpt", "epoch=0-step=10-loss=0.1.ckpt", "last-v11.ckpt"], "epoch=0-step=10-loss=0.1.ckpt"),
     (["step=5.ckpt", "step=5-v1.ckpt"], "step=5-v1.ckpt"),
+    (["resnet50-01-0.93.ckpt", "resnet50-02-0.31.ckpt"], "resnet50-02-0.31.ckpt"),
+    (["net_9_loss=0.9_acc=0.55.pt", "net_10_loss=0.2_acc=0.7.pt"], "net_10_loss=0.2_acc=0.7.pt"),
+    (["epoch=1-loss_step=2.50.ckpt", "epoch=2-loss_step=0.50.ckpt"], "epoch=2-loss_step=0.50.ckpt"),
+    (["llama-3.1-20.pt", "llama-3.1-100.pt"], "llama-3.1-100.pt"),
     (["7b-20.pt", "7b-100.pt"], "7b-100.pt"),
     (["step=1/weights/.metadata", "step=2/weights/.metadata", "step=2-unfinished"], "step=1"),
     (["1/.metadata", "1/common.pt", "1/metadata.json", "2/.metadata", "2/common.pt"], "1"),
@@ -71,6 +75,8 @@ def test_a_mistake_is_not_an_empty_folder(bucket, tmp_path):
     for where in "/mnt/runs", f"{bucket.uri}/bad":
         with pytest.raises(orlop.Invalid):
             newest(where)
+    with pytest.raises(orlop.Invalid, match="no checkpoint to download"):
+        download(newest(f"{bucket.uri}/none"), tmp_path)
 
 
 @pytest.mark.parametrize("collectives", [True, False])

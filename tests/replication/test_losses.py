@@ -71,6 +71,7 @@ def test_lost_files_withhold_their_markers(cluster, admin, bucket, cloud, replic
     until("all markers", lambda: markers() or admin.json("replication", "show", bucket, status=None)["failed"] == len(left & set(MARKERS)), every=1)
     assert not markers() and set(cloud.names(bucket)) >= left - set(MARKERS)
 
+    # After the loss of a node, rewritten shards would hold the marker for 30 minutes (flow/site/unanswered.h).
     write(admin, bucket, MARKERS[0])  # as the error advises for a complete checkpoint
     admin.orlop("replication", "wait", f"ais://{bucket}/run/1/", "--max-wait=90s")
     assert markers() == {MARKERS[0]}
