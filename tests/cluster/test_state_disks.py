@@ -56,6 +56,7 @@ def test_full_state_disks_keep_their_logs(voters):
 
     fall_behind(voters, voters.members)
     voters.kill_all()
+    refusal(voters.members[1].start, f"update the state directory {voters.members[1].dir}/state")
     voters.repair()
     (voters.members[0].dirs[0] / "orlop/control/outage").unlink()  # 0.4.0 does not write it
     voters.start_all()
@@ -107,6 +108,7 @@ def test_a_voter_appends_nothing_after_an_error_that_libraft_drops(proxies, kind
     until("its metadata to follow", lambda: proxies.last in list_buckets(m)[1])
     assert not any(proxies.last.encode() in f.read_bytes() for f in raft_dir(m).iterdir())
     until("health to report it", lambda: proxies.problems("no usable Raft log"))
+    assert proxies.problems("orlop control recover --help")
     m.kill()
     m.start()
     proxies.check()

@@ -4,8 +4,10 @@ No acknowledged change is lost, all hashes agree, and the cluster returns with i
 
 import concurrent.futures
 import errno
+import math
 import random
 import re
+import time
 
 import pytest
 
@@ -88,9 +90,12 @@ def test_failed_snapshots_are_reported_and_retried(tmp_path, monkeypatch):
         unwritten, unnamed = c.followers()
         c.fail(unwritten, "create", "raft/")  # a file without a name
         c.fail(unnamed, "rename", "raft/snapshot-*")
+        began = time.monotonic()
         for _ in range(1030):
             c.change()
         until("health to report both", lambda: len(c.problems("cannot write a Raft snapshot")) == 2)
+        attempts = unnamed.log().count("injected: rename raft/snapshot-")  # each leaks a descriptor
+        assert 1 <= attempts <= 1 + math.log2(1 + time.monotonic() - began)
         c.repair()
         until("a healthy cluster", lambda: not c.problems())
         assert all(list(raft_dir(m).glob("snapshot-*")) for m in (unwritten, unnamed))

@@ -90,7 +90,8 @@ void report_metadata_judge(const struct snapshot *s, const json_t *shares, unsig
         if (has(share, "raft_log_lost"))
                 SAY(problems,
                     "node %s has no usable Raft log, which a voter requires: check the disk of its "
-                    "state directory, and restart the node",
+                    "state directory, and restart the node (if most voters then still have no "
+                    "log, see \"orlop control recover --help\")",
                     id);
         else if (hindrance != NULL)
                 SAY(problems,

@@ -6,6 +6,7 @@
 #include "cluster/raft/core.h"
 
 #include "base/log.h"
+#include "os/clock.h"
 
 static void report(struct raft_core *c, bool whole, const struct doc *docs, size_t n)
 {
@@ -69,11 +70,26 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
         return 0;
 }
 
+/* If libraft 0.22 cannot link a snapshot into its directory, it leaks the descriptor, and so the file's space, and
+ * begins another snapshot at once. A pause that doubles from one second limits a year of failures to 25 attempts. */
+static bool snapshot_may_begin(const struct raft_core *c)
+{
+        static _Thread_local int64_t began_ns, pause_ns; /* each voter has its own thread */
+        int64_t now = clock_mono_ns();
+        bool failed = c->trace.lacks_snapshot;
+
+        if (failed && now - began_ns < pause_ns)
+                return false;
+        began_ns = now;
+        pause_ns = failed && pause_ns > 0 ? 2 * pause_ns : NS_PER_SEC;
+        return true;
+}
+
 static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
         struct raft_core *c = fsm->data;
 
-        if (c->frozen || c->snapshot.head)
+        if (c->frozen || c->snapshot.head || !snapshot_may_begin(c))
                 return RAFT_BUSY;
         struct err *e = doc_set_snapshot(&c->set, &c->snapshot);
         struct raft_buffer *v = e ? NULL : raft_calloc(c->snapshot.n + 1, sizeof(*v));

@@ -111,7 +111,7 @@ static struct err *restore(const char *home, const struct found_set *have, const
         TRY(cluster__places_sub(orlop, "control", &control));
         if (log_is_old(have, from))
                 TRY(cluster__places_old_log(orlop));
-        TRY(cluster__places_copy(from->dir, control));
+        TRY_WRAP(cluster__places_copy(from->dir, control), "update the state directory %s from %s", home, from->disk);
         TRY(file_sync(orlop));
         log_warn("the state of node %s in %s is restored from %s", from->id.member, home, from->disk);
         return file_sync(top);
