@@ -1,6 +1,7 @@
 /* Random operations against an oracle in memory: objects of all sizes over several mountpaths, with restarts and
  * changes of the set of mountpaths between them; and the same as a node of a cluster, with copies, tombstones and markers
  * whose stamps are given at random: the larger one wins, always. ORLOP_TEST_SEED replays a run; ORLOP_TEST_STEPS lengthens it. */
+#include "os/clock.h"
 #include "store/test_store.h"
 
 #define NAMES 60u
@@ -305,6 +306,17 @@ static void reopen(struct model *m)
 }
 #endif
 
+/* A disk that was in use when it was disabled is closed in the background, and is busy until then. */
+static struct err *enable_when_closed(struct model *m, bool *ret_changed)
+{
+        for (int tries = 600;; clock_sleep_ns(100 * NS_PER_MS)) {
+                struct err *e = store_mountpath_enable(m->t.s, m->t.path[1], ret_changed);
+                if (err_code(e) != ERR_BUSY || --tries == 0)
+                        return e;
+                err_free(e);
+        }
+}
+
 /* Another set of mountpaths. Taking one out moves its objects to the others. */
 static void step_set(struct model *m)
 {
@@ -312,7 +324,7 @@ static void step_set(struct model *m)
         switch (rnd(m, 3)) {
         case 0:
                 if (m->away)
-                        assert_ok(store_mountpath_enable(m->t.s, m->t.path[1], &changed));
+                        assert_ok(enable_when_closed(m, &changed));
                 else /* With copies a disk may be lost as it is. Not as a node of many: see "Mirrors" in docs/design/disks.md. */
                         assert_ok(store_mountpath_disable(m->t.s, m->t.path[1],
                                                           m->copies > 1 && !m->many && rnd(m, 2), &changed));
