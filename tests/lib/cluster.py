@@ -54,8 +54,9 @@ class Member:
         self.dirs = [self.dir] if role == "proxy" else disks
         self.ns = f"orlop-{cluster.base}-{number}" if cluster.netns else ""
         self.node: Node | None = None
-        # Both hold from its next start on.
+        # These hold from its next start on.
         self.label: str | None = None
+        self.env: dict[str, str] = {}
         self.binary = BINARY
 
     def args(self, *more: str) -> list[str]:
@@ -73,7 +74,7 @@ class Member:
             d.mkdir(parents=True, exist_ok=True)
         prefix = ["ip", "netns", "exec", self.ns] if self.ns else []
         self.node = Node(self.dirs, self.port, args=self.args(*more), host=self.host, prefix=prefix,
-                         binary=self.binary, env={} if self.cluster.faults else LONG_LEASE)
+                         binary=self.binary, env=self.env if self.cluster.faults else {**LONG_LEASE, **self.env})
         self.node.access = self.cluster.access
         self.cluster.supervisor.watch(self.node, self.name)
         note_fault()
