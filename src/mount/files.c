@@ -138,6 +138,15 @@ int mount__retain(struct file *f, const char *path)
                 f->retained_size = f->draft.keep;
                 error = mount__download(f->m, path, &f->inode->stored, f->retained_size,
                                         &f->readers, &f->retained_fd);
+                if (error == ENOSPC) { /* as if another client had deleted the object */
+                        if (f->readers > f->pinning_readers)
+                                mount__say(f->m,
+                                           "%s is being deleted or replaced while it is open, and "
+                                           "does not fit in the scratch space: further reads of "
+                                           "the old file can fail with ESTALE",
+                                           path);
+                        return 0;
+                }
         }
         if (error == ENOSPC && f->readers == f->pinning_readers)
                 return 0;

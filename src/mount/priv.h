@@ -379,7 +379,7 @@ void mount__content_drop_locked(struct file *f);
 
 /* Calls fn for each open file within an exclusively claimed name, until it fails. */
 int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char *path));
-/* Copies the object to the scratch directory if it has readers, before this mount deletes or replaces it. */
+/* Copies the object to the scratch directory if it has readers and fits, before this mount deletes or replaces it. */
 int mount__retain(struct file *f, const char *path);
 /* As mount_open(), even if the inode is outdated or has readers. */
 int mount__open_unchecked(struct mount *m, struct mount_inode *inode, int flags,

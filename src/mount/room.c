@@ -190,7 +190,8 @@ int mount__room_take_for_copy(struct mount *m, uint64_t n, const atomic_uint *wa
                         return ESTALE;
                 if (mount__interrupted(m))
                         return EINTR;
-                if (!reclaim(m) && !mount__room_wait(m, &w, n))
+                if ((int64_t)n > mount__quota_state(m->quota).allowed ||
+                    (!reclaim(m) && !mount__room_wait(m, &w, n)))
                         return mount__room_refuse(m, EDQUOT);
         }
 }

@@ -276,6 +276,25 @@ def test_a_return_to_a_freed_part_replaces_no_data(node, disk, capfd):
     assert [stored(node, "contested"), stored(node, "empty")] == [digest(b"theirs"), digest(DATA[: 9 * MIB])]
 
 
+@pytest.mark.parametrize("step", ["delete", "rename", "overwrite"])
+def test_an_open_file_above_the_limit_can_be_deleted_or_replaced(node, disk, capfd, step):
+    node.wire().put("b", "model", bytes(DATA[: 65 * MIB]))
+    with limited(node, disk) as at, open(at / "model", "rb", buffering=0) as reader:
+        assert reader.read(100) == DATA[:100]
+        if step == "delete":
+            os.unlink(at / "model")
+            assert node.wire().get("b", "model")[0] == 404
+        else:
+            written = at / ("model.tmp" if step == "rename" else "model")
+            written.write_bytes(b"new")
+            written.rename(at / "model")
+            assert (at / "model").read_bytes() == node.wire().get("b", "model")[2] == b"new"
+        assert os.pread(reader.fileno(), 100, 0) == DATA[:100]
+        assert outcome(os.pread, reader.fileno(), 100, 60 * MIB) == "ESTALE"
+        assert used(disk) < MIB
+    assert "model is being deleted or replaced while it is open" in capfd.readouterr().err
+
+
 def test_a_rewrite_that_cannot_be_sent_in_parts_is_refused(node, disk, capfd):
     node.wire().put("b", "locked", b"old")
     with limited(node, disk) as at, open(at / "locked", "r+b", buffering=0) as f:
