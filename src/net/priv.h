@@ -97,6 +97,7 @@ struct net_out {
         struct buf piece; /* of a generated body, or of a file on a TLS connection */
         bool piece_is_bulk; /* its memory is of os/bulk.h */
         size_t piece_off, piece_content;
+        size_t trusted; /* so many next bytes of the current part were approved by its guard in this turn */
         body_more_fn *raw; /* of the body that http_req_send_raw() was called for */
         bool gen_end, gen_chunked;
         bool begun; /* by http_req_keep_alive(): `head` has all bytes of the response, with their framing */

@@ -20,6 +20,7 @@
 #include "net/http_forward.h"
 #include "net/priv.h"
 #include "os/date.h"
+#include "os/tls_more.h"
 #include "os/tls_plain.h"
 
 #define CHUNK_HEAD 10u               /* "0001f3a0\r\n": room kept before a generated piece */
@@ -293,13 +294,14 @@ void net__answer_prepare(struct conn *c)
         }
 }
 
-static enum net_sent write_tls(struct conn *c, struct iovec *iov, unsigned n, size_t *ret_n)
+static enum net_sent write_tls(struct conn *c, struct iovec *iov, unsigned n, bool more,
+                               size_t *ret_n)
 {
-        bool of_body = c->x->out.head_off == c->x->out.head.n;
+        bool clear = c->x->out.head_off == c->x->out.head.n && c->x->rs.clear;
         size_t all = 0, done;
         enum net_sent r = NET_SENT_ALL;
         while (n > 0 && r == NET_SENT_ALL) {
-                switch (tls_writev(c->tls, iov, n, of_body && c->x->rs.clear, &done)) {
+                switch ((more ? tls_writev_more : tls_writev)(c->tls, iov, n, clear, &done)) {
                 case TLS_OK:
                         all += done;
                         for (; n > 0 && done >= iov->iov_len; iov++, n--)
@@ -325,7 +327,7 @@ enum net_sent net__write_some(struct conn *c, struct iovec *iov, unsigned n, int
 {
         enum net_sent r = NET_SENT_ALL;
         if (c->tls) {
-                r = write_tls(c, iov, n, ret_n);
+                r = write_tls(c, iov, n, (flags & MSG_MORE) != 0, ret_n);
         } else {
                 struct msghdr m = { .msg_iov = iov, .msg_iovlen = n };
                 ssize_t k;
@@ -379,7 +381,7 @@ static enum net_sent send_memory(struct conn *c, size_t *budget)
                 iov[n] = (struct iovec){ (void *)(uintptr_t)span.p, MIN(span.n, *budget) };
                 want += iov[n++].iov_len;
         }
-        bool parts_follow = x->rs.kind == BODY_PARTS && !c->tls && o->left > 0;
+        bool parts_follow = x->rs.kind == BODY_PARTS && o->left > 0 && (!c->tls || net__part(x));
         enum net_sent r = net__write_some(c, iov, n, parts_follow ? MSG_MORE : 0, &done);
         if (r != NET_SENT_ALL)
                 return r;
@@ -514,6 +516,7 @@ enum net_sent net__send(struct conn *c, bool on_worker)
         if (UNLIKELY(x->out.head.bad)) /* no memory even for the head of an error: the end of the connection tells as much */
                 return NET_SENT_LOST;
         bool fill_first = begins_body(x);
+        x->out.trusted = 0; /* pages may have been evicted while the connection waited */
         for (;;) {
                 enum net_sent r;
                 bool end = false;

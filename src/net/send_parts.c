@@ -1,8 +1,8 @@
 /* net/send_parts.c: bodies made of ranges of files and pieces of memory (BODY_PARTS).
  *
  * Plain connections: the kernel moves the bytes of a file (sendfile), and neighbouring pieces of memory leave in one
- * sendmsg; MSG_MORE joins a piece of memory with the file behind it. TLS connections: through memory, a piece at a time,
- * however small the parts are, so that records are full; but between nodes larger pieces of memory are encrypted where they lie.
+ * sendmsg; MSG_MORE joins a piece of memory with the file behind it. TLS connections: files and small parts are copied
+ * into a piece, so that records are full. Larger parts in memory are encrypted where they are.
  *
  * A file that is not in memory is left to a worker; so is asking for the next parts (send.c).
  * Bytes that the file's guard does not trust are read and verified by that guard (os/guard.h). */
@@ -24,6 +24,9 @@
 
 #define PARTS_IOV 512u                /* pieces of memory in one call */
 #define TLS_ALONE ((int64_t)4 * 1024) /* a part of so many bytes is worth records of its own */
+/* For a client: a shorter part is cheaper to copy than to send with a system call of its own. */
+#define CLIENT_ALONE ((int64_t)32 * 1024)
+#define CLIENT_PIECE ((size_t)128 * 1024) /* eight records, which leave in one system call */
 /* Of a file for another node. With its TLS framing it fits two of the kernel's largest packets; 128 KiB would need three. */
 #define NODE_PIECE ((size_t)124 * 1024)
 
@@ -50,6 +53,7 @@ static void parts_sent(struct exchange *x, size_t n)
 {
         struct net_out *o = &x->out;
         o->left -= (int64_t)n;
+        o->trusted -= MIN(o->trusted, n);
         for (const struct body_part *p; n > 0 && (p = net__part(x)) != NULL;) {
                 int64_t step = MIN((int64_t)n, p->length - o->part_off);
                 o->part_off += step;
@@ -149,7 +153,14 @@ static enum net_sent send_raw(struct conn *c, const struct body_part *part, bool
 /* Whether a part leaves from where it lies. Never depends on how much of it is out: a TLS write that the socket did not take must be made again. */
 static bool leaves_as_it_lies(const struct conn *c, const struct body_part *part)
 {
-        return !c->tls || is_raw(c, part) || (c->who && part->mem && part->length >= TLS_ALONE);
+        return !c->tls || is_raw(c, part) ||
+               (part->mem && part->length >= (c->who ? TLS_ALONE : CLIENT_ALONE));
+}
+
+/* Whether a part can leave in the same call as the part in memory before it. */
+static bool continues_run(const struct conn *c, const struct body_part *part)
+{
+        return part->mem && (!c->who || leaves_as_it_lies(c, part));
 }
 
 /* The pieces of memory from the current part on, up to the next part that leaves in another way. */
@@ -159,7 +170,9 @@ static enum net_sent send_memory_run(struct conn *c, size_t *budget)
         struct iovec iov[PARTS_IOV];
         unsigned n = 0, i = x->out.part;
         size_t off = (size_t)x->out.part_off, want = 0, done = 0;
-        for (; i < x->rs.nparts && x->rs.parts[i].mem && leaves_as_it_lies(c, &x->rs.parts[i]) && n < PARTS_IOV && want < *budget; i++, off = 0) {
+        for (; i < x->rs.nparts && continues_run(c, &x->rs.parts[i]) && n < PARTS_IOV &&
+               want < *budget;
+             i++, off = 0) {
                 const struct body_part *p = &x->rs.parts[i];
                 size_t len = MIN((size_t)p->length - off, *budget - want);
                 if (len == 0)
@@ -175,12 +188,26 @@ static enum net_sent send_memory_run(struct conn *c, size_t *budget)
         return done < want && !c->tls ? NET_SENT_FULL : NET_SENT_ALL;
 }
 
-/* Reads up to n bytes of a file part. 0: it would have to wait for the disk; -1: it can not be read. */
-static ssize_t read_part(const struct body_part *part, int64_t off, char *p, size_t n, bool on_worker, bool cold_ok)
+/* Whether the next n bytes of a guarded part may be read without verification. As for sendfile, one
+ * look at the guard covers a slice, but only until the connection has to wait. */
+static bool is_trusted(struct net_out *o, const struct body_part *part, struct file_guard *guard,
+                       size_t n)
 {
+        uint64_t at = (uint64_t)(part->offset + o->part_off);
+        size_t slice = (size_t)MIN(part->length - o->part_off, (int64_t)NET_SLICE);
+        if (o->trusted < n)
+                o->trusted = guard_trusts(guard, at, slice) ? slice : 0;
+        return o->trusted >= n || (slice > n && guard_trusts(guard, at, n));
+}
+
+/* Reads up to n next bytes of a file part. 0: it would have to wait for the disk; -1: it can not be read. */
+static ssize_t read_part(struct conn *c, const struct body_part *part, char *p, size_t n,
+                         bool on_worker)
+{
+        int64_t off = c->x->out.part_off;
         struct iovec iov = { p, (size_t)MIN(part->length - off, (int64_t)n) };
         struct file_guard *guard = guard_of(part->fd);
-        if (guard && !guard_trusts(guard, (uint64_t)(part->offset + off), iov.iov_len)) {
+        if (guard && !is_trusted(&c->x->out, part, guard, iov.iov_len)) {
                 if (!on_worker)
                         return 0;
                 struct err *e = guard->read(guard, (uint64_t)(part->offset + off), p, iov.iov_len);
@@ -189,7 +216,7 @@ static ssize_t read_part(const struct body_part *part, int64_t off, char *p, siz
                 log_err(LOG_WARN, LOG_FOLDER, e, "read the body of a response");
                 return -1;
         }
-        int flags = on_worker || cold_ok ? 0 : RWF_NOWAIT;
+        int flags = on_worker || c->cold_ok ? 0 : RWF_NOWAIT;
         ssize_t k;
         do {
                 k = preadv2(part->fd, &iov, 1, part->offset + off, flags);
@@ -211,7 +238,7 @@ static enum net_sent fill_piece(struct conn *c, bool on_worker)
         struct net_out *o = &x->out;
         buf_clear(&o->piece);
         o->piece_off = 0;
-        const size_t most = c->who ? NODE_PIECE : NET_PIECE;
+        const size_t most = c->who ? NODE_PIECE : c->lean ? NET_PIECE : CLIENT_PIECE;
         if (!o->piece.p && (o->piece.p = bulk_take()) != NULL) {
                 o->piece.cap = most; /* so it never grows */
                 o->piece_is_bulk = true;
@@ -225,7 +252,7 @@ static enum net_sent fill_piece(struct conn *c, bool on_worker)
                 if (p->mem)
                         memcpy(to + n, p->mem + o->part_off, (size_t)k);
                 else
-                        k = read_part(p, o->part_off, to + n, most - n, on_worker, c->cold_ok);
+                        k = read_part(c, p, to + n, most - n, on_worker);
                 if (k < 0) {
                         log_warn("request %llu: file body cannot be read", (unsigned long long)x->rq.id);
                         return NET_SENT_LOST;

@@ -2,8 +2,8 @@
  *
  * A context is a pointer to an SSL_CTX under a lock; a reload builds a new SSL_CTX and swaps the pointer, and each
  * connection keeps the one it began with (SSL_new takes a reference). Contexts between nodes verify both ends against
- * the cluster's authority; that a client shows nothing is not a failure, since a joiner has nothing yet. The socket is driven by a BIO of our own,
- * because OpenSSL's writes with write(2), which raises SIGPIPE in programs that use liborlop.
+ * the cluster's authority; that a client shows nothing is not a failure, since a joiner has nothing yet.
+ * The socket is driven by the BIO of os/tls_socket.h.
  *
  * Failure: a handshake or record error makes the connection TLS_FAILED for good; the caller closes the socket.
  * OpenSSL's error queue is per thread and is emptied before each call, so that one connection's failure is not read
@@ -14,7 +14,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <openssl/err.h>
@@ -23,66 +23,13 @@
 #include "base/fork_guard.h"
 #include "base/str.h"
 #include "os/clock.h"
+#include "os/tls_more.h"
 #include "os/tls_plain.h"
 #include "os/tls_priv.h"
 #include "os/tls_raw.h"
 #include "os/tls_reload.h"
 
-/* The socket BIO: its data is the descriptor. */
-
-static int bio_fd(BIO *b)
-{
-        return (int)(intptr_t)BIO_get_data(b);
-}
-
-static int bio_write(BIO *b, const char *p, int n)
-{
-        ssize_t r = send(bio_fd(b), p, (size_t)n, MSG_NOSIGNAL);
-
-        BIO_clear_retry_flags(b);
-        if (r < 0 && (errno == EAGAIN || errno == EINTR))
-                BIO_set_retry_write(b);
-        return (int)r;
-}
-
-static int bio_read(BIO *b, char *p, int n)
-{
-        ssize_t r = recv(bio_fd(b), p, (size_t)n, 0);
-
-        BIO_clear_retry_flags(b);
-        if (r < 0 && (errno == EAGAIN || errno == EINTR))
-                BIO_set_retry_read(b);
-        if (r == 0)
-                BIO_set_flags(b, BIO_FLAGS_IN_EOF);
-        return (int)r;
-}
-
-static long bio_ctrl(BIO *b, int cmd, long num, void *ptr)
-{
-        (void)num;
-        (void)ptr;
-        if (cmd == BIO_CTRL_EOF)
-                return BIO_test_flags(b, BIO_FLAGS_IN_EOF) != 0;
-        return cmd == BIO_CTRL_FLUSH;
-}
-
-static int bio_create(BIO *b)
-{
-        BIO_set_init(b, 1);
-        return 1;
-}
-
-static BIO_METHOD *bio_method;
-static pthread_once_t bio_once = PTHREAD_ONCE_INIT;
-
-static void make_bio_method(void)
-{
-        BIO_METHOD *m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "socket");
-
-        if (m && BIO_meth_set_write(m, bio_write) && BIO_meth_set_read(m, bio_read) && BIO_meth_set_ctrl(m, bio_ctrl) &&
-            BIO_meth_set_create(m, bio_create))
-                bio_method = m;
-}
+#define RECORD_MAX ((size_t)SSL3_RT_MAX_PLAIN_LENGTH)
 
 /* Contexts. */
 
@@ -101,6 +48,27 @@ static int choose_alpn(SSL *ssl, const unsigned char **out, unsigned char *outle
         return SSL_TLSEXT_ERR_OK;
 }
 
+/* OpenSSL prefers AES-256, whose 14 rounds take longer than the 10 of AES-128. This only changes the
+ * order, so a suite that the machine's openssl.cnf has removed stays removed. */
+static bool prefer_aes_128(SSL_CTX *s)
+{
+        STACK_OF(SSL_CIPHER) *suites = SSL_CTX_get_ciphers(s);
+        char list[256] = TLS1_3_RFC_AES_128_GCM_SHA256;
+        bool allowed = false;
+
+        for (int i = 0; i < sk_SSL_CIPHER_num(suites); i++) {
+                const SSL_CIPHER *suite = sk_SSL_CIPHER_value(suites, i);
+                size_t n = strlen(list);
+
+                if (SSL_CIPHER_get_id(suite) == TLS1_3_CK_AES_128_GCM_SHA256)
+                        allowed = true;
+                else if (SSL_CIPHER_get_kx_nid(suite) == NID_kx_any) /* a suite of TLS 1.3 */
+                        (void)snprintf(list + n, sizeof(list) - n, ":%s",
+                                       SSL_CIPHER_get_name(suite));
+        }
+        return !allowed || SSL_CTX_set_ciphersuites(s, list) == 1;
+}
+
 struct err *os__ssl_ctx_new(bool client, SSL_CTX **ret)
 {
         static const unsigned char alpn[] = "\x08http/1.1";
@@ -117,7 +85,8 @@ struct err *os__ssl_ctx_new(bool client, SSL_CTX **ret)
         if (!client)
                 SSL_CTX_set_alpn_select_cb(s, choose_alpn, NULL);
         if (!SSL_CTX_set_min_proto_version(s, TLS1_2_VERSION) ||
-            !SSL_CTX_set_cipher_list(s, "ECDHE+AESGCM:ECDHE+CHACHA20") ||
+            !SSL_CTX_set_cipher_list(s, "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20") ||
+            !prefer_aes_128(s) ||
             (client && SSL_CTX_set_alpn_protos(s, alpn, sizeof(alpn) - 1) != 0)) {
                 SSL_CTX_free(s);
                 return os__ssl_err(ERR_INTERNAL, "TLS parameters");
@@ -236,12 +205,9 @@ struct err *os__tls_ctx_new(bool client, struct tls_ctx **ret)
 {
         struct tls_ctx *c;
 
-        (void)pthread_once(&bio_once, make_bio_method);
         c = calloc(1, sizeof(*c));
-        if (!c || !bio_method) {
-                free(c);
+        if (!c)
                 return err_static(ERR_NO_MEMORY);
-        }
         mutex_init(&c->lock, "tls", RANK_OS);
         c->client = client;
         *ret = c;
@@ -475,8 +441,8 @@ struct err *tls_conn_new(struct tls_ctx *ctx, int fd, const char *host, struct t
         c->ssl = SSL_new(ctx->ssl);
         mutex_unlock(&ctx->lock);
         if (c->ssl)
-                bio = BIO_new(bio_method);
-        c->fd = fd;
+                bio = os__socket_bio(&c->socket);
+        c->socket.fd = fd;
         c->of_nodes = ctx->kind != KIND_PUBLIC;
         memcpy(c->pin, ctx->pin, sizeof(c->pin));
         if (c->ssl && c->of_nodes) {
@@ -490,7 +456,6 @@ struct err *tls_conn_new(struct tls_ctx *ctx, int fd, const char *host, struct t
                 tls_conn_free(c);
                 return os__ssl_err(ERR_INTERNAL, "TLS connection");
         }
-        BIO_set_data(bio, (void *)(intptr_t)fd);
         SSL_set_bio(c->ssl, bio, bio);
         if (ctx->client)
                 SSL_set_connect_state(c->ssl);
@@ -506,9 +471,17 @@ void tls_conn_free(struct tls_conn *c)
         if (!c)
                 return;
         SSL_free(c->ssl);
+        os__socket_fini(&c->socket);
         os__records_free(c->records);
         OPENSSL_cleanse(&c->secrets, sizeof(c->secrets));
         free(c);
+}
+
+static enum tls_result connection_lost(struct tls_conn *c, int errnum)
+{
+        c->failed = true;
+        (void)snprintf(c->failure, sizeof(c->failure), "connection lost (errno %d)", errnum);
+        return TLS_FAILED;
 }
 
 /* What a failed call means, and why for the log. */
@@ -539,7 +512,7 @@ static enum tls_result result_of(struct tls_conn *c, int r)
         else if (n)
                 ERR_error_string_n(n, c->failure, sizeof(c->failure));
         else
-                (void)snprintf(c->failure, sizeof(c->failure), "connection lost (errno %d)", saved);
+                (void)connection_lost(c, saved);
         ERR_clear_error();
         return TLS_FAILED;
 }
@@ -571,25 +544,103 @@ enum tls_result tls_handshake(struct tls_conn *c)
         return TLS_OK;
 }
 
+/* Decrypts the records that have arrived. An end or a failure behind some bytes is the next call's result. */
+static enum tls_result read_records(struct tls_conn *c, char *p, size_t n, size_t *ret_n)
+{
+        enum tls_result r = TLS_OK;
+        size_t got = 0, k;
+
+        /* Only a reader of bodies leaves a buffer behind, and its caller soon comes back. */
+        c->socket.read_ahead = n >= RECORD_MAX ? SIZE_MAX : n;
+        ERR_clear_error();
+        do {
+                if (SSL_read_ex(c->ssl, p + got, n - got, &k) == 1)
+                        got += k;
+                else
+                        r = result_of(c, 0);
+        } while (r == TLS_OK && got < n && c->socket.in.p != NULL);
+        if (got == 0)
+                return r;
+        *ret_n = got;
+        return TLS_OK;
+}
+
 enum tls_result tls_read(struct tls_conn *c, void *p, size_t n, size_t *ret_n)
 {
         NO_FORK_SCOPE();
-        int r;
-
         if (c->failed)
                 return TLS_FAILED;
         if (c->records)
                 return result_of_records(c, os__records_read(c->records, p, n, ret_n));
+        return read_records(c, p, n, ret_n);
+}
+
+/* Encrypts as much as the socket's buffer takes, and counts it in c->encrypted. */
+static enum tls_result gather_records(struct tls_conn *c, const struct iovec *iov, unsigned n)
+{
         ERR_clear_error();
-        r = SSL_read_ex(c->ssl, p, n, ret_n);
-        return r == 1 ? TLS_OK : result_of(c, r);
+        for (const struct iovec *v = iov; v < iov + n; v++) {
+                for (size_t at = 0, k; at < v->iov_len; at += k, c->encrypted += k) {
+                        if (!os__socket_has_room(&c->socket))
+                                return TLS_OK;
+                        if (SSL_write_ex(c->ssl, (char *)v->iov_base + at, v->iov_len - at, &k) !=
+                            1)
+                                return result_of(c, 0);
+                        if (c->socket.out.p == NULL) { /* the record went straight to the socket */
+                                c->encrypted += k;
+                                return TLS_OK;
+                        }
+                }
+        }
+        return TLS_OK;
+}
+
+/* Bytes count as written only when the socket has all of their records. */
+static enum tls_result write_records(struct tls_conn *c, const struct iovec *iov, unsigned n,
+                                     bool more, size_t *ret_n)
+{
+        enum tls_result r = TLS_OK;
+        size_t all = 0;
+
+        for (unsigned i = 0; i < n; i++)
+                all += iov[i].iov_len;
+        if (c->encrypted == 0) {
+                c->socket.gathers = more || all > MIN(iov->iov_len, RECORD_MAX);
+                r = gather_records(c, iov, n);
+                c->socket.gathers = false;
+        }
+        if (c->failed || (r != TLS_OK && c->encrypted == 0))
+                return r;
+        r = os__socket_flush(&c->socket, more || c->encrypted < all);
+        if (r == TLS_FAILED)
+                return connection_lost(c, errno);
+        if (r == TLS_OK) {
+                *ret_n = MIN(c->encrypted, all);
+                c->encrypted -= *ret_n;
+        }
+        return r;
+}
+
+static enum tls_result write_some(struct tls_conn *c, const struct iovec *iov, unsigned n,
+                                  bool clear, bool more, size_t *ret_n)
+{
+        if (c->failed)
+                return TLS_FAILED;
+        if (c->records)
+                return result_of_records(c, os__records_writev(c->records, iov, n, clear, ret_n));
+        NO_FORK_SCOPE();
+        return write_records(c, iov, n, more, ret_n);
 }
 
 enum tls_result tls_writev(struct tls_conn *c, const struct iovec *iov, unsigned n, bool clear, size_t *ret_n)
 {
-        if (!c->records || c->failed)
-                return tls_write(c, iov->iov_base, iov->iov_len, ret_n);
-        return result_of_records(c, os__records_writev(c->records, iov, n, clear, ret_n));
+        return write_some(c, iov, n, clear, false, ret_n);
+}
+
+enum tls_result tls_writev_more(struct tls_conn *c, const struct iovec *iov, unsigned n, bool clear,
+                                size_t *ret_n)
+{
+        return write_some(c, iov, n, clear, true, ret_n);
 }
 
 bool tls_may_be_plain(const struct tls_conn *c)
@@ -625,20 +676,15 @@ void tls_take_clear(struct tls_conn *c, bool yes)
 enum tls_result tls_write(struct tls_conn *c, const void *p, size_t n, size_t *ret_n)
 {
         NO_FORK_SCOPE();
-        int r;
-
-        if (c->failed)
-                return TLS_FAILED;
-        if (c->records)
-                return result_of_records(c, os__records_write(c->records, p, n, ret_n));
-        ERR_clear_error();
-        r = SSL_write_ex(c->ssl, p, n, ret_n);
-        return r == 1 ? TLS_OK : result_of(c, r);
+        return tls_writev(c, &(struct iovec){ (void *)(uintptr_t)p, n }, 1, false, ret_n);
 }
 
 bool tls_pending(const struct tls_conn *c)
 {
-        return c->records ? os__records_pending(c->records) : SSL_pending(c->ssl) > 0;
+        if (c->records)
+                return os__records_pending(c->records);
+        return SSL_pending(c->ssl) > 0 || c->socket.in.p != NULL || c->failed ||
+               (SSL_get_shutdown(c->ssl) & SSL_RECEIVED_SHUTDOWN) != 0;
 }
 
 void tls_shutdown(struct tls_conn *c)
@@ -650,6 +696,7 @@ void tls_shutdown(struct tls_conn *c)
                 return;
         ERR_clear_error();
         (void)SSL_shutdown(c->ssl);
+        (void)os__socket_flush(&c->socket, false);
         ERR_clear_error();
 }
 

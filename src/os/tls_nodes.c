@@ -71,11 +71,14 @@ void os__nodes_begin(struct tls_conn *c)
                 os__name_part(X509_get_subject_name(x), NID_commonName, c->id);
                 os__name_part(X509_get_subject_name(x), NID_organizationName, c->org);
                 if (!openssl_alone)
-                        c->records = os__records_new(SSL_get_current_cipher(c->ssl), SSL_is_server(c->ssl), c->fd, &c->secrets);
+                        c->records =
+                                os__records_new(SSL_get_current_cipher(c->ssl),
+                                                SSL_is_server(c->ssl), c->socket.fd, &c->secrets);
         }
         OPENSSL_cleanse(&c->secrets, sizeof(c->secrets));
         if (!c->records)
                 return;
+        ASSERT(c->socket.in.p == NULL && c->socket.out.p == NULL); /* a handshake uses no buffers */
         SSL_free(c->ssl);
         c->ssl = NULL;
 }

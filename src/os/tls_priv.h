@@ -7,6 +7,7 @@
 #include "os/pki_priv.h"
 #include "os/thread.h"
 #include "os/tls_records.h"
+#include "os/tls_socket.h"
 
 /* Whom a context is for: clients of the public, or nodes among themselves. */
 enum ctx_kind { KIND_PUBLIC, KIND_MUTUAL, KIND_PINNED };
@@ -26,7 +27,8 @@ struct tls_ctx {
 
 struct tls_conn {
         SSL *ssl;
-        int fd;
+        struct tls_socket socket;
+        size_t encrypted; /* bytes of the caller's that it was not yet told are written */
         bool failed;
         bool plain;                  /* it failed since the other end speaks no TLS */
         bool of_nodes;               /* its peer's certificate tells who it is */

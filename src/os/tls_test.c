@@ -96,6 +96,67 @@ static void test_data(void **state)
         tls_ctx_free(server);
 }
 
+static void connect_insecure(struct ends *e)
+{
+        struct tls_ctx *server, *client;
+        enum tls_result r[2];
+
+        assert_ok(tls_server_new(cert_path, key_path, &server));
+        assert_ok(tls_client_new(NULL, true, &client));
+        connect_ends(e, server, client, "node.example", r);
+        assert_true(r[0] == TLS_OK && r[1] == TLS_OK);
+        tls_ctx_free(client);
+        tls_ctx_free(server);
+}
+
+/* One read takes several records. It reports the end behind them later, and tls_pending() tells. */
+static void test_read_ahead(void **state)
+{
+        struct iovec pieces[] = { { (char[]){ "one" }, 3 }, { (char[]){ "two" }, 3 } };
+        static char got[20000];
+        struct ends e;
+        size_t n;
+
+        (void)state;
+        connect_insecure(&e);
+        assert_int_equal(tls_writev(e.client, pieces, 2, false, &n), TLS_OK);
+        assert_int_equal(n, 6);
+        tls_shutdown(e.client);
+        assert_int_equal(tls_read(e.server, got, sizeof(got), &n), TLS_OK);
+        assert_int_equal(n, 6);
+        assert_memory_equal(got, "onetwo", 6);
+        assert_true(tls_pending(e.server));
+        assert_int_equal(tls_read(e.server, got, sizeof(got), &n), TLS_CLOSED);
+        free_ends(&e);
+}
+
+/* Gathered records wait for a full socket. They leave once, and before a later close_notify. */
+static void test_full_socket(void **state)
+{
+        static char sent[100000], got[sizeof(sent) + 1];
+        struct ends e;
+        size_t in = 0, n;
+
+        (void)state;
+        for (size_t i = 0; i < sizeof(sent); i++)
+                sent[i] = (char)(i * 31 + i / 251);
+        connect_insecure(&e);
+        assert_int_equal(setsockopt(e.fd[0], SOL_SOCKET, SO_SNDBUF, &(int){ 4096 }, sizeof(int)),
+                         0);
+        assert_int_equal(tls_write(e.server, sent, sizeof(sent), &n), TLS_WANT_WRITE);
+        assert_int_equal(tls_write(e.server, sent, sizeof(sent), &n), TLS_WANT_WRITE);
+        enum tls_result r = TLS_OK;
+        for (unsigned i = 0; i < 1000 && (r == TLS_OK || r == TLS_WANT_READ); i++) {
+                tls_shutdown(e.server);
+                r = tls_read(e.client, got + in, sizeof(got) - in, &n);
+                in += r == TLS_OK ? n : 0;
+        }
+        assert_int_equal(r, TLS_CLOSED);
+        assert_int_equal(in, sizeof(sent));
+        assert_memory_equal(sent, got, in);
+        free_ends(&e);
+}
+
 static void test_verification(void **state)
 {
         struct tls_ctx *server, *client;
@@ -198,7 +259,10 @@ static void test_reload(void **state)
 
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_data), cmocka_unit_test(test_verification),
-                                            cmocka_unit_test(test_old_versions), cmocka_unit_test(test_reload) };
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_data),         cmocka_unit_test(test_verification),
+                cmocka_unit_test(test_read_ahead),   cmocka_unit_test(test_full_socket),
+                cmocka_unit_test(test_old_versions), cmocka_unit_test(test_reload)
+        };
         return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -1,0 +1,193 @@
+"""TLS to clients: its system calls and copies, which count_tls.c counts, its cipher suites, and slow clients."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import os
+import pathlib
+import random
+import socket
+import ssl
+import struct
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+import pytest
+
+from lib.node import BINARY, Node, free_port, make_cert, until
+from lib.wire import Access, Wire
+
+MIB = 1 << 20
+DATA = random.Random(1).randbytes(16 * MIB)
+PATH = "/s3/data/a"
+
+
+class Work(NamedTuple):
+    sends: int
+    receives: int
+    waits: int  # calls that found the socket full or empty
+    looks: int  # at /proc/self/pagemap
+    copied: int  # bytes, by memcpy() or out of the page cache
+
+
+@pytest.fixture(scope="module")
+def folder() -> Iterator[pathlib.Path]:
+    """It is on a disk, because a file system in memory has no direct I/O."""
+    with tempfile.TemporaryDirectory(prefix="orlop-tls-", dir="/var/tmp") as path:
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", f"{path}/count.so", pathlib.Path(__file__).with_name("count_tls.c")], check=True)
+        make_cert(pathlib.Path(path))
+        yield pathlib.Path(path)
+
+
+def counting(folder: pathlib.Path) -> dict[str, str]:
+    return {"LD_PRELOAD": f"{folder}/count.so", "COUNT_TLS": str(folder)}
+
+
+def context(folder: pathlib.Path, version: ssl.TLSVersion = ssl.TLSVersion.TLSv1_3) -> ssl.SSLContext:
+    tls = ssl.create_default_context(cafile=folder / "cert.pem")
+    tls.maximum_version = version
+    return tls
+
+
+def daemon(folder: pathlib.Path, dirs: list[pathlib.Path], *args: object, **env: str) -> Node:
+    return Node(dirs, args=["--tls-cert", folder / "cert.pem", "--tls-key", folder / "key.pem", *args], env={**counting(folder), **env})
+
+
+def wire(folder: pathlib.Path, port: int, version: ssl.TLSVersion = ssl.TLSVersion.TLSv1_3) -> Wire:
+    w = Wire(port, 60, access=Access(context(folder, version), ""))
+    w.access = None  # no token
+    return w
+
+
+@pytest.fixture(scope="module")
+def node(folder: pathlib.Path) -> Iterator[Node]:
+    with daemon(folder, [folder / "disk1", folder / "disk2"]) as started, wire(folder, started.port) as w:
+        w.expect(w.create_bucket("data"))
+        w.expect(w.request("PUT", PATH, DATA))
+        yield started
+
+
+def work_of(folder: pathlib.Path, pid: int) -> Work:
+    return Work(*struct.unpack("5Q", (folder / str(pid)).read_bytes()))
+
+
+def counted(folder: pathlib.Path, pid: int, w: Wire, method: str, path: str) -> Work:
+    before = work_of(folder, pid)
+    body = w.expect(w.request(method, path, DATA if method == "PUT" else None))[2]
+    assert (body == (DATA if method == "GET" else b"")) is True  # a plain comparison would print 16 MiB
+    work = Work(*(b - a for a, b in zip(before, work_of(folder, pid), strict=True)))
+    print(method, work)
+    return work
+
+
+def assert_gathered(work: Work, calls_per_mib: int = 9) -> None:
+    """Each record on its own would take 64 calls for each MiB. OpenSSL copies each byte once, and the gathering once more."""
+    assert work.sends + work.receives <= 16 * calls_per_mib + work.waits
+    assert work.sends + work.receives + work.waits > 16 and len(DATA) < work.copied
+
+
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
+def test_a_node_moves_eight_records_in_a_call(folder: pathlib.Path, node: Node, version: ssl.TLSVersion) -> None:
+    with wire(folder, node.port, version) as w:
+        for method in "PUT", "GET":
+            work = counted(folder, node.pid, w, method, f"/v1/objects/data/{version.name}")
+            assert_gathered(work)
+            assert work.copied < 2.2 * len(DATA)
+        assert "AES128" in w.conn.sock.cipher()[0].replace("_", "")
+        assert w.conn.sock.version() == version.name.replace("_", ".")
+
+
+def test_a_cached_read_looks_at_pagemap_once_for_each_mib(folder: pathlib.Path, node: Node) -> None:
+    with wire(folder, node.port) as w:
+        def from_the_page_cache() -> Work | None:
+            work = counted(folder, node.pid, w, "GET", PATH)
+            return work if work.copied > 2.9 * len(DATA) else None
+
+        until("a read from the page cache", from_the_page_cache, every=0)
+        work = counted(folder, node.pid, w, "GET", PATH)
+    assert_gathered(work)
+    assert work.copied < 3.1 * len(DATA)
+    assert 16 <= work.looks <= 17 + work.waits
+
+
+def test_a_gateway_gathers_on_both_sides(folder: pathlib.Path, node: Node) -> None:
+    s3_port = free_port()
+    upstream = "--role", "gateway", "--endpoint", node.url, "--ca-file", folder / "cert.pem", "--s3-listen", f"127.0.0.1:{s3_port}"
+    with daemon(folder, [], *upstream) as gateway, wire(folder, gateway.port) as w:
+        until("the gateway", lambda: w.expect(w.request("HEAD", PATH)))
+        for method in "PUT", "GET":
+            assert_gathered(counted(folder, gateway.pid, w, method, "/s3/data/forwarded"), 20)
+
+
+def test_the_client_library_gathers(folder: pathlib.Path, node: Node) -> None:
+    (folder / "sent").write_bytes(DATA)
+    env = {**os.environ, **counting(folder), "ORLOP_ENDPOINT": node.url, "ORLOP_CA_FILE": f"{folder}/cert.pem"}
+    for words in ("put", folder / "sent", "ais://data/client"), ("get", "ais://data/client", folder / "received"):
+        with subprocess.Popen([pathlib.Path(BINARY).with_name("orlop"), *words], env=env) as client:
+            assert client.wait() == 0
+        print(words[0], work := work_of(folder, client.pid))
+        assert_gathered(work, 17)
+    assert ((folder / "received").read_bytes() == DATA) is True
+
+
+def test_the_machines_configuration_can_exclude_aes_128(folder: pathlib.Path) -> None:
+    (folder / "openssl.cnf").write_text("openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\nCiphersuites = TLS_AES_256_GCM_SHA384\n")
+    with daemon(folder, [folder / "strict"], OPENSSL_CONF=f"{folder}/openssl.cnf") as strict, wire(folder, strict.port) as w:
+        w.expect(w.request("GET", "/v1/health"))
+        assert w.conn.sock.cipher()[0] == "TLS_AES_256_GCM_SHA384"
+
+
+def narrow_connection(tls: ssl.SSLContext, port: int) -> ssl.SSLSocket:
+    s = socket.socket()
+    s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    s.settimeout(60)
+    s.connect(("127.0.0.1", port))
+    return tls.wrap_socket(s, server_hostname="localhost")
+
+
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
+def test_stopped_readers_get_all_bytes_and_delay_nobody(folder: pathlib.Path, node: Node, version: ssl.TLSVersion) -> None:
+    """Each has a second request in the pipeline, which the node has read ahead."""
+    size, tls = 6 * MIB + 1, context(folder, version)
+    request = f"GET {PATH} HTTP/1.1\r\nHost: localhost\r\nRange: bytes=0-%d\r\n\r\n".encode()
+    with contextlib.ExitStack() as stack, wire(folder, node.port) as w:
+        readers = [stack.enter_context(narrow_connection(tls, node.port)) for _ in range(4)]
+        for s in readers:
+            s.sendall(request % (size - 1) + request % 9)
+        until("full sockets", lambda: b"\norlop_http_tails_parked 4\n" in w.expect(w.request("GET", "/metrics"))[2])
+        counted(folder, node.pid, w, "GET", PATH)
+        for s in readers:
+            stream = s.makefile("rb")
+            for n in size, 10:
+                assert stream.readline().startswith(b"HTTP/1.1 206")
+                assert http.client.parse_headers(stream)["Content-Length"] == str(n)
+                assert (stream.read(n) == DATA[:n]) is True
+
+
+def test_an_upload_that_pauses_inside_records(folder: pathlib.Path, node: Node) -> None:
+    """The node parks the connection while OpenSSL has a part of a record, and must notice the end of the body."""
+    body, received, to_send = DATA[:300_001], ssl.MemoryBIO(), ssl.MemoryBIO()
+    tls = context(folder).wrap_bio(received, to_send, server_hostname="localhost")
+    with socket.create_connection(("127.0.0.1", node.port), 60) as s:
+        def repeat(step: Callable[[], bytes | None]) -> bytes:
+            while True:
+                try:
+                    return step() or b""
+                except ssl.SSLWantReadError:
+                    s.sendall(to_send.read())
+                    assert received.write(s.recv(MIB)) > 0
+
+        repeat(tls.do_handshake)
+        tls.write(f"PUT /s3/data/paused HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
+        records = to_send.read()
+        cuts = [0, 3, 20_000, 150_000, 150_002, len(records) - 17_000, len(records) - 1, len(records)]
+        for start, end in zip(cuts, cuts[1:]):
+            s.sendall(records[start:end])
+            time.sleep(0.05)  # longer than a worker waits
+        assert repeat(tls.read).startswith(b"HTTP/1.1 200")
+    with wire(folder, node.port) as w:
+        assert (w.expect(w.request("GET", "/s3/data/paused"))[2] == body) is True
