@@ -77,6 +77,8 @@ struct net_body {
         size_t base;    /* of the input buffer: bytes below belong to the head */
         struct http_chunked dec;
         struct str pending; /* decoded, in the input buffer, not read */
+        int64_t read_ns;    /* clock_mono of the last read; 0: none yet */
+        bool has_stalled;   /* between two reads; see http_req_has_stalled() */
         int64_t waited_ns;  /* time spent waiting for the client in this window of the minimum rate */
         uint64_t window_bytes;
         int64_t window_queued; /* of these, so many were in the socket when the window began (sinks only) */

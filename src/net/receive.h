@@ -12,4 +12,9 @@
  * last thing that it does with them. */
 void http_req_borrow(struct http_req *rq, lend_fn *lend, void *lender);
 
+/* Shorter than the time after which a disk counts as hung. */
+#define HTTP_STALL_NS (10 * NS_PER_SEC)
+/* Whether that much time has ever passed without a read of the request's body, also after its end. */
+bool http_req_has_stalled(const struct http_req *rq);
+
 #endif

@@ -8,6 +8,7 @@
 #include <poll.h>
 
 #include "net/priv.h"
+#include "net/receive.h"
 #include "os/sock.h"
 
 #define CROWDED_WINDOWS 5 /* a window of the minimum rate is so many times shorter while the pool is full */
@@ -204,6 +205,16 @@ size_t net__drop_chunks(struct exchange *x)
         return sum;
 }
 
+static bool has_stalled(const struct exchange *x, int64_t now)
+{
+        return x->body.has_stalled || now - MAX(x->body.read_ns, x->rq.start_ns) > HTTP_STALL_NS;
+}
+
+bool http_req_has_stalled(const struct http_req *rq)
+{
+        return rq->connected && has_stalled(CONTAINER_OF(rq, struct exchange, rq), clock_mono_ns());
+}
+
 struct err *http_req_read(struct http_req *rq, void *p, size_t n, size_t *ret_n)
 {
         struct exchange *x = CONTAINER_OF(rq, struct exchange, rq);
@@ -229,6 +240,9 @@ struct err *http_req_read(struct http_req *rq, void *p, size_t n, size_t *ret_n)
         }
         struct err *e = b->chunked ? read_chunked(x, p, n, ret_n) : read_plain(x, p, n, ret_n);
         b->failed = e != NULL;
+        int64_t now = clock_mono_ns();
+        b->has_stalled = has_stalled(x, now);
+        b->read_ns = now;
         return e;
 }
 

@@ -3,7 +3,7 @@
 
 #include "flow/own/cause.h"
 #include "flow/own/owner.h"
-#include "net/http.h"
+#include "net/receive.h"
 #include "os/clock.h"
 
 #define LEASE_WAIT_NS (2 * NS_PER_SEC) /* covers an election or a late heartbeat */
@@ -50,9 +50,13 @@ static bool was_down_since(const struct snapshot *s, uint64_t epoch)
 
 struct err *flow_check_awaited(const struct snapshot *s, const struct http_req *client, uint64_t map)
 {
-        if (client == NULL || s->smap_version <= map || !http_req_is_abandoned(client))
+        bool is_new_map = s->smap_version > map;
+        if (client == NULL || !(is_new_map || http_req_has_stalled(client)) ||
+            !http_req_is_abandoned(client))
                 return NULL;
-        return err_new(ERR_UNAVAILABLE, "the client has closed its connection, and the cluster map has changed since its request");
+        return err_new(ERR_UNAVAILABLE, "the client has closed its connection, and %s",
+                       is_new_map ? "the cluster map has changed since its request"
+                                  : "its request has been delayed");
 }
 
 struct err *flow_check_awaited_now(struct node *n, const struct http_req *client, uint64_t map)

@@ -14,8 +14,8 @@ MUST_CHECK struct err *flow__enter_epoch(struct node *n, uint64_t epoch, struct 
 bool flow__is_newest_epoch(struct node *n, uint64_t epoch);
 /* CONFLICT unless this node still has its lease and knows of no later epoch. If so, no later epoch has opened yet. */
 MUST_CHECK struct err *flow__check_epoch(struct node *n, uint64_t epoch);
-/* UNAVAILABLE if the client has left and the map has changed since it sent the request. It may have got its write done
- * elsewhere, and written again. */
+/* UNAVAILABLE if the client has left, and the map has changed since it sent the request or the request has stalled, as on
+ * a hung disk. The client may have got its write done elsewhere, and written again. */
 MUST_CHECK struct err *flow_check_awaited(const struct snapshot *s, const struct http_req *client, uint64_t map);
 /* The same with the node's newest map. Call it before the end of a streamed body is committed or passed on:
  * a client's close arrives only behind its body, and the next node cannot see it. */
