@@ -16,6 +16,7 @@
 #include "os/date.h"
 #include "os/machine.h"
 #include "os/sock.h"
+#include "os/tls_kernel.h"
 
 #define CALL_NS (5 * NS_PER_SEC)
 #define UNUSED_ROWS_MAX 100
@@ -147,6 +148,9 @@ static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
                                                     "certificates", certificates_of(a), "tracing_failure",
                                                     failure.n > 0 ? failure.p : "", failure.n, "tasks")) != 0)
                 return err_static(ERR_NO_MEMORY);
+        const char *no_kernel_tls = tls_kernel_problem();
+        if (no_kernel_tls != NULL)
+                json_object_set_new(facts, "kernel_tls_problem", json_string(no_kernel_tls));
         json_object_set_new(facts, "unused_settings", unused_settings(s));
         json_object_set_new(facts, "state_write_ns", json_integer(cluster_state_write_ns(a->node->cluster)));
         json_object_set_new(facts, "date_ns", json_integer(date_now_ns()));

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "os/file.h"
+#include "os/tls_kernel.h"
 
 #define COPY "https.json"
 #define COPY_MAX ((size_t)64 * 1024)
@@ -77,6 +78,21 @@ static void read_copy(const char *home, char path[static PATH_MAX], json_t **ret
         err_free(e != NULL ? e : json_parse(buf_str(&b), COPY_MAX, ret));
 }
 
+static void use_kernel_tls(bool has_https)
+{
+        if (!has_https) {
+                log_warn(
+                        "--kernel-tls has no effect: it requires --tls-cert or net.http.use_https");
+                return;
+        }
+        tls_kernel_enable();
+        const char *problem = tls_kernel_problem();
+        if (problem != NULL)
+                log_warn("kernel TLS is unavailable, because %s; OpenSSL encrypts "
+                         "instead. " TLS_KERNEL_ADVICE,
+                         problem);
+}
+
 struct err *https_open(const struct settings *s, const char *home, struct renewal *renewal,
                        struct tls_ctx **ret)
 {
@@ -92,6 +108,8 @@ struct err *https_open(const struct settings *s, const char *home, struct renewa
         if (h.cert.n == 0 && h.auth != TLS_AUTH_NONE)
                 log_warn("no client certificates are required: net.http.client_auth_tls applies "
                          "only with net.http.use_https or --tls-cert");
+        if (s->kernel_tls)
+                use_kernel_tls(h.cert.n > 0);
         if (h.cert.n == 0)
                 return NULL;
         renewal_init(renewal, (struct str[]){ h.cert, h.key, h.ca });

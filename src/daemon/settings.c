@@ -36,7 +36,8 @@ static const struct setting table[] = {
         HEADING("Storage and resources"),
         TEXT("state", "ORLOP_STATE", state, "DIR",
              "directory for the node's state (default: the first DIR); "
-             "at a gateway, for the cluster's addresses (default: systemd's StateDirectory, or --cache)"),
+             "at a gateway, for the cluster's addresses (default: systemd's StateDirectory, or "
+             "--cache)"),
         SWITCH("attach-empty-disks", "ORLOP_ATTACH_EMPTY_DISKS", attach_empty_disks,
                "use a DIR whose disk was replaced by an empty one, if no object is lost; only "
                "where each DIR is always mounted"),
@@ -50,7 +51,8 @@ static const struct setting table[] = {
              "memory for requests in progress (default: a quarter of the machine or cgroup)"),
         /* ORLOP_CACHE is the Python package's directory, so users have it in their environment. */
         TEXT("cache", "ORLOP_GATEWAY_CACHE", cache, "DIR",
-             "at a gateway: cache the data that it reads in this directory, across restarts; repeat it for each disk, or join absolute paths by commas (default: none)"),
+             "at a gateway: cache the data that it reads in this directory, across restarts; "
+             "repeat it for each disk, or join absolute paths by commas (default: none)"),
         TEXT("cache-size", "ORLOP_CACHE_SIZE", cache_size, "SIZE",
              "limit of the object cache (default: 64MiB, growing to half of the free memory on "
              "machines with 1GiB or more); "
@@ -74,12 +76,17 @@ static const struct setting table[] = {
              "minimum number of nodes for --discover to form a cluster; use a majority of the "
              "nodes (default 3)"),
         TEXT("role", "ORLOP_ROLE", role, "ROLE",
-             "both, proxy or target, the same at every start (default both); or gateway, which serves the clients on its host"),
+             "both, proxy or target, the same at every start (default both); or gateway, which "
+             "serves the clients on its host"),
         /* ORLOP_ENDPOINT is what clients use, so it may name this gateway. */
         TEXT("endpoint", "ORLOP_GATEWAY_ENDPOINT", endpoint, "URL[,…]",
-             "with --role gateway: forward requests to the cluster whose native API is at these URLs; requires no token or key"),
-        TEXT("ca-file", "ORLOP_GATEWAY_CA_FILE", ca_file, "FILE", "CA certificates for --endpoint, in PEM (default: $ORLOP_CA_FILE, or the system's)"),
-        TEXT("label", "ORLOP_LABEL", label, "TEXT", "failure domain of this node, such as zone=a; a gateway prefers to read from nodes with its label"),
+             "with --role gateway: forward requests to the cluster whose native API is at these "
+             "URLs; requires no token or key"),
+        TEXT("ca-file", "ORLOP_GATEWAY_CA_FILE", ca_file, "FILE",
+             "CA certificates for --endpoint, in PEM (default: $ORLOP_CA_FILE, or the system's)"),
+        TEXT("label", "ORLOP_LABEL", label, "TEXT",
+             "failure domain of this node, such as zone=a; a gateway prefers to read from nodes "
+             "with its label"),
         TEXT("weight", "ORLOP_WEIGHT", weight, "size|equal|N",
              "on the first start: this node's share of the data, such as 4TiB; equal ignores the "
              "sizes of nodes and disks (default size)"),
@@ -103,6 +110,8 @@ static const struct setting table[] = {
              "authenticate clients by certificates from these CAs, in PEM (default: none)"),
         TEXT("tls-client-auth", "ORLOP_TLS_CLIENT_AUTH", tls_client_auth, "MODE",
              "whether clients need a certificate: required, optional or off (default: optional)"),
+        SWITCH("kernel-tls", "ORLOP_KERNEL_TLS", kernel_tls,
+               "let the kernel encrypt HTTPS responses; requires its module tls"),
         TEXT("token-key", "ORLOP_TOKEN_KEY", token_key, "FILE",
              "require JWTs signed with this key: a secret or a PEM public key (mode 0600); NEW,OLD "
              "accepts both"),

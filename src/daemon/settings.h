@@ -27,7 +27,7 @@ struct settings {
         struct str cache, join_file, s3_redirect, endpoint, ca_file;
         const char *cache_dirs[SETTINGS_DIRS_MAX]; /* of all --cache options; `cache` is the last of those */
         unsigned cache_dir_count;
-        bool no_ui, attach_empty_disks, check;
+        bool no_ui, attach_empty_disks, check, kernel_tls;
         bool insecure, s3_no_v2, s3_require_user, public_bucket_metrics, init, non_electable, skip_startup, openssl_alone, trusted_network, audit_required, help, version;
         struct str dirs[SETTINGS_DIRS_MAX];
         unsigned ndirs;

@@ -13,6 +13,7 @@
 #include "gateway/response.h"
 #include "gateway/versions.h"
 #include "os/sock.h"
+#include "os/tls_kernel.h"
 
 #include <stdlib.h>
 
@@ -101,6 +102,10 @@ static struct err *serve_metrics(struct gateway_req *r)
                        g->calls);
         gateway_metric(&b, "gateway_failures_total", "counter",
                        "Requests to which this gateway itself has responded with 503", g->failures);
+        gateway_metric(&b, "kernel_tls_connections_total", "counter", TLS_KERNEL_USED_HELP,
+                       tls_kernel_stats().used);
+        gateway_metric(&b, "kernel_tls_refused_total", "counter", TLS_KERNEL_REFUSED_HELP,
+                       tls_kernel_stats().refused);
         if (g->o.cache != NULL)
                 gateway_cache_metrics(g->o.cache, &b);
         respond_with(r->rq, r->rs, 200, "text/plain; version=0.0.4; charset=utf-8", &b);

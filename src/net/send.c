@@ -20,6 +20,7 @@
 #include "net/http_forward.h"
 #include "net/priv.h"
 #include "os/date.h"
+#include "os/tls_kernel.h"
 #include "os/tls_more.h"
 #include "os/tls_plain.h"
 
@@ -525,6 +526,8 @@ enum net_sent net__send(struct conn *c, bool on_worker)
                 else
                         r = advance_body(c, on_worker, &budget, &end);
                 fill_first = false;
+                if (end && c->tls && tls_kernel_may_hold_data(c->tls))
+                        return NET_SENT_FULL;
                 if (r != NET_SENT_ALL || end)
                         return r;
                 /* The last bytes of parts leave in this turn, unless (TLS) they are read and not sent. */

@@ -1,7 +1,8 @@
 /* net/send_parts.c: bodies made of ranges of files and pieces of memory (BODY_PARTS).
  *
- * Plain connections: the kernel moves the bytes of a file (sendfile), and neighbouring pieces of memory leave in one
- * sendmsg; MSG_MORE joins a piece of memory with the file behind it. TLS connections: files and small parts are copied
+ * Plain connections, and those with kernel TLS: the kernel moves the bytes of a file (sendfile), and neighbouring pieces of memory leave in one
+ * sendmsg; MSG_MORE joins a piece of memory with the file behind it.
+ * Other TLS connections: files and small parts are copied
  * into a piece, so that records are full. Larger parts in memory are encrypted where they are.
  *
  * A file that is not in memory is left to a worker; so is asking for the next parts (send.c).
@@ -20,6 +21,7 @@
 #include "os/file.h"
 #include "os/guard.h"
 #include "os/missing.h"
+#include "os/tls_kernel.h"
 #include "os/tls_raw.h"
 
 #define PARTS_IOV 512u                /* pieces of memory in one call */
@@ -113,6 +115,16 @@ static enum net_sent send_pipe(struct conn *c, const struct body_part *part, siz
         return count_sent(c, (size_t)k, budget);
 }
 
+static bool can_sendfile(const struct conn *c)
+{
+        return !c->tls || tls_kernel_sends(c->tls);
+}
+
+bool http_req_can_sendfile(const struct http_req *rq)
+{
+        return rq->connected ? can_sendfile(CONTAINER_OF(rq, struct exchange, rq)->conn) : !rq->tls;
+}
+
 bool http_req_takes_raw(const struct http_req *rq)
 {
         return rq->connected && tls_network_trusted() &&
@@ -153,7 +165,7 @@ static enum net_sent send_raw(struct conn *c, const struct body_part *part, bool
 /* Whether a part leaves from where it lies. Never depends on how much of it is out: a TLS write that the socket did not take must be made again. */
 static bool leaves_as_it_lies(const struct conn *c, const struct body_part *part)
 {
-        return !c->tls || is_raw(c, part) ||
+        return can_sendfile(c) || is_raw(c, part) ||
                (part->mem && part->length >= (c->who ? TLS_ALONE : CLIENT_ALONE));
 }
 

@@ -1,9 +1,14 @@
 /* os/machine.c: see machine.h. */
 #include "os/machine.h"
 
+#ifdef __x86_64__
+#include <cpuid.h>
+#endif
 #include <sys/resource.h>
 #include <sys/timex.h>
 #include <sys/utsname.h>
+
+#include <openssl/crypto.h>
 
 #include "os/clock.h"
 #include "os/file.h"
@@ -27,6 +32,20 @@ static json_t *missing_features(void)
         return list;
 }
 
+/* OpenSSL has AES-GCM for these instructions since 3.1. */
+static bool has_unused_vaes(void)
+{
+#ifdef __x86_64__
+        unsigned a, b, c, d; /* clang 14 has no name for VAES in __builtin_cpu_supports() */
+        bool vaes = __get_cpuid_count(7, 0, &a, &b, &c, &d) != 0 && (c & bit_VAES) != 0;
+        return OPENSSL_version_major() == 3 && OPENSSL_version_minor() == 0 && vaes &&
+               __builtin_cpu_supports("vpclmulqdq") && __builtin_cpu_supports("avx512vl") &&
+               __builtin_cpu_supports("avx512bw") && __builtin_cpu_supports("avx512dq");
+#else
+        return false;
+#endif
+}
+
 json_t *machine_facts(void)
 {
         AUTO_BUF struct buf boot = BUF_INIT;
@@ -37,10 +56,13 @@ json_t *machine_facts(void)
         (void)getrlimit(RLIMIT_NOFILE, &files);
         err_free(file_read_all(AT_FDCWD, "/proc/sys/kernel/random/boot_id", 64, &boot)); /* it may be hidden */
         struct str lines = buf_str(&boot);
-        return json_pack("{s:o, s:o, s:o, s:i, s:I, s:I, s:I, s:o, s:[]}", "host", text_of(str_of(name.nodename)), "kernel",
-                         text_of(str_of(name.release)), "boot_id", text_of(str_cut(&lines, '\n')), "cpus", (int)sysinfo_cpus(),
-                         "memory", (json_int_t)sysinfo_memory_limit(), "open_files", (json_int_t)MIN(files.rlim_max, (rlim_t)INT32_MAX),
-                         "time_ns", (json_int_t)now, "missing", missing_features(), "dirs");
+        return json_pack("{s:o, s:o, s:o, s:i, s:I, s:I, s:I, s:s, s:b, s:o, s:[]}", "host",
+                         text_of(str_of(name.nodename)), "kernel", text_of(str_of(name.release)),
+                         "boot_id", text_of(str_cut(&lines, '\n')), "cpus", (int)sysinfo_cpus(),
+                         "memory", (json_int_t)sysinfo_memory_limit(), "open_files",
+                         (json_int_t)MIN(files.rlim_max, (rlim_t)INT32_MAX), "time_ns",
+                         (json_int_t)now, "openssl", OpenSSL_version(OPENSSL_VERSION_STRING),
+                         "unused_vaes", has_unused_vaes(), "missing", missing_features(), "dirs");
 }
 
 void machine_add_dir(json_t *facts, const char *path, const struct fs_usage *fs)

@@ -457,6 +457,8 @@ struct err *tls_conn_new(struct tls_ctx *ctx, int fd, const char *host, struct t
                 return os__ssl_err(ERR_INTERNAL, "TLS connection");
         }
         SSL_set_bio(c->ssl, bio, bio);
+        if (!ctx->client && !c->of_nodes)
+                os__kernel_offer(c);
         if (ctx->client)
                 SSL_set_connect_state(c->ssl);
         else
@@ -541,6 +543,8 @@ enum tls_result tls_handshake(struct tls_conn *c)
                 return result_of(c, r);
         if (c->of_nodes)
                 os__nodes_begin(c);
+        if (c->kernel == KERNEL_OFFERED)
+                os__kernel_begin(c);
         return TLS_OK;
 }
 
@@ -628,6 +632,10 @@ static enum tls_result write_some(struct tls_conn *c, const struct iovec *iov, u
                 return TLS_FAILED;
         if (c->records)
                 return result_of_records(c, os__records_writev(c->records, iov, n, clear, ret_n));
+        if (c->kernel == KERNEL_SENDS) {
+                enum tls_result r = os__kernel_write(c, iov, n, more, ret_n);
+                return r == TLS_FAILED ? connection_lost(c, errno) : r;
+        }
         NO_FORK_SCOPE();
         return write_records(c, iov, n, more, ret_n);
 }

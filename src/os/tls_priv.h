@@ -25,10 +25,14 @@ struct tls_ctx {
         unsigned char pin[PIN_BYTES]; /* KIND_PINNED */
 };
 
+/* Kernel TLS on one connection. It is offered until the end of the handshake. */
+enum kernel_state { KERNEL_UNUSED, KERNEL_OFFERED, KERNEL_SENDS };
+
 struct tls_conn {
         SSL *ssl;
         struct tls_socket socket;
         size_t encrypted; /* bytes of the caller's that it was not yet told are written */
+        enum kernel_state kernel;
         bool failed;
         bool plain;                  /* it failed since the other end speaks no TLS */
         bool of_nodes;               /* its peer's certificate tells who it is */
@@ -45,6 +49,13 @@ MUST_CHECK struct err *os__tls_ctx_new(bool client, struct tls_ctx **ret);
 MUST_CHECK struct err *os__ssl_ctx_new(bool client, SSL_CTX **ret);
 /* The handshake is done: notes who the peer is, and goes on without OpenSSL if it has proved that. */
 void os__nodes_begin(struct tls_conn *c);
+/* Before a public server's handshake: asks for kernel TLS, if it is enabled. */
+void os__kernel_offer(struct tls_conn *c);
+/* After that handshake: notes whether the kernel has taken the key. */
+void os__kernel_begin(struct tls_conn *c);
+/* tls_writev() with kernel TLS. TLS_FAILED leaves errno set. */
+enum tls_result os__kernel_write(struct tls_conn *c, const struct iovec *iov, unsigned n, bool more,
+                                 size_t *ret_n);
 /* New handshakes take the fresh one; connections hold on to theirs. */
 void os__tls_ctx_swap(struct tls_ctx *c, SSL_CTX *fresh);
 

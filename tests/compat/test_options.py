@@ -13,7 +13,7 @@ from lib.node import BINARY, ROOT, Node
 IN_CLUSTER = "--cluster-listen=127.0.0.1:9080"
 # The first option of each line has no effect.
 WARNED = ["--ntargets=3", "--skip-startup", "--expect=2", "--peers=127.0.0.1:9080", "--non-electable", "--trusted-network",
-          "--openssl-alone", "--s3-redirect=1MiB", "--all-addresses", "--ui-client=a --no-ui",
+          "--openssl-alone", "--kernel-tls", "--s3-redirect=1MiB", "--all-addresses", "--ui-client=a --no-ui",
           f"--non-electable --role=target {IN_CLUSTER}", f"--provision=none --role=target {IN_CLUSTER}",
           f"--weight=1 --role=proxy {IN_CLUSTER}", f"--attach-empty-disks --role=proxy {IN_CLUSTER}",
           "--tls-client-ca=a --tls-client-auth=off --tls-cert=a --tls-key=a"]

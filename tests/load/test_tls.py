@@ -24,6 +24,7 @@ from lib.wire import Access, Wire
 MIB = 1 << 20
 DATA = random.Random(1).randbytes(16 * MIB)
 PATH = "/s3/data/a"
+ORLOP = pathlib.Path(BINARY).with_name("orlop")
 
 
 class Work(NamedTuple):
@@ -127,7 +128,7 @@ def test_the_client_library_gathers(folder: pathlib.Path, node: Node) -> None:
     (folder / "sent").write_bytes(DATA)
     env = {**os.environ, **counting(folder), "ORLOP_ENDPOINT": node.url, "ORLOP_CA_FILE": f"{folder}/cert.pem"}
     for words in ("put", folder / "sent", "ais://data/client"), ("get", "ais://data/client", folder / "received"):
-        with subprocess.Popen([pathlib.Path(BINARY).with_name("orlop"), *words], env=env) as client:
+        with subprocess.Popen([ORLOP, *words], env=env) as client:
             assert client.wait() == 0
         print(words[0], work := work_of(folder, client.pid))
         assert_gathered(work, 17)
@@ -139,6 +140,22 @@ def test_the_machines_configuration_can_exclude_aes_128(folder: pathlib.Path) ->
     with daemon(folder, [folder / "strict"], OPENSSL_CONF=f"{folder}/openssl.cnf") as strict, wire(folder, strict.port) as w:
         w.expect(w.request("GET", "/v1/health"))
         assert w.conn.sock.cipher()[0] == "TLS_AES_256_GCM_SHA384"
+
+
+def test_kernel_tls_is_used_or_reported(folder: pathlib.Path) -> None:
+    """tests/load/kernel-tls runs a kernel that certainly has it."""
+    with daemon(folder, [folder / "kernel"], "--kernel-tls") as asked, wire(folder, asked.port) as w:
+        w.expect(w.create_bucket("data"))
+        work = [counted(folder, asked.pid, w, method, PATH) for method in ("PUT", "GET")]
+        metrics = w.expect(w.request("GET", "/metrics"))[2].decode()
+        env = {**os.environ, "ORLOP_ENDPOINT": asked.url, "ORLOP_CA_FILE": f"{folder}/cert.pem"}
+        findings = subprocess.run([ORLOP, "doctor"], env=env, capture_output=True, text=True, check=False).stdout
+        has_module = "tls" in pathlib.Path("/proc/sys/net/ipv4/tcp_available_ulp").read_text().split()
+        assert f"\norlop_kernel_tls_connections_total {int(has_module)}\n" in metrics
+        assert f"\norlop_kernel_tls_refused_total {int(not has_module)}\n" in metrics
+        assert ("modprobe tls" in asked.log(), "modprobe tls" in findings) == (not has_module, not has_module)
+        if not has_module:
+            assert_gathered(work[1])
 
 
 def narrow_connection(tls: ssl.SSLContext, port: int) -> ssl.SSLSocket:

@@ -26,6 +26,7 @@
 #include "net/rpc_bulk.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/tls_kernel.h"
 #include "os/trace.h"
 #include "store/purge.h"
 #include "store/upkeep.h"
@@ -422,6 +423,10 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "http_received_bytes_total", "counter", "Bytes received from clients", hs.bytes_in);
         own(b, "http_sent_bytes_total", "counter", "Bytes sent to clients", hs.bytes_out);
         own(b, "http_tails_parked", "gauge", "Responses that are waiting for a slow client to read", hs.parked_tails);
+        own(b, "kernel_tls_connections_total", "counter", TLS_KERNEL_USED_HELP,
+            tls_kernel_stats().used);
+        own(b, "kernel_tls_refused_total", "counter", TLS_KERNEL_REFUSED_HELP,
+            tls_kernel_stats().refused);
         durations(b, &hs);
         write_failures(r->api->traffic, b);
         if (r->api->audit != NULL)

@@ -5,6 +5,7 @@
 
 #include "cli/priv.h"
 #include "os/clock.h"
+#include "os/tls_kernel.h"
 
 #define FILES_LEAST 1024u
 #define FILES_WANTED 16384u
@@ -211,6 +212,20 @@ static void check_features(struct doctor *d, const json_t *missing)
         }
 }
 
+static void check_encryption(struct doctor *d, const json_t *machine)
+{
+        const char *problem = cli__field(machine, "kernel_tls_problem");
+        if (problem[0] != '\0')
+                doctor_say(d, DOCTOR_WARNING, "kernel-tls", TLS_KERNEL_ADVICE,
+                           "kernel TLS is unavailable, because %s", problem);
+        if (is_true(machine, "unused_vaes"))
+                doctor_say(
+                        d, DOCTOR_NOTE, "openssl",
+                        "For cheaper TLS, use Orlop's portable archive, its image, or Debian 13.",
+                        "the processor has VAES with AVX-512, which OpenSSL %s does not use",
+                        cli__field(machine, "openssl"));
+}
+
 /* A single failure of a task that has not run since is no finding. */
 static void check_tasks(struct doctor *d, const json_t *tasks)
 {
@@ -252,6 +267,7 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
                 doctor_say(d, DOCTOR_ERROR, "certificate", "Repair the files of --tls-cert and --tls-key. The node loads them within 5 seconds.",
                            "the certificate files cannot be loaded, so the next start will fail");
         check_ports(d, json_object_get(machine, "ports"));
+        check_encryption(d, machine);
         check_tasks(d, json_object_get(machine, "tasks"));
         check_settings(d, json_object_get(machine, "unused_settings"));
         if (cli__field(machine, "tracing_failure")[0] != '\0')
