@@ -1,4 +1,4 @@
-/* What Orlop and Debian 12's static libraries use and glibc 2.28 lacks. */
+/* What Orlop and Debian's static libraries use and glibc 2.28 lacks. */
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
@@ -43,6 +43,12 @@ __attribute__((constructor(101))) static void start(void)
 pid_t gettid(void)
 {
         return (pid_t)syscall(SYS_gettid);
+}
+
+/* For Debian 13's OpenSSL. Unlike C23's function, this knows no prefix 0b. */
+long __isoc23_strtol(const char *text, char **end, int base)
+{
+        return strtol(text, end, base);
 }
 
 void arc4random_buf(void *buffer, size_t size)
