@@ -382,6 +382,7 @@ static struct err *check_forwarder(const struct settings *s)
         static const char *const own[] = {
                 "role", "endpoint", "ca-file", "label", "listen", "s3-listen", "public-url", "cache", "cache-size", "state", "config",
                 "loops", "memory", "tls-cert", "tls-key", "sandbox", "insecure", "log-level", "log-format", "log-dir", "check",
+                "kernel-tls",
         };
         if (!settings_is_gateway(s))
                 return err_new(ERR_INVALID, "--endpoint requires --role gateway");

@@ -143,7 +143,7 @@ def test_the_machines_configuration_can_exclude_aes_128(folder: pathlib.Path) ->
 
 
 def test_kernel_tls_is_used_or_reported(folder: pathlib.Path) -> None:
-    """tests/load/kernel-tls runs a kernel that certainly has it."""
+    """test_kernel_tls.py runs a kernel that certainly has it."""
     with daemon(folder, [folder / "kernel"], "--kernel-tls") as asked, wire(folder, asked.port) as w:
         w.expect(w.create_bucket("data"))
         work = [counted(folder, asked.pid, w, method, PATH) for method in ("PUT", "GET")]
