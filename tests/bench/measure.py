@@ -26,6 +26,14 @@ def size_text(n):
     return f"{n // MIB} MiB" if n >= MIB else f"{n // KIB} KiB"
 
 
+def evict(folder: pathlib.Path) -> None:
+    """Drops the files below from the page cache, while their server runs."""
+    for parent, _, names in os.walk(folder):
+        for name in names:
+            with contextlib.suppress(OSError), open(os.path.join(parent, name), "rb") as f:
+                os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def process_cpu_s(pid):
     """User and system time of a process so far, by its CPU clock (clock_getcpuclockid(3)): /proc counts in steps of 10 ms."""
     return time.clock_gettime(~pid << 3 | 2)

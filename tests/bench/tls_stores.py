@@ -1,0 +1,170 @@
+"""The stores of `./dev bench cpu`, each with TLS, and an S3 client for them. They run in a network that has only loopback."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import http.client
+import itertools
+import json
+import os
+import pathlib
+import re
+import ssl
+import subprocess
+import threading
+import time
+import urllib.parse
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from lib.minio import isolate
+from lib.orlop import free_port, until
+from lib.signer import Request
+from other_stores import KEY, start
+
+HOST = "10.99.0.1"  # in a container, MinIO refuses the addresses of 127/8
+NODES, DISKS = 3, 2
+Body = bytes | memoryview | None
+
+
+class Certificate(NamedTuple):
+    cert: pathlib.Path
+    key: pathlib.Path
+
+
+def prepare_network(folder: pathlib.Path) -> Certificate:
+    """MinIO requires these file names, and trusts the folder CAs."""
+    files = Certificate(folder / "certs/public.crt", folder / "certs/private.key")
+    (folder / "certs/CAs").mkdir(parents=True)
+    subprocess.run(["ip", "address", "replace", f"{HOST}/32", "dev", "lo"], check=True)
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=store", "-addext",
+                    f"subjectAltName=IP:{HOST}", "-keyout", files.key, "-out", files.cert], check=True, capture_output=True)
+    os.link(files.cert, folder / "certs/CAs/public.crt")
+    return files
+
+
+@dataclasses.dataclass
+class Store:
+    """Requests go to the buckets' URLs in turn. Each thread keeps its connections."""
+
+    urls: list[str]
+    pids: list[list[int]]  # of the nodes, and of the gateway if there is one
+    folder: pathlib.Path
+    files: Certificate
+    key: tuple[str, str] | None = None
+    has_parts: bool = True
+    redirects: bool = False
+
+    def __post_init__(self) -> None:
+        self.tls, self.local = ssl.create_default_context(cafile=self.files.cert), threading.local()
+        self.turns: Iterator[str] = itertools.cycle(self.urls)
+
+    def exchange(self, method: str, url: str, body: Body, headers: dict[str, str]) -> tuple[http.client.HTTPResponse, bytes]:
+        to = urllib.parse.urlsplit(url)
+        if self.key:
+            query = dict(urllib.parse.parse_qsl(to.query, keep_blank_values=True))
+            headers = Request(url, method, to.path, query, headers).sign(*self.key, payload="UNSIGNED-PAYLOAD").headers
+        kept = self.local.__dict__.pop(to.netloc, None)
+        connection = kept or (http.client.HTTPSConnection(to.netloc, context=self.tls, timeout=300) if to.scheme == "https"
+                              else http.client.HTTPConnection(to.netloc, timeout=300))
+        try:
+            connection.request(method, f"{to.path}?{to.query}".removesuffix("?"), body, headers)
+            response = connection.getresponse()
+        except (ConnectionError, ssl.SSLError):
+            if kept is None:
+                raise
+            return self.exchange(method, url, body, {k: v for k, v in headers.items() if k == "Range"})  # it was idle for too long
+        data = response.read()
+        self.local.__dict__[to.netloc] = connection
+        return response, data
+
+    def request(self, method: str, path: str, body: Body = None, **headers: str) -> tuple[http.client.HTTPResponse, bytes]:
+        """A proxy that redirects is asked without the object, as a client that waits for 100 Continue would ask it."""
+        url = path if "://" in path else next(self.turns) + path
+        response, data = self.exchange(method, url, None if self.redirects and method == "PUT" else body, headers)
+        if response.status in (301, 307):
+            response, data = self.exchange(method, response.headers["Location"], body, headers)
+        assert response.status < 300, f"{method} {url}: {response.status} {data[:300]!r}"
+        return response, data
+
+    def await_request(self, method: str, path: str, body: Body = None) -> Store:
+        until(f"{method} {path} at {self.urls[0]}", lambda: self.request(method, path, body), 180, every=0.5, despite=AssertionError)
+        return self
+
+
+def start_orlop(daemon: pathlib.Path, command: pathlib.Path, folder: pathlib.Path, files: Certificate,
+                stack: contextlib.ExitStack) -> tuple[Store, Store]:
+    """The tutorial's cluster: directly, and behind a gateway without secrets and without a cache."""
+    for name in "token.key", "password":
+        (folder / name).touch(0o600)
+        (folder / name).write_text(os.urandom(32).hex())
+    ports = [free_port(3) for _ in range(NODES + 1)]
+    endpoint = f"https://{HOST}:{ports[0]}"
+    admin = subprocess.check_output([command, "token", "make", "--key", folder / "token.key", "--user", "root", "--admin"], text=True)
+    env = {**os.environ, "ORLOP_ENDPOINT": endpoint, "ORLOP_CA_FILE": str(files.cert), "ORLOP_TOKEN": admin.strip()}
+
+    def orlop(*words: str) -> str:
+        return until(" ".join(words), lambda: subprocess.run([command, *words], env=env, capture_output=True, text=True, check=True), 180).stdout
+
+    pids = [start(stack, folder, daemon, "--listen", f"{HOST}:{port}", "--s3-listen", f"{HOST}:{port + 1}", "--cluster-listen", f"{HOST}:{port + 2}",
+                  "--tls-cert", files.cert, "--tls-key", files.key, "--token-key", folder / "token.key", "--log-level", "error",
+                  *(["--join", orlop("cluster", "token").split()[0]] if i > 0 else ["--init"]), *(folder / f"{i}-{d}" for d in range(DISKS)))
+            for i, port in enumerate(ports[:NODES])]
+    until("the cluster", lambda: f"{NODES} targets, settled" in orlop("cluster", "show"), 180)
+    orlop("bucket", "create", "ais://bench")
+    orlop("role", "add", "trainers", "--bucket", "bench=rw")
+    orlop("user", "add", "alice", "--role", "trainers", "--password-file", str(folder / "password"))
+    access, secret = re.findall(r"^(?:access|secret) key\s+(\S+)", orlop("s3", "key", "add", "alice"), re.M)
+    gateway = start(stack, folder, daemon, "--role", "gateway", "--endpoint", endpoint, "--ca-file", files.cert, "--log-level", "error",
+                    "--listen", f"127.0.0.1:{ports[-1]}", "--s3-listen", f"127.0.0.1:{ports[-1] + 1}")
+    return (Store([f"https://{HOST}:{port + 1}/bench" for port in ports[:NODES]], [pids], folder, files, (access, secret)),
+            Store([f"http://127.0.0.1:{ports[-1] + 1}/bench"], [pids, [gateway]], folder, files, (access, secret)))
+
+
+def start_minio(folder: pathlib.Path, files: Certificate, stack: contextlib.ExitStack) -> Store:
+    """A third of the disks have parity, so it survives the loss of one node."""
+    ports = [free_port() for _ in range(NODES)]
+    disks = [f"https://{HOST}:{port}{folder}/{port}-{d}" for port in ports for d in range(DISKS)]
+    pids = [start(stack, folder, isolate() / "minio", "server", "--quiet", "--certs-dir", files.cert.parent, "--address", f"{HOST}:{port}", *disks,
+                  MINIO_ROOT_USER=KEY[0], MINIO_ROOT_PASSWORD=KEY[1], MINIO_BROWSER="off", MINIO_UPDATE="off", MINIO_CI_CD="1",
+                  MINIO_STORAGE_CLASS_STANDARD=f"EC:{DISKS}") for port in ports]
+    return Store([f"https://{HOST}:{port}/bench" for port in ports], [pids], folder, files, KEY).await_request("PUT", "")
+
+
+def start_aistore(programs: pathlib.Path, folder: pathlib.Path, files: Certificate, stack: contextlib.ExitStack) -> Store:
+    """Each node is a proxy and a target. `programs` has aisnode, and the cluster configuration ais.json."""
+    ports = {(i, role): free_port(3) for i in range(NODES) for role in ("proxy", "target")}
+    primary, pids = f"https://{HOST}:{ports[0, 'proxy']}", []
+    config = json.loads((programs / "ais.json").read_text())
+    config["proxy"] = dict.fromkeys(("primary_url", "original_url", "discovery_url"), primary)
+    config["net"]["http"].update(use_https=True, server_crt=str(files.cert), server_key=str(files.key), skip_verify=True)
+    for (i, role), port in ports.items():
+        (home := folder / f"{role}{i}").mkdir()
+        net = {key + suffix: value for k, suffix in enumerate(("", "_intra_control", "_intra_data"))
+               for key, value in (("hostname", HOST), ("port", str(port + k)))}
+        local = {"confdir": str(home), "log_dir": str(home / "log"), "host_net": net, "fspaths": {},
+                 "test_fspaths": {"root": f"{home}/", "count": DISKS, "instance": i + 1}}
+        (home / "ais.json").write_text(json.dumps(config))
+        (home / "local.json").write_text(json.dumps(local))
+        pids.append(start(stack, home, programs / "aisnode", f"-config={home}/ais.json", f"-local_config={home}/local.json", f"-role={role}", f"-ntargets={NODES}"))
+        time.sleep(0.5)  # the primary must be first
+    store = Store([f"https://{HOST}:{ports[i, 'proxy']}/s3/bench" for i in range(NODES)], [pids], folder, files, redirects=True)
+    store.await_request("GET", f"{primary}/v1/health?prr=true")
+    return store.await_request("POST", f"{primary}/v1/buckets/bench?provider=ais", b'{"action":"create-bck"}')
+
+
+def start_nginx(folder: pathlib.Path, files: Certificate, stack: contextlib.ExitStack) -> Store:
+    """One process that serves plain files."""
+    port = free_port()
+    (folder / "nginx.conf").write_text(f"""user root; daemon off; master_process off; pid pid; events {{}}
+        http {{
+            access_log off; client_max_body_size 0; client_body_buffer_size 256k; client_body_temp_path body;
+            output_buffers 2 256k; keepalive_requests 100000;
+            server {{
+                listen {HOST}:{port} ssl; ssl_protocols TLSv1.3; ssl_certificate {files.cert}; ssl_certificate_key {files.key};
+                root {folder}/files; dav_methods PUT; create_full_put_path on;
+            }}
+        }}""")
+    pid = start(stack, folder, "nginx", "-p", folder, "-c", "nginx.conf", "-e", "stderr")
+    return Store([f"https://{HOST}:{port}/bench"], [[pid]], folder, files, has_parts=False)
