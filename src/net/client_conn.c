@@ -214,7 +214,7 @@ bool client__conn_readable(const struct client_conn *c)
         struct err *e;
 
         if (c->is_tls)
-                return tls_pending(c->tls); /* a readable socket may be a session ticket only */
+                return tls_has_input(c->tls); /* a readable socket may be a session ticket only */
         e = sock_poll(c->fd, POLLIN, 0, &events);
         err_free(e); /* TIMEOUT: nothing there */
         return !e && events != 0;

@@ -25,6 +25,7 @@
 #include "os/sock.h"
 #include "os/tls_plain.h"
 
+#define MEMORY_SLICE ((size_t)8 << 20)
 #define CONTINUE_WAIT_NS (1 * NS_PER_SEC)
 #define FIRST_ATTEMPT_NS (200 * NS_PER_MS) /* to connect, with gives_up */
 #define IDLE_MAX_NS (60 * NS_PER_SEC)
@@ -357,6 +358,20 @@ static struct err *send_all(struct http_reply *r, const char *p, size_t n, bool 
         return send_pieces(r, &iov, 1, more, ret_stop);
 }
 
+/* Under TLS, an early response is noticed only between two slices. */
+static struct err *send_memory(struct http_reply *r, struct str body, bool *ret_stop)
+{
+        while (body.n > 0 && !*ret_stop) {
+                size_t n = MIN(body.n, MEMORY_SLICE);
+
+                TRY(send_all(r, body.p, n, n < body.n, ret_stop));
+                body = str_skip(body, n);
+                if (body.n > 0 && !*ret_stop && client__conn_readable(r->conn))
+                        TRY(answered_early(r, ret_stop));
+        }
+        return NULL;
+}
+
 /* A body from a callback, as it is or in chunks. 16 bytes before the piece and 8 behind it are room for the chunk's
  * framing. */
 static struct err *send_stream(struct http_reply *r, const struct http_client_request *rq, bool *ret_stop)
@@ -438,7 +453,7 @@ static struct err *send_request(struct http_reply *r, const struct http_client_r
         if (!together && !stop && rq->body_read)
                 TRY(send_stream(r, rq, &stop));
         else if (!together && !stop)
-                TRY(send_all(r, rq->body.p, rq->body.n, false, &stop));
+                TRY(send_memory(r, rq->body, &stop));
         r->all_sent = !stop;
         return NULL;
 }

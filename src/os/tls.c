@@ -695,6 +695,20 @@ bool tls_pending(const struct tls_conn *c)
                (SSL_get_shutdown(c->ssl) & SSL_RECEIVED_SHUTDOWN) != 0;
 }
 
+bool tls_has_input(struct tls_conn *c)
+{
+        NO_FORK_SCOPE();
+        char byte;
+        size_t n;
+        if (c->records || c->failed)
+                return tls_pending(c);
+        ERR_clear_error();
+        if (SSL_peek_ex(c->ssl, &byte, 1, &n) == 1)
+                return true;
+        enum tls_result r = result_of(c, 0);
+        return r == TLS_CLOSED || r == TLS_FAILED;
+}
+
 void tls_shutdown(struct tls_conn *c)
 {
         NO_FORK_SCOPE();

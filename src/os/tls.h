@@ -103,6 +103,8 @@ enum tls_result tls_writev(struct tls_conn *c, const struct iovec *iov, unsigned
 void tls_take_clear(struct tls_conn *c, bool yes);
 /* Whether there is something to be read that the socket does not tell of. */
 bool tls_pending(const struct tls_conn *c);
+/* Whether a read would return data or the end now. It consumes session tickets. Between nodes, it is tls_pending(). */
+bool tls_has_input(struct tls_conn *c);
 /* Sends close_notify if possible without waiting. */
 void tls_shutdown(struct tls_conn *c);
 /* Node id (CN) and cluster (O) of the peer's verified certificate; "" when it has none, or before the handshake. */
