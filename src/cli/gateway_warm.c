@@ -210,8 +210,8 @@ static int find_cache(struct cli *c, uint64_t *ret_limit)
         else if (code || *ret_limit > 0)
                 return code;
         else
-                cli__error("the gateway has no cache disk: start it with --cache DIR, or see its "
-                           "log for that disk's error");
+                cli__error("the gateway has no usable cache disk: it lacks --cache DIR, or that "
+                           "disk is full, missing or hanging (see its log)");
         return CLI_FAILED;
 }
 

@@ -5,12 +5,15 @@
 #define LOG_FOLDER "gateway"
 #include "gateway/endpoints.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "gateway/agreement.h"
 #include "os/random.h"
 #include "os/sock.h"
+#include "os/supervised.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -18,6 +21,7 @@
 #define UNSURE_NS NS_PER_SEC /* so that mixed responses cannot agree for a minute by chance */
 #define PAUSE_MAX_NS (30 * NS_PER_SEC)
 #define FIRST_ATTEMPT_NS (5 * NS_PER_SEC)
+#define SWEEP_NS (3 * NS_PER_SEC) /* then the other addresses wait for their turn */
 #define ADDRESSES_MAX 64u
 #define SAVED_TRIES 3u
 
@@ -28,6 +32,8 @@ struct endpoint {
         struct task task;
         struct backoff slow;
         char address[64]; /* the one that was tried last */
+        unsigned address_count;
+        uint64_t resolved, swept; /* hashes of the name's addresses: now, and at the last sweep */
         bool has_attempted;
 };
 
@@ -39,6 +45,7 @@ struct gateway_endpoints {
         struct mutex lock; /* guards the members up to `n` */
         struct cond attempted;
         unsigned attempts; /* first ones that have ended */
+        unsigned foreign;  /* those of them that something else than a node has answered */
         struct agreement agreement;
         struct cluster_facts facts; /* of the agreement's cluster */
         char problem[1100];         /* why none is usable */
@@ -75,6 +82,10 @@ static struct err *dial(void *endpoint, const struct http_endpoint *at, int *ret
         snprintf(name, sizeof(name), STR_FMT ":%u", STR_ARG(at->host), at->port);
         if (str_find(at->host, ':') < 0)
                 TRY(sock_resolve(str_of(name), ADDRESSES_MAX, addresses, &n));
+        x->address_count = n;
+        x->resolved = 0;
+        for (unsigned i = 0; i < n; i++)
+                x->resolved += hash_xxh3(addresses[i], strlen(addresses[i]));
         if (n > 1) {
                 next_address(x, addresses, n);
                 TRY(sock_split_address(str_of(x->address), &host, &port));
@@ -106,21 +117,34 @@ static struct err *identify(struct endpoint *x, struct cluster_facts *ret)
         return err_wrap(e, "%s", x->url->text);
 }
 
+/* Asks the name's other addresses if they have changed. True: one leads to another cluster. */
+static bool sweep(struct endpoint *x, uint64_t cluster, struct cluster_facts *ret_other)
+{
+        if (x->swept == x->resolved)
+                return false;
+        x->swept = x->resolved;
+        int64_t deadline = clock_mono_ns() + SWEEP_NS;
+        for (unsigned i = 1; i < x->address_count && clock_mono_ns() < deadline; i++) {
+                AUTO_ERR struct err *e = identify(x, ret_other);
+                if (e == NULL && ret_other->cluster != cluster)
+                        return true;
+        }
+        return false;
+}
+
 static const char *a_node_of(const struct cluster_facts *facts)
 {
         return facts->proxies.n > 0 ? facts->proxies.all[0].text : "none";
 }
 
-static void note_response(struct gateway_endpoints *all, const struct node_url *url,
-                          const struct cluster_facts *facts)
+static void note_response_locked(struct gateway_endpoints *all, const struct node_url *url,
+                                 const struct cluster_facts *facts)
 {
-        LOCK_SCOPE(&all->lock);
         struct agreement *a = &all->agreement;
         const struct agreement before = *a;
         gateway__agreement_add(a, facts->cluster, clock_mono_ns());
         if (facts->cluster == a->cluster)
                 all->facts = *facts;
-        all->usable = a->rival == 0 ? a->cluster : 0;
         if (a->rival == before.rival && a->cluster == before.cluster)
                 return;
         if (a->rival != 0) {
@@ -136,7 +160,19 @@ static void note_response(struct gateway_endpoints *all, const struct node_url *
                          " (with node %s) for a minute, so requests go there",
                          a->cluster, a_node_of(facts));
         }
-        task_wake(all->listener);
+}
+
+/* `other` may be null. */
+static void note_responses(struct gateway_endpoints *all, const struct node_url *url,
+                           const struct cluster_facts *facts, const struct cluster_facts *other)
+{
+        LOCK_SCOPE(&all->lock);
+        note_response_locked(all, url, facts);
+        if (other != NULL)
+                note_response_locked(all, url, other);
+        uint64_t usable = all->agreement.rival == 0 ? all->agreement.cluster : 0;
+        if (atomic_exchange(&all->usable, usable) != usable)
+                task_wake(all->listener);
 }
 
 static void note_attempt(struct endpoint *x, const struct err *e)
@@ -146,6 +182,7 @@ static void note_attempt(struct endpoint *x, const struct err *e)
         if (e != NULL && all->agreement.cluster == 0)
                 err_text(e, all->problem, sizeof(all->problem));
         all->attempts += !x->has_attempted;
+        all->foreign += !x->has_attempted && err_code(e) == ERR_FOREIGN;
         x->has_attempted = true;
         cond_broadcast(&all->attempted);
 }
@@ -153,10 +190,11 @@ static void note_attempt(struct endpoint *x, const struct err *e)
 static struct err *check(void *endpoint)
 {
         struct endpoint *x = endpoint;
-        struct cluster_facts facts;
+        struct cluster_facts facts, other;
         struct err *e = identify(x, &facts);
         if (e == NULL)
-                note_response(x->all, x->url, &facts);
+                note_responses(x->all, x->url, &facts,
+                               sweep(x, facts.cluster, &other) ? &other : NULL);
         note_attempt(x, e);
         int64_t pause = x->all->usable != 0 ? CHECK_NS : UNSURE_NS;
         pause -= (int64_t)(random_u64() % (uint64_t)(pause / 5)); /* a crowd drifts apart */
@@ -237,7 +275,7 @@ static void resume(struct gateway_endpoints *all, const struct cluster_facts *sa
         }
         mutex_unlock(&all->lock);
         if (!is_settled && named.cluster != 0)
-                note_response(all, &(struct node_url){ "--endpoint" }, &named);
+                note_responses(all, &(struct node_url){ "--endpoint" }, &named, NULL);
 }
 
 struct err *gateway__endpoints_start(struct gateway_endpoints *all,
@@ -252,7 +290,11 @@ struct err *gateway__endpoints_start(struct gateway_endpoints *all,
         while (all->attempts < all->n && cond_wait_until(&all->attempted, &all->lock, deadline))
                 continue;
         uint64_t named = all->agreement.cluster;
+        /* A service waits for a corrected name. "orlop run" must not start its program in vain. */
+        bool is_mistake = all->foreign == all->n && getenv(SUPERVISED_VARIABLE) != NULL;
+        struct err *e = is_mistake ? err_new(ERR_INVALID, "%s", all->problem) : NULL;
         mutex_unlock(&all->lock);
+        TRY(e);
         if (saved->cluster != 0 && named != saved->cluster &&
             (named == 0 || still_runs(all, saved)))
                 resume(all, saved);

@@ -4,6 +4,7 @@ import contextlib
 import http.server
 import itertools
 import json
+import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -75,6 +76,21 @@ def test_endpoints_of_two_clusters_get_no_request(clusters):
     with gateway_at(",".join(x.url for x in clusters)) as g:
         status, _, said = call(g, "PUT", "/s3/data/o", b"x")
         assert status == 503 and b"instead of cluster" in said
+
+
+def test_a_name_with_the_addresses_of_two_clusters_gets_no_request(tmp_path):
+    """It requires root, for the gateway's own /etc/hosts."""
+    if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
+        pytest.skip("a mount namespace requires root")
+    hosts, port = tmp_path / "hosts", free_port()
+    hosts.write_text("127.0.0.1 store.test\n127.0.0.2 store.test\n")
+    inside = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/hosts; exec "$@"', str(hosts)]
+    with Node(port=port), Node(port=port, host="127.0.0.2"), gateway_at(f"http://store.test:{port}", "--state", tmp_path, prefix=inside) as g:
+        for _ in range(3):  # each start begins at a random address
+            status, _, said = call(g, "PUT", "/s3/data")
+            assert status == 503 and b"instead of cluster" in said
+            g.stop()
+            g.start()
 
 
 @pytest.mark.parametrize(("reachable", "default"), [(False, 404), (False, 200), (False, 503), (True, 404)])

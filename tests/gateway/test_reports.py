@@ -61,7 +61,7 @@ def test_warming_says_what_is_wrong(user, bucket, add_gateway):
     small, diskless, warm = add_gateway().start("--cache-size", "8MiB", "--memory", "16MiB"), add_gateway(), ("gateway", "warm")
     diskless.cache = None
     assert "is a node" in user.orlop(*warm, f"ais://{bucket}", status=1).stderr
-    assert "no cache disk" in user.orlop(*warm, f"ais://{bucket}", at=diskless.start(), status=1).stderr
+    assert "no usable cache disk" in user.orlop(*warm, f"ais://{bucket}", at=diskless.start(), status=1).stderr
     assert "matches no object" in user.orlop(*warm, f"ais://{bucket}/typo", at=small, status=3).stderr
     assert "holds at most 8" in user.orlop(*warm, f"ais://{bucket}", at=small, status=4).stderr
     user.s3().put_object(Bucket=bucket, Key="private", Body=b"x", CacheControl="no-store")
