@@ -138,6 +138,15 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
         if (!local)
                 error = inode->kind == KIND_FOLDER ? store_folder_time(m, c.path.text, mtime_ns)
                                                    : mount__replace_time(m, c.path.text, mtime_ns);
+        /* Programs expect that whoever can write a file can set its time. Moving a file here would fail otherwise. */
+        if (error == EACCES && mount__check_writable(&c) == 0) {
+                if (!atomic_exchange(&m->told_of_times, true))
+                        mount__say(m,
+                                   "%s: new times of stored files are ignored, because that "
+                                   "requires the permission UPDATE-OBJECT",
+                                   c.path.text);
+                return 0;
+        }
         if (error)
                 return error;
         LOCK_SCOPE(&m->lock);

@@ -182,7 +182,7 @@ struct mount {
         struct orlop *latest; /* reads with latest-ver. Null: the cluster caches nothing here */
         struct pool *pool;
         uint64_t id;
-        atomic_bool can_edit, told_of_names, ending;
+        atomic_bool can_edit, told_of_names, told_of_times, ending;
         atomic_bool doubts_appends; /* the store may refuse them: see mount_write() */
         _Atomic uint64_t tick;
         struct mutex lock;
