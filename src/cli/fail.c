@@ -1,4 +1,5 @@
 /* cli/fail.c: what went wrong, and what to do about it. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/hosts.h"
@@ -67,6 +68,9 @@ static const char *advice(const struct orlop_error *e)
                 if (strstr(e->message, "TLS: ")) /* a reset can overtake the alert that names the cause */
                         return "the server closed the connection; if it requires a client certificate, set ORLOP_CERT and ORLOP_CERT_KEY to one that it trusts, "
                                "or save it with \"orlop profile set --cert --key\"";
+                if (getenv("SLURM_STEP_ID") && strstr(e->message, "127.0.0.1"))
+                        return "no gateway runs at this address on this host: start each task with "
+                               "\"srun orlop run -- PROGRAM\"";
                 if (profile_in_use)
                         return "check the nodes that \"orlop profile ls\" shows; a profile can name several, as in "
                                "\"orlop profile set NAME URL1,URL2\"";

@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import sys
 import uuid
@@ -153,6 +154,23 @@ def test_a_later_start_removes_what_a_killed_job_left(job, is_same_step):
     job.assert_gone()
 
 
+def test_a_task_that_is_cancelled_during_the_start_waits_for_the_clean_up(job):
+    """With cgroup tracking, Slurm kills all processes of a step once its tasks have exited."""
+    with socket.create_server(("127.0.0.1", free_port())) as silent:  # it holds the gateway's start up
+        task = job.start(f"--endpoint=http://127.0.0.1:{silent.getsockname()[1]}", "echo", "started")
+        with silent.accept()[0]:
+            task.terminate()
+    assert finish(task, -signal.SIGTERM) == ""
+    job.assert_gone()
+
+
+def test_a_file_is_moved_into_the_mount_without_the_right_to_set_its_time(job, user, bucket):
+    """Lightning saves in that way, and would leave each checkpoint in /tmp."""
+    program = "import shutil; open('saved', 'w').write('weights'); shutil.move('saved', 'mnt/saved')"
+    finish(job.start(job.mount, sys.executable, "-c", program))
+    assert user.orlop("cat", f"ais://{bucket}/saved").stdout == "weights"
+
+
 def test_a_killed_gateway_returns(job, bucket):
     task = job.start("sh", "-c", WAITS + f"ORLOP_RETRY=30s orlop ls ais://{bucket}")
     assert task.first_line()
@@ -201,6 +219,8 @@ def test_mistakes_name_their_cause(job, capfd):
     for words, status, cause in [
         (["no-such-program"], 127, "cannot run no-such-program"),
         (["srun", "true"], 2, "srun orlop run"),
+        (["--", "orlop", "run", "--", "echo", "started"], 2, "this is a gateway"),
+        (["--mount=ais://a=/proc/mnt", "true"], 1, "choose a directory that you can write"),
         (["--mount=ais://a", "true"], 2, "URI=DIR"),
         (["--mount=ais://a=cache", "true"], 2, "contains the cache"),
         (["--token-file=", "true"], 2, "--token-file is empty"),

@@ -184,6 +184,33 @@ static int exit_like(int status)
         return 128 + WTERMSIG(status);
 }
 
+static volatile sig_atomic_t early_signal;
+
+static void defer_signal(int number)
+{
+        static const char text[] = "orlop: stopping when the gateway and the mounts have started; "
+                                   "a second signal stops at once\n";
+        early_signal = number;
+        (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+}
+
+/* Slurm kills the keeper when the tasks have exited, so a task must outlive its clean-up. */
+static int join_deferring_signals(const struct run_plan *plan, int *ret_fd,
+                                  char ret_url[static RUN_URL_MAX])
+{
+        static const int numbers[] = { SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2 };
+        const struct sigaction defer = { .sa_handler = defer_signal,
+                                         .sa_flags = (int)(SA_RESTART | SA_RESETHAND) };
+        struct sigaction before[ARRAY_LEN(numbers)];
+        for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+                if (sigaction(numbers[i], NULL, &before[i]) == 0 && before[i].sa_handler == SIG_DFL)
+                        sigaction(numbers[i], &defer, NULL);
+        int code = run_keeper_join(plan, ret_fd, ret_url);
+        for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+                sigaction(numbers[i], &before[i], NULL);
+        return code;
+}
+
 int cli__run_run(struct cli *c, const struct cli_args *a)
 {
         AUTO_ARENA struct arena arena;
@@ -197,9 +224,13 @@ int cli__run_run(struct cli *c, const struct cli_args *a)
         signal(SIGCHLD, SIG_DFL);
         char url[RUN_URL_MAX];
         int keeper = -1, status = 0;
-        int code = run_keeper_join(&plan, &keeper, url);
+        int code = join_deferring_signals(&plan, &keeper, url);
         if (code)
                 return code;
+        if (early_signal) {
+                run_keeper_leave(keeper);
+                return exit_like(W_EXITCODE(0, early_signal));
+        }
         if (c->json)
                 print_endpoint(c, url);
         e = export_gateway(&arena, url);

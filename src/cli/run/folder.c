@@ -46,12 +46,21 @@ static bool would_hide(const char *at, const char *path)
         return real && strncmp(real, at, n) == 0 && (n == 1 || real[n] == '/' || real[n] == '\0');
 }
 
+struct err *run_directory_make(const char *dir)
+{
+        struct err *e = file_mkdir_all(dir, 0777);
+        if (e == NULL && access(dir, W_OK) != 0)
+                e = err_sys(errno, "%s", dir);
+        return err_wrap(e, "choose a directory that you can write or create, and not one that "
+                           "another user's job has created");
+}
+
 /* Mounts must not be stacked: the job that ends first would remove the other job's mount. */
 struct err *run_mount_point_take(const char *folder, unsigned index, const char *dir, char **ret)
 {
         bool is_dead = unmount_is_needed(dir); /* orlop-mount replaces it */
         if (!is_dead)
-                TRY(file_mkdir_all(dir, 0777));
+                TRY(run_directory_make(dir));
         AUTO_FREE char *at = realpath(dir, NULL);
         if (!at && is_dead)
                 at = cli__real_place(dir);

@@ -37,6 +37,8 @@ void run_name_of(struct str key, bool has_mounts, char ret[static RUN_NAME_MAX])
 
 /* Removes the folders and mounts that this user's killed jobs have left on this host. */
 void run_folders_sweep(const char *parent);
+/* Creates a directory if it is missing, and checks that this user can write it. */
+MUST_CHECK struct err *run_directory_make(const char *dir);
 /* Creates a mount point, and reserves it until this process exits. *ret is its real path, on the heap. */
 MUST_CHECK struct err *run_mount_point_take(const char *folder, unsigned index, const char *dir,
                                             char **ret);

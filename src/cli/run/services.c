@@ -156,7 +156,7 @@ static struct err *make_folder(struct run_services *s)
         run_folders_sweep(parent);
         if (!s->plan->cache && s->plan->mount_count == 0)
                 return NULL;
-        TRY(file_mkdir_all(parent, 0777));
+        TRY(run_directory_make(parent));
         s->folder = cli__join(parent, s->plan->name);
         if (!s->folder)
                 return err_static(ERR_NO_MEMORY);
@@ -167,8 +167,7 @@ static struct err *make_folder(struct run_services *s)
 int run_services_start(struct run_services *s)
 {
         struct err *e = make_folder(s);
-        int code = e ? cli__fail_err(err_wrap(e, "--cache must name a writable directory"))
-                     : start_gateway(s);
+        int code = e ? cli__fail_err(err_wrap(e, "--cache")) : start_gateway(s);
         for (unsigned i = 0; !code && i < s->plan->mount_count; i++)
                 code = start_mount(s, i);
         return code;
