@@ -10,6 +10,7 @@
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/records/gaps.h"
+#include "store/tournament.h"
 #include "store/upkeep.h"
 
 #define SKIP_MAX 8 /* older versions of a name that are walked over; beyond them it seeks */
@@ -33,6 +34,7 @@ struct scan {
         unsigned copies; /* of the record that comes next */
         unsigned n;
         struct source *sources;
+        struct tournament *keys; /* of the sources; null with fewer than two */
         bool started;
         struct source *handed; /* its record was handed out: it goes on first */
         char seek[RECORD_KEY_MAX];
@@ -74,7 +76,8 @@ static struct err *add_sources(struct scan *sc, struct mp_set *set, struct str l
                 return err_new(ERR_UNAVAILABLE, "mountpath %s could not be opened: its objects cannot be listed",
                                set->unopened->path);
         sc->sources = calloc(set->nall, sizeof *sc->sources);
-        if (!sc->sources)
+        sc->keys = set->nall > 1 ? tournament_new(set->nall) : NULL;
+        if (!sc->sources || (set->nall > 1 && !sc->keys))
                 return err_static(ERR_NO_MEMORY);
         struct mutex *lock = set->mixed ? &sc->store->move_lock : NULL;
         sc->mixed = set->mixed;
@@ -185,16 +188,33 @@ static void read_key(struct scan *sc, struct source *src)
         src->key = disk_iter_valid(src->it) ? disk_iter_key(src->it) : STR_NONE;
         if (!src->key.p && !sc->error)
                 sc->error = disk_iter_error(src->it);
+        if (sc->keys)
+                tournament_set(sc->keys, (unsigned)(src - sc->sources), src->key);
+}
+
+static void seek_one(struct scan *sc, struct source *src)
+{
+        disk_iter_seek(src->it, (struct str){ sc->seek, sc->seek_n });
+        read_key(sc, src);
 }
 
 static void seek_all(struct scan *sc)
 {
-        for (unsigned i = 0; i < sc->n; i++) {
-                disk_iter_seek(sc->sources[i].it, (struct str){ sc->seek, sc->seek_n });
-                read_key(sc, &sc->sources[i]);
+        for (unsigned i = 0; i < sc->n; i++)
+                seek_one(sc, &sc->sources[i]);
+}
+
+/* No source has passed a key from sc->seek on, so only those that stand before it must move. */
+static void seek_forward(struct scan *sc)
+{
+        const unsigned *first;
+        if (!sc->keys) {
+                seek_all(sc);
+                return;
         }
-        sc->started = true;
-        sc->handed = NULL;
+        while (!sc->error && tournament_smallest(sc->keys, &first) > 0 &&
+               str_cmp(sc->sources[*first].key, (struct str){ sc->seek, sc->seek_n }) < 0)
+                seek_one(sc, &sc->sources[*first]);
 }
 
 static void advance(struct scan *sc, struct source *src)
@@ -226,21 +246,13 @@ static bool is_newer(const struct scan *sc, const struct record *a, const struct
  * the end or on error. */
 static struct source *smallest(struct scan *sc)
 {
-        struct source *best = NULL;
-        unsigned first = 0;
-        for (unsigned i = 0; i < sc->n; i++) {
-                struct source *src = &sc->sources[i];
-                if (src->key.p && (!best || str_cmp(src->key, best->key) < 0)) {
-                        best = src;
-                        first = i;
-                }
-        }
+        const unsigned *equal;
+        unsigned n = sc->keys && !sc->error ? tournament_smallest(sc->keys, &equal) : 0;
+        struct source *best = n > 0 ? &sc->sources[equal[0]] : NULL;
         sc->copies = 1;
-        for (unsigned i = first + 1; best && i < sc->n && !sc->error; i++) {
-                struct source *src = &sc->sources[i];
+        for (unsigned i = 1; i < n && !sc->error; i++) {
+                struct source *src = &sc->sources[equal[i]];
                 struct record a, b;
-                if (!src->key.p || !str_eq(src->key, best->key))
-                        continue;
                 if (!decode(sc, best, false, &a) || !decode(sc, src, false, &b))
                         return NULL;
                 bool newer = is_newer(sc, &b, &a);
@@ -259,7 +271,7 @@ static void seek_bucket_behind(struct scan *sc, uint64_t bid)
                 memset(sc->seek, 0xff, sizeof sc->seek);
                 sc->seek_n = sizeof sc->seek;
         }
-        seek_all(sc);
+        seek_forward(sc);
 }
 
 /* Notes the bucket of a key. False: it was dropped, or holds slices, and the sources stand behind it now. */
@@ -300,7 +312,7 @@ static void skip_older(struct scan *sc, struct source *src, struct str key)
         sc->seek_n = object_name_of(key).n;
         memmove(sc->seek, key.p, sc->seek_n);
         sc->seek[sc->seek_n++] = '\1';
-        seek_all(sc);
+        seek_forward(sc);
 }
 
 static bool is_asked_for(const struct scan *sc, const struct record *r)
@@ -320,10 +332,13 @@ static bool shows_progress(const struct scan *sc, const struct record *r)
 
 bool store_scan_next(struct scan *sc, bool full, struct str *ret_name, struct obj_meta *ret_meta)
 {
-        if (!sc->started)
-                seek_all(sc);
-        else if (sc->handed)
+        if (sc->started && sc->handed)
                 advance(sc, sc->handed);
+        else if (sc->handed && str_cmp(sc->handed->key, (struct str){ sc->seek, sc->seek_n }) < 0)
+                seek_forward(sc);
+        else if (!sc->started)
+                seek_all(sc);
+        sc->started = true;
         for (;;) {
                 sc->handed = NULL;
                 struct source *src = sc->n == 1 && !sc->error ? &sc->sources[0] : smallest(sc);
@@ -374,6 +389,7 @@ struct err *store_scan_close(struct scan *sc)
                 disk_iter_free(sc->sources[i].it);
                 mountpath_leave(sc->sources[i].mp);
         }
+        free(sc->keys);
         free(sc->sources);
         free(sc);
         return e;
