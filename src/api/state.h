@@ -14,7 +14,7 @@
 #define API_BUILD_TIME "" /* builds are reproducible */
 
 /* Last readings of disks, for rates (admin/disks.c). All-zero at first; guarded by busy. */
-#define API_DISKS_MAX 32
+#define API_DISKS_MAX CLUSTER_MOUNTPATHS_MAX
 struct api_disk {
         char name[32];
         struct disk_stats last;

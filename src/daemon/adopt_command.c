@@ -13,12 +13,11 @@
 #include "cluster/control.h"
 #include "daemon/owner.h"
 #include "daemon/serve.h"
+#include "daemon/settings.h"
 #include "store/store.h"
 
-#define DIRS_MAX 64
-
 struct adoption {
-        const char *paths[DIRS_MAX];
+        const char *paths[SETTINGS_DIRS_MAX];
         unsigned n;
         char cluster[64], target[64];
         struct cluster *c;
@@ -99,7 +98,7 @@ int adopt_command(int argc, char **argv)
         }
         if (argc > 1 && strcmp(argv[1], "--extract") == 0)
                 return extract_command(argc - 1, argv + 1);
-        if (argc < 2 || argc > DIRS_MAX || argv[1][0] == '-') {
+        if (argc < 2 || argc > SETTINGS_DIRS_MAX || argv[1][0] == '-') {
                 usage(stderr);
                 return 2;
         }

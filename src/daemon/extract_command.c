@@ -14,11 +14,11 @@
 #include "base/log.h"
 #include "daemon/owner.h"
 #include "daemon/serve.h"
+#include "daemon/settings.h"
 #include "s3/transfer.h"
 #include "store/chunks.h"
 #include "store/store.h"
 
-#define DISKS_MAX 64u
 #define PIECE ((size_t)256 << 10)
 
 static struct err *tell(const void *p, size_t n)
@@ -123,16 +123,16 @@ static struct err *one_bucket(void *arg, uint64_t bid)
 /* `others` is a list with commas, or null. */
 static struct err *extract(const char *dir, char *others)
 {
-        static char resolved[DISKS_MAX][PATH_MAX];
-        const char *dirs[DISKS_MAX] = { dir };
+        static char resolved[SETTINGS_DIRS_MAX][PATH_MAX];
+        const char *dirs[SETTINGS_DIRS_MAX] = { dir };
         unsigned n = 1;
         char cluster[64], target[64];
         struct store *s;
         TRY(log_set_levels(STR("warn")));
         TRY(owner_become(&dir, 1));
         for (const char *other; (other = strsep(&others, ",")) != NULL; n++) {
-                if (n == DISKS_MAX)
-                        return err_new(ERR_INVALID, "a node has at most %u disks", DISKS_MAX);
+                if (n == SETTINGS_DIRS_MAX)
+                        return err_new(ERR_INVALID, "a node has at most %d disks", SETTINGS_DIRS_MAX);
                 if ((dirs[n] = realpath(other, resolved[n])) == NULL)
                         return err_sys(errno, "%s", other);
                 TRY(store_owner(dirs[n], cluster, target)); /* or the store would make it a new disk */

@@ -8,9 +8,8 @@
 #include "base/str.h"
 #include "daemon/owner.h"
 #include "daemon/serve.h"
+#include "daemon/settings.h"
 #include "store/fsck/fsck.h"
-
-#define DIRS_MAX 64
 
 struct output {
         bool json, tty;
@@ -63,7 +62,7 @@ static void print_report(const struct output *o, const struct fsck_report *r)
 
 int fsck_command(int argc, char **argv)
 {
-        const char *dirs[DIRS_MAX];
+        const char *dirs[SETTINGS_DIRS_MAX];
         unsigned n = 0;
         enum fsck_mode mode = FSCK_CHECK;
         bool accept_loss = false;
@@ -80,7 +79,7 @@ int fsck_command(int argc, char **argv)
                 } else if (strcmp(argv[i], "--help") == 0) {
                         usage(stdout);
                         return 0;
-                } else if (argv[i][0] == '-' || n == DIRS_MAX) {
+                } else if (argv[i][0] == '-' || n == SETTINGS_DIRS_MAX) {
                         fprintf(stderr, "orlopd fsck: unexpected argument %s (see --help)\n", argv[i]);
                         return 2;
                 } else {
@@ -96,7 +95,7 @@ int fsck_command(int argc, char **argv)
                 return 2;
         }
         struct fsck_report report = { 0 };
-        char *paths[DIRS_MAX] = { NULL };
+        char *paths[SETTINGS_DIRS_MAX] = { NULL };
         struct err *e = NULL;
         for (unsigned i = 0; e == NULL && i < n; i++) {
                 paths[i] = realpath(dirs[i], NULL);

@@ -8,7 +8,7 @@
 #include "base/arena.h"
 #include "base/json.h"
 
-#define SETTINGS_DIRS_MAX 64
+#define SETTINGS_DIRS_MAX 256
 
 struct settings {
         struct arena arena; /* owns all texts */

@@ -32,7 +32,7 @@
 #include "os/priv.h"
 #include "os/sysinfo.h"
 
-enum { STACK_SIZE = 256 * 1024, IDLE_SEC = 10 };
+enum { STACK_SIZE = 512 * 1024, IDLE_SEC = 10 };
 
 struct worker {
         struct group *group;
@@ -96,6 +96,11 @@ struct err *pool_new_groups(const struct pool_limits *limits, unsigned n, struct
 unsigned pool_groups(const struct pool *pool)
 {
         return pool ? pool->n : 1;
+}
+
+unsigned pool_quota(const struct pool *pool, enum pool_class cls)
+{
+        return pool->groups[0].limits.max_running[cls];
 }
 
 unsigned pool_my_group(const struct pool *pool)

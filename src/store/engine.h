@@ -25,7 +25,7 @@
 #define LOG_FOLDER "store"
 #endif
 
-#define STORE_MOUNTPATHS_MAX 64
+#define STORE_MOUNTPATHS_MAX 256
 
 struct commit_op;
 struct commit_row;

@@ -68,7 +68,7 @@ struct obj_meta {
         uint64_t max_chunk_size;/* bytes, when chunked */
         unsigned mountpath;     /* index, for location texts (store_mountpath_info) */
         unsigned copies;        /* on different mountpaths, this one counted */
-        uint64_t places;        /* store_head: a bit per index of the mountpaths where they lie; else 0 */
+        uint64_t places;        /* store_head: their mountpaths, for store_copy_disks(); else 0 */
         uint64_t epoch;         /* of the placement under which this node last confirmed the record; 0: none */
         bool tombstone;         /* deleted with this stamp: only store_record_head and scans of all tell of it */
         bool moved;             /* handed to another node: no content here; may be a tombstone besides */

@@ -7,6 +7,7 @@
 #include "store/commit/counts.h"
 #include "store/chunk/disks.h"
 #include "store/content_load.h"
+#include "store/copies.h"
 #include "store/disks/background.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
@@ -193,22 +194,42 @@ static struct err *arena_texts(struct arena *a, struct obj_meta *m)
         return m->cksum.p ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-/* Where else the same lies. */
+/* Finds the other disks that have this version. Bit i of m->places stands for the key's i-th disk. */
 static void count_copies(struct mp_set *set, const struct obj_key *key, struct obj_meta *m)
 {
         struct mountpath *at[MIRROR_MAX];
         unsigned n = mirror__number(set, key->bid).most;
         n = n > 1 ? mirror__places(set, obj_key_digest(key), n, at) : 0;
-        m->places = UINT64_C(1) << m->mountpath;
+        m->places = 0;
         for (unsigned i = 0; i < n; i++) {
                 AUTO_BUF struct buf b = BUF_INIT;
                 struct record r;
                 struct err *e = store__record_here(at[i], key, &b, &r);
-                if (!e && stamp_cmp(r.stamp, m->stamp) == 0)
-                        m->places |= UINT64_C(1) << at[i]->index;
+                if (!e && stamp_cmp(r.stamp, m->stamp) == 0 && at[i]->index != m->mountpath)
+                        m->places |= UINT64_C(1) << i;
                 err_free(e);
         }
-        m->copies = (unsigned)__builtin_popcountll(m->places);
+        m->copies = 1 + (unsigned)__builtin_popcountll(m->places);
+}
+
+unsigned store_copy_disks(struct store *s, const struct obj_key *key, const struct obj_meta *m,
+                          unsigned ret[static STORE_COPY_DISKS_MAX])
+{
+        _Static_assert(STORE_COPY_DISKS_MAX > MIRROR_MAX, "the record may be on another disk");
+        struct mountpath *at[MIRROR_MAX];
+        bool has[STORE_MOUNTPATHS_MAX] = { false };
+        unsigned n = 0, count = 0;
+        if (m->places != 0) {
+                struct mp_set *set = store__set_enter(s);
+                n = mirror__places(set, obj_key_digest(key), 64 - (unsigned)__builtin_clzll(m->places), at);
+                store__set_leave(set);
+        }
+        for (unsigned i = 0; i < n; i++)
+                has[at[i]->index] = m->places >> i & 1;
+        for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++)
+                if (has[i] || i == m->mountpath)
+                        ret[count++] = i;
+        return count;
 }
 
 static struct err *head(struct store *s, const struct obj_key *key, bool want_dead, struct arena *a,

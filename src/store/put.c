@@ -188,9 +188,9 @@ void store_put_under_lock(struct put *p)
 
 bool store_put_disk_has_left(const struct put *p)
 {
-        for (uint64_t disks = p->joined.held | UINT64_C(1) << p->mp->index; disks; disks &= disks - 1) {
-                const struct mountpath *mp = p->store->mp[__builtin_ctzll(disks)];
-                if (atomic_load(&mp->closing) && atomic_load(&mp->abandoned))
+        for (unsigned i = 0, n = atomic_load(&p->store->nmp); i < n; i++) {
+                const struct mountpath *mp = p->store->mp[i];
+                if ((mp == p->mp || joined_holds(&p->joined, i)) && atomic_load(&mp->closing) && atomic_load(&mp->abandoned))
                         return true;
         }
         return false;

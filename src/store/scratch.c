@@ -22,15 +22,15 @@ static struct err *open_unlinked(int dir, int *ret_fd)
 
 struct err *store_scratch(struct store *s, int *ret_fd)
 {
-        AUTO_FREE struct mountpath_info *info = calloc(STORE_MOUNTPATHS_MAX, sizeof(*info));
-        unsigned n, best = 0;
+        unsigned most = atomic_load(&s->nmp), n, best = 0;
+        AUTO_FREE struct mountpath_info *info = calloc(most, sizeof(*info));
         struct mountpath *mp;
         struct err *e;
 
         if (!info)
                 return err_static(ERR_NO_MEMORY);
         TRY(store__space_check(s));
-        TRY(store_mountpaths(s, info, STORE_MOUNTPATHS_MAX, &n));
+        TRY(store_mountpaths(s, info, most, &n));
         for (unsigned i = 1; i < n; i++)
                 if (info[i].state == MOUNTPATH_ACTIVE &&
                     (info[best].state != MOUNTPATH_ACTIVE || info[i].fs.avail > info[best].fs.avail))

@@ -24,6 +24,7 @@
 #include "meta/hub.h"
 #include "meta/validation.h"
 #include "os/clock.h"
+#include "store/copies.h"
 
 /* ---- GET ---- */
 
@@ -245,10 +246,10 @@ static const char *location_text(struct api_req *r, const struct obj_meta *m)
 static const char *mirror_paths(struct api_req *r, const struct obj_meta *m, const char *separator)
 {
         const char *text = "";
-        uint64_t places = m->places != 0 ? m->places : UINT64_C(1) << m->mountpath;
-        for (unsigned i = 0; i < 64; i++)
-                if (places >> i & 1)
-                        text = str_printf(r->arena, "%s%s%s", text, text[0] ? separator : "", store_mountpath_path(r->node->store, i)).p;
+        unsigned disks[STORE_COPY_DISKS_MAX];
+        unsigned n = store_copy_disks(r->node->store, &(struct obj_key){ r->bucket->bid, r->object }, m, disks);
+        for (unsigned i = 0; i < n && text != NULL; i++)
+                text = str_printf(r->arena, "%s%s%s", text, i > 0 ? separator : "", store_mountpath_path(r->node->store, disks[i])).p;
         struct flow_protection p = flow_protection(r->snap, r->bucket, r->object, m);
         const struct cluster_node *owner = snapshot_owner_of(r->snap, snapshot_digest(r->bucket, r->object));
         for (unsigned i = 0; i < p.nothers && text != NULL; i++) {

@@ -28,7 +28,6 @@
 #include "os/thread.h"
 #include "store/atime.h"
 
-#define MOUNTPATHS_MAX 64
 #define YIELD_EVERY_NS (5 * NS_PER_SEC)
 #define IDLE_HITS_SHARE 32u /* fewer idle hits than this part of the refusals are strays */
 
@@ -46,7 +45,7 @@ struct lru {
         int64_t earliest_ns, latest_ns; /* os/date.h */
         const int64_t *min_idle_ns; /* replaces the bucket's dont_evict_time; may be null */
         bool by_size;               /* objects count as for a quota */
-        unsigned disk_of[MOUNTPATHS_MAX]; /* by index of the mountpath */
+        unsigned disk_of[CLUSTER_MOUNTPATHS_MAX]; /* by index of the mountpath */
         unsigned n;
         struct lru_disk *disks;
         struct site_hold hold; /* of the bucket that is being walked */
@@ -89,13 +88,13 @@ static bool is_wanted(const struct lru *l, const struct bucket *b)
 /* *ret_any: something is to be freed. */
 static struct err *look_at_disks(struct lru *l, struct store *s, const struct config *c, bool *ret_any)
 {
-        AUTO_FREE struct mountpath_info *mp = calloc(MOUNTPATHS_MAX, sizeof(*mp));
+        AUTO_FREE struct mountpath_info *mp = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*mp));
         int low = (int)config_int(c, "space.lowwm"), high = (int)config_int(c, "space.highwm");
         unsigned n;
 
         if (!mp)
                 return err_static(ERR_NO_MEMORY);
-        TRY(store_mountpaths(s, mp, MOUNTPATHS_MAX, &n));
+        TRY(store_mountpaths(s, mp, CLUSTER_MOUNTPATHS_MAX, &n));
         l->disks = calloc(n + 1, sizeof(*l->disks));
         if (!l->disks)
                 return err_static(ERR_NO_MEMORY);
@@ -104,7 +103,7 @@ static struct err *look_at_disks(struct lru *l, struct store *s, const struct co
 
                 while (!fs_same(&mp[k].fs, &mp[i].fs))
                         k++;
-                if (mp[i].index < MOUNTPATHS_MAX)
+                if (mp[i].index < CLUSTER_MOUNTPATHS_MAX)
                         l->disk_of[mp[i].index] = k;
                 if (k == i && mp[i].state == MOUNTPATH_ACTIVE)
                         l->disks[i].want = lru_excess(&mp[i].fs, low, high);
@@ -143,7 +142,7 @@ static struct err *look_at(struct job *j, const struct bucket *b, struct str nam
                 return NULL;
         }
         *ret_age = now_ns - read_ns;
-        if (*ret_age >= min_idle_ns && ret->mountpath < MOUNTPATHS_MAX &&
+        if (*ret_age >= min_idle_ns && ret->mountpath < CLUSTER_MOUNTPATHS_MAX &&
             !flow_hub_retains(job_node(j), b, name, *ret_age) &&
             !flow_site_holds(job_node(j), b, name, ret, &l->hold))
                 *ret_disk = &l->disks[l->disk_of[ret->mountpath]];
@@ -272,7 +271,7 @@ static bool piece_goes(void *arg, const struct bucket *b, struct str name, const
         struct lru *l = ((struct piece_walk *)arg)->lru;
 
         (void)name;
-        if (piece->mountpath >= MOUNTPATHS_MAX)
+        if (piece->mountpath >= CLUSTER_MOUNTPATHS_MAX)
                 return false;
         struct lru_disk *d = &l->disks[l->disk_of[piece->mountpath]];
         bool orphan = !b || !flow_keeps_pieces(b);

@@ -12,10 +12,9 @@
 /* A disk that was closed and opened again would forget that the files are in flight. */
 static bool hold(struct joined *j, struct mountpath *mp)
 {
-        uint64_t bit = UINT64_C(1) << mp->index;
-        if (!(j->held & bit) && mountpath_enter(mp))
-                j->held |= bit;
-        return j->held & bit;
+        if (!joined_holds(j, mp->index) && mountpath_enter(mp))
+                j->held[mp->index / 64] |= UINT64_C(1) << mp->index % 64;
+        return joined_holds(j, mp->index);
 }
 
 static bool has_room(const struct joined *j, struct mountpath *mp, uint64_t size)
@@ -47,7 +46,7 @@ struct mountpath *joined_choose(struct joined *j, struct mountpath *home, uint64
 struct mountpath *joined_disk(const struct joined *j, struct mountpath *home, struct content_id id)
 {
         for (unsigned i = 0; id.disk && i < STORE_MOUNTPATHS_MAX; i++)
-                if (j->held >> i & 1 && home->store->mp[i]->digest == id.disk)
+                if (joined_holds(j, i) && home->store->mp[i]->digest == id.disk)
                         return home->store->mp[i];
         ASSERT(!id.disk);
         return home;
@@ -209,8 +208,10 @@ void joined_end(struct joined *j, struct mountpath *home, bool used)
         struct record_chunk chunk;
         for (unsigned i = 0; i < j->n && record_chunk_next(&rest, &chunk); i++)
                 chunk_settle(home, chunk.id, used);
-        for (; j->held; j->held &= j->held - 1)
-                mountpath_leave(home->store->mp[__builtin_ctzll(j->held)]);
+        for (unsigned i = 0; i < ARRAY_LEN(j->held); i++)
+                for (; j->held[i]; j->held[i] &= j->held[i] - 1)
+                        mountpath_leave(
+                                home->store->mp[64 * i + (unsigned)__builtin_ctzll(j->held[i])]);
         buf_fini(&j->chunks);
         free(j->bytes);
         *j = (struct joined){ .n = 0 };

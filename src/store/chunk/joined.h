@@ -14,10 +14,15 @@ struct joined {
         bool spreads; /* set by the caller: further chunks may be guests */
         bool syncs;   /* set by the caller: linked files may not be synced yet */
         bool moves;   /* set by the caller: new files leave the last of a disk's room to clients */
-        struct content_id last; /* of the list */
-        uint64_t held;          /* a bit for the index of each disk that it has entered */
-        uint64_t *bytes;        /* on each disk, by index; null while it is empty */
+        struct content_id last;                   /* of the list */
+        uint64_t held[STORE_MOUNTPATHS_MAX / 64]; /* see joined_holds() */
+        uint64_t *bytes; /* on each disk, by index; null while it is empty */
 };
+/* Whether it has entered the disk with this index. */
+static inline bool joined_holds(const struct joined *j, unsigned index)
+{
+        return j->held[index / 64] >> index % 64 & 1;
+}
 /* Where the bytes of a chunk come from if it cannot be linked. */
 struct chunk_source {
         struct err *(*read)(void *arg, uint64_t offset, void *p, size_t n);
