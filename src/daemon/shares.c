@@ -18,6 +18,11 @@
 #define LOOPS_MAX 256u
 #define LOOPS_PER_GROUP 8u /* share one group of workers, and one measure of cache */
 #define LOOPS_PER_PEER_LOOP 2u
+#define TASK_THREADS 64u      /* background tasks, Raft and RocksDB */
+#define THREADS_PER_DISK 10u  /* the same for each disk */
+#define THREADS_PER_WORKER 2u /* with the helper that waits for its disk */
+#define QUOTA_LEAST 8u
+#define QUOTA_PART_LEAST 4u /* rather than shrink the quotas further, use fewer groups */
 
 static struct err *size_setting(struct str text, const char *name, uint64_t least, uint64_t *v)
 {
@@ -32,7 +37,7 @@ static struct err *size_setting(struct str text, const char *name, uint64_t leas
 /* A part of `full` in proportion to what there is. */
 static unsigned scaled(unsigned full, uint64_t all)
 {
-        return all >= ENOUGH ? full : (unsigned)MAX(full * all / ENOUGH, 8u);
+        return all >= ENOUGH ? full : (unsigned)MAX(full * all / ENOUGH, QUOTA_LEAST);
 }
 
 /* Tests have buckets larger than memory without writing as much. */
@@ -45,6 +50,26 @@ static uint64_t page_cache(uint64_t all)
                 return n;
 #endif
         return all;
+}
+
+/* Requests that wait for a disk must not take the threads of health checks and heartbeats. They wait in a queue instead. */
+static void fit_threads(struct shares *s, unsigned disks, uint64_t limit)
+{
+        static const enum pool_class of_group[] = { POOL_DATA, POOL_UPLOAD, POOL_BACKEND, POOL_PEER };
+        unsigned *quota = s->workers.max_running;
+        uint64_t others = s->loops + s->peer_loops + TASK_THREADS + THREADS_PER_DISK * disks + quota[POOL_CONTROL] +
+                          quota[POOL_JOBS] + quota[POOL_CLOUD];
+        uint64_t workers = (limit - MIN(limit, others)) / THREADS_PER_WORKER, full = 0;
+        for (size_t i = 0; i < ARRAY_LEN(of_group); i++)
+                full += quota[of_group[i]];
+        uint64_t wanted = full * s->groups;
+        if (workers >= wanted)
+                return;
+        s->groups = (unsigned)MIN(MAX(workers * QUOTA_PART_LEAST / full, (uint64_t)1), (uint64_t)s->groups);
+        for (size_t i = 0; i < ARRAY_LEN(of_group); i++)
+                quota[of_group[i]] = MAX((unsigned)(quota[of_group[i]] * workers / full / s->groups), QUOTA_LEAST);
+        log_info("threads: %lu are allowed (TasksMax, pids.max or ulimit -u), so fewer requests run at once; "
+                 "this machine could use %lu", (unsigned long)limit, (unsigned long)(others + wanted * THREADS_PER_WORKER));
 }
 
 struct err *shares_make(const struct settings *s, uint64_t files, struct shares *ret)
@@ -90,6 +115,7 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
                                         [POOL_BACKEND] = 1024, [POOL_JOBS] = 1024, [POOL_PEER] = 16384 },
                 },
         };
+        fit_threads(ret, s->ndirs + s->cache_dir_count, sysinfo_thread_limit());
         log_info("memory: %lu MiB available; limits: %lu MiB for requests, %lu MiB for the cache", (unsigned long)(all / MIB),
                  (unsigned long)(ret->requests / MIB), (unsigned long)(ret->cache / MIB));
         return NULL;

@@ -1,5 +1,6 @@
 /* gateway/buffers.c: see buffers.h. */
 #include "gateway/buffers.h"
+#include "os/limit.h"
 
 #include <stdlib.h>
 
@@ -32,7 +33,10 @@ static char *take_below(struct buffer_pool *p, size_t limit)
 
 char *gateway__buffer_take(struct buffer_pool *p)
 {
-        return take_below(p, p->limit);
+        char *buffer = take_below(p, p->limit);
+        if (buffer == NULL)
+                limit_reached(LIMIT_GATEWAY_BUFFERS);
+        return buffer;
 }
 
 char *gateway__buffer_take_spare(struct buffer_pool *p)

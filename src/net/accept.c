@@ -7,15 +7,18 @@
 #define LOG_FOLDER "net"
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "net/priv.h"
+#include "os/limit.h"
 
 #define ACCEPT_BATCH 64u
 #define PAUSE_NS (100 * NS_PER_MS)
-#define WARN_EVERY_NS (10 * NS_PER_SEC)
+#define ADDRESS_LEAST 1024u /* connections that any address may have */
+#define ADDRESS_PART 16u
 
 /* Clients may hold so many connections; peers come in above that, lest a node that is busy looks like a dead one. */
 static unsigned limit_of(const struct http_server *s, unsigned listener)
@@ -28,10 +31,7 @@ static unsigned limit_of(const struct http_server *s, unsigned listener)
 static void pause_accept(struct net_loop *lp, bool all)
 {
         int64_t now = loop_now_ns(lp->loop);
-        if (now >= lp->warn_again_ns) {
-                log_warn("new connections are paused: %u connections are open", atomic_load(&lp->server->open));
-                lp->warn_again_ns = now + WARN_EVERY_NS;
-        }
+        limit_reached(LIMIT_CONNECTIONS);
         for (unsigned i = 0; i < lp->server->nlisteners; i++) {
                 if (all || !lp->server->listeners[i].internal)
                         loop_fd_remove(lp->loop, &lp->listeners[i].w);
@@ -51,13 +51,23 @@ static void out_of_descriptors(struct net_loop *lp, int listen_fd)
         pause_accept(lp, true);
 }
 
+/* One host may need thousands of connections, so an address is limited only while three quarters of all are in use. */
+static unsigned limit_of_address(const struct http_server *s)
+{
+        unsigned max = s->limits.max_connections;
+        if (s->limits.max_per_address != 0)
+                return s->limits.max_per_address;
+        return atomic_load_explicit(&s->open, memory_order_relaxed) < max - max / 4 ? UINT_MAX : MAX(max / ADDRESS_PART, ADDRESS_LEAST);
+}
+
 static void take(struct net_loop *lp, unsigned listener, int fd, const struct sockaddr *sa, socklen_t len)
 {
         struct http_server *s = lp->server;
         struct net_addr addr;
         bool count = !s->listeners[listener].internal && net__addr_of(sa, &addr) &&
-                     (s->limit_loopback || !net__addr_is_loopback(&addr)) && !net__is_proxy(s, listener, sa, len);
-        if (count && !net__addrs_add(s->addrs, &addr)) {
+                     (s->limits.max_per_address != 0 || !net__addr_is_loopback(&addr)) && !net__is_proxy(s, listener, sa, len);
+        if (count && !net__addrs_add(s->addrs, &addr, limit_of_address(s))) {
+                limit_reached(LIMIT_ADDRESS_CONNECTIONS);
                 net__count_shared(&lp->refused, 1);
                 (void)close(fd);
                 return;

@@ -14,17 +14,15 @@ struct entry {
 };
 struct net_addrs {
         struct mutex lock;
-        unsigned max;
         struct entry *buckets[BUCKETS];
 };
 
-struct net_addrs *net__addrs_new(unsigned max)
+struct net_addrs *net__addrs_new(void)
 {
         struct net_addrs *t = calloc(1, sizeof(*t));
         if (!t)
                 return NULL;
         mutex_init(&t->lock, "net.addrs", RANK_NET);
-        t->max = max;
         return t;
 }
 
@@ -50,7 +48,7 @@ static struct entry **find(struct net_addrs *t, const struct net_addr *a)
         return e;
 }
 
-bool net__addrs_add(struct net_addrs *t, const struct net_addr *a)
+bool net__addrs_add(struct net_addrs *t, const struct net_addr *a, unsigned max)
 {
         LOCK_SCOPE(&t->lock);
         struct entry **at = find(t, a);
@@ -61,7 +59,7 @@ bool net__addrs_add(struct net_addrs *t, const struct net_addr *a)
                 e->addr = *a;
                 *at = e;
         }
-        if ((*at)->n >= t->max)
+        if ((*at)->n >= max)
                 return false;
         (*at)->n++;
         return true;

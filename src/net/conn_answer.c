@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "net/priv.h"
 #include "os/guard.h"
+#include "os/limit.h"
 
 #define RETRY_NS (50 * NS_PER_MS)
 #define BURST 4u /* requests of one loop with workers */
@@ -139,6 +140,7 @@ static bool to_worker(struct conn *c, void (*run)(struct pool_task *t))
         (void)net__turn_work(c, true);
         if (pool_submit(c->lp->server->pool, c->x->cls, &c->work))
                 return true;
+        limit_reached(LIMIT_WORKERS);
         /* Nothing was taken: the connection is the loop's as before. */
         (void)net__turn_work(c, false);
         net__count(&c->lp->count[CONN_WORKER], (uint64_t)-1);

@@ -223,7 +223,6 @@ struct net_loop {
         unsigned nspare;
         struct net_listener *listeners;
         struct loop_timer resume; /* of accepting */
-        int64_t warn_again_ns;
         int64_t congested_until_ns; /* the card's queue has dropped packets recently */
         bool stopping;
         int reserve_fd;
@@ -249,7 +248,6 @@ struct http_server {
         struct net_loop *loops;
         struct net_loop *reserved; /* the last of them, or null */
         struct net_addrs *addrs;
-        bool limit_loopback;
         struct str trusted_proxies;
         atomic_uint open;
         _Atomic int64_t late_ns; /* how long requests wait for the processor, before a worker begins: turns.c */
@@ -267,10 +265,10 @@ struct err *net__accept_start(struct net_loop *lp);
 void net__accept_stop(struct net_loop *lp);
 
 /* addrs.c: connections per client address. Any thread. */
-struct net_addrs *net__addrs_new(unsigned max);
+struct net_addrs *net__addrs_new(void);
 void net__addrs_free(struct net_addrs *t);
 /* False when this address has its fill; then nothing was counted. */
-bool net__addrs_add(struct net_addrs *t, const struct net_addr *a);
+bool net__addrs_add(struct net_addrs *t, const struct net_addr *a, unsigned max);
 void net__addrs_remove(struct net_addrs *t, const struct net_addr *a);
 /* The address as a key, IPv4 mapped; false if it is neither IPv4 nor IPv6. */
 bool net__addr_of(const struct sockaddr *sa, struct net_addr *ret);

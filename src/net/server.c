@@ -38,8 +38,6 @@ static void fill_limits(struct http_limits *l, bool internal)
         set_default_ns(&l->stopped_reader_ns, 900 * NS_PER_SEC);
         if (l->max_connections == 0)
                 l->max_connections = (unsigned)MIN(internal ? nofile.rlim_cur / 16 : nofile.rlim_cur / 4 * 3, (rlim_t)1 << 24);
-        if (l->max_per_address == 0)
-                l->max_per_address = 1024;
         set_default_ns(&l->linger_ns, 10 * NS_PER_SEC);
 }
 
@@ -175,7 +173,7 @@ static struct err *setup(struct http_server *s, const struct http_server_options
         s->listeners = calloc(o->nlisteners, sizeof(*s->listeners));
         s->bound = calloc(o->nlisteners, sizeof(*s->bound));
         s->loops = calloc(s->nloops, sizeof(*s->loops));
-        s->addrs = net__addrs_new(s->limits.max_per_address);
+        s->addrs = net__addrs_new();
         if (!s->listeners || !s->bound || !s->loops || !s->addrs)
                 return err_static(ERR_NO_MEMORY);
         s->nlisteners = o->nlisteners;
@@ -212,7 +210,6 @@ struct err *http_server_new(const struct http_server_options *o, struct http_ser
         s->app = o->app;
         s->limits = o->limits;
         s->trusted_proxies = o->trusted_proxies;
-        s->limit_loopback = o->limits.max_per_address != 0;
         fill_limits(&s->limits, all_internal(o));
         s->pool = o->pool;
         s->nloops = (o->loops ? o->loops : sysinfo_cpus()) + o->reserved_loop;

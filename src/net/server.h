@@ -51,7 +51,7 @@ struct http_limits {
         int64_t stopped_reader_ns;
         const _Atomic int64_t *stopped_reader_now_ns; /* if not null, replaces it and may change */
         unsigned max_connections; /* all listeners; default 3/4 of RLIMIT_NOFILE (1/16 if all are internal); internal ones may go an eighth above it */
-        unsigned max_per_address; /* default 0 = no limit on loopback, 1,024 otherwise */
+        unsigned max_per_address; /* default 0: none on loopback, otherwise only while connections are scarce */
         int64_t linger_ns;        /* lingering close: keep reading and dropping; default 10 s or 64 MiB */
 };
 struct http_listener {

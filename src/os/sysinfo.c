@@ -156,6 +156,21 @@ uint64_t sysinfo_memory_limit(void)
         return least;
 }
 
+uint64_t sysinfo_thread_limit(void)
+{
+        static const struct hierarchy pids[] = { { "", "/sys/fs/cgroup", "pids.max", NULL, NULL },
+                                                 { "pids", "/sys/fs/cgroup/pids", "pids.max", NULL, NULL } };
+        AUTO_BUF struct buf b = BUF_INIT;
+        char path[512];
+        struct rlimit l;
+        uint64_t least = getrlimit(RLIMIT_NPROC, &l) == 0 ? l.rlim_cur : UINT64_MAX, limit;
+
+        for (size_t i = 0; i < ARRAY_LEN(pids); i++)
+                if (least_limit(&pids[i], &b, path, sizeof(path), &limit))
+                        least = MIN(least, limit);
+        return least;
+}
+
 static struct err *read_memory(struct sysinfo_cpu_mem *m, struct buf *b)
 {
         struct str text;

@@ -30,6 +30,8 @@ void sysinfo_shortage(struct sysinfo_shortage *ret);
 uint64_t sysinfo_memory_limit(void);
 /* How much of that nobody uses, but for files in the page cache; 0: not known. */
 uint64_t sysinfo_memory_free(void);
+/* Threads that this process may have at most: the least of ulimit -u and the pids.max of its cgroups. */
+uint64_t sysinfo_thread_limit(void);
 /* Whether this thread has had to wait for a disk since *mark, which is then now; 0: since its start. */
 bool sysinfo_read_disk(long *mark);
 /* Processors that this process may use at a time: those of its affinity, or fewer if the cgroups (v2, else v1) that it is

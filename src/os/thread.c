@@ -13,6 +13,7 @@
 
 #include "base/str.h"
 #include "os/clock.h"
+#include "os/limit.h"
 #include "os/priv.h"
 #include "os/slice.h"
 #include "os/tally.h"
@@ -242,6 +243,8 @@ int os__thread_spawn(pthread_t *ret, size_t stack, void *(*fn)(void *arg), void 
                 (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
         }
         (void)pthread_attr_destroy(&a);
+        if (r == EAGAIN)
+                limit_reached(LIMIT_THREADS);
         return r;
 }
 

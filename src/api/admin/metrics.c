@@ -27,6 +27,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/tls_kernel.h"
+#include "os/limit.h"
 #include "os/trace.h"
 #include "store/purge.h"
 #include "store/upkeep.h"
@@ -441,6 +442,7 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "worker_threads", "gauge", "Threads that handle requests", ps.threads);
         own(b, "worker_tasks_total", "counter", "Requests handled by workers", ps.done);
         own(b, "worker_refused_total", "counter", "Requests refused because no worker was free", ps.refused);
+        limit_add_metrics(b);
         if (r->node->host != NULL)
                 gateway_cache_metrics(r->node->host, b);
         if (!r->node->store)

@@ -16,6 +16,7 @@
 #include "api/request/redirect.h"
 #include "api/request/request.h"
 #include "api/state.h"
+#include "os/limit.h"
 
 #define PIECE ((size_t)256 * 1024) /* of the store, and of the server */
 
@@ -36,8 +37,10 @@ static struct err *admit(struct api_req *r)
 {
         struct api *a = r->api;
         unsigned n = atomic_fetch_add_explicit(&a->uploads, 1, memory_order_relaxed);
-        struct err *e = api__has_place(r, n, a->uploads_max) ? api__reserve_held(r, kept(r->rq)) :
-                                             err_new(ERR_OVERLOAD, "%u uploads are already in progress", n);
+        bool has_place = api__has_place(r, n, a->uploads_max);
+        struct err *e = has_place ? api__reserve_held(r, kept(r->rq)) : err_new(ERR_OVERLOAD, "%u uploads are already in progress", n);
+        if (!has_place)
+                limit_reached(LIMIT_UPLOADS);
         if (e != NULL)
                 atomic_fetch_sub_explicit(&a->uploads, 1, memory_order_relaxed);
         r->admitted = e == NULL;

@@ -9,6 +9,7 @@
 #include "api/s3/request.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/limit.h"
 #include "s3/post.h"
 #include "s3/write.h"
 
@@ -138,8 +139,10 @@ static bool is_read_slowly(const struct s3_req *q)
 /* s3_form_end() undoes the count, also after an error. */
 static struct err *admit(struct s3_req *q)
 {
-        if (!api__has_place(q->r, atomic_fetch_add_explicit(&q->r->api->s3_forms, 1, memory_order_relaxed), FORMS_MAX))
+        if (!api__has_place(q->r, atomic_fetch_add_explicit(&q->r->api->s3_forms, 1, memory_order_relaxed), FORMS_MAX)) {
+                limit_reached(LIMIT_FORMS);
                 return err_new(ERR_OVERLOAD, "%d form uploads are already in progress", FORMS_MAX);
+        }
         return api__reserve_held(q->r, sizeof(*q->form));
 }
 

@@ -2,6 +2,7 @@
 #include "flow/list/cursors.h"
 
 #include "os/clock.h"
+#include "os/limit.h"
 #include "os/thread.h"
 
 #define AGE_MAX_NS (10 * NS_PER_SEC) /* of its oldest row, when a page begins */
@@ -93,8 +94,10 @@ struct list_remotes *flow__list_cursors_take(struct list_cursors *c, uint64_t li
 static struct list_remotes *insert(struct list_cursors *c, const struct cursor *x)
 {
         LOCK_SCOPE(&c->lock);
-        if (c->n == LIST_CURSORS_MAX || c->bytes + x->bytes > c->bytes_max)
+        if (c->n == LIST_CURSORS_MAX || c->bytes + x->bytes > c->bytes_max) {
+                limit_reached(LIMIT_LISTING_CURSORS);
                 return remove_locked(c, 0);
+        }
         c->at[c->n++] = *x;
         c->bytes += x->bytes;
         return NULL;
