@@ -6,12 +6,15 @@
 #include "flow/work.h"
 #include "os/background.h"
 #include "os/clock.h"
+#include "os/lane.h"
+#include "os/limit.h"
+#include "os/pool_groups.h"
 
 #define RENEW_NS NS_PER_SEC
 #define CALL_NS (2 * NS_PER_SEC)
 #define LEASE_NS (60 * NS_PER_SEC)
 #define LIST_MAX ((size_t)16 << 20)
-#define RETAINED_MAX 1024u        /* copies; each is a descriptor, or a small object in memory */
+#define RETAINED_MAX 1024u /* copies for each group of workers; each has a descriptor or memory */
 #define LARGE ((uint64_t)4 << 20) /* its reader needs several calls */
 
 struct lease {
@@ -28,15 +31,27 @@ struct waiting {
         void (*release)(void *arg);
         void *arg;
 };
+/* A reader is in the shard of the lane that has pinned it, and waiting data in the shard of its id. */
+struct shard {
+        struct mutex lock; /* guards the lists */
+        struct list readers, waiting;
+        char gap[LANE_GAP];
+};
 struct flow_pins {
         struct task task;
         uint64_t told;     /* the task's: the targets that got ids in the last round */
-        struct mutex lock; /* guards the members below */
-        struct list readers, leases, waiting;
-        unsigned room;     /* for retained copies */
-        unsigned reserved; /* of that room, for large ones */
-        bool stopped;
+        struct mutex lock; /* guards the leases */
+        struct list leases;
+        atomic_int room; /* for retained copies */
+        int reserved;    /* of that room, for large ones */
+        atomic_bool stopped;
+        struct shard shards[LANES];
 };
+
+static struct shard *shard_of(struct flow_pins *p, uint64_t id)
+{
+        return &p->shards[hash_mix(id) % LANES];
+}
 
 static void run_soon(struct flow_pins *p)
 {
@@ -91,8 +106,9 @@ const struct rpc_route flow__pin_routes[] = {
         { .method = NULL },
 };
 
-static bool is_pinned_locked(const struct flow_pins *p, uint64_t id, int64_t now)
+static bool is_pinned(struct flow_pins *p, uint64_t id, int64_t now)
 {
+        LOCK_SCOPE(&p->lock);
         LIST_FOREACH (at, &p->leases) {
                 const struct lease *l = LIST_ENTRY(at, struct lease, link);
                 if (now < l->until_ns && bsearch(&id, l->ids, l->n, sizeof(id), by_id) != NULL)
@@ -103,8 +119,7 @@ static bool is_pinned_locked(const struct flow_pins *p, uint64_t id, int64_t now
 
 bool flow__is_pinned(struct node *n, uint64_t id)
 {
-        LOCK_SCOPE(&n->work->pins->lock);
-        return is_pinned_locked(n->work->pins, id, clock_mono_ns());
+        return is_pinned(n->work->pins, id, clock_mono_ns());
 }
 
 static bool add_locked(struct flow_pins *p, struct waiting item)
@@ -113,14 +128,14 @@ static bool add_locked(struct flow_pins *p, struct waiting item)
         if (w == NULL)
                 return false;
         *w = item;
-        list_append(&p->waiting, &w->link);
+        list_append(&shard_of(p, item.id)->waiting, &w->link);
         run_soon(p);
         return true;
 }
 
 bool flow__after_unpin(struct node *n, uint64_t id, void (*release)(void *arg), void *arg)
 {
-        LOCK_SCOPE(&n->work->pins->lock);
+        LOCK_SCOPE(&shard_of(n->work->pins, id)->lock);
         return add_locked(n->work->pins,
                           (struct waiting){ .id = id, .release = release, .arg = arg });
 }
@@ -130,8 +145,13 @@ bool flow__after_grace(struct node *n, uint64_t id, void (*release)(void *arg), 
         const struct waiting item = {
                 .id = id, .until_ns = clock_mono_ns() + PIN_GRACE_NS, .release = release, .arg = arg
         };
-        LOCK_SCOPE(&n->work->pins->lock);
+        LOCK_SCOPE(&shard_of(n->work->pins, id)->lock);
         return add_locked(n->work->pins, item);
+}
+
+static int files_of(struct content *c)
+{
+        return (int)MAX(content_meta(c)->chunks, 1u);
 }
 
 void flow__pins_retain(struct node *n, struct content *c)
@@ -141,26 +161,32 @@ void flow__pins_retain(struct node *n, struct content *c)
                                       .until_ns = clock_mono_ns() + PIN_GRACE_NS,
                                       .release = content_release,
                                       .arg = c };
-        unsigned files = MAX(content_meta(c)->chunks, 1u);
-        LOCK_SCOPE(&p->lock);
-        LIST_FOREACH (at, &p->waiting) {
+        struct shard *shard = shard_of(p, item.id);
+        int files = files_of(c), needed = files + (content_meta(c)->size > LARGE ? 0 : p->reserved);
+        LOCK_SCOPE(&shard->lock);
+        LIST_FOREACH (at, &shard->waiting) {
                 struct waiting *w = LIST_ENTRY(at, struct waiting, link);
                 if (w->arg == c) { /* the readers of a hot object must not use up the budget */
                         w->until_ns = item.until_ns;
                         return;
                 }
         }
-        if (p->room >= files + (content_meta(c)->size > LARGE ? 0 : p->reserved) &&
-            add_locked(p, item)) {
-                p->room -= files;
+        int room = atomic_load(&p->room);
+        while (room >= needed && !atomic_compare_exchange_weak(&p->room, &room, room - files))
+                continue;
+        if (room < needed)
+                limit_reached(LIMIT_RETAINED_COPIES);
+        else if (add_locked(p, item))
                 (void)content_ref(c);
-        }
+        else
+                atomic_fetch_add(&p->room, files);
 }
 
 struct content *flow__pins_retained(struct node *n, struct stamp stamp)
 {
-        LOCK_SCOPE(&n->work->pins->lock);
-        LIST_FOREACH (at, &n->work->pins->waiting) {
+        struct shard *shard = shard_of(n->work->pins, flow__pin_id(stamp));
+        LOCK_SCOPE(&shard->lock);
+        LIST_FOREACH (at, &shard->waiting) {
                 const struct waiting *w = LIST_ENTRY(at, struct waiting, link);
                 if (w->release == content_release &&
                     stamp_cmp(content_meta(w->arg)->stamp, stamp) == 0)
@@ -169,28 +195,34 @@ struct content *flow__pins_retained(struct node *n, struct stamp stamp)
         return NULL;
 }
 
-static void release_due(struct flow_pins *p, int64_t now)
+static void release_shard(struct flow_pins *p, struct shard *shard, int64_t now)
 {
         struct list due;
         list_init(&due);
-        mutex_lock(&p->lock);
-        LIST_FOREACH_SAFE (at, next, &p->waiting) {
+        mutex_lock(&shard->lock);
+        LIST_FOREACH_SAFE (at, next, &shard->waiting) {
                 const struct waiting *w = LIST_ENTRY(at, struct waiting, link);
-                if (now < w->until_ns || is_pinned_locked(p, w->id, now))
+                if (now < w->until_ns || is_pinned(p, w->id, now))
                         continue;
                 if (w->release == content_release)
-                        p->room += MAX(content_meta(w->arg)->chunks, 1u);
+                        atomic_fetch_add(&p->room, files_of(w->arg));
                 list_remove(at);
                 list_append(&due, at);
         }
-        if (!list_empty(&p->waiting) || !list_empty(&p->readers) || p->told != 0)
+        if (!list_empty(&shard->waiting) || !list_empty(&shard->readers) || p->told != 0)
                 run_soon(p);
-        mutex_unlock(&p->lock);
+        mutex_unlock(&shard->lock);
         LIST_FOREACH_SAFE (at, next, &due) {
                 struct waiting *w = LIST_ENTRY(at, struct waiting, link);
                 w->release(w->arg);
                 free(w);
         }
+}
+
+static void release_due(struct flow_pins *p, int64_t now)
+{
+        for (unsigned i = 0; i < LANES; i++)
+                release_shard(p, &p->shards[i], now);
 }
 
 /* ---- the reader's side ---- */
@@ -204,10 +236,13 @@ void flow__pin(struct node *n, struct flow_pin *pin, uint64_t id, const struct c
 {
         struct flow_pins *p = n->work->pins;
         uint64_t epoch = cluster_open_epoch(n->cluster);
-        LOCK_SCOPE(&p->lock);
+        unsigned shard = pin->targets == 0 ? lane_self() : pin->shard;
+        LOCK_SCOPE(&p->shards[shard].lock);
         if (pin->targets == 0) {
-                *pin = (struct flow_pin){ .epoch = epoch, .since_ns = clock_mono_ns() };
-                list_append(&p->readers, &pin->link);
+                *pin = (struct flow_pin){ .epoch = epoch,
+                                          .since_ns = clock_mono_ns(),
+                                          .shard = shard };
+                list_append(&p->shards[shard].readers, &pin->link);
                 run_soon(p);
         }
         pin->id = id;
@@ -218,17 +253,17 @@ void flow__unpin(struct node *n, struct flow_pin *pin)
 {
         if (pin->targets == 0)
                 return;
-        LOCK_SCOPE(&n->work->pins->lock);
+        LOCK_SCOPE(&n->work->pins->shards[pin->shard].lock);
         list_remove(&pin->link);
 }
 
 /* Appends the ids of the older readers, and returns their targets. */
-static uint64_t collect(struct flow_pins *p, const struct snapshot *s, struct buf *ids)
+static uint64_t collect(struct shard *shard, const struct snapshot *s, struct buf *ids)
 {
         int64_t before = clock_mono_ns() - RENEW_NS / 2;
         uint64_t targets = 0;
-        LOCK_SCOPE(&p->lock);
-        LIST_FOREACH (at, &p->readers) {
+        LOCK_SCOPE(&shard->lock);
+        LIST_FOREACH (at, &shard->readers) {
                 const struct flow_pin *pin = LIST_ENTRY(at, struct flow_pin, link);
                 if (pin->since_ns > before)
                         break;
@@ -246,8 +281,10 @@ static struct err *renew(struct node *n)
         AUTO_FREE struct rpc_fan *calls = calloc(s->member_count + 1, sizeof(*calls));
         AUTO_BUF struct buf ids = BUF_INIT;
         struct flow_pins *p = n->work->pins;
-        uint64_t targets = collect(p, s, &ids);
+        uint64_t targets = 0;
         size_t count = 0;
+        for (unsigned i = 0; i < LANES; i++)
+                targets |= collect(&p->shards[i], s, &ids);
         if (calls == NULL || ids.bad)
                 return err_static(ERR_NO_MEMORY);
         TRY(set_lease(p, "", buf_str(&ids)));
@@ -288,13 +325,17 @@ struct err *flow__pins_start(struct node *n)
         struct rlimit files;
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        mutex_init(&p->lock, "pins", RANK_LEAF);
-        list_init(&p->readers);
+        mutex_init(&p->lock, "pins.leases", RANK_LEAF);
         list_init(&p->leases);
-        list_init(&p->waiting);
-        p->room = getrlimit(RLIMIT_NOFILE, &files) == 0
-                          ? (unsigned)MIN(files.rlim_cur / 16, (rlim_t)RETAINED_MAX)
-                          : 0;
+        for (struct shard *shard = p->shards; shard < p->shards + LANES; shard++) {
+                mutex_init(&shard->lock, "pins", RANK_OS);
+                list_init(&shard->readers);
+                list_init(&shard->waiting);
+        }
+        p->room =
+                getrlimit(RLIMIT_NOFILE, &files) == 0
+                        ? (int)MIN(files.rlim_cur / 16, (rlim_t)RETAINED_MAX * pool_groups(n->pool))
+                        : 0;
         p->reserved = p->room / 4;
         n->work->pins = p;
         return task_start(&p->task, "pins", 0, step, n);
@@ -306,9 +347,7 @@ void flow__pins_stop(struct node *n)
         if (p == NULL)
                 return;
         task_stop(&p->task);
-        mutex_lock(&p->lock);
         p->stopped = true;
-        mutex_unlock(&p->lock);
         release_due(p, INT64_MAX);
 }
 
@@ -319,6 +358,8 @@ void flow__pins_free(struct node *n)
                 return;
         LIST_FOREACH_SAFE (at, next, &p->leases)
                 free(LIST_ENTRY(at, struct lease, link));
+        for (unsigned i = 0; i < LANES; i++)
+                mutex_fini(&p->shards[i].lock);
         mutex_fini(&p->lock);
         free(p);
 }

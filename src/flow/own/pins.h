@@ -29,6 +29,7 @@ struct flow_pin {
         uint64_t targets; /* one bit for each, by its hash */
         uint64_t epoch;   /* after it, the data may have moved to any target */
         int64_t since_ns;
+        unsigned shard;
 };
 /* The id of a copy. */
 static inline uint64_t flow__pin_id(struct stamp stamp)

@@ -9,20 +9,28 @@
 #include "flow/replica/stage.h"
 #include "flow/work.h"
 #include "os/clock.h"
+#include "os/lane.h"
+#include "os/limit.h"
+#include "os/pool_groups.h"
 #include "os/sysinfo.h"
 #include "store/put_direct.h"
 
-#define SLOTS_MAX UINT64_C(128) /* half of the workers for other nodes' calls */
+#define GROUPS_MAX (LANES / 2) /* more groups get too unequal shares of the calls (os/lane.h) */
+#define SLOTS_WITHOUT_POOL 128u
 #define MEMORY_PER_SLOT (UINT64_C(32) << 20)
 #define FILES_PER_SLOT 128u
 /* A link waits longer than the links after it, so that only the holder that hangs is blamed. */
 #define SILENCE_NS (25 * NS_PER_SEC)
 #define SILENCE_PER_LINK_NS (5 * NS_PER_SEC)
 
+/* A stream can hold a worker while it waits for the next node. Half of those for other nodes' calls stay free. */
 void flow__stream_slots_init(struct node *n)
 {
-        uint64_t memory = sysinfo_memory_limit(), slots = SLOTS_MAX;
+        uint64_t memory = sysinfo_memory_limit(), slots = SLOTS_WITHOUT_POOL;
         struct rlimit files;
+        if (n->pool != NULL)
+                slots = (uint64_t)pool_quota(n->pool, POOL_PEER) / 2 *
+                        MIN(pool_groups(n->pool), GROUPS_MAX);
         if (memory != 0)
                 slots = MIN(slots, memory / MEMORY_PER_SLOT);
         if (getrlimit(RLIMIT_NOFILE, &files) == 0)
@@ -35,6 +43,7 @@ bool flow__stream_slot_take(struct node *n)
         if (atomic_fetch_sub(&n->work->stream_slots, 1) > 0)
                 return true;
         flow__stream_slot_give(n);
+        limit_reached(LIMIT_STREAMS);
         return false;
 }
 

@@ -1,6 +1,6 @@
 /* store/chunk/writer.c: see writer.h. */
 #include "store/chunk/writer.h"
-#include "os/crew.h"
+#include "os/limit.h"
 #include "store/content/direct_writer.h"
 #include "store/disks/calls.h"
 #include "store/disks/health.h"
@@ -11,17 +11,13 @@
 #define SYNCS_PER_DISK 2u /* of one writer: a disk has its next chunk when it ends one */
 #define SYNCS_MAX 32u
 #define FILES_SHARE 8u /* the syncs of all writers keep at most this part of the data files open */
-#define THREADS_MAX 256u /* of all writers; beyond it a writer waits for its own sync */
+#define ALL_SYNCS_PER_DISK 128u /* of all writers; beyond it a writer waits for its own sync */
 #define ROOM_UNKNOWN                                                                               \
         ((uint64_t)64 << 20) /* what a disk must have left for a chunk that may stay short */
 
-/* Owned by its thread until crew_join(). */
 struct chunk_sync {
-        struct crew crew;
         struct mountpath *disk;
-        struct content_writer *file;
-        struct buf self;
-        struct err *err;
+        struct handover *call; /* null: none is in progress */
 };
 
 struct chunk_writer {
@@ -84,24 +80,33 @@ static struct err *check_intact(const struct chunk_writer *w)
 
 /* ---- syncs ---- */
 
-static void sync_chunk(void *arg)
+static struct err *note_synced(struct mountpath *disk, struct err *e)
 {
-        struct chunk_sync *y = arg;
-        y->err = blame(y->disk, disk_writer_finish(y->disk, y->file, buf_str(&y->self), false));
-        if (err_code(y->err) == ERR_NO_SPACE)
-                store__storage_ends(y->disk);
-        atomic_fetch_sub(&y->disk->store->chunk_syncs, 1);
+        if (err_code(e) == ERR_NO_SPACE)
+                store__storage_ends(disk);
+        return blame(disk, e);
 }
 
 static struct err *await_sync(struct chunk_sync *y)
 {
-        if (!y->disk)
+        struct handover *call = y->call;
+        y->call = NULL;
+        return call ? note_synced(y->disk, disk_writer_finish_wait(call)) : NULL;
+}
+
+/* Takes the file. */
+static struct err *start_sync(struct chunk_sync *y, struct content_writer *file, struct str self)
+{
+        struct store *s = y->disk->store;
+        unsigned most =
+                MIN(ALL_SYNCS_PER_DISK * atomic_load(&s->nmp), s->content_files_max / FILES_SHARE);
+        if (atomic_fetch_add(&s->chunk_syncs, 1) < most)
+                y->call = disk_writer_finish_start(y->disk, file, self, &s->chunk_syncs);
+        if (y->call)
                 return NULL;
-        crew_join(&y->crew);
-        struct err *e = y->err;
-        buf_fini(&y->self);
-        *y = (struct chunk_sync){ .disk = NULL };
-        return e;
+        atomic_fetch_sub(&s->chunk_syncs, 1);
+        limit_reached(LIMIT_CHUNK_SYNCS);
+        return note_synced(y->disk, disk_writer_finish(y->disk, file, self, false));
 }
 
 static struct err *await_all(struct chunk_writer *w)
@@ -114,26 +119,19 @@ static struct err *await_all(struct chunk_writer *w)
 
 static struct err *end_chunk(struct chunk_writer *w)
 {
-        struct store *s = w->home->store;
+        AUTO_BUF struct buf self = BUF_INIT;
+        struct content_writer *file = w->file;
         struct chunk_sync *y = &w->syncs[w->into->n % w->nsyncs];
-        struct record_chunk chunk = { content_writer_id(w->file), content_writer_size(w->file) };
+        struct record_chunk chunk = { content_writer_id(file), content_writer_size(file) };
         TRY(await_sync(y));
         y->disk = w->disk;
-        part_self_encode(w->key, STR(""), w->into->n + 1, &y->self);
-        TRY(buf_err(&y->self));
+        part_self_encode(w->key, STR(""), w->into->n + 1, &self);
+        TRY(buf_err(&self));
         TRY(joined_append(w->into, w->home, w->key, chunk));
-        w->crc = content_writer_crc32c(w->file, w->crc);
-        y->file = w->file;
+        w->crc = content_writer_crc32c(file, w->crc);
         w->file = NULL;
         w->offset += chunk.size;
-
-        bool many = atomic_fetch_add(&s->chunk_syncs, 1) >=
-                    MIN(THREADS_MAX, s->content_files_max / FILES_SHARE);
-        AUTO_ERR struct err *no_thread =
-                many ? err_static(ERR_BUSY) : crew_start(&y->crew, "chunk-sync", 1, sync_chunk, y);
-        if (no_thread)
-                sync_chunk(y);
-        return NULL;
+        return start_sync(y, file, buf_str(&self));
 }
 
 /* ---- writing ---- */

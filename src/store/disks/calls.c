@@ -32,7 +32,16 @@ struct call {
         int64_t size;
         unsigned links;
         bool fast;
+        _Atomic unsigned *open_files; /* null, or is decremented when FINISH has closed the file */
 };
+
+static struct err *finish(const struct call *c, struct content_writer *w)
+{
+        struct err *e = content_writer_finish(w, c->base.bytes, c->fast);
+        if (c->open_files != NULL)
+                atomic_fetch_sub(c->open_files, 1);
+        return e;
+}
 
 static struct err *perform(void *call)
 {
@@ -56,7 +65,7 @@ static struct err *perform(void *call)
         case FINISH:
                 c->writer = NULL;
                 c->id = content_writer_id(w);
-                return content_writer_finish(w, c->base.bytes, c->fast);
+                return finish(c, w);
         case ABORT:
                 c->writer = NULL;
                 content_writer_abort(w);
@@ -90,12 +99,17 @@ static void discard(void *call, bool succeeded)
                 content_settled(c->base.mp->contents, c->id);
 }
 
-static struct err *run(struct call *c)
+static void prepare(struct call *c)
 {
         c->base.perform = perform;
         c->base.discard = discard;
         c->base.step = c->kind == FINISH ? "disk sync" : "disk write";
         c->base.must_run = c->writer != NULL;
+}
+
+static struct err *run(struct call *c)
+{
+        prepare(c);
         struct err *e = disk_run(&c->base, sizeof(*c));
         if (c->base.abandoned)
                 c->writer = NULL;
@@ -156,6 +170,24 @@ struct err *disk_writer_finish(struct mountpath *mp, struct content_writer *w, s
                 .kind = FINISH, .base.mp = mp, .writer = w, .base.bytes = self, .fast = fast
         };
         return run(&c);
+}
+
+struct handover *disk_writer_finish_start(struct mountpath *mp, struct content_writer *w,
+                                          struct str self, _Atomic unsigned *open_files)
+{
+        struct call c = { .kind = FINISH,
+                          .base.mp = mp,
+                          .writer = w,
+                          .base.bytes = self,
+                          .open_files = open_files };
+        prepare(&c);
+        return disk_start(&c.base, sizeof(c));
+}
+
+struct err *disk_writer_finish_wait(struct handover *h)
+{
+        struct call c;
+        return disk_finish(h, &c.base, sizeof(c));
 }
 
 void disk_writer_abort(struct mountpath *mp, struct content_writer *w)

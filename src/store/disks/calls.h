@@ -22,6 +22,13 @@ MUST_CHECK struct err *disk_writer_write(struct mountpath *mp, struct content_wr
 /* See content_writer_finish(). */
 MUST_CHECK struct err *disk_writer_finish(struct mountpath *mp, struct content_writer *w,
                                           struct str self, bool fast);
+struct handover;
+/* Starts a durable disk_writer_finish() on a helper, which decrements *open_files afterwards.
+ * Null: nothing was done. */
+struct handover *disk_writer_finish_start(struct mountpath *mp, struct content_writer *w,
+                                          struct str self, _Atomic unsigned *open_files);
+/* Waits for it, and frees h. */
+MUST_CHECK struct err *disk_writer_finish_wait(struct handover *h);
 /* See content_writer_abort(). */
 void disk_writer_abort(struct mountpath *mp, struct content_writer *w);
 /* See content_file_set_self(). */
