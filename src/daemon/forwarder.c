@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 struct err *forwarder_open(struct forwarder_parts *p, struct settings *s, struct host_cache *cache,
-                           size_t memory)
+                           const struct pool *pool, size_t memory)
 {
         struct str ca = s->ca_file.n > 0 ? s->ca_file : str_of(getenv("ORLOP_CA_FILE"));
         if (str_starts_nocase(s->endpoint, STR("https:")))
@@ -15,6 +15,7 @@ struct err *forwarder_open(struct forwarder_parts *p, struct settings *s, struct
                 return err_new(ERR_INVALID, "--ca-file requires an --endpoint with https://");
         const struct gateway_options o = { .endpoints = s->endpoint,
                                            .tls = p->tls,
+                                           .pool = pool,
                                            .label = s->label,
                                            .cache = cache,
                                            .state_dir = s->check ? NULL : gateway_open_state(s),

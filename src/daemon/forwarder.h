@@ -13,7 +13,8 @@ struct forwarder_parts {
 
 /* `cache` may be null. With --check, it creates no directory. */
 MUST_CHECK struct err *forwarder_open(struct forwarder_parts *p, struct settings *s,
-                                      struct host_cache *cache, size_t memory);
+                                      struct host_cache *cache, const struct pool *pool,
+                                      size_t memory);
 /* Also after a failed open. */
 void forwarder_close(struct forwarder_parts *p);
 

@@ -622,7 +622,7 @@ static struct err *start_forwarder(struct service *v)
         TRY(https_open(s, NULL, &v->renewal, &v->tls));
         if (s->cache.n > 0 || s->cache_size.n > 0)
                 TRY(open_host_cache(v));
-        TRY(forwarder_open(&v->forwarder, s, v->node.host, v->shares.requests));
+        TRY(forwarder_open(&v->forwarder, s, v->node.host, v->pool, v->shares.requests));
         gateway_apps(v->forwarder.gateway, &app, &v->s3);
         atomic_store(&v->stopped_reader_ns, FORWARDER_STALL_NS);
         TRY(bind_server(v, &app));
@@ -796,7 +796,7 @@ static struct err *check(struct service *v, struct settings *s)
         TRY(backends_new(&bo, &v->node.backends));
         TRY(https_open(s, settings_is_gateway(s) ? NULL : state_dir(s), &v->renewal, &v->tls));
         if (settings_is_forwarder(s))
-                return forwarder_open(&v->forwarder, s, NULL, v->shares.requests);
+                return forwarder_open(&v->forwarder, s, NULL, v->pool, v->shares.requests);
         TRY(describe_api(v, &ao));
         ao.audit = NULL; /* a running node may be writing that file */
         TRY(api_new(&ao, &v->api));

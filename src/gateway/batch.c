@@ -9,11 +9,13 @@
 #include "gateway/forward.h"
 #include "gateway/read.h"
 #include "gateway/response.h"
+#include "host/prefetch.h"
 
 #define TAR_BLOCK 512u
 #define ITEMS_MAX 65536u
 #define DESCRIPTION_MAX ((int64_t)32 << 20)
 #define FAILURES_MAX 4u /* of responses, for one read */
+#define PREFETCH_MEMBERS 32u
 #define UNREQUESTED UINT64_MAX
 
 struct member {
@@ -38,7 +40,24 @@ struct assembly {
         struct host_reader cached;
         char *buffer;
         struct body_part part;
+        unsigned prefetched; /* see prefetch(); 0: no data has waited for a disk yet */
 };
+
+/* ---- reading ahead ---- */
+
+/* Call it after member i has waited for a disk, and for all members after that. The members before
+ * *next have been requested already. */
+static void prefetch(const struct assembly *a, unsigned i, bool with_data, unsigned *next)
+{
+        for (*next = MAX(*next, i + 1); *next < MIN(a->count, i + 1 + PREFETCH_MEMBERS); ++*next) {
+                const struct member *m = &a->members[*next];
+                const struct gateway_extent *x = &m->item.extent;
+                if (x->length > 0 && x->caching != CACHING_NEVER &&
+                    (!with_data || m->position == UNREQUESTED))
+                        host_cache_prefetch(a->r->cache, x->key, x->size, x->offset,
+                                            x->offset + x->length, with_data);
+        }
+}
 
 /* ---- fetching ---- */
 
@@ -63,6 +82,7 @@ static uint64_t choose_missing(struct assembly *a, const struct member *needed, 
                                struct buf *stamps)
 {
         uint64_t length = 0;
+        unsigned waits = host_thread_disk_waits(), prefetched = 0;
         buf_adds(line, STR(GATEWAY_BATCH_HEADER ": "));
         size_t set_at = line->n;
         buf_printf(line, "%0*d\r\n", (int)(a->count + 3) / 4, 0);
@@ -70,6 +90,8 @@ static uint64_t choose_missing(struct assembly *a, const struct member *needed, 
                 struct member *m = &a->members[i];
                 ASSERT(m != NULL);
                 m->position = m == needed || is_missing(a, m) ? length : UNREQUESTED;
+                if (host_thread_disk_waits() != waits)
+                        prefetch(a, i, false, &prefetched);
                 if (m->position == UNREQUESTED)
                         continue;
                 gateway_set_add(line->p + set_at, i);
@@ -198,7 +220,11 @@ static struct err *write_some(struct assembly *a, char *p, size_t room, size_t *
                 return next_member(a);
         if (x->caching == CACHING_NEVER)
                 return fetch(a, offset, p, *ret_n);
-        return host_reader_copy(&a->cached, offset, p, *ret_n, x->offset + x->length);
+        unsigned waits = host_thread_disk_waits();
+        TRY(host_reader_copy(&a->cached, offset, p, *ret_n, x->offset + x->length));
+        if (a->prefetched > 0 || host_thread_disk_waits() != waits)
+                prefetch(a, a->current, true, &a->prefetched);
+        return NULL;
 }
 
 static struct err *next_part(void *assembly, const struct body_part **ret, unsigned *ret_n)

@@ -120,7 +120,7 @@ static struct err *exchange(struct gateway_req *r, const struct gateway_attempt 
                                           .gives_up = a->choice != NULL ? times_out : NULL,
                                           .gives_up_arg = c };
         TRY(http_endpoint_parse(str_of(c->url.text), &rq.endpoint));
-        TRY(http_forward_begin(r->g->client, &rq, &c->reply));
+        TRY(http_forward_begin(gateway__client(r->g->clients), &rq, &c->reply));
         struct err *e = send_body(r, c->reply, ret_sent);
         return r->body.failed ? e : http_forward_finish(c->reply, e);
 }

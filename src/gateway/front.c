@@ -12,12 +12,12 @@
 #include "gateway/report.h"
 #include "gateway/response.h"
 #include "gateway/versions.h"
+#include "os/limit.h"
 #include "os/sock.h"
 #include "os/tls_kernel.h"
 
 #include <stdlib.h>
 
-#define IDLE_CONNECTIONS 512u
 #define VERSIONS_MEMORY_MAX ((size_t)1 << 30)
 #define REDIRECTED_HERE "orlop-gateway=1"
 
@@ -106,6 +106,7 @@ static struct err *serve_metrics(struct gateway_req *r)
                        tls_kernel_stats().used);
         gateway_metric(&b, "kernel_tls_refused_total", "counter", TLS_KERNEL_REFUSED_HELP,
                        tls_kernel_stats().refused);
+        limit_add_metrics(&b);
         if (g->o.cache != NULL)
                 gateway_cache_metrics(g->o.cache, &b);
         respond_with(r->rq, r->rs, 200, "text/plain; version=0.0.4; charset=utf-8", &b);
@@ -262,9 +263,8 @@ static enum http_next choose_workers(void *port, struct http_req *rq, struct htt
 
 static struct err *make_parts(struct forwarder *g)
 {
-        const struct http_client_options o = { .tls = g->o.tls, .max_idle = IDLE_CONNECTIONS };
-        TRY(http_client_new(&o, &g->client));
-        TRY(gateway__nodes_new(&g->o, g->client, &g->nodes));
+        TRY(gateway__clients_new(&g->o, &g->clients));
+        TRY(gateway__nodes_new(&g->o, g->clients, &g->nodes));
         g->peers = host_peers_new();
         g->map = gateway__map_new(g->o.label);
         g->downloads = gateway__downloads_new();
@@ -321,7 +321,7 @@ void gateway_free(struct forwarder *g)
         gateway__downloads_free(g->downloads);
         gateway__map_free(g->map);
         free(g->peers);
-        http_client_free(g->client);
+        gateway__clients_free(g->clients);
         gateway__buffers_fini(&g->buffers);
         free(g);
 }

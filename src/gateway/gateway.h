@@ -10,6 +10,7 @@
 struct gateway_options {
         struct str endpoints;     /* URLs of the cluster, joined by commas */
         struct tls_ctx *tls;      /* verifies the nodes */
+        const struct pool *pool;  /* its workers */
         struct str label;         /* holders with this label are preferred */
         struct host_cache *cache; /* may be null */
         const char *state_dir;    /* for the proxies' addresses; null: they are not saved */

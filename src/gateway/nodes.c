@@ -13,8 +13,8 @@
 #include "gateway/report.h"
 #include "gateway/saved.h"
 #include "gateway/wire.h"
-#include "net/http_retire.h"
 #include "os/background.h"
+#include "os/lane_lock.h"
 #include "os/random.h"
 
 #include <errno.h>
@@ -36,7 +36,7 @@ static const struct backoff after_timeouts = { .first_ns = 2 * NS_PER_SEC,
 
 struct gateway_nodes {
         const struct gateway_options *o;
-        struct http_client *client;
+        const struct gateway_clients *clients;
         struct url_list endpoints;
         struct gateway_endpoints *watched;
         bool tls;
@@ -53,9 +53,12 @@ struct gateway_nodes {
         struct cond attempted;
         bool has_attempted;
         char failure[1024]; /* of the last report; empty after a success */
+        struct lane_lock
+                contact_lock; /* is also held while the next two change; requests take only this one */
         struct gateway_contact contact;
         struct url_list proxies;
-        unsigned turn, failed_count;
+        atomic_uint turn;         /* requires no lock */
+        atomic_uint failed_count; /* may be read without the lock */
         struct failed_node {
                 struct node_url url;
                 int64_t wanted_ns, due_ns;
@@ -81,6 +84,15 @@ static bool is_listed(const struct url_list *list, const struct node_url *url)
         return false;
 }
 
+static void set_contact_locked(struct gateway_nodes *n, const struct node_url *url,
+                               const struct cluster_facts *facts)
+{
+        WRITE_SCOPE(&n->contact_lock);
+        n->contact = (struct gateway_contact){ *url, facts->cluster, facts->native_is_open,
+                                               facts->s3_is_open };
+        n->proxies = facts->proxies;
+}
+
 /* ---- nodes that have failed ---- */
 
 static struct failed_node *find_failed_locked(struct gateway_nodes *n, const struct node_url *url)
@@ -101,6 +113,8 @@ static bool is_usable_locked(struct gateway_nodes *n, const struct node_url *url
 
 bool gateway__node_is_usable(struct gateway_nodes *n, const struct node_url *url)
 {
+        if (n->failed_count == 0)
+                return !n->tls || gateway__has_tls(url);
         LOCK_SCOPE(&n->lock);
         return is_usable_locked(n, url);
 }
@@ -139,7 +153,7 @@ void gateway__node_refused(struct gateway_nodes *n, const struct node_url *url)
         int64_t second = clock_mono_coarse_ns() / NS_PER_SEC;
         if (atomic_exchange(&n->refused_second, second) == second) /* it may be overloaded */
                 return;
-        AUTO_ERR struct err *e = gateway__probe(n->client, url, PROBE_NS);
+        AUTO_ERR struct err *e = gateway__probe(gateway__client(n->clients), url, PROBE_NS);
         if (e != NULL)
                 gateway__node_failed(n, url, e);
 }
@@ -156,7 +170,7 @@ bool gateway__node_is_silent(struct gateway_nodes *n, const struct node_url *url
                         return s->is_silent;
                 *s = (struct silence){ probe, now + wait_ns + SILENCE_NS, false };
         }
-        AUTO_ERR struct err *e = gateway__probe(n->client, url, wait_ns);
+        AUTO_ERR struct err *e = gateway__probe(gateway__client(n->clients), url, wait_ns);
         bool is_silent = err_code(e) == ERR_TIMEOUT ||
                          (e != NULL && (e->sys == EHOSTUNREACH || e->sys == ENETUNREACH));
         LOCK_SCOPE(&n->lock);
@@ -189,9 +203,10 @@ static void probe_failed(struct gateway_nodes *n)
                 if (began < f.due_ns)
                         continue;
                 int64_t wait_ns = MIN(PROBE_NS * (f.pauses.failures + 1), PROBE_MAX_NS);
-                AUTO_ERR struct err *e = began < f.wanted_ns + FORGET_NS
-                                                 ? gateway__probe(n->client, &f.url, wait_ns)
-                                                 : NULL;
+                AUTO_ERR struct err *e =
+                        began < f.wanted_ns + FORGET_NS
+                                ? gateway__probe(gateway__client(n->clients), &f.url, wait_ns)
+                                : NULL;
                 if (e == NULL)
                         remove_failed(n, &f.url);
                 else if (e->code == ERR_TIMEOUT)
@@ -222,16 +237,14 @@ static struct err *report_to(struct gateway_nodes *n, const struct node_url *url
 {
         AUTO_BUF struct buf text = BUF_INIT;
         struct cluster_facts facts;
-        TRY(gateway__report(n->client, url, n->o->cache, &text));
+        TRY(gateway__report(gateway__client(n->clients), url, n->o->cache, &text));
         TRY(gateway__facts_parse(buf_str(&text), &facts));
         if (facts.cluster != cluster)
                 return err_new(ERR_CONFLICT, "this address now belongs to another cluster");
         if (!is_same(url, &n->contact.entry) || n->failure[0] != '\0')
                 log_info("the cluster responds at %s", url->text);
         mutex_lock(&n->lock);
-        n->contact =
-                (struct gateway_contact){ *url, cluster, facts.native_is_open, facts.s3_is_open };
-        n->proxies = facts.proxies;
+        set_contact_locked(n, url, &facts);
         mutex_unlock(&n->lock);
         remove_failed(n, url);
         save(n, buf_str(&text));
@@ -244,10 +257,11 @@ static bool routes_by_name(struct gateway_nodes *n, const struct node_url *url)
 {
         AUTO_BUF struct buf text = BUF_INIT;
         struct cluster_facts facts;
-        AUTO_ERR struct err *e = gateway__identify(n->client, url, n->o->cache, &facts);
+        AUTO_ERR struct err *e =
+                gateway__identify(gateway__client(n->clients), url, n->o->cache, &facts);
         if (e != NULL)
                 return false;
-        e = gateway__report(n->client, url, n->o->cache, &text);
+        e = gateway__report(gateway__client(n->clients), url, n->o->cache, &text);
         if (e == NULL)
                 e = gateway__facts_parse(buf_str(&text), &facts);
         return e != NULL && e->code != ERR_TIMEOUT;
@@ -262,8 +276,10 @@ static void shun(struct gateway_nodes *n, const struct node_url *url, const stru
         struct failed_node *f = find_failed_locked(n, url);
         if (f != NULL)
                 f->due_ns = clock_mono_ns() + SHUN_NS;
-        if (is_same(url, &n->contact.entry))
+        if (is_same(url, &n->contact.entry)) {
+                WRITE_SCOPE(&n->contact_lock);
                 n->contact.cluster = 0;
+        }
         if (n->contact.cluster == 0)
                 err_text(why, n->failure, sizeof(n->failure));
 }
@@ -312,7 +328,7 @@ static struct err *report(struct gateway_nodes *n)
         n->report_ns = 0;
         TRY(gateway__endpoints_facts(n->watched, &r.named));
         if (r.named.cluster != n->reported_to) /* open connections may lead to the former one */
-                http_client_retire_connections(n->client);
+                gateway__clients_retire(n->clients);
         n->reported_to = r.named.cluster;
         n->report_ns = clock_mono_ns() + GATEWAY_REPORT_NS;
         if ((r.entry.text[0] != '\0' && try_report(n, &r, r.entry)) ||
@@ -352,11 +368,20 @@ static struct err *explain_locked(const struct gateway_nodes *n)
         return err_new(ERR_UNAVAILABLE, UNUSABLE ": %s", n->failure);
 }
 
+static struct gateway_contact read_contact(struct gateway_nodes *n)
+{
+        READ_SCOPE(&n->contact_lock);
+        return n->contact;
+}
+
 struct err *gateway__contact(struct gateway_nodes *n, struct gateway_contact *ret)
 {
         uint64_t cluster = gateway__endpoints_cluster(n->watched);
         if (cluster == 0)
                 TRY_WRAP(gateway__endpoints_facts(n->watched, NULL), UNUSABLE);
+        *ret = read_contact(n);
+        if (cluster != 0 && ret->cluster == cluster)
+                return NULL;
         LOCK_SCOPE(&n->lock);
         *ret = n->contact;
         return cluster != 0 && ret->cluster == cluster ? NULL : explain_locked(n);
@@ -370,14 +395,23 @@ struct err *gateway__check_ready(struct gateway_nodes *n)
         return n->failure[0] == '\0' ? NULL : explain_locked(n);
 }
 
+/* Returns the number of proxies. */
+static unsigned proxy_at(struct gateway_nodes *n, unsigned turn, struct node_url *ret)
+{
+        READ_SCOPE(&n->contact_lock);
+        if (n->proxies.n > 0)
+                *ret = n->proxies.all[turn % n->proxies.n];
+        return n->proxies.n;
+}
+
 bool gateway__next_proxy(struct gateway_nodes *n, struct node_url *ret)
 {
-        LOCK_SCOPE(&n->lock);
-        for (unsigned i = 0; i < n->proxies.n; i++) {
-                *ret = n->proxies.all[n->turn++ % n->proxies.n];
-                if (is_usable_locked(n, ret))
+        unsigned first = n->turn++;
+        for (unsigned i = 0; i < proxy_at(n, first + i, ret); i++)
+                if (gateway__node_is_usable(n, ret)) {
+                        n->turn += i;
                         return true;
-        }
+                }
         return false;
 }
 
@@ -395,18 +429,19 @@ static struct err *read_endpoints(struct gateway_nodes *n)
         return n->watched != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-struct err *gateway__nodes_new(const struct gateway_options *o, struct http_client *client,
-                               struct gateway_nodes **ret)
+struct err *gateway__nodes_new(const struct gateway_options *o,
+                               const struct gateway_clients *clients, struct gateway_nodes **ret)
 {
         struct gateway_nodes *n = calloc(1, sizeof(*n));
         if (n == NULL)
                 return err_static(ERR_NO_MEMORY);
         n->o = o;
-        n->client = client;
+        n->clients = clients;
         n->slow = after_timeouts;
         n->turn = (unsigned)random_u64();
         (void)str_copy(n->failure, sizeof(n->failure), STR("no node has responded yet"));
         mutex_init(&n->lock, "gateway.nodes", RANK_LEAF);
+        lane_lock_init(&n->contact_lock, "gateway.contact");
         cond_init(&n->attempted);
         struct err *e = read_endpoints(n);
         if (e != NULL) {
@@ -443,6 +478,7 @@ void gateway__nodes_free(struct gateway_nodes *n)
         task_stop(&n->task);
         gateway__endpoints_free(n->watched);
         cond_fini(&n->attempted);
+        lane_lock_fini(&n->contact_lock);
         mutex_fini(&n->lock);
         free(n);
 }

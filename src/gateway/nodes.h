@@ -5,6 +5,7 @@
 #ifndef ORLOP_GATEWAY_NODES_H
 #define ORLOP_GATEWAY_NODES_H
 
+#include "gateway/clients.h"
 #include "gateway/contact.h"
 
 /* What the entry has last said. */
@@ -17,7 +18,8 @@ struct gateway_contact {
 struct gateway_nodes;
 /* Both are borrowed for its life. INVALID: the endpoints. */
 MUST_CHECK struct err *gateway__nodes_new(const struct gateway_options *o,
-                                          struct http_client *client, struct gateway_nodes **ret);
+                                          const struct gateway_clients *clients,
+                                          struct gateway_nodes **ret);
 /* Starts the task, and waits some seconds at most for its first attempt. */
 MUST_CHECK struct err *gateway__nodes_start(struct gateway_nodes *n);
 /* Null is fine. */

@@ -14,7 +14,7 @@ struct forwarder {
                 struct forwarder *g;
                 bool s3;
         } native_port, s3_port;
-        struct http_client *client;
+        struct gateway_clients *clients;
         struct host_peers *peers;
         struct gateway_nodes *nodes;
         struct gateway_map *map;

@@ -1,77 +1,91 @@
 /* gateway/versions.c: see versions.h.
  *
- * The table is open-addressed. A task appends its changes to a file, and rewrites that when most of
+ * The table is open-addressed, and divided into shards by name. A task appends its changes to a file, and rewrites that when most of
  * its entries are outdated. Nothing is synced or verified, because any entry is safe. */
 #define LOG_FOLDER "gateway"
 #include "gateway/versions.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "os/background.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/lane.h"
 
 #include <stdlib.h>
 
 #define FILE_NAME "versions"
 #define ENTRY_BYTES 32u
-#define FIRST_SLOTS ((size_t)1024)
+#define SHARDS 32u
+#define FIRST_SLOTS ((size_t)64) /* of a shard */
+#define SPARE_ENTRIES 1024u      /* outdated ones that never cause a rewrite */
 #define PROBES 32u
-#define STEP_ENTRIES ((size_t)2048)   /* are read or written at once */
-#define CHANGES_MAX ((size_t)4 << 20) /* bytes that wait for a slow disk */
+#define STEP_ENTRIES ((size_t)2048)     /* are read or written at once */
+#define CHANGES_MAX ((size_t)256 << 10) /* bytes of a shard that wait for a slow disk */
 #define LOAD_WAIT_NS (5 * NS_PER_SEC)
 
+struct shard {
+        struct mutex lock; /* guards the rest */
+        struct buf changes;
+        size_t slot_count, slots_max, used;
+        struct known_version *slots;
+        char gap[LANE_GAP];
+};
+
 struct gateway_versions {
-        size_t slots_max;
         const char *dir; /* null: nothing is saved */
         struct task task;
         uint64_t file_size; /* the task's */
 
-        struct mutex lock; /* guards the rest */
+        struct mutex lock; /* guards is_loaded */
         struct cond changed;
         bool is_loaded;
-        struct buf changes;
-        size_t slot_count, used;
-        struct known_version *slots;
+        struct shard shards[SHARDS];
 };
 
 /* ---- the table ---- */
 
+static struct shard *shard_of(struct gateway_versions *v, uint64_t name)
+{
+        return &v->shards[hash_mix(name) % SHARDS];
+}
+
 /* The name's slot, a free one, or one that is to be replaced. */
-static struct known_version *slot_locked(struct gateway_versions *v, uint64_t name)
+static struct known_version *slot_locked(struct shard *shard, uint64_t name)
 {
         for (unsigned i = 0; i < PROBES; i++) {
-                struct known_version *slot = &v->slots[(name + i) % v->slot_count];
+                struct known_version *slot = &shard->slots[(name + i) % shard->slot_count];
                 if (slot->name == name || slot->name == 0)
                         return slot;
         }
-        return &v->slots[(name + (uint64_t)clock_mono_ns() % (PROBES - 1)) % v->slot_count];
+        return &shard->slots[(name + (uint64_t)clock_mono_ns() % (PROBES - 1)) % shard->slot_count];
 }
 
-static bool store_locked(struct gateway_versions *v, const struct known_version *x)
+static bool store_locked(struct shard *shard, const struct known_version *x)
 {
         if (x->name == 0)
                 return false;
-        struct known_version *slot = slot_locked(v, x->name);
+        struct known_version *slot = slot_locked(shard, x->name);
         bool differs =
                 slot->name != x->name || !host_key_eq(slot->key, x->key) || slot->size != x->size;
-        v->used += slot->name == 0;
+        shard->used += slot->name == 0;
         *slot = *x;
         return differs;
 }
 
-static void make_room_locked(struct gateway_versions *v)
+static void make_room_locked(struct shard *shard)
 {
-        size_t count = v->slot_count;
-        if (v->used < count / 2 || 2 * count > v->slots_max)
+        size_t count = shard->slot_count;
+        if (shard->used < count / 2 || 2 * count > shard->slots_max)
                 return;
-        struct known_version *old = v->slots, *larger = calloc(2 * count, sizeof(*larger));
+        struct known_version *old = shard->slots, *larger = calloc(2 * count, sizeof(*larger));
         if (larger == NULL)
                 return;
-        v->slots = larger;
-        v->slot_count = 2 * count;
-        v->used = 0;
+        shard->slots = larger;
+        shard->slot_count = 2 * count;
+        shard->used = 0;
         for (size_t i = 0; i < count; i++)
-                (void)store_locked(v, &old[i]);
+                (void)store_locked(shard, &old[i]);
         free(old);
 }
 
@@ -85,17 +99,19 @@ static void add_entry(struct buf *b, const struct known_version *x)
 
 bool gateway__version_find(struct gateway_versions *v, uint64_t name, struct known_version *ret)
 {
-        LOCK_SCOPE(&v->lock);
-        *ret = *slot_locked(v, name);
+        struct shard *shard = shard_of(v, name);
+        LOCK_SCOPE(&shard->lock);
+        *ret = *slot_locked(shard, name);
         return name != 0 && ret->name == name;
 }
 
 void gateway__version_note(struct gateway_versions *v, const struct known_version *x)
 {
-        LOCK_SCOPE(&v->lock);
-        make_room_locked(v);
-        if (store_locked(v, x) && v->dir != NULL && v->changes.n < CHANGES_MAX)
-                add_entry(&v->changes, x);
+        struct shard *shard = shard_of(v, x->name);
+        LOCK_SCOPE(&shard->lock);
+        make_room_locked(shard);
+        if (store_locked(shard, x) && v->dir != NULL && shard->changes.n < CHANGES_MAX)
+                add_entry(&shard->changes, x);
 }
 
 /* ---- the file ---- */
@@ -110,14 +126,15 @@ static struct err *open_file(const struct gateway_versions *v, int *ret_fd)
 
 static void load_entries(struct gateway_versions *v, struct str entries)
 {
-        LOCK_SCOPE(&v->lock);
         for (struct buf_reader r = buf_reader_of(entries); r.p < r.end;) {
                 struct known_version x = { .name = buf_get_u64(&r) };
                 x.key.high = buf_get_u64(&r);
                 x.key.low = buf_get_u64(&r);
                 x.size = buf_get_u64(&r) & INT64_MAX;
-                make_room_locked(v);
-                (void)store_locked(v, &x);
+                struct shard *shard = shard_of(v, x.name);
+                LOCK_SCOPE(&shard->lock);
+                make_room_locked(shard);
+                (void)store_locked(shard, &x);
         }
 }
 
@@ -145,32 +162,45 @@ static struct err *append(struct gateway_versions *v, int fd, const struct buf *
 }
 
 /* False: `first` is past the end. */
-static bool copy_slots(struct gateway_versions *v, size_t first, struct buf *ret)
+static bool copy_slots(struct shard *shard, size_t first, struct buf *ret)
 {
-        LOCK_SCOPE(&v->lock);
+        LOCK_SCOPE(&shard->lock);
         buf_clear(ret);
-        for (size_t i = first; i < MIN(first + STEP_ENTRIES, v->slot_count); i++)
-                if (v->slots[i].name != 0)
-                        add_entry(ret, &v->slots[i]);
-        return first < v->slot_count;
+        for (size_t i = first; i < MIN(first + STEP_ENTRIES, shard->slot_count); i++)
+                if (shard->slots[i].name != 0)
+                        add_entry(ret, &shard->slots[i]);
+        return first < shard->slot_count;
+}
+
+/* Moves the shard's changes to `ret`, and returns the number of its names. */
+static size_t take_changes(struct shard *shard, struct buf *ret)
+{
+        LOCK_SCOPE(&shard->lock);
+        if (!shard->changes.bad)
+                buf_adds(ret, buf_str(&shard->changes));
+        buf_fini(&shard->changes);
+        shard->changes = (struct buf)BUF_INIT;
+        return shard->used;
 }
 
 static struct err *save(struct gateway_versions *v)
 {
         AUTO_FD int fd = -1;
-        mutex_lock(&v->lock);
-        AUTO_BUF struct buf entries = v->changes;
-        v->changes = (struct buf)BUF_INIT;
-        bool is_bloated = v->file_size / ENTRY_BYTES > 2 * v->used + FIRST_SLOTS;
-        mutex_unlock(&v->lock);
+        AUTO_BUF struct buf entries = BUF_INIT;
+        size_t used = 0;
+        for (unsigned i = 0; i < SHARDS; i++)
+                used += take_changes(&v->shards[i], &entries);
+        bool is_bloated = v->file_size / ENTRY_BYTES > 2 * used + SPARE_ENTRIES;
         if (entries.n == 0)
                 return NULL;
         TRY(open_file(v, &fd));
         if (!is_bloated)
                 return append(v, fd, &entries);
         v->file_size = 0;
-        for (size_t first = 0; copy_slots(v, first, &entries); first += STEP_ENTRIES)
-                TRY(append(v, fd, &entries));
+        for (unsigned i = 0; i < SHARDS; i++)
+                for (size_t first = 0; copy_slots(&v->shards[i], first, &entries);
+                     first += STEP_ENTRIES)
+                        TRY(append(v, fd, &entries));
         return file_truncate(fd, (int64_t)v->file_size);
 }
 
@@ -191,15 +221,22 @@ static struct err *step(void *versions)
 struct gateway_versions *gateway__versions_new(size_t memory)
 {
         struct gateway_versions *v = calloc(1, sizeof(*v));
-        if (v == NULL || (v->slots = calloc(FIRST_SLOTS, sizeof(*v->slots))) == NULL) {
-                free(v);
+        bool complete = true;
+        if (v == NULL)
                 return NULL;
-        }
-        v->slot_count = FIRST_SLOTS;
-        v->slots_max = memory / sizeof(*v->slots);
-        mutex_init(&v->lock, "gateway.versions", RANK_LEAF);
+        mutex_init(&v->lock, "gateway.versions.load", RANK_LEAF);
         cond_init(&v->changed);
-        return v;
+        for (struct shard *shard = v->shards; shard < v->shards + SHARDS; shard++) {
+                mutex_init(&shard->lock, "gateway.versions", RANK_LEAF);
+                shard->slot_count = FIRST_SLOTS;
+                shard->slots_max = memory / sizeof(*shard->slots) / SHARDS;
+                shard->slots = calloc(FIRST_SLOTS, sizeof(*shard->slots));
+                complete &= shard->slots != NULL;
+        }
+        if (complete)
+                return v;
+        gateway__versions_free(v);
+        return NULL;
 }
 
 struct err *gateway__versions_start(struct gateway_versions *v, const char *dir)
@@ -222,6 +259,9 @@ void gateway__versions_free(struct gateway_versions *v)
         log_err(LOG_WARN, LOG_FOLDER, save(v), "save the index of cached versions");
         cond_fini(&v->changed);
         mutex_fini(&v->lock);
-        free(v->slots);
+        for (struct shard *shard = v->shards; shard < v->shards + SHARDS; shard++) {
+                mutex_fini(&shard->lock);
+                free(shard->slots);
+        }
         free(v);
 }

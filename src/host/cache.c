@@ -6,6 +6,7 @@
 #include "host/cache.h"
 
 #include "host/disks.h"
+#include "host/prefetch.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -216,6 +217,13 @@ bool host_cache_missing(struct host_cache *c, struct host_key key, uint64_t size
                 return true;
         }
         return false;
+}
+
+void host_cache_prefetch(struct host_cache *c, struct host_key key, uint64_t size, uint64_t from,
+                         uint64_t to, bool with_data)
+{
+        const struct host_span s = span_of(key, size, from, to);
+        host__disks_prefetch(c->disks, &s, with_data);
 }
 
 /* ---- what stays ---- */

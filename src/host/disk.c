@@ -7,7 +7,9 @@
 #include "host/disk.h"
 
 #include "base/log.h"
+#include "host/hits.h"
 #include "host/index.h"
+#include "host/prefetch.h"
 #include "host/segment.h"
 #include "os/background.h"
 #include "os/cached.h"
@@ -42,9 +44,11 @@
 #define READERS 64u
 #define WRITERS 8u
 #define QUEUE 65536u
+#define PREFETCH_QUEUE 1024u
 #define READS POOL_DATA
 #define WRITES POOL_UPLOAD
 #define SCANS POOL_JOBS
+#define PREFETCHES POOL_BACKEND
 
 struct host_disk {
         char root[PATH_MAX - SEGMENT_PATH_SIZE - 1];
@@ -57,23 +61,24 @@ struct host_disk {
         struct pool *pool;
         struct pool_task scan;
         atomic_bool closing;
+        struct host_hits *hits;
+        atomic_uint hung_reads, prefetches;
 
-        struct mutex lock;    /* guards the members below */
+        struct mutex lock;    /* guards the members below; a hit reads the atomic ones without it */
         struct cond progress; /* a write, a check or the scan has ended */
         struct host_index *index;
         uint64_t limit, full_limit;
         struct host_space space;
         uint64_t unmeasured; /* bytes that were written since */
-        enum { DISK_NEW, DISK_MISSING, DISK_OPEN } state;
-        struct err *mistake; /* of the first attempt to open it */
-        int64_t checking_ns; /* since when a check has been running; 0: none is */
-        int64_t failed_ns;   /* of the last write, if that has failed; else 0 */
+        _Atomic enum { DISK_NEW, DISK_MISSING, DISK_OPEN } state;
+        struct err *mistake;         /* of the first attempt to open it */
+        _Atomic int64_t checking_ns; /* since when a check has been running; 0: none is */
+        int64_t failed_ns;           /* of the last write, if that has failed; else 0 */
         int64_t full_until_ns, warned_ns;
         size_t backlog;
-        unsigned hung_reads;
-        bool hung_writes, scanning;
+        atomic_bool hung_writes, scanning;
         uint64_t damaged, errors;
-        _Atomic uint64_t ended_writes; /* may be read without the lock */
+        _Atomic uint64_t ended_writes;
 };
 
 struct job {
@@ -83,11 +88,15 @@ struct job {
         struct host_span span;
         bool is_encrypted;
         unsigned char secret[HOST_SECRET_SIZE];
-        /* Only for reads; guarded by the disk's lock. The reader frees the job, unless it has left. */
+        bool with_data; /* of a prefetch */
+        /* Only for reads. The reader frees the job, unless it has left. */
+        struct mutex lock;
         struct cond ended;
         enum { RUNNING, ENDED, LEFT } state;
         bool hit;
 };
+
+static _Thread_local unsigned disk_waits;
 
 static const char *path_of(const struct host_disk *d, struct host_key key,
                            char memory[static PATH_MAX])
@@ -111,15 +120,22 @@ static uint64_t limit_locked(const struct host_disk *d)
         return clock_mono_ns() < d->full_until_ns ? MIN(d->full_limit, d->limit) : d->limit;
 }
 
-static bool hangs_locked(const struct host_disk *d)
+static bool hangs(const struct host_disk *d)
 {
+        int64_t checking_ns = d->checking_ns;
         return d->hung_reads > 0 || d->hung_writes ||
-               (d->checking_ns != 0 && clock_mono_ns() > d->checking_ns + PATIENCE_NS);
+               (checking_ns != 0 && clock_mono_ns() > checking_ns + PATIENCE_NS);
 }
 
-static bool is_usable_locked(const struct host_disk *d)
+static bool is_usable(const struct host_disk *d)
 {
-        return d->state == DISK_OPEN && !hangs_locked(d);
+        return d->state == DISK_OPEN && !hangs(d);
+}
+
+static struct host_index *current_index_locked(struct host_disk *d)
+{
+        host__hits_apply(d->hits, d->index);
+        return d->index;
 }
 
 /* Takes e. */
@@ -153,7 +169,8 @@ static void evict(struct host_disk *d)
                 struct host_key key;
                 mutex_lock(&d->lock);
                 bool evicts = d->state == DISK_OPEN &&
-                              host__index_evict(d->index, limit_locked(d), clock_mono_ns(), &key);
+                              host__index_evict(current_index_locked(d), limit_locked(d),
+                                                clock_mono_ns(), &key);
                 mutex_unlock(&d->lock);
                 if (!evicts)
                         return;
@@ -174,6 +191,7 @@ static struct job *job_new(struct host_disk *d, const struct host_span *s, struc
                            .is_encrypted = secret != NULL };
         if (secret != NULL)
                 memcpy(j->secret, secret, sizeof(j->secret));
+        mutex_init(&j->lock, "host.job", RANK_LEAF);
         cond_init(&j->ended);
         return j;
 }
@@ -188,6 +206,7 @@ static void job_free(struct job *j)
         host__piece_unref(j->piece);
         explicit_bzero(j->secret, sizeof(j->secret));
         cond_fini(&j->ended);
+        mutex_fini(&j->lock);
         free(j);
 }
 
@@ -245,7 +264,7 @@ enum host_fitness host__disk_fitness(struct host_disk *d, const struct host_span
 {
         LOCK_SCOPE(&d->lock);
         *ret_limit = limit_locked(d);
-        if (!is_usable_locked(d) || *ret_limit < host_segment_size(s) ||
+        if (!is_usable(d) || *ret_limit < host_segment_size(s) ||
             (d->failed_ns != 0 && clock_mono_ns() < d->failed_ns + AVOID_NS))
                 return HOST_UNFIT;
         if (host__index_has_room(d->index, s, *ret_limit))
@@ -256,15 +275,14 @@ enum host_fitness host__disk_fitness(struct host_disk *d, const struct host_span
 void host__disk_expect(struct host_disk *d, struct host_key segment)
 {
         LOCK_SCOPE(&d->lock);
-        host__index_expect(d->index, segment, clock_mono_ns());
+        host__index_expect(current_index_locked(d), segment, clock_mono_ns());
 }
 
 /* ---- reading ---- */
 
 static bool may_have(struct host_disk *d, struct host_key key)
 {
-        LOCK_SCOPE(&d->lock);
-        return (d->scanning || host__index_has(d->index, key)) && is_usable_locked(d);
+        return (d->scanning || host__index_has(d->index, key)) && is_usable(d);
 }
 
 static struct err *read_into(struct segment_file f, struct host_span *s, struct host_piece *p,
@@ -295,15 +313,18 @@ static void run_read(struct pool_task *t)
                 is_lost = e == NULL;
         }
         err_free(e);
-        mutex_lock(&d->lock);
-        /* A write may have created the file since. If not, the next write corrects the entry. */
-        if (is_lost && d->ended_writes == ended_writes)
-                host__index_forget(d->index, j->span.key);
+        if (is_lost) {
+                /* A write may have created the file since. If not, the next write corrects the entry. */
+                LOCK_SCOPE(&d->lock);
+                if (d->ended_writes == ended_writes)
+                        host__index_forget(d->index, j->span.key);
+        }
+        mutex_lock(&j->lock);
         bool has_left = j->state == LEFT;
         d->hung_reads -= has_left;
         j->state = ENDED;
         cond_signal(&j->ended);
-        mutex_unlock(&d->lock);
+        mutex_unlock(&j->lock);
         if (has_left)
                 job_free(j);
 }
@@ -312,8 +333,8 @@ static void run_read(struct pool_task *t)
 static bool await_read(struct host_disk *d, struct job *j)
 {
         int64_t deadline = clock_mono_ns() + PATIENCE_NS;
-        LOCK_SCOPE(&d->lock);
-        while (j->state == RUNNING && cond_wait_until(&j->ended, &d->lock, deadline))
+        LOCK_SCOPE(&j->lock);
+        while (j->state == RUNNING && cond_wait_until(&j->ended, &j->lock, deadline))
                 continue;
         if (j->state == ENDED)
                 return true;
@@ -359,6 +380,7 @@ static bool hits(struct host_disk *d, struct host_span *s, struct host_piece *p,
                 read_at_once(d, s, p, secret, to, &hit) ? NULL : job_new(d, s, p, secret, run_read);
         if (j == NULL)
                 return hit;
+        disk_waits++;
         if (pool_submit(d->pool, READS, &j->task) && !await_read(d, j)) {
                 report(d, err_new(ERR_TIMEOUT, "a read hangs"));
                 return false;
@@ -377,10 +399,8 @@ bool host__disk_has(struct host_disk *d, struct host_span *s)
 bool host__disk_has_file(struct host_disk *d, const struct host_span *s)
 {
         struct host_span run = *s;
-        mutex_lock(&d->lock);
-        bool is_known = is_usable_locked(d) && host__index_has(d->index, s->key);
-        bool is_scanning = d->scanning;
-        mutex_unlock(&d->lock);
+        bool is_scanning = d->scanning; /* first, because the scan may add the file and end */
+        bool is_known = is_usable(d) && host__index_has(d->index, s->key);
         return is_known || (is_scanning && (host__disk_has(d, &run) || run.to < s->to));
 }
 
@@ -395,9 +415,55 @@ struct host_piece *host__disk_read(struct host_disk *d, struct host_memory *m, s
                 return NULL;
         }
         p->span = *s;
-        LOCK_SCOPE(&d->lock);
-        host__index_hit(d->index, s->key, clock_mono_ns());
+        if (!host__hits_add(d->hits, s->key, clock_mono_ns())) {
+                LOCK_SCOPE(&d->lock);
+                host__index_hit(current_index_locked(d), s->key, clock_mono_ns());
+        }
         return p;
+}
+
+unsigned host_thread_disk_waits(void)
+{
+        return disk_waits;
+}
+
+static void end_prefetch(struct job *j)
+{
+        struct host_disk *d = j->disk;
+        job_free(j);
+        if (--d->prefetches == 0 && d->closing) {
+                LOCK_SCOPE(&d->lock);
+                cond_broadcast(&d->progress);
+        }
+}
+
+/* The read that follows reports any failure. */
+static void run_prefetch(struct pool_task *t)
+{
+        struct job *j = CONTAINER_OF(t, struct job, task);
+        char path[PATH_MAX];
+        AUTO_FD int fd = -1;
+        AUTO_ERR struct err *e =
+                file_open(AT_FDCWD, path_of(j->disk, j->span.key, path), O_RDONLY, 0, &fd);
+        if (e == NULL && j->with_data)
+                (void)posix_fadvise(fd, j->span.from, MIN(host_span_length(&j->span), READ_MAX),
+                                    POSIX_FADV_WILLNEED);
+        if (e == NULL)
+                e = read_into(file_of(j, fd), &j->span, NULL, &j->hit);
+        end_prefetch(j);
+}
+
+void host__disk_prefetch(struct host_disk *d, const struct host_span *s, bool with_data)
+{
+        struct job *j = is_usable(d) && host__index_has(d->index, s->key)
+                                ? job_new(d, s, NULL, NULL, run_prefetch)
+                                : NULL;
+        if (j == NULL)
+                return;
+        j->with_data = with_data;
+        d->prefetches++;
+        if (!pool_submit(d->pool, PREFETCHES, &j->task))
+                end_prefetch(j);
 }
 
 /* ---- writing ---- */
@@ -473,12 +539,12 @@ static void run_write(struct pool_task *t)
 static bool begin_write(struct host_disk *d, const struct host_piece *p, bool *ret_hung)
 {
         LOCK_SCOPE(&d->lock);
-        while (d->backlog > d->backlog_max && is_usable_locked(d))
+        while (d->backlog > d->backlog_max && is_usable(d))
                 if (!cond_wait_until(&d->progress, &d->lock, clock_mono_ns() + PATIENCE_NS) &&
                     d->backlog > d->backlog_max)
                         *ret_hung = d->hung_writes = true;
-        if (!is_usable_locked(d) || limit_locked(d) < host_span_length(&p->span) ||
-            !host__index_admit(d->index, &p->span, limit_locked(d), clock_mono_ns()))
+        if (!is_usable(d) || limit_locked(d) < host_span_length(&p->span) ||
+            !host__index_admit(current_index_locked(d), &p->span, limit_locked(d), clock_mono_ns()))
                 return false;
         d->backlog += host_span_length(&p->span) + WRITE_COST;
         return true;
@@ -644,10 +710,15 @@ static struct err *check(void *disk)
 
 static struct err *make_parts(struct host_disk *d, const struct host_disk_options *o)
 {
-        static const struct pool_limits limits = {
-                .max_running = { [READS] = READERS, [WRITES] = WRITERS, [SCANS] = 1 },
-                .max_queued = { [READS] = QUEUE, [WRITES] = QUEUE, [SCANS] = 1 }
-        };
+        static const struct pool_limits limits = { .max_running = { [READS] = READERS,
+                                                                    [WRITES] = WRITERS,
+                                                                    [SCANS] = 1,
+                                                                    [PREFETCHES] = READERS },
+                                                   .max_queued = { [READS] = QUEUE,
+                                                                   [WRITES] = QUEUE,
+                                                                   [SCANS] = 1,
+                                                                   [PREFETCHES] =
+                                                                           PREFETCH_QUEUE } };
         uint64_t memory = sysinfo_memory_limit();
         if ((size_t)snprintf(d->root, sizeof(d->root), "%s/" SUBDIRECTORY, o->dir) >=
             sizeof(d->root))
@@ -655,7 +726,9 @@ static struct err *make_parts(struct host_disk *d, const struct host_disk_option
         d->index = host__index_new((size_t)((memory != 0 ? memory : UINT64_C(1) << 30) /
                                             INDEX_MEMORY_PART / HOST_INDEX_ENTRY_BYTES / o->disks),
                                    o->holds);
-        return d->index != NULL ? pool_new(&limits, &d->pool) : err_static(ERR_NO_MEMORY);
+        d->hits = host__hits_new();
+        return d->index != NULL && d->hits != NULL ? pool_new(&limits, &d->pool)
+                                                   : err_static(ERR_NO_MEMORY);
 }
 
 struct err *host__disk_new(const struct host_disk_options *o, struct host_disk **ret)
@@ -690,22 +763,23 @@ struct err *host__disk_await(struct host_disk *d, int64_t deadline_ns)
         mutex_lock(&d->lock);
         while (d->state == DISK_NEW && cond_wait_until(&d->progress, &d->lock, deadline_ns))
                 continue;
-        bool hangs = d->state == DISK_NEW;
+        bool is_late = d->state == DISK_NEW;
         struct err *mistake = d->mistake;
         d->mistake = NULL;
-        d->state = hangs ? DISK_MISSING : d->state;
+        d->state = is_late ? DISK_MISSING : d->state;
         mutex_unlock(&d->lock);
-        report(d, hangs ? err_new(ERR_TIMEOUT, "its disk hangs") : NULL);
+        report(d, is_late ? err_new(ERR_TIMEOUT, "its disk hangs") : NULL);
         return mistake;
 }
 
 static bool await_idle(struct host_disk *d)
 {
         LOCK_SCOPE(&d->lock);
-        while (!hangs_locked(d) && (d->backlog > 0 || d->scanning || d->checking_ns != 0))
+        while (!hangs(d) &&
+               (d->backlog > 0 || d->scanning || d->checking_ns != 0 || d->prefetches > 0))
                 if (!cond_wait_until(&d->progress, &d->lock, clock_mono_ns() + PATIENCE_NS))
                         return false;
-        return !hangs_locked(d);
+        return !hangs(d);
 }
 
 bool host__disk_stop(struct host_disk *d)
@@ -723,6 +797,7 @@ void host__disk_free(struct host_disk *d)
 {
         pool_free(d->pool);
         host__index_free(d->index);
+        host__hits_free(d->hits);
         err_free(d->mistake);
         cleanup_fd(&d->lock_fd);
         cond_fini(&d->progress);
@@ -738,5 +813,5 @@ void host__disk_add_stats(struct host_disk *d, struct host_disk_stats *sum)
         sum->damaged += d->damaged;
         sum->errors += d->errors;
         sum->unusable +=
-                !is_usable_locked(d) || d->failed_ns != 0 || (limit_locked(d) == 0 && !d->scanning);
+                !is_usable(d) || d->failed_ns != 0 || (limit_locked(d) == 0 && !d->scanning);
 }

@@ -100,6 +100,12 @@ struct host_disk *host__disks_choose(struct host_disks *all, const struct host_s
         return n > 0 ? best[placement_choose(seeds, weights, n, s->key.low)] : found;
 }
 
+void host__disks_prefetch(struct host_disks *all, const struct host_span *s, bool with_data)
+{
+        for (unsigned i = 0; i < all->n; i++)
+                host__disk_prefetch(all->disk[i], s, with_data);
+}
+
 void host__disks_expect(struct host_disks *all, struct host_key segment)
 {
         for (unsigned i = 0; i < all->n; i++)

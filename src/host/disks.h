@@ -17,6 +17,8 @@ bool host__disks_close(struct host_disks *all);
 struct host_disk *host__disks_find(struct host_disks *all, const struct host_span *s);
 /* The disk to which the span is to be written, or null. */
 struct host_disk *host__disks_choose(struct host_disks *all, const struct host_span *s);
+/* See host_cache_prefetch(). */
+void host__disks_prefetch(struct host_disks *all, const struct host_span *s, bool with_data);
 /* host__index_expect() for each disk. */
 void host__disks_expect(struct host_disks *all, struct host_key segment);
 /* The bytes that all disks together may use now. Any thread. */

@@ -11,6 +11,8 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "os/clock.h"
+#include "os/lane.h"
+#include "os/thread.h"
 
 #include <stdlib.h>
 
@@ -22,7 +24,9 @@
         8u /* and a larger part than this is taken for a model, not for a folder of one */
 #define PAGE 4096u
 #define HELD_EXCESS ((uint64_t)8 * HOST_SEGMENT) /* twice the backlog of writes */
-#define FIRST_BUCKETS 1024u
+#define TABLES 64u
+#define FIRST_BUCKETS 16u
+#define RANK_TABLE ((enum lock_rank)(RANK_LEAF + 1))
 
 struct entry {
         struct host_key key;
@@ -52,9 +56,17 @@ struct group {
 _Static_assert(sizeof(struct entry) + 4 * sizeof(void *) <= HOST_INDEX_ENTRY_BYTES,
                "with its buckets, and what malloc() adds");
 
-struct host_index {
+/* For host__index_has(), the lock is held while a chain or an entry's `retained` changes. */
+struct table {
+        struct mutex lock;
         struct entry **buckets;
-        size_t bucket_count, entries_max;
+        size_t bucket_count, count;
+        char gap[LANE_GAP];
+};
+
+struct host_index {
+        struct table *tables;
+        size_t entries_max;
         struct list retained, evicted; /* the oldest first */
         size_t retained_count, evicted_count;
         uint64_t bytes;
@@ -67,19 +79,28 @@ struct host_index {
 struct host_index *host__index_new(size_t entries, struct host_holds *holds)
 {
         struct host_index *x = calloc(1, sizeof(*x));
-        struct entry **buckets = calloc(FIRST_BUCKETS, sizeof(*buckets));
-        if (x == NULL || buckets == NULL) {
+        struct table *tables = calloc(TABLES, sizeof(*tables));
+        bool complete = true;
+        if (x == NULL || tables == NULL) {
                 free(x);
-                free(buckets);
+                free(tables);
                 return NULL;
         }
-        x->buckets = buckets;
-        x->bucket_count = FIRST_BUCKETS;
+        for (struct table *t = tables; t < tables + TABLES; t++) {
+                mutex_init(&t->lock, "host.index", RANK_TABLE);
+                t->bucket_count = FIRST_BUCKETS;
+                t->buckets = calloc(FIRST_BUCKETS, sizeof(*t->buckets));
+                complete &= t->buckets != NULL;
+        }
+        x->tables = tables;
         x->entries_max = MAX(entries, (size_t)4);
         x->holds = holds;
         list_init(&x->retained);
         list_init(&x->evicted);
-        return x;
+        if (complete)
+                return x;
+        host__index_free(x);
+        return NULL;
 }
 
 void host__index_free(struct host_index *x)
@@ -90,30 +111,40 @@ void host__index_free(struct host_index *x)
                 free(LIST_ENTRY(at, struct entry, order));
         LIST_FOREACH_SAFE (at, next, &x->evicted)
                 free(LIST_ENTRY(at, struct entry, order));
-        free(x->buckets);
+        for (struct table *t = x->tables; t < x->tables + TABLES; t++) {
+                mutex_fini(&t->lock);
+                free(t->buckets);
+        }
+        free(x->tables);
         free(x);
 }
 
 /* ---- the table ---- */
 
+static struct table *table_of(const struct host_index *x, struct host_key key)
+{
+        return &x->tables[(hash_mix(key.low) >> 40) % TABLES];
+}
+
 /* Where the key's entry is linked, or would be. */
 static struct entry **link_of(const struct host_index *x, struct host_key key)
 {
-        struct entry **at = &x->buckets[hash_mix(key.low) % x->bucket_count];
+        const struct table *t = table_of(x, key);
+        struct entry **at = &t->buckets[hash_mix(key.low) % t->bucket_count];
         while (*at != NULL && !host_key_eq((*at)->key, key))
                 at = &(*at)->next;
         return at;
 }
 
 /* Without memory, the chains just get longer. */
-static void grow(struct host_index *x)
+static void grow_locked(struct host_index *x, struct table *t)
 {
-        struct entry **old = x->buckets, **larger = calloc(2 * x->bucket_count, sizeof(*larger));
-        size_t count = x->bucket_count;
+        struct entry **old = t->buckets, **larger = calloc(2 * t->bucket_count, sizeof(*larger));
+        size_t count = t->bucket_count;
         if (larger == NULL)
                 return;
-        x->buckets = larger;
-        x->bucket_count *= 2;
+        t->buckets = larger;
+        t->bucket_count *= 2;
         for (size_t i = 0; i < count; i++)
                 for (struct entry *e = old[i], *next; e != NULL; e = next) {
                         next = e->next;
@@ -141,7 +172,9 @@ static void enlist(struct host_index *x, struct entry *e, bool retained, int64_t
 {
         if (!retained)
                 group_of(x, e)->evicted++;
+        mutex_lock(&table_of(x, e->key)->lock);
         e->retained = retained;
+        mutex_unlock(&table_of(x, e->key)->lock);
         e->time_ns = now_ns;
         e->bytes = 0;
         list_append(retained ? &x->retained : &x->evicted, &e->order);
@@ -153,17 +186,24 @@ static struct entry *add(struct host_index *x, struct host_key key, int64_t now_
         struct entry *e = calloc(1, sizeof(*e));
         if (e == NULL)
                 return NULL;
-        if (x->retained_count + x->evicted_count >= x->bucket_count)
-                grow(x);
+        struct table *t = table_of(x, key);
         e->key = key;
+        mutex_lock(&t->lock);
+        if (t->count++ >= t->bucket_count)
+                grow_locked(x, t);
         *link_of(x, key) = e;
+        mutex_unlock(&t->lock);
         enlist(x, e, true, now_ns);
         return e;
 }
 
 static void drop(struct host_index *x, struct entry *e)
 {
+        struct table *t = table_of(x, e->key);
+        mutex_lock(&t->lock);
         *link_of(x, e->key) = e->next;
+        t->count--;
+        mutex_unlock(&t->lock);
         group_of(x, e)->pages -= e->pages;
         unlist(x, e);
         free(e);
@@ -189,6 +229,7 @@ static void make_newest(struct host_index *x, struct entry *e)
 
 bool host__index_has(const struct host_index *x, struct host_key key)
 {
+        LOCK_SCOPE(&table_of(x, key)->lock);
         const struct entry *e = *link_of(x, key);
         return e != NULL && e->retained;
 }

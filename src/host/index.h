@@ -17,7 +17,7 @@ struct host_index;
 struct host_index *host__index_new(size_t entries, struct host_holds *holds);
 /* Null is fine. */
 void host__index_free(struct host_index *x);
-/* Whether the segment is retained. */
+/* Whether the segment is retained. Only this function may be called at any time. */
 bool host__index_has(const struct host_index *x, struct host_key key);
 /* Whether the segment is retained, or remembered as evicted. */
 bool host__index_remembers(const struct host_index *x, struct host_key key);

@@ -14,11 +14,12 @@ struct host_memory;
 struct host_piece {
         struct host_span span; /* immutable while the piece is shared */
         char *data;            /* the byte at span.from */
-        /* Private, and guarded by the memory's lock: */
-        struct host_memory *memory;
+        /* Private, and guarded by its shard's lock: */
+        struct memory_shard *shard;
         enum { PIECE_PRIVATE, PIECE_FETCHING, PIECE_SHARED, PIECE_RETAINED } state;
         unsigned refs;
         uint32_t capacity;
+        int64_t used_ns; /* of a retained piece */
         struct list chain, unused;
 };
 
