@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import os
 import struct
 import time
 from collections import deque
@@ -16,12 +17,17 @@ from .bucket import Bucket, _raw
 from .errors import Busy, Changed, Error, Invalid, NotFound, TimedOut, Unreachable
 
 PART = 16 << 20
-PARALLEL = 4
 _PARTS_PER_SIZE = 1000  # then the size doubles, since an upload has at most 10,000 parts
 
 
+def streams() -> int:
+    """How many parts of one object are in transit at once. Opening a bucket has refused a bad value, by the same rule."""
+    text = os.environ.get("ORLOP_STREAMS", "")
+    return int(text) if text.isdecimal() and 1 <= int(text) <= 32 else 4
+
+
 def upload(bucket: Bucket, name: str, write: Callable[[Any], object]) -> None:
-    """Stores what write(file) writes, with at most PARALLEL + 1 parts in memory.
+    """Stores what write(file) writes, with at most streams() + 1 parts in memory.
 
     The parts of an upload are lost with the node that holds them, so after a failure `write` is called again."""
     deadline = None
@@ -99,7 +105,8 @@ class _Parts:
     def __init__(self, bucket: Bucket, name: str) -> None:
         self._bucket, self._name = bucket, name
         self._upload: object = None
-        self._pool = ThreadPoolExecutor(PARALLEL, thread_name_prefix="orlop-upload")
+        self._streams = streams()
+        self._pool = ThreadPoolExecutor(self._streams, thread_name_prefix="orlop-upload")
         self._sending: deque[tuple[Future[None], bytearray]] = deque()
         self._part, self._filled, self._parts = bytearray(), 0, 0
         self.begun = False
@@ -154,7 +161,7 @@ class _Parts:
         sent = self._pool.submit(self._send_part, self._parts, data)
         self._sending.append((sent, self._part))
         self._part, self._filled = bytearray(), 0
-        if len(self._sending) > PARALLEL:
+        if len(self._sending) > self._streams:
             sent, self._part = self._sending.popleft()
             sent.result()
 
@@ -202,7 +209,7 @@ class Version:
         """Fills the view, which must not reach beyond the end of the object."""
         self._bucket._core.huge_pages(view)
         if len(view) > PART:
-            with ThreadPoolExecutor(PARALLEL, thread_name_prefix="orlop-read") as pool:
+            with ThreadPoolExecutor(streams(), thread_name_prefix="orlop-read") as pool:
                 places = range(0, len(view), PART)
                 list(pool.map(lambda at: self._fill(start + at, view[at : at + PART]), places))
         elif view:

@@ -244,7 +244,7 @@ def freeze(
             method = 3  # Format 2 has no CSV, and method 4 would split a manifest differently.
         elif earlier is None:
             method = _METHOD
-    with ThreadPoolExecutor(_streams.PARALLEL) as pool:
+    with ThreadPoolExecutor(4) as pool:
         infos = dict(zip(names, pool.map(bucket.info, names)))
     files = [{"name": name, **_formats.identity(infos[name])} for name in names]
     known = _reuse.Index(earlier, bucket, told, dtype)

@@ -84,3 +84,17 @@ def test_a_large_upload_may_take_longer_than_the_timeout_to_complete(monkeypatch
         finally:
             server.shutdown()
     assert len(completions) == 1
+
+
+def test_parts_follow_orlop_streams(bucket, monkeypatch):
+    """Each part waits for 15 others, so fewer streams break the barrier."""
+    data, together = bytes(range(256)) * (32 << 12), threading.Barrier(16, timeout=60)
+    monkeypatch.setenv("ORLOP_STREAMS", "16")
+
+    def waiting(transfer):
+        return lambda *args: (together.wait(), transfer(*args))
+
+    monkeypatch.setattr(_streams._Parts, "_send_part", waiting(_streams._Parts._send_part))
+    monkeypatch.setattr(_streams.Version, "_fill", waiting(_streams.Version._fill))
+    _streams.upload(bucket, "large", lambda file: file.write(data))
+    assert _streams.Version(bucket, "large").read(0, len(data)) == data
