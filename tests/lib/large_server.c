@@ -4,16 +4,19 @@
  *   LARGE_FILE    a new file for `struct shared`
  *   LARGE_CPUS    the number of CPUs that sched_getaffinity() reports
  *   LARGE_MEMORY  the GiB that /proc/meminfo reports
+ *   LARGE_DISKS   optional: a thread that asks for the devices of so many directories gets as many
  *
  * The limit of descriptors is reported as that of the systemd unit. Syncs do nothing, so no data is
  * durable. Calls from inside the C library are not seen. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <link.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +25,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define REAL(f)                                                                                    \
@@ -34,12 +38,12 @@
 #define ALIAS(name, f) __asm__(".globl " #name "\n.set " #name ", " #f)
 
 struct shared {
-        _Atomic uint64_t hold_syncs; /* set by the test */
+        _Atomic uint64_t hold_syncs, cold_reads; /* set by the test */
         _Atomic uint64_t descriptors, proc_opens, mappings, looks, threads, direct_reads,
-                direct_bytes, compares;
+                direct_bytes, compares, overlapping_reads;
 };
 static struct shared early, *shared = &early;
-static long cpus, memory_gib;
+static long cpus, memory_gib, disks;
 static _Atomic int pagemap = -1;
 static uintptr_t program_from, program_to;
 
@@ -63,10 +67,12 @@ static long number(const char *name)
 __attribute__((constructor)) static void begin(void)
 {
         const char *path = getenv("LARGE_FILE");
-        int fd = path != NULL ? open(path, O_CREAT | O_EXCL | O_RDWR, 0600) : -1;
+        bool is_ours = path != NULL && strncmp(program_invocation_short_name, "orlop", 5) == 0;
+        int fd = is_ours ? open(path, O_CREAT | O_EXCL | O_RDWR, 0600) : -1;
 
         cpus = number("LARGE_CPUS");
         memory_gib = number("LARGE_MEMORY");
+        disks = number("LARGE_DISKS");
         dl_iterate_phdr(note_program, NULL);
         if (fd < 0) /* A child process finds the file taken. */
                 return;
@@ -96,6 +102,15 @@ int getrlimit(__rlimit_resource_t resource, struct rlimit *limit)
         return result;
 }
 ALIAS(getrlimit64, getrlimit);
+
+ssize_t readlink(const char *path, char *target, size_t size)
+{
+        static _Thread_local long asked;
+
+        if (disks == 0 || strncmp(path, "/sys/dev/block/", 15) != 0)
+                return REAL(readlink)(path, target, size);
+        return snprintf(target, size, "model%ld", asked++ % disks);
+}
 
 static int open_meminfo(void)
 {
@@ -204,8 +219,29 @@ int pthread_create(pthread_t *t, const pthread_attr_t *a, void *(*run)(void *), 
         return REAL(pthread_create)(t, a, run, arg);
 }
 
+/* With cold_reads, the page cache seems to be empty, and each read takes 10 ms. */
+ssize_t preadv2(int fd, const struct iovec *parts, int count, off_t at, int flags)
+{
+        if (!shared->cold_reads || !(flags & RWF_NOWAIT))
+                return REAL(preadv2)(fd, parts, count, at, flags);
+        errno = EAGAIN;
+        return -1;
+}
+ALIAS(preadv64v2, preadv2);
+
+static void wait_for_disk(void)
+{
+        static _Atomic unsigned waiting;
+
+        shared->overlapping_reads += waiting++ > 0;
+        usleep(10000);
+        waiting--;
+}
+
 ssize_t pread(int fd, void *p, size_t n, off_t at)
 {
+        if (shared->cold_reads)
+                wait_for_disk();
         if (fd == pagemap) {
                 shared->looks++;
         } else if (n >= 4096 && (REAL(fcntl)(fd, F_GETFL) & O_DIRECT)) {

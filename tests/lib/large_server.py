@@ -19,7 +19,7 @@ from typing import Any
 from lib.cluster import Cluster
 from lib.tally import Tally
 
-SHARED = struct.Struct("9Q")
+SHARED = struct.Struct("11Q")
 
 
 @dataclasses.dataclass
@@ -34,6 +34,7 @@ class Counts:
     direct_reads: int = 0
     direct_bytes: int = 0
     compares: int = 0  # calls of memcmp by the program, without its libraries
+    overlapping_reads: int = 0  # that began during another one; only within cold_reads()
     locks: dict[str, list[int]] = dataclasses.field(default_factory=dict, repr=False)  # see Tally.since()
 
     def busiest(self, name: str) -> int:
@@ -57,20 +58,27 @@ class LargeServer:
         counts, before = Counts(), SHARED.unpack(self._file.read_bytes())
         self._tally.begin()
         yield counts
-        for field, old, new in zip(dataclasses.fields(Counts), before[1:], SHARED.unpack(self._file.read_bytes())[1:]):
+        for field, old, new in zip(dataclasses.fields(Counts), before[2:], SHARED.unpack(self._file.read_bytes())[2:]):
             setattr(counts, field.name, new - old)
         counts.locks = self._tally.since()
         print(counts, sorted(((n[0], name) for name, n in counts.locks.items()), reverse=True)[:6])
 
     @contextlib.contextmanager
-    def syncs_held(self) -> Iterator[None]:
-        """Each upload above 32 KiB holds its worker until the block ends, as on a slow disk."""
+    def _switched_on(self, index: int) -> Iterator[None]:
         with self._file.open("r+b", buffering=0) as f:
-            os.pwrite(f.fileno(), b"\1", 0)
+            os.pwrite(f.fileno(), b"\1", 8 * index)
             try:
                 yield
             finally:
-                os.pwrite(f.fileno(), b"\0", 0)
+                os.pwrite(f.fileno(), b"\0", 8 * index)
+
+    def syncs_held(self) -> contextlib.AbstractContextManager[None]:
+        """Each upload above 32 KiB holds its worker until the block ends, as on a slow disk."""
+        return self._switched_on(0)
+
+    def cold_reads(self) -> contextlib.AbstractContextManager[None]:
+        """No read is served by the page cache, and each takes 10 ms."""
+        return self._switched_on(1)
 
 
 @contextlib.contextmanager
