@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import http.client
-import itertools
 import json
 import os
 import pathlib
@@ -15,7 +14,7 @@ import subprocess
 import threading
 import time
 import urllib.parse
-from collections.abc import Iterator
+import zlib
 from typing import NamedTuple
 
 from lib.minio import isolate
@@ -46,7 +45,7 @@ def prepare_network(folder: pathlib.Path) -> Certificate:
 
 @dataclasses.dataclass
 class Store:
-    """Requests go to the buckets' URLs in turn. Each thread keeps its connections."""
+    """Requests are spread over the bucket's URLs, but a repeated request goes to the same node. Each thread keeps its connections."""
 
     urls: list[str]
     pids: list[list[int]]  # of the nodes, and of the gateway if there is one
@@ -58,7 +57,6 @@ class Store:
 
     def __post_init__(self) -> None:
         self.tls, self.local = ssl.create_default_context(cafile=self.files.cert), threading.local()
-        self.turns: Iterator[str] = itertools.cycle(self.urls)
 
     def exchange(self, method: str, url: str, body: Body, headers: dict[str, str]) -> tuple[http.client.HTTPResponse, bytes]:
         to = urllib.parse.urlsplit(url)
@@ -81,7 +79,7 @@ class Store:
 
     def request(self, method: str, path: str, body: Body = None, **headers: str) -> tuple[http.client.HTTPResponse, bytes]:
         """A proxy that redirects is asked without the object, as a client that waits for 100 Continue would ask it."""
-        url = path if "://" in path else next(self.turns) + path
+        url = path if "://" in path else self.urls[zlib.crc32(f"{method} {path} {headers}".encode()) % len(self.urls)] + path
         response, data = self.exchange(method, url, None if self.redirects and method == "PUT" else body, headers)
         if response.status in (301, 307):
             response, data = self.exchange(method, response.headers["Location"], body, headers)
