@@ -7,7 +7,9 @@ import pathlib
 import platform
 import re
 import subprocess
+import tarfile
 import tempfile
+import zipfile
 
 import pytest
 
@@ -59,6 +61,16 @@ def old_system():
 def test_programs_start(old_system, program):
     version = run(old_system / program, "--version").split()[1]
     assert (FILES / f"orlop-{version}-linux-{ARCH}.tar.gz").exists()
+
+
+def test_everything_has_openssl_3_5():
+    def versions(data):
+        return set(re.findall(rb"OpenSSL (3\.\d+)\.\d+ +\d+ [A-Z][a-z]+ 20", data))
+
+    with tarfile.open(next(FILES.glob(f"*-linux-{ARCH}.tar.gz"))) as archive:
+        assert versions(b"".join(archive.extractfile(m).read() for m in archive if m.isfile())) == {b"3.5"}
+    wheels = [zipfile.ZipFile(path) for path in FILES.glob(f"*_{CPU}.whl")]
+    assert [versions(b"".join(map(wheel.read, wheel.namelist()))) for wheel in wheels] == [{b"3.5"}] * 2
 
 
 @pytest.mark.parametrize("script", ["compat/run", "s3/run", "cluster/restart", "cluster/shards", "matrix/run node-lost"])
