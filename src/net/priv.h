@@ -31,7 +31,7 @@
 #define NET_DROP_MAX ((uint64_t)256 * 1024) /* an unread body up to this is dropped to keep the connection */
 #define NET_LINGER_MAX ((uint64_t)64 << 20) /* bytes dropped in a lingering close */
 #define NET_SLICE ((size_t)1024 * 1024)     /* a loop gives one connection so much at a time */
-#define NET_PIECE ((size_t)64 * 1024)       /* of a generated body, or of a file read for TLS */
+#define NET_LEAN_PIECE ((size_t)32 * 1024)  /* a lean connection reads and encrypts so much at a time */
 #define NET_TAILS_FEW 64u                   /* per loop: above so many waiting tails, the kernel's memory is shared out: */
 #define NET_UNSENT 64 * 1024                /* what each connection may have in it that can not be sent yet */
 

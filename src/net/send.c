@@ -295,6 +295,19 @@ void net__answer_prepare(struct conn *c)
         }
 }
 
+/* Records that the socket does not take stay in memory, so a lean connection encrypts few at once. */
+static enum tls_result write_records(struct conn *c, const struct iovec *iov, unsigned n,
+                                     bool clear, bool more, size_t *ret_n)
+{
+        struct iovec first = { iov->iov_base, MIN(iov->iov_len, NET_LEAN_PIECE) };
+        if (c->lean && !c->who && !tls_kernel_sends(c->tls)) {
+                more = more || n > 1 || first.iov_len < iov->iov_len;
+                iov = &first;
+                n = 1;
+        }
+        return (more ? tls_writev_more : tls_writev)(c->tls, iov, n, clear, ret_n);
+}
+
 static enum net_sent write_tls(struct conn *c, struct iovec *iov, unsigned n, bool more,
                                size_t *ret_n)
 {
@@ -302,7 +315,7 @@ static enum net_sent write_tls(struct conn *c, struct iovec *iov, unsigned n, bo
         size_t all = 0, done;
         enum net_sent r = NET_SENT_ALL;
         while (n > 0 && r == NET_SENT_ALL) {
-                switch ((more ? tls_writev_more : tls_writev)(c->tls, iov, n, clear, &done)) {
+                switch (write_records(c, iov, n, clear, more, &done)) {
                 case TLS_OK:
                         all += done;
                         for (; n > 0 && done >= iov->iov_len; iov++, n--)

@@ -250,7 +250,7 @@ static enum net_sent fill_piece(struct conn *c, bool on_worker)
         struct net_out *o = &x->out;
         buf_clear(&o->piece);
         o->piece_off = 0;
-        const size_t most = c->who ? NODE_PIECE : c->lean ? NET_PIECE : CLIENT_PIECE;
+        const size_t most = c->who ? NODE_PIECE : c->lean ? NET_LEAN_PIECE : CLIENT_PIECE;
         if (!o->piece.p && (o->piece.p = bulk_take()) != NULL) {
                 o->piece.cap = most; /* so it never grows */
                 o->piece_is_bulk = true;

@@ -102,13 +102,13 @@ def test_a_node_moves_eight_records_in_a_call(folder: pathlib.Path, node: Node, 
         assert w.conn.sock.version() == version.name.replace("_", ".")
 
 
+def await_page_cache(folder: pathlib.Path, node: Node, w: Wire) -> None:
+    until("a read from the page cache", lambda: counted(folder, node.pid, w, "GET", PATH).copied > 2.9 * len(DATA), every=0)
+
+
 def test_a_cached_read_looks_at_pagemap_once_for_each_mib(folder: pathlib.Path, node: Node) -> None:
     with wire(folder, node.port) as w:
-        def from_the_page_cache() -> Work | None:
-            work = counted(folder, node.pid, w, "GET", PATH)
-            return work if work.copied > 2.9 * len(DATA) else None
-
-        until("a read from the page cache", from_the_page_cache, every=0)
+        await_page_cache(folder, node, w)
         work = counted(folder, node.pid, w, "GET", PATH)
     assert_gathered(work)
     assert work.copied < 3.1 * len(DATA)
@@ -183,6 +183,28 @@ def test_stopped_readers_get_all_bytes_and_delay_nobody(folder: pathlib.Path, no
                 assert stream.readline().startswith(b"HTTP/1.1 206")
                 assert http.client.parse_headers(stream)["Content-Length"] == str(n)
                 assert (stream.read(n) == DATA[:n]) is True
+
+
+def test_many_stopped_readers_take_little_memory(folder: pathlib.Path) -> None:
+    """The first 64 of a loop hold eight records twice, before and after encryption. The others hold two."""
+    tls, request = context(folder), f"GET {PATH} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode()
+    with daemon(folder, [folder / "crowded"], "--loops", 1) as crowded, wire(folder, crowded.port) as w, contextlib.ExitStack() as stack:
+        w.expect(w.create_bucket("data"))
+        w.expect(w.request("PUT", PATH, DATA))
+        await_page_cache(folder, crowded, w)
+        readers, mib = [], []
+        for count in 70, 270:
+            while len(readers) < count:
+                readers.append(stack.enter_context(narrow_connection(tls, crowded.port)))
+                readers[-1].sendall(request)
+                assert readers[-1].recv(1) == b"H"
+            until("full sockets", lambda: f"\norlop_http_tails_parked {len(readers)}\n".encode() in w.expect(w.request("GET", "/metrics"))[2])
+            mib.append(crowded.rss_mib())
+        print(f"{(mib[1] - mib[0]) * 1024 / 200:.0f} KiB for each")
+        assert (mib[1] - mib[0]) * 1024 / 200 < 150
+        stream = readers[-1].makefile("rb")
+        assert stream.readline().startswith(b"TTP/1.1 200") and http.client.parse_headers(stream)
+        assert (stream.read(MIB) == DATA[:MIB]) is True
 
 
 def test_an_upload_that_pauses_inside_records(folder: pathlib.Path, node: Node) -> None:
