@@ -1,7 +1,9 @@
 /* os/large_io.c: see large_io.h. */
 #include "os/large_io.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -11,6 +13,8 @@
 #ifndef MADV_POPULATE_READ
 #define MADV_POPULATE_READ 22 /* Linux 5.14 */
 #endif
+
+#define MAP_SIZE ((int64_t)64 << 20) /* its page tables take at most 128 KiB */
 
 bool large_io_set_direct(int fd, bool direct)
 {
@@ -83,23 +87,46 @@ struct err *large_io_write_run(int fd, const struct iovec *pieces, unsigned coun
         return NULL;
 }
 
-/* What the one call has not read is read piece by piece, which also reports its error. */
-struct err *large_io_read_run(int fd, const struct iovec *pieces, unsigned count, int64_t offset)
+struct shared_fd *large_io_open_direct(struct shared_fd *file)
 {
-        AUTO_FD int direct = count > 1 ? large_io_reopen(fd) : -1;
+        int fd = large_io_reopen(file->fd);
+        struct shared_fd *direct = fd >= 0 ? shared_fd_new(fd) : NULL;
+
+        if (direct != NULL)
+                direct->buffered = shared_fd_ref(file);
+        return direct;
+}
+
+struct err *large_io_read(const struct shared_fd *file, void *p, size_t n, int64_t offset)
+{
+        size_t got = 0;
+
+        if (file->buffered == NULL)
+                return file_read_direct(file->fd, p, n, offset);
+        /* A disk with larger blocks refuses. Other errors show again below. */
+        err_free(file_pread(file->fd, p, file_direct_room(n), offset, &got));
+        if (got >= n)
+                return NULL;
+        return file_pread_full(file->buffered->fd, (char *)p + got, n - got, offset + (int64_t)got);
+}
+
+/* What the one call has not read is read piece by piece, which also reports its error. */
+struct err *large_io_read_run(const struct shared_fd *file, const struct iovec *pieces,
+                              unsigned count, int64_t offset)
+{
         ssize_t got = 0;
 
         ASSERT(count <= LARGE_RUN_PIECES);
-        if (direct >= 0) {
+        if (count > 1 && file->buffered != NULL) {
                 struct iovec whole[LARGE_RUN_PIECES];
                 memcpy(whole, pieces, count * sizeof(*pieces));
                 whole[count - 1].iov_len = file_direct_room(whole[count - 1].iov_len);
-                CALL(got, "pread", false, NULL, preadv(direct, whole, (int)count, offset));
+                CALL(got, "pread", false, NULL, preadv(file->fd, whole, (int)count, offset));
         }
         for (const struct iovec *x = pieces; x < pieces + count; x++) {
                 got -= (ssize_t)x->iov_len;
                 if (got < 0)
-                        TRY(file_read_direct(fd, x->iov_base, x->iov_len, offset));
+                        TRY(large_io_read(file, x->iov_base, x->iov_len, offset));
                 offset += (int64_t)x->iov_len;
         }
         return NULL;
@@ -124,20 +151,65 @@ struct err *large_io_allocate(int fd, int64_t offset, int64_t n)
         return err_sys(errno, "reserve %lld bytes", (long long)n);
 }
 
+/* The mapping of a guard (os/guard.h) cannot serve for this, because it must get only verified pages.
+ * Immutable, except for `refs`. */
+struct large_map {
+        _Atomic unsigned refs;
+        struct shared_fd *file;
+        int64_t offset;
+        char *p; /* null: there are no huge pages for this file */
+};
+
 /* POSIX_FADV_WILLNEED always allocates single pages. A fault in a mapping with MADV_HUGEPAGE reads
  * one huge page (Linux 5.18), and with MADV_RANDOM no second one. */
-void large_io_load(int fd, int64_t offset, int64_t n)
+static char *map_for_huge_pages(int fd, int64_t offset)
 {
-        void *map = (size_t)getpagesize() == FILE_ALIGN
-                            ? mmap(NULL, LARGE_IO_SIZE, PROT_READ, MAP_SHARED, fd, offset)
-                            : MAP_FAILED;
+        char *p = (size_t)getpagesize() == FILE_ALIGN
+                          ? mmap(NULL, MAP_SIZE, PROT_READ, MAP_SHARED, fd, offset)
+                          : MAP_FAILED;
 
-        if (map != MAP_FAILED) {
-                if (madvise(map, LARGE_IO_SIZE, MADV_HUGEPAGE) == 0 &&
-                    madvise(map, LARGE_IO_SIZE, MADV_RANDOM) == 0)
-                        (void)madvise(map, FILE_ALIGN, MADV_POPULATE_READ);
-                (void)munmap(map, LARGE_IO_SIZE);
-        }
-        if (!file_is_cached(fd, offset, n))
-                file_will_need(fd, offset, n);
+        if (p == MAP_FAILED)
+                return NULL;
+        if (madvise(p, MAP_SIZE, MADV_HUGEPAGE) == 0 && madvise(p, MAP_SIZE, MADV_RANDOM) == 0)
+                return p;
+        (void)munmap(p, MAP_SIZE);
+        return NULL;
+}
+
+void large_map_move(struct large_map **map, struct shared_fd *file, int64_t offset)
+{
+        offset -= offset % MAP_SIZE;
+        if (*map != NULL && (*map)->file == file && (*map)->offset == offset)
+                return;
+        large_map_unref(*map);
+        *map = malloc(sizeof(**map));
+        if (*map != NULL)
+                **map = (struct large_map){ 1, shared_fd_ref(file), offset,
+                                            map_for_huge_pages(file->fd, offset) };
+}
+
+struct large_map *large_map_ref(struct large_map *map)
+{
+        if (map != NULL)
+                atomic_fetch_add_explicit(&map->refs, 1, memory_order_relaxed);
+        return map;
+}
+
+void large_map_unref(struct large_map *map)
+{
+        if (map == NULL || atomic_fetch_sub(&map->refs, 1) != 1)
+                return;
+        if (map->p != NULL)
+                (void)munmap(map->p, MAP_SIZE);
+        shared_fd_unref(map->file);
+        free(map);
+}
+
+void large_map_load(const struct large_map *map, int64_t offset, int64_t n)
+{
+        ASSERT(offset >= map->offset && offset + n <= map->offset + MAP_SIZE);
+        if (map->p != NULL)
+                (void)madvise(map->p + (offset - map->offset), FILE_ALIGN, MADV_POPULATE_READ);
+        if (!file_is_cached(map->file->fd, offset, n))
+                file_will_need(map->file->fd, offset, n);
 }

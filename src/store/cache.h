@@ -70,12 +70,12 @@ struct content {
 };
 
 /* A range is passing when the page cache would only be a detour for it: it is not cached, its bucket
- * is larger than memory or this is its first read (recent.h), and it fills more than half of its blocks. Returns the memory that
+ * is larger than memory or it has not been read often (recent.h), and it fills more than half of its blocks. Returns the memory that
  * content_pass() takes, a multiple of FILE_ALIGN; 0: it is not passing, or too long for one read. */
-size_t content_passing(const struct content *c, uint64_t offset, uint64_t length);
-/* Reads and verifies a passing range by one read of the disk; `to` is a multiple of FILE_ALIGN. Returns its
+size_t content_passing(const struct content *c, uint64_t offset, uint64_t length, bool copies);
+/* Reads and verifies a passing range by one read of the disk. Returns its
  * first byte. Null: read it as any other, which tells what is wrong or finds another copy. */
-char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to);
+char *content_pass(struct content *c, uint64_t offset, uint64_t length, struct read_buffer to);
 
 /* bytes and files bound what it holds. */
 MUST_CHECK struct err *cache_new(size_t bytes, unsigned files, struct cache **ret);

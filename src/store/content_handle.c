@@ -808,15 +808,15 @@ struct err *content_check_chunks(struct content *c)
 
 /* ---- past the page cache ---- */
 
-static bool is_first_read(const struct content *c, uint64_t offset, uint64_t length)
+static bool is_rarely_read(const struct content *c, uint64_t offset, uint64_t length, bool copies)
 {
-        return c->nslots > 0 && !c->record.layout && length >= RECENT_UNIT &&
-               !recent_has(c->store->recent, c->slots[0].id.lo, offset);
+        return length >= RECENT_UNIT &&
+               recent_bypasses(recent_reads(c->store->recent, c->slots[0].id.lo, offset), copies);
 }
 
-size_t content_passing(const struct content *c, uint64_t offset, uint64_t length)
+static size_t room_to_pass(const struct content *c, uint64_t offset, uint64_t length)
 {
-        if (!c->may_pass && !is_first_read(c, offset, length))
+        if (c->nslots == 0 || c->record.layout)
                 return 0;
         if (length == 0 || length > READ_LARGE_MAX || offset >= c->record.size ||
             content_is_streamed(c))
@@ -827,29 +827,51 @@ size_t content_passing(const struct content *c, uint64_t offset, uint64_t length
         return length > room / 2 && room <= READ_LARGE_MAX ? room : 0;
 }
 
-char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to)
+size_t content_passing(const struct content *c, uint64_t offset, uint64_t length, bool copies)
+{
+        bool wanted = c->nslots > 0 && (c->may_pass || is_rarely_read(c, offset, length, copies));
+        return wanted ? room_to_pass(c, offset, length) : 0;
+}
+
+/* Opening the file again takes a fifth of a short read, so spare descriptors are used to keep it open. */
+static void keep_direct(struct content *c, struct content_file *f)
+{
+        if (!content_file_has_direct(f) &&
+            atomic_load(&c->store->content_files) < c->store->o.cache_files / 2 &&
+            content_file_open_direct(f))
+                atomic_fetch_add(&c->store->content_files, 1);
+}
+
+char *content_pass(struct content *c, uint64_t offset, uint64_t length, struct read_buffer to)
 {
         const struct content_slot *s = &c->slots[slot_at(c, offset)];
         bool keep = c->may_pass ? recent_keeps(c->digest)
-                                : !recent_note(c->store->recent, c->slots[0].id.lo, offset, length);
+                                : !recent_bypasses(recent_note(c->store->recent, c->slots[0].id.lo,
+                                                               offset, length),
+                                                   true);
         struct content_file *f = atomic_load(&s->file);
-        bool alone = c->unshared && !keep && length == c->record.size && content_file_is_unread(f);
+        bool is_private = c->unshared ||
+                          atomic_load(&c->refs) == 1; /* the cache would have a reference too */
+        bool alone = is_private && !keep && c->nslots == 1 && length == c->record.size &&
+                     content_file_passes_whole(f);
+        if (!alone && !keep)
+                keep_direct(c, f);
         AUTO_ERR struct err *e = alone ? content_file_pass_alone(f, to)
                                        : content_file_pass(f, offset - s->offset, length, keep, to);
         if (e)
                 return NULL;
-        if (alone) {
+        if (alone && c->unshared) {
                 c->unshared = false;
                 cache_insert(c->store->cache, c, c->ticket, false);
         }
         atomic_fetch_add(&c->store->stat_verify_bytes, length);
         atomic_fetch_add(&c->store->stat_passed, 1);
-        return to + (offset - s->offset) % CONTENT_BLOCK;
+        return to.p + (offset - s->offset) % CONTENT_BLOCK;
 }
 
 size_t content_request(struct content *c, struct read_ahead *a, uint64_t offset)
 {
-        size_t room = content_passing(c, offset, a->end - offset);
+        size_t room = content_passing(c, offset, a->end - offset, a->copies);
         if (room == 0)
                 content_read_ahead(c, a, offset);
         return room;
@@ -857,8 +879,9 @@ size_t content_request(struct content *c, struct read_ahead *a, uint64_t offset)
 
 struct err *content_collect(struct content *c, uint64_t offset, uint64_t length, struct read_buffer buffer, char **ret_data)
 {
-        size_t room = buffer.p ? content_passing(c, offset, length) : 0;
-        char *data = room > 0 && room <= buffer.size ? content_pass(c, offset, length, buffer.p) : NULL;
+        size_t room = buffer.p ? room_to_pass(c, offset, length) : 0;
+        char *data =
+                room > 0 && room <= buffer.size ? content_pass(c, offset, length, buffer) : NULL;
         if (!data)
                 TRY(content_verify(c, offset, length));
         *ret_data = data;
@@ -893,10 +916,8 @@ char *content_collect_summed(struct content *c, uint64_t offset, uint64_t length
         size_t skip = (size_t)(inside % FILE_ALIGN), n = skip + (size_t)length;
         if (!f || inside + length > s->size || file_direct_room(n) > buffer.size)
                 return NULL;
-        /* Opening the file again takes a fifth of such a read, so spare descriptors are used for it. */
-        if (!content_file_has_direct(f) && atomic_load(&c->store->content_files) < c->store->o.cache_files / 2 && content_file_open_direct(f))
-                atomic_fetch_add(&c->store->content_files, 1);
-        AUTO_ERR struct err *e = content_file_read_unchecked(f, inside - skip, buffer.p, n);
+        keep_direct(c, f);
+        AUTO_ERR struct err *e = content_file_read_unchecked(f, inside - skip, buffer, n);
         if (e || hash_crc32c(0, buffer.p + skip, (size_t)length) != crc32c)
                 return NULL;
         atomic_fetch_add(&c->store->stat_verify_bytes, length);

@@ -250,7 +250,7 @@ static struct content *open_bypassing(void)
 static uint64_t read_range(struct content *c, uint64_t at, uint64_t end, bool direct)
 {
         AUTO_FREE char *copy = malloc(LARGE_IO_SIZE);
-        struct large_read *r = large_read_new(c, at, end, true);
+        struct large_read *r = large_read_new(c, at, end, LARGE_TAKES_FILES);
         assert_non_null(r);
         for (struct large_piece x; at < end && large_read_next(r, &x);) {
                 size_t n = (size_t)x.file.length;
@@ -295,7 +295,20 @@ static void test_second_read_is_cached(void **state)
                 assert_int_equal(read_range(c, 0, SIZE, false), SIZE);
                 assert_true(content_range_ready(c, 0, SIZE));
         } else { /* before Linux 5.14 */
-                assert_null(large_read_new(c, 0, SIZE, true));
+                assert_null(large_read_new(c, 0, SIZE, LARGE_TAKES_FILES));
+        }
+        content_unref(c);
+}
+
+static void test_reader_that_copies_loads_the_page_cache_later(void **state)
+{
+        AUTO_FD int fd = store_cold();
+        struct content *c = open_object();
+        (void)state;
+        for (unsigned i = 0; i <= RECENT_COPIED_READS; i++) {
+                struct large_read *r = large_read_new(c, 0, SIZE, LARGE_COPIES);
+                assert_int_equal(r != NULL, i < RECENT_COPIED_READS);
+                large_read_free(r);
         }
         content_unref(c);
 }
@@ -327,7 +340,7 @@ static void test_read_whole(void **state)
         (void)state;
         for (unsigned damaged = 0; damaged < 2; damaged++) {
                 struct content *c = open_object();
-                struct large_read *r = large_read_new(c, 7, SIZE, false);
+                struct large_read *r = large_read_new(c, 7, SIZE, LARGE_SENDS_FILES);
                 uint64_t at = 7;
                 assert_non_null(r);
                 for (unsigned i = 0, n = large_read_whole(r, pieces); i < n;
@@ -346,9 +359,9 @@ static void test_verify_into_the_page_cache(void **state)
         AUTO_FD int fd = store_cold();
         struct content *c = open_object();
         (void)state;
-        assert_false(large_read_caches(c, 0, SIZE - 1));
-        assert_false(large_read_caches(c, SIZE - RECENT_UNIT, SIZE)); /* a first read */
-        assert_true(large_read_caches(c, 7, SIZE));
+        assert_false(large_read_caches(c, 0, SIZE - 1, false));
+        assert_false(large_read_caches(c, SIZE - RECENT_UNIT, SIZE, false)); /* a first read */
+        assert_true(large_read_caches(c, 7, SIZE, false));
         assert_ok(large_read_verify(c, 7, SIZE));
         assert_true(content_range_ready(c, 0, SIZE));
         content_unref(c);
@@ -384,7 +397,8 @@ static int store_short(struct obj_key *ret_key)
 /* Reads all data as a GET does. *ret_direct: it has arrived in the buffer. */
 static struct err *collect(struct content *c, bool *ret_direct)
 {
-        struct read_buffer buffer = { large_read_borrow(t.s), LARGE_IO_SIZE };
+        struct shared_memory *m = large_read_memory(t.s, LARGE_IO_SIZE);
+        struct read_buffer buffer = { m->p, m->size, m };
         char *got = NULL;
         struct err *e = content_collect(c, 0, SHORT, buffer, &got);
         *ret_direct = got != NULL;
@@ -392,7 +406,7 @@ static struct err *collect(struct content *c, bool *ret_direct)
                 e = content_read(c, 0, buffer.p, SHORT);
         if (e == NULL)
                 assert_int_equal(memcmp(buffer.p, data, SHORT), 0);
-        large_read_return(t.s, buffer.p);
+        shared_memory_unref(m);
         assert_int_equal(fcntl(content_file_fd(c->slots[0].file), F_GETFL) & O_DIRECT, 0);
         return e;
 }
@@ -458,11 +472,11 @@ static void test_old_reads_are_forgotten(void **state)
         const uint64_t memory = (uint64_t)1 << 30;
         AUTO_FREE struct recent *r = recent_new(memory);
         (void)state;
-        assert_true(recent_note(r, 1, 0, memory / 2));
-        assert_false(recent_note(r, 1, 0, memory / 2));
-        assert_true(recent_note(r, 1, memory / 2, memory / 2));
-        assert_false(recent_has(r, 1, 0));
-        assert_true(recent_has(r, 1, memory / 2));
+        for (unsigned i = 0; i < 5; i++)
+                assert_int_equal(recent_note(r, 1, 0, memory / 2), MIN(i, RECENT_COPIED_READS));
+        assert_int_equal(recent_note(r, 1, memory / 2, memory / 2), 0);
+        assert_int_equal(recent_reads(r, 1, 0), 0);
+        assert_int_equal(recent_reads(r, 1, memory / 2), 1);
 }
 
 /* A stalled client must not keep a disk from being detached. */
@@ -470,7 +484,7 @@ static void test_stalled_reader_releases_its_disk(void **state)
 {
         AUTO_FD int fd = store_cold();
         struct content *c = open_bypassing();
-        struct large_read *r = large_read_new(c, 0, SIZE, true);
+        struct large_read *r = large_read_new(c, 0, SIZE, LARGE_TAKES_FILES);
         struct large_piece x;
         (void)state;
         assert_true(large_read_next(r, &x));
@@ -495,7 +509,7 @@ static void test_slow_readers_share_the_buffers(void **state)
                 c->mp->speed_score = 64; /* an SSD, whatever this machine has */
                 free(t.s->recent);       /* so that each is a first read */
                 t.s->recent = recent_new(t.o.page_cache);
-                assert_non_null(readers[i] = large_read_new(c, 0, SIZE, false));
+                assert_non_null(readers[i] = large_read_new(c, 0, SIZE, LARGE_SENDS_FILES));
                 assert_true(large_read_next(readers[i], &x));
                 assert_true(large_read_next(readers[i], &x));
                 assert_memory_equal(x.mem, data + LARGE_IO_SIZE, FILE_ALIGN);
@@ -510,7 +524,7 @@ static void test_range_with_its_own_checksum(void **state)
         const uint64_t at = 3 * LARGE_IO_SIZE - 5000, n = 10240;
         const uint32_t crc = hash_crc32c(0, data + at, n);
         AUTO_FD int fd = store_cold();
-        struct read_buffer buffer = { bulk_take(), 0 };
+        struct read_buffer buffer = { .p = bulk_take() };
         struct content *c = open_bypassing();
         (void)state;
         for (unsigned tries = 0; buffer.size == 0 && tries < 20;
@@ -558,6 +572,7 @@ int main(void)
                 TEST(test_write_without_buffers),
                 TEST(test_read_directly),
                 TEST(test_second_read_is_cached),
+                TEST(test_reader_that_copies_loads_the_page_cache_later),
                 TEST(test_read_stops_before_damage),
                 TEST(test_read_whole),
                 TEST(test_verify_into_the_page_cache),

@@ -2,6 +2,7 @@
 #include "store/large_read.h"
 
 #include "os/buffers.h"
+#include "os/bulk.h"
 #include "store/cache.h"
 #include "store/chunk/disks.h"
 #include "store/disks/reads.h"
@@ -26,6 +27,8 @@ struct large_read {
         unsigned nreturned;             /* of those */
         char *buffer;                   /* of the piece that was returned last */
         char *held[LARGE_WHOLE_PIECES]; /* of earlier pieces, for large_read_whole() */
+        struct shared_fd *source; /* the direct descriptor of the file at `requested`, or null */
+        struct large_maps maps;
         unsigned first, nreads;
         struct handover *reads[PIECES_MAX]; /* a ring: the direct reads up to `requested` */
 };
@@ -45,12 +48,18 @@ static struct span span_at(const struct large_read *r, uint64_t offset)
         return (struct span){ s, inside - inside % CONTENT_BLOCK, MIN(MIN(wanted, step), s->size) };
 }
 
-/* -1: the file cannot be opened, which content_read() reports. */
-static int descriptor_of(struct span x)
+/* Null: the file cannot be opened, which content_read() reports. */
+static struct shared_fd *file_of(struct span x)
 {
         struct content_file *f = NULL;
         AUTO_ERR struct err *e = content__slot_file(x.slot, &f);
-        return e == NULL ? content_file_fd(f) : -1;
+        return e == NULL ? content_file_shared_fd(f) : NULL;
+}
+
+static int descriptor_of(struct span x)
+{
+        const struct shared_fd *file = file_of(x);
+        return file != NULL ? file->fd : -1;
 }
 
 static bool is_cached(int fd, struct span x)
@@ -84,7 +93,7 @@ static bool has_open_files(const struct content *c)
 }
 
 struct large_read *large_read_new(struct content *c, uint64_t offset, uint64_t end,
-                                  bool takes_files)
+                                  enum large_use use)
 {
         ASSERT(offset < end && end <= c->record.size);
         if (!has_open_files(c))
@@ -101,8 +110,10 @@ struct large_read *large_read_new(struct content *c, uint64_t offset, uint64_t e
                 return NULL;
         r.direct = end - offset >= RECENT_UNIT && !is_cached(fd, x) &&
                    buffers_left(c->store->buffers) >= PIECES_TO_BEGIN &&
-                   recent_note(c->store->recent, c->slots[0].id.lo, offset, end - offset);
-        if (!r.direct && !(takes_files && can_watch(x.slot)))
+                   recent_bypasses(
+                           recent_note(c->store->recent, c->slots[0].id.lo, offset, end - offset),
+                           use == LARGE_COPIES);
+        if (!r.direct && !(use == LARGE_TAKES_FILES && can_watch(x.slot)))
                 return NULL;
         atomic_fetch_add(&c->store->stat_passed, r.direct);
         struct large_read *ret = malloc(sizeof(*ret));
@@ -171,15 +182,25 @@ static void take_footer(struct large_read *r, struct span x)
         }
 }
 
+/* All direct reads of one file share a descriptor. */
+static struct shared_fd *source_for(struct large_read *r, struct shared_fd *file)
+{
+        if (r->source == NULL || r->source->buffered != file) {
+                shared_fd_unref(r->source);
+                r->source = large_io_open_direct(file);
+        }
+        return r->source != NULL ? r->source : file;
+}
+
 static bool start_read(struct large_read *r)
 {
         struct span x = span_at(r, r->requested);
         unsigned share = share_of(r);
         if (r->nreads == PIECES_MAX || r->nbuffers >= share)
                 return false;
-        int fd = descriptor_of(x);
+        struct shared_fd *file = file_of(x);
         AUTO_MOUNTPATH struct mountpath *disk =
-                fd >= 0 ? chunk_disk_enter(r->c->mp, x.slot->id) : NULL;
+                file != NULL ? chunk_disk_enter(r->c->mp, x.slot->id) : NULL;
         if (disk == NULL ||
             (share < PIECES_TO_SEEK && disk_seeks(disk) && r->end - r->requested > RUN_ABOVE))
                 return false;
@@ -187,9 +208,9 @@ static bool start_read(struct large_read *r)
         bool delays_first_piece = count > 1 && r->at == r->begin && !r->is_whole;
         if (delays_first_piece || r->nbuffers + count > share)
                 return false;
-        struct handover *h =
-                disk_read_start(disk, fd, x.from, (size_t)(x.to - x.from) + footer_after(x, count),
-                                r->requested > r->at);
+        struct handover *h = disk_read_start(disk, source_for(r, file), x.from,
+                                             (size_t)(x.to - x.from) + footer_after(x, count),
+                                             r->requested > r->at);
         if (h == NULL)
                 return false;
         r->reads[(r->first + r->nreads++) % PIECES_MAX] = h;
@@ -257,19 +278,35 @@ static void load(struct large_read *r, struct span x, bool ahead)
         struct content_slot *s = x.slot;
         bool is_huge = x.from % LARGE_IO_SIZE == 0 && x.to - x.from >= RECENT_UNIT &&
                        r->end >= s->offset + s->size;
-        int fd = is_huge ? descriptor_of(x) : -1;
-        AUTO_MOUNTPATH struct mountpath *disk = fd >= 0 ? chunk_disk_enter(r->c->mp, s->id) : NULL;
-        if (disk == NULL)
+        struct shared_fd *file = is_huge ? file_of(x) : NULL;
+        AUTO_MOUNTPATH struct mountpath *disk =
+                file != NULL ? chunk_disk_enter(r->c->mp, s->id) : NULL;
+        if (disk == NULL) {
                 content_will_need(r->c, s->offset + x.from, x.to - x.from);
-        else if (!is_cached(fd, x))
-                disk_load_huge(disk, s->id, fd, x.from, (size_t)(x.to - x.from), ahead);
+        } else if (!is_cached(file->fd, x)) {
+                struct large_map **map = ahead ? &r->maps.ahead : &r->maps.due;
+                if (*map == NULL && !ahead) /* it may be the same file */
+                        *map = large_map_ref(r->maps.ahead);
+                large_map_move(map, file, (int64_t)x.from);
+                if (*map != NULL)
+                        disk_load_huge(disk, s->id, file, *map, x.from, (size_t)(x.to - x.from),
+                                       ahead);
+        }
+}
+
+void large_maps_fini(struct large_maps *maps)
+{
+        large_map_unref(maps->due);
+        large_map_unref(maps->ahead);
+        *maps = (struct large_maps){ NULL, NULL };
 }
 
 /* x is the span that is due. */
 static void load_window(struct large_read *r, struct span x)
 {
         if (disk_seeks(r->c->mp)) { /* huge pages are read one at a time */
-                struct read_ahead a = { r->end, r->requested > r->begin ? r->requested : 0 };
+                struct read_ahead a = { .end = r->end,
+                                        .requested = r->requested > r->begin ? r->requested : 0 };
                 (r->is_whole ? content_read_ahead_at_once : content_read_ahead)(r->c, &a, r->at);
                 r->requested = a.requested;
                 return;
@@ -281,23 +318,29 @@ static void load_window(struct large_read *r, struct span x)
                 r->requested = later.slot->offset + later.to;
         }
         load(r, x, false);
+        if (x.slot->offset + x.to >= r->end) /* a loop may free the reader, and should not unmap */
+                large_maps_fini(&r->maps);
 }
 
-void large_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
+void large_read_ahead(struct content *c, struct read_ahead *a, struct large_maps *maps,
+                      uint64_t offset)
 {
         if (!has_open_files(c)) {
                 content_read_ahead(c, a, offset);
                 return;
         }
-        struct large_read r = { .c = c, .at = offset, .end = a->end, .requested = a->requested };
+        struct large_read r = {
+                .c = c, .at = offset, .end = a->end, .requested = a->requested, .maps = *maps
+        };
         load_window(&r, span_at(&r, offset));
         a->requested = r.requested;
+        *maps = r.maps;
 }
 
-bool large_read_caches(const struct content *c, uint64_t offset, uint64_t end)
+bool large_read_caches(const struct content *c, uint64_t offset, uint64_t end, bool copies)
 {
         return has_open_files(c) && end == c->record.size && end - offset >= RECENT_UNIT &&
-               content_passing(c, offset, end - offset) == 0;
+               content_passing(c, offset, end - offset, copies) == 0;
 }
 
 struct err *large_read_verify(struct content *c, uint64_t offset, uint64_t end)
@@ -306,14 +349,16 @@ struct err *large_read_verify(struct content *c, uint64_t offset, uint64_t end)
                 .c = c, .at = offset, .end = end, .requested = offset, .is_whole = true
         };
         ASSERT(has_open_files(c) && end == c->record.size);
-        while (r.at < end) {
+        struct err *e = NULL;
+        while (e == NULL && r.at < end) {
                 struct span x = span_at(&r, r.at);
                 uint64_t length = x.slot->offset + x.to - r.at;
                 load_window(&r, x);
-                TRY(content_verify(c, r.at, length));
+                e = content_verify(c, r.at, length);
                 r.at += length;
         }
-        return NULL;
+        large_maps_fini(&r.maps);
+        return e;
 }
 
 static bool next_cached(struct large_read *r, struct span x, struct large_piece *ret)
@@ -365,16 +410,39 @@ void large_read_free(struct large_read *r)
         for (unsigned i = r->nreturned; i < r->arrived.count; i++)
                 buffers_give(r->c->store->buffers, r->arrived.list[i].iov_base);
         buffers_give(r->c->store->buffers, r->buffer);
+        shared_fd_unref(r->source);
+        large_maps_fini(&r->maps);
         atomic_fetch_sub(&r->c->store->direct_readers, r->direct);
         free(r);
 }
 
-char *large_read_borrow(struct store *s)
+/* ---- memory for one read ---- */
+
+static void release_bulk(void *owner, char *p, size_t size)
 {
-        return buffers_take_spare(s->buffers);
+        (void)owner, (void)size;
+        bulk_give(p);
 }
 
-void large_read_return(struct store *s, char *buffer)
+static void release_pooled(void *buffers, char *p, size_t size)
 {
-        buffers_give(s->buffers, buffer);
+        (void)size;
+        buffers_give(buffers, p);
+}
+
+static void release_allocated(void *owner, char *p, size_t size)
+{
+        (void)owner, (void)size;
+        free(p);
+}
+
+/* Prefers reused memory, because each fresh page costs a fault. */
+struct shared_memory *large_read_memory(struct store *s, size_t size)
+{
+        if (size <= BULK_SIZE)
+                return shared_memory_new(bulk_take(), size, release_bulk, NULL);
+        char *p = size <= LARGE_IO_SIZE ? buffers_take_spare(s->buffers) : NULL;
+        if (p != NULL)
+                return shared_memory_new(p, size, release_pooled, s->buffers);
+        return shared_memory_new(aligned_alloc(FILE_ALIGN, size), size, release_allocated, NULL);
 }

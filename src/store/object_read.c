@@ -61,9 +61,9 @@ static bool exceeds_memory(const struct mp_set *set, struct mountpath *mp, uint6
 static bool reads_whole(struct mp_set *set, const struct obj_key *key, uint64_t digest, const struct record *r)
 {
         struct store *s = set->mp[0]->store;
-        return r->where == RECORD_FILE && !r->layout && r->size > RECENT_UNIT && r->size <= WHOLE_MAX &&
-               !recent_has(s->recent, r->id.lo, 0) && !cache_was_requested(s->cache, digest) &&
-               mirror__number(set, key->bid).most <= 1;
+        return r->where == RECORD_FILE && !r->layout && r->size > RECENT_UNIT &&
+               r->size <= WHOLE_MAX && recent_reads(s->recent, r->id.lo, 0) == 0 &&
+               !cache_was_requested(s->cache, digest) && mirror__number(set, key->bid).most <= 1;
 }
 
 /* Such a content has nothing that is worth a place in the cache. */

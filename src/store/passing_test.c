@@ -58,12 +58,17 @@ static int put_it(size_t size)
 
 static size_t room_of(const struct content *c)
 {
-        return content_passing(c, 0, c->record.size);
+        return content_passing(c, 0, c->record.size, false);
+}
+
+static struct read_buffer whole_room(void)
+{
+        return (struct read_buffer){ .p = room, .size = ROOM };
 }
 
 static bool pass_all(struct content *c)
 {
-        return content_pass(c, 0, c->record.size, room) == room;
+        return content_pass(c, 0, c->record.size, whole_room()) == room;
 }
 
 static int setup(void **state)
@@ -95,7 +100,7 @@ static void test_sizes(void **state)
                 AUTO_FD int fd = put_it(sizes[i]);
                 struct content *c = open_cold(fd);
                 size_t n = room_of(c);
-                assert_int_equal(content_passing(c, 0, sizes[i] / 2), 0);
+                assert_int_equal(content_passing(c, 0, sizes[i] / 2, false), 0);
                 assert_in_range(n, sizes[i], sizes[i] + 2 * FILE_ALIGN);
                 memset(room, 'x', ROOM);
                 assert_true(pass_all(c));
@@ -184,15 +189,15 @@ static void test_ranges(void **state)
                 AUTO_FD int fd = put_it(size);
                 for (size_t n = 140000, at = (size - n) % 20011; at + n <= size; at += 20011) {
                         struct content *c = open_cold(fd);
-                        size_t taken = content_passing(c, at, n);
+                        size_t taken = content_passing(c, at, n, false);
                         assert_in_range(taken, n, n + 2 * CONTENT_BLOCK);
                         memset(room, 'x', ROOM);
-                        const char *first = content_pass(c, at, n, room);
+                        const char *first = content_pass(c, at, n, whole_room());
                         assert_non_null(first);
                         assert_memory_equal(first, data + at, n);
                         assert_int_equal(room[taken], 'x');
                         flip(fd, (int64_t)(at + n - 1));
-                        assert_null(content_pass(c, at, n, room));
+                        assert_null(content_pass(c, at, n, whole_room()));
                         flip(fd, (int64_t)(at + n - 1));
                         content_unref(c);
                 }
@@ -212,7 +217,7 @@ static void test_request_and_collect(void **state)
                 struct content *c = open_cold(fd);
                 size_t n = content_request(c, &(struct read_ahead){ .end = 100000 }, 1);
                 assert_true(n > 100000);
-                struct read_buffer buffer = { room, fits ? n : n - FILE_ALIGN };
+                struct read_buffer buffer = { .p = room, .size = fits ? n : n - FILE_ALIGN };
                 AUTO_ERR struct err *e = content_collect(c, 1, 99999, buffer, &got);
                 assert_int_equal(err_code(e), damaged ? ERR_CORRUPT : ERR_NONE);
                 assert_ptr_equal(got, fits && !damaged ? room + 1 : NULL);

@@ -6,6 +6,7 @@
 #ifndef ORLOP_STORE_READ_AHEAD_H
 #define ORLOP_STORE_READ_AHEAD_H
 
+#include "os/shared.h"
 #include "store/store.h"
 
 #define READ_AHEAD_WINDOW ((uint64_t)8 << 20)
@@ -15,6 +16,7 @@
 struct read_ahead {
         uint64_t end;       /* the reader will read in order up to here */
         uint64_t requested; /* the disk was asked for the bytes before this offset */
+        bool copies;        /* for content_request(): it cannot use sendfile(), as under TLS */
 };
 
 /* How far a reader may be ahead. The readers that wait for a disk share one window, so that small
@@ -37,13 +39,9 @@ bool content_disk_is_busy(const struct content *c);
  * started. Otherwise content_collect() does them, and this is the size of the buffer for it. */
 size_t content_request(struct content *c, struct read_ahead *a, uint64_t offset);
 
-/* Aligned to FILE_ALIGN. All zero: the reader has no memory to spare. */
-struct read_buffer {
-        char *p;
-        size_t size;
-};
 /* Waits for a range and verifies it. *ret_data is its first byte in the buffer, or null if the
- * range is in the page cache, as after content_verify(). */
+ * range is in the page cache, as after content_verify(). A reader with no memory to spare passes
+ * an empty buffer. */
 MUST_CHECK struct err *content_collect(struct content *c, uint64_t offset, uint64_t length,
                                        struct read_buffer buffer, char **ret_data);
 

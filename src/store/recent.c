@@ -12,11 +12,14 @@
 /* Data that is read again and again gets cached, and an epoch displaces little. */
 #define KEEP_EACH 32u
 
-/* With a word for each unit of `limit`, at most one bit in 32 is set. */
+#define PER_WORD 32u /* counters of two bits */
+_Static_assert(RECENT_COPIED_READS <= 3, "a counter holds it");
+
+/* With a word for each unit of `limit`, at most one counter in 32 is used. */
 struct recent {
-        uint64_t limit, bits;
+        uint64_t limit, counters;
         _Atomic uint64_t noted; /* bytes, ever */
-        _Atomic uint32_t words[];
+        _Atomic uint64_t words[];
 };
 
 struct recent *recent_new(uint64_t page_cache)
@@ -26,30 +29,39 @@ struct recent *recent_new(uint64_t page_cache)
         if (r == NULL)
                 return NULL;
         r->limit = limit;
-        r->bits = limit / RECENT_UNIT * 32;
+        r->counters = limit / RECENT_UNIT * PER_WORD;
         return r;
 }
 
-static uint64_t bit_of(const struct recent *r, uint64_t file, uint64_t offset)
+static uint64_t counter_of(const struct recent *r, uint64_t file, uint64_t offset)
 {
-        return hash_mix(file + offset / RECENT_UNIT) % r->bits;
+        return hash_mix(file + offset / RECENT_UNIT) % r->counters;
 }
 
-bool recent_has(const struct recent *r, uint64_t file, uint64_t offset)
+static unsigned count_in(uint64_t word, uint64_t counter)
 {
-        uint64_t bit = bit_of(r, file, offset);
-        return atomic_load(&r->words[bit / 32]) >> bit % 32 & 1;
+        return word >> counter % PER_WORD * 2 & 3;
 }
 
-bool recent_note(struct recent *r, uint64_t file, uint64_t offset, uint64_t length)
+unsigned recent_reads(const struct recent *r, uint64_t file, uint64_t offset)
 {
-        if (recent_has(r, file, offset))
-                return false;
-        if (atomic_fetch_add(&r->noted, length) % r->limit + length >= r->limit)
+        uint64_t counter = counter_of(r, file, offset);
+        return count_in(atomic_load(&r->words[counter / PER_WORD]), counter);
+}
+
+unsigned recent_note(struct recent *r, uint64_t file, uint64_t offset, uint64_t length)
+{
+        if (recent_reads(r, file, offset) == 0 &&
+            atomic_fetch_add(&r->noted, length) % r->limit + length >= r->limit)
                 for (uint64_t i = 0; i < r->limit / RECENT_UNIT; i++)
                         atomic_store_explicit(&r->words[i], 0, memory_order_relaxed);
-        uint64_t bit = bit_of(r, file, offset);
-        return !(atomic_fetch_or(&r->words[bit / 32], UINT32_C(1) << bit % 32) >> bit % 32 & 1);
+        uint64_t counter = counter_of(r, file, offset), one = UINT64_C(1) << counter % PER_WORD * 2;
+        _Atomic uint64_t *word = &r->words[counter / PER_WORD];
+        uint64_t old = atomic_load(word);
+        while (count_in(old, counter) < RECENT_COPIED_READS &&
+               !atomic_compare_exchange_weak(word, &old, old + one))
+                continue;
+        return count_in(old, counter);
 }
 
 bool recent_keeps(uint64_t salt)

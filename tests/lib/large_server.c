@@ -131,6 +131,8 @@ int openat(int dir, const char *path, int flags, ...)
 
         if (memory_gib > 0 && strcmp(path, "/proc/meminfo") == 0)
                 return open_meminfo();
+        if (strstr(path, "/queue/rotational") != NULL) /* Virtual SSDs claim to be rotational. */
+                path = "/dev/null";
         shared->descriptors++;
         shared->proc_opens += strncmp(path, "/proc/self/fd/", 14) == 0;
         int fd = REAL(openat)(dir, path, flags, mode);

@@ -1,8 +1,9 @@
-/* A library for LD_PRELOAD that counts a daemon's work in the file $COUNT_WORK/PID, for test_work_per_byte.py. */
+/* A library for LD_PRELOAD that counts a daemon's work in the file $COUNT_WORK/PID, for test_work_per_byte.py and test_read_costs.py. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,16 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#define POPULATE_READ 22 /* this advice changes no mapping */
+#define THIRD_ARGUMENT(second)                                                                     \
+        ({                                                                                         \
+                va_list rest;                                                                      \
+                va_start(rest, second);                                                            \
+                long third = va_arg(rest, long);                                                   \
+                va_end(rest);                                                                      \
+                third;                                                                             \
+        })
 
 enum {
         COPIED,
@@ -25,6 +36,8 @@ enum {
         ALLOCATED,
         OPENS,
         READS,
+        DESCRIPTORS,
+        MAPPINGS,
         COUNTERS
 };
 static _Atomic uint64_t early[COUNTERS], *counts = early;
@@ -79,6 +92,52 @@ static void count_send(const struct iovec *iov, size_t count, ssize_t sent)
         counts[SOCKET_CALLS] += sent == n && n > 4096;
 }
 
+/* The mappings of data files. */
+static struct {
+        _Atomic uintptr_t from, to;
+} mapped[256];
+
+static void count_map(void *p, size_t n, int fd)
+{
+        if (p == MAP_FAILED || !is_data_file(fd))
+                return;
+        counts[MAPPINGS]++;
+        for (size_t i = 0; i < sizeof(mapped) / sizeof(mapped[0]); i++) {
+                uintptr_t none = 0;
+                if (atomic_compare_exchange_strong(&mapped[i].from, &none, (uintptr_t)p)) {
+                        mapped[i].to = (uintptr_t)p + n;
+                        return;
+                }
+        }
+        abort();
+}
+
+static void count_change(void *p, int removes)
+{
+        for (size_t i = 0; i < sizeof(mapped) / sizeof(mapped[0]); i++) {
+                if ((uintptr_t)p >= mapped[i].to || (uintptr_t)p < mapped[i].from)
+                        continue;
+                counts[MAPPINGS]++;
+                if (removes) {
+                        mapped[i].to = 0;
+                        mapped[i].from = 0;
+                }
+                return;
+        }
+}
+
+int munmap(void *p, size_t n)
+{
+        count_change(p, 1);
+        return syscall(SYS_munmap, p, n);
+}
+
+int close(int fd)
+{
+        counts[DESCRIPTORS] += is_data_file(fd);
+        return syscall(SYS_close, fd);
+}
+
 #define WRAP(type, name, parameters, arguments, count)                                             \
         type name parameters                                                                       \
         {                                                                                          \
@@ -107,7 +166,18 @@ WRAP(ssize_t, sendmsg, (int fd, const struct msghdr *m, int flags), (fd, m, flag
      count_send(m->msg_iov, m->msg_iovlen, result))
 WRAP(void *, aligned_alloc, (size_t alignment, size_t n), (alignment, n), count_bytes(ALLOCATED, n))
 WRAP(int, madvise, (void *p, size_t n, int advice), (p, n, advice),
-     counts[HUGE] += advice == MADV_HUGEPAGE ? n : 0)
+     counts[HUGE] += advice == MADV_HUGEPAGE ? n : 0;
+     if (advice != POPULATE_READ) count_change(p, 0))
+#define WRAP_MMAP(name)                                                                            \
+        WRAP(void *, name, (void *p, size_t n, int access, int flags, int fd, off_t at),           \
+             (p, n, access, flags, fd, at), count_map(result, n, fd))
+#define WRAP_FCNTL(name)                                                                           \
+        WRAP(int, name, (int fd, int command, ...), (fd, command, THIRD_ARGUMENT(command)),        \
+             counts[DESCRIPTORS] += command == F_DUPFD_CLOEXEC && is_data_file(fd))
+WRAP_MMAP(mmap)
+WRAP_MMAP(mmap64)
+WRAP_FCNTL(fcntl)
+WRAP_FCNTL(fcntl64)
 /* A worker waits 20 ms for more of a body (net/receive.c). */
 WRAP(int, poll, (void *fds, unsigned long n, int ms), (fds, n, ms),
      counts[PAUSES] += result == 0 && ms > 0 && ms <= 21)

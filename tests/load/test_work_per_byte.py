@@ -20,8 +20,9 @@ SIZE = 40 * MIB + 12345
 DATA = random.Random(1).randbytes(SIZE)
 # Bytes for each byte of the object, and calls for each MiB. `cached` bytes were copied to or from the page cache, and
 # `huge` bytes were requested as huge pages. After each of the `pauses` of a body, a daemon passes on an incomplete piece.
-# `allocated` bytes are in new aligned buffers. The `opens` and `reads` of data files are totals.
-Work = collections.namedtuple("Work", "copied summed encrypted cached file_calls socket_calls huge pauses allocated opens reads")
+# `allocated` bytes are in new aligned buffers. The `opens` and `reads` of data files are totals, and so are the
+# duplicates and closes of their `descriptors`, and the changes of their `mappings`.
+Work = collections.namedtuple("Work", "copied summed encrypted cached file_calls socket_calls huge pauses allocated opens reads descriptors mappings")
 
 
 @pytest.fixture
@@ -41,7 +42,7 @@ def counted(folder, daemons, size=SIZE):
         return struct.unpack(f"{len(Work._fields)}Q", (folder / str(daemon.pid)).read_bytes())
 
     before, works = [read(d) for d in daemons], []
-    units = 1, 1, 1, 1, MIB, MIB, 1, MIB, 1, size, size
+    units = 1, 1, 1, 1, MIB, MIB, 1, MIB, 1, size, size, size, size
     yield works
     for daemon, old in zip(daemons, before):
         works.append(Work(*(round((b - a) / size * unit, 3) for a, b, unit in zip(old, read(daemon), units))))

@@ -10,6 +10,7 @@
 #include "flow/read/cached.h"
 #include "flow/read/frames.h"
 #include "meta/hub.h"
+#include "net/raw.h"
 #include "os/bulk.h"
 #include "os/file.h"
 #include "os/large_io.h"
@@ -57,6 +58,7 @@ struct reading {
         uint64_t at, end;
         struct read_ahead ahead;
         bool is_long;
+        struct large_maps maps;
         struct large_read *large; /* may be null */
         struct body_part part;
         struct buf piece;
@@ -69,8 +71,10 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
         char *p = buf_reserve(out, n);
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        if (v->object.content != NULL)
-                (v->is_long ? large_read_ahead : content_read_ahead)(v->object.content, &v->ahead, v->at);
+        if (v->object.content != NULL && v->is_long)
+                large_read_ahead(v->object.content, &v->ahead, &v->maps, v->at);
+        else if (v->object.content != NULL)
+                content_read_ahead(v->object.content, &v->ahead, v->at);
         TRY(flow_object_next(&v->object, v->at, p, n, &n));
         out->n += n;
         v->at += n;
@@ -119,7 +123,21 @@ static void read_release(void *arg)
         struct reading *v = arg;
         buf_fini(&v->piece);
         large_read_free(v->large);
+        large_maps_fini(&v->maps);
         flow_object_close(&v->object);
+}
+
+static bool copies_files(const struct api_req *r)
+{
+        return r->internal ? !http_req_takes_raw(r->rq) : r->rq->secure;
+}
+
+/* Between nodes, only frames leave from their files (flow/read/frames.h). */
+static enum large_use use_of(const struct api_req *r, bool takes_files)
+{
+        if (copies_files(r))
+                return LARGE_COPIES;
+        return takes_files && !r->internal ? LARGE_TAKES_FILES : LARGE_SENDS_FILES;
 }
 
 static struct err *send_pieces(struct api_req *r, const struct flow_object *o, uint64_t offset,
@@ -133,8 +151,8 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
                 return err_static(ERR_NO_MEMORY);
         *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT };
         v->is_long = length > OBJECT_VERIFY_AT_ONCE;
-        if (o->content != NULL && v->is_long) /* TLS would copy from a descriptor a second time */
-                v->large = large_read_new(o->content, offset, v->end, !r->rq->secure && !r->internal);
+        if (o->content != NULL && v->is_long)
+                v->large = large_read_new(o->content, offset, v->end, use_of(r, true));
         if (v->large != NULL || flow_object_reader(o).ops->file != NULL)
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);
         else
@@ -155,13 +173,13 @@ static void release_whole(void *arg)
         content_unref(w->content);
 }
 
-/* Makes the store's buffers the response's body, if this is the first read of the range and it is intact. */
+/* Makes the store's buffers the response's body, if the range bypasses the page cache and is intact. */
 static bool send_whole(struct api_req *r, struct content *c, uint64_t offset, uint64_t length)
 {
         struct large_piece pieces[LARGE_WHOLE_PIECES];
         struct whole_range *w = arena_new(r->arena, struct whole_range);
         struct large_read *reader =
-                w != NULL ? large_read_new(c, offset, offset + length, false) : NULL;
+                w != NULL ? large_read_new(c, offset, offset + length, use_of(r, false)) : NULL;
         unsigned n = reader != NULL ? large_read_whole(reader, pieces) : 0;
         if (n == 0) {
                 large_read_free(reader);
@@ -177,61 +195,28 @@ static bool send_whole(struct api_req *r, struct content *c, uint64_t offset, ui
         return true;
 }
 
-/* The memory of one direct read, and how it is released. */
-struct range_memory {
-        struct read_buffer buffer;
-        void (*release)(void *arg);
-        void *arg;
-};
-
-struct borrowed {
-        struct store *store;
-        char *p;
-};
-
-static void release_bulk(void *p)
+static void release_memory(void *m)
 {
-        bulk_give(p);
-}
-
-static void release_borrowed(void *arg)
-{
-        const struct borrowed *b = arg;
-        large_read_return(b->store, b->p);
-}
-
-/* Prefers reused memory, because each fresh page costs a fault. */
-static struct range_memory take_memory(struct api_req *r, size_t room)
-{
-        if (room <= BULK_SIZE) {
-                char *p = bulk_take();
-                return (struct range_memory){ { p, room }, release_bulk, p };
-        }
-        struct borrowed *b = room <= LARGE_IO_SIZE ? arena_new(r->arena, struct borrowed) : NULL;
-        char *p = b != NULL ? large_read_borrow(r->node->store) : NULL;
-        if (p != NULL) {
-                *b = (struct borrowed){ r->node->store, p };
-                return (struct range_memory){ { p, room }, release_borrowed, b };
-        }
-        p = aligned_alloc(FILE_ALIGN, room);
-        return (struct range_memory){ { p, room }, free, p };
+        shared_memory_unref(m);
 }
 
 /* Reads and verifies a range. *ret_sent: it arrived in a buffer, which is now the response's body. */
 static struct err *read_range(struct api_req *r, struct content *c, uint64_t offset, uint64_t length, bool *ret_sent)
 {
-        size_t room = content_request(c, &(struct read_ahead){ .end = offset + length }, offset);
+        size_t room = content_request(
+                c, &(struct read_ahead){ .end = offset + length, .copies = copies_files(r) },
+                offset);
         AUTO_ERR struct err *refused = room > 0 ? api__reserve_held(r, MAX(room, BULK_SIZE)) : NULL;
-        struct range_memory m = { .release = free };
+        struct shared_memory *m =
+                room > 0 && refused == NULL ? large_read_memory(r->node->store, room) : NULL;
         char *data = NULL;
-        if (room > 0 && refused == NULL)
-                m = take_memory(r, room);
-        struct err *e = content_collect(c, offset, length, m.buffer, &data);
+        struct err *e = content_collect(
+                c, offset, length, (struct read_buffer){ m != NULL ? m->p : NULL, room, m }, &data);
         *ret_sent = data != NULL;
         if (data != NULL)
-                http_resp_mem(r->rs, (struct str){ data, length }, m.release, m.arg);
+                http_resp_mem(r->rs, (struct str){ data, length }, release_memory, m);
         else
-                m.release(m.arg);
+                shared_memory_unref(m);
         return e;
 }
 
@@ -266,7 +251,7 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
                 TRY(api__needs_worker());
         if (c != NULL && !ready && length <= OBJECT_VERIFY_AT_ONCE) {
                 bool sent = length > LARGE_IO_SIZE && send_whole(r, c, offset, length);
-                if (!sent && large_read_caches(c, offset, offset + length))
+                if (!sent && large_read_caches(c, offset, offset + length, copies_files(r)))
                         TRY(large_read_verify(c, offset, offset + length));
                 else if (!sent)
                         TRY(read_range(r, c, offset, length, &sent));

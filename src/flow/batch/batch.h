@@ -30,6 +30,7 @@ struct flow_batch_options {
         bool here;         /* what this target owns alone: items of others are NOT_OWNER */
         bool quick;        /* with here: what would have to wait for other targets is BUSY */
         bool describe;     /* no bytes will be taken, only flow_batch_place(); feature level 10 */
+        bool copies;       /* the response cannot use sendfile(), as under TLS */
         const uint8_t *offers; /* with here: an enum batch_offer for each item, or null */
 };
 struct flow_batch;

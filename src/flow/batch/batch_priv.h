@@ -83,7 +83,7 @@ struct flow_batch {
                 unsigned reading;      /* the item that it is for, plus one; 0: none */
         } shard;
         struct {
-                char *mem;             /* made when it is first needed */
+                struct shared_memory *mem; /* made when it is first needed */
                 size_t size;
                 unsigned end;          /* it holds items before this one */
                 bool refused;          /* the node had no memory for it */

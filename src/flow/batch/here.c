@@ -71,6 +71,7 @@ static size_t request_stored(const struct flow_batch *b, struct batch_entry *x)
 {
         size_t room = x->summed && !follows_closely(b, x) ? content_request_summed(x->content, x->offset, x->size) : 0;
         x->summed = room > 0;
+        x->ahead.copies = b->o.copies;
         return x->summed ? room : content_request(x->content, &x->ahead, x->offset);
 }
 

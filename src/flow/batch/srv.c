@@ -139,6 +139,7 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
                 return err_new(ERR_BUCKET_NOT_FOUND, "a bucket of the batch does not exist any more");
         struct flow_batch_options o = { .wait_ns = FLOW_WAIT_NS, .here = true, .quick = quick, .offers = s->offers };
         TRY(flow_hold_for_peer(n, rq, sizeof(*s) + most * sizeof(*items) + s->count * sizeof(struct batch_entry)));
+        o.copies = true;
         TRY(flow_batch_open(n, items, s->count, &o, &s->batch));
         TRY(write_table(s, &bytes));
         TRY(flow_hold_for_peer(n, rq, s->table.n + flow_batch_held(s->batch) + (size_t)MIN(bytes, (uint64_t)FLOW_PARTS_ROOM)));

@@ -2,7 +2,7 @@
  * a time. These are the ranges for which the store asks (content_request()), and gathered items,
  * whose readers cannot read ahead.
  *
- * No helper outlives the call, so a reader who stops holds the memory alone. What does not get into
+ * Only the read of a disk that hangs outlives the call, and keeps the memory. What does not get into
  * a window, for whatever reason, is read as any other content. */
 #include <stdlib.h>
 
@@ -28,6 +28,16 @@ size_t flow__batch_gather_room(const struct batch_entry *x)
 }
 
 static atomic_size_t host_window_bytes; /* in a node without a store */
+
+static void release_memory(void *store, char *p, size_t size)
+{
+        if (store != NULL) {
+                store_window_give(store, p, size);
+                return;
+        }
+        free(p);
+        atomic_fetch_sub(&host_window_bytes, size);
+}
 
 static char *take_memory(struct node *n, size_t size)
 {
@@ -66,7 +76,7 @@ static unsigned share_out(struct flow_batch *b)
                         x->room = 0;
                         continue;
                 }
-                x->mem = b->window.mem + used;
+                x->mem = b->window.mem->p + used;
                 b->window.end = i + 1;
                 used += x->room;
                 count++;
@@ -96,12 +106,13 @@ static struct err *gather_member(const struct flow_batch *b, unsigned i)
 static struct err *read_entry(struct flow_batch *b, unsigned i)
 {
         struct batch_entry *x = &b->entries[i];
+        const struct read_buffer buffer = { x->mem, x->room, b->window.mem };
         if (x->content && x->summed) {
-                x->mem = content_collect_summed(x->content, x->offset, x->size, x->crc32c, (struct read_buffer){ x->mem, x->room });
+                x->mem = content_collect_summed(x->content, x->offset, x->size, x->crc32c, buffer);
                 return NULL;
         }
         if (x->content)
-                return content_collect(x->content, x->offset, x->size, (struct read_buffer){ x->mem, x->room }, &x->mem);
+                return content_collect(x->content, x->offset, x->size, buffer, &x->mem);
         return x->unpacked ? gather_member(b, i) : gather(&(struct flow_object){ .reader = x->reader }, x->offset, x);
 }
 
@@ -133,8 +144,11 @@ void flow__batch_window_fill(struct flow_batch *b)
 {
         if (b->released < b->window.end)
                 return; /* the last one has not left */
+        if (b->window.mem && !shared_memory_is_private(b->window.mem))
+                flow__batch_window_end(b);
         if (!b->window.mem)
-                b->window.mem = take_memory(b->node, b->window.size);
+                b->window.mem = shared_memory_new(take_memory(b->node, b->window.size),
+                                                  b->window.size, release_memory, b->node->store);
         if (!b->window.mem) {
                 do_without(b);
                 return;
@@ -148,10 +162,6 @@ void flow__batch_window_fill(struct flow_batch *b)
 
 void flow__batch_window_end(struct flow_batch *b)
 {
-        if (b->node->store != NULL) {
-                store_window_give(b->node->store, b->window.mem, b->window.size);
-        } else if (b->window.mem != NULL) {
-                free(b->window.mem);
-                atomic_fetch_sub(&host_window_bytes, b->window.size);
-        }
+        shared_memory_unref(b->window.mem);
+        b->window.mem = NULL;
 }

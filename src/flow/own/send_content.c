@@ -12,7 +12,7 @@ struct reading {
         uint64_t at;
         struct read_ahead ahead;
         bool repairs;
-        struct large_read *direct; /* of a first read, until it fails */
+        struct large_read *direct; /* of data that is rarely read, until it fails */
         struct body_part part;
         struct buf piece;
 };
@@ -82,7 +82,7 @@ struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t o
         *r = (struct reading){ .c = c, .at = offset, .ahead.end = offset + length };
         r->repairs = rpc_query(rq, "repair").n > 0;
         if (!r->repairs || !content_disk_is_busy(c)) /* direct reads have no share of their own */
-                r->direct = large_read_new(c, offset, offset + length, false);
+                r->direct = large_read_new(c, offset, offset + length, LARGE_COPIES);
         if (r->direct != NULL)
                 http_resp_parts(rq->resp, next_direct, (int64_t)length, read_release, r);
         else

@@ -33,6 +33,7 @@ struct sending {
         struct content *content;
         uint64_t at, frame_end;
         struct read_ahead ahead;
+        struct large_maps maps;
         struct frame_head head;
         struct body_part parts[2];
         struct buf piece;
@@ -72,7 +73,7 @@ static struct err *next_parts(void *sending, const struct body_part **ret, unsig
                 char *p = buf_reserve(&s->piece, n);
                 if (p == NULL)
                         return err_static(ERR_NO_MEMORY);
-                large_read_ahead(s->content, &s->ahead, s->at);
+                large_read_ahead(s->content, &s->ahead, &s->maps, s->at);
                 TRY(content_read(s->content, s->at, p, n));
                 s->parts[count++] = (struct body_part){ .mem = p, .length = (int64_t)n };
                 s->at += n;
@@ -86,6 +87,7 @@ static void end_sending(void *sending)
 {
         struct sending *s = sending;
         buf_fini(&s->piece);
+        large_maps_fini(&s->maps);
         content_unref(s->content);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/stream.h"
 #include "os/file.h"
+#include "os/shared.h"
 #include "store/object.h"
 
 #define CONTENT_BLOCK (64u * 1024u) /* bytes per checksum */
@@ -24,12 +25,14 @@ MUST_CHECK struct err *content_dir_open(int orlop_fd, struct content_dir **ret);
 void content_dir_close(struct content_dir *d);
 /* A cleaning ends with CANCELLED soon after *stop became true. Borrowed until the close. */
 void content_dir_stop_by(struct content_dir *d, const _Atomic bool *stop);
-/* Replacements for file_open(), file_pread_full() and file_will_need(). `arg` must outlive all open files. */
+/* Replacements for file_open(), file_pread_full(), large_io_read() and file_will_need(). `arg` must outlive all open files. */
 struct content_io {
         struct err *(*open)(void *arg, int dirfd, const char *path, int *ret_fd);
-        struct err *(*pread)(void *arg, int fd, void *p, size_t n, int64_t offset);
-        struct err *(*read_direct)(void *arg, int fd, void *p, size_t n, int64_t offset);
-        void (*will_need)(void *arg, struct content_id id, int fd, int64_t offset, int64_t n);
+        struct err *(*pread)(void *arg, struct shared_fd *file, void *p, size_t n, int64_t offset);
+        struct err *(*read_direct)(void *arg, struct shared_fd *file, struct read_buffer to,
+                                   size_t n, int64_t offset);
+        void (*will_need)(void *arg, struct content_id id, struct shared_fd *file, int64_t offset,
+                          int64_t n);
         void *arg;
 };
 /* Has content_file_open() and the reads of its files use them. Call it before the first open. */
@@ -101,6 +104,8 @@ void content_file_close(struct content_file *f);
 bool content_file_changed(const struct content_file *f);
 /* The descriptor; data starts at offset 0. */
 int content_file_fd(const struct content_file *f);
+/* The same, for a caller that may keep a reference. */
+struct shared_fd *content_file_shared_fd(const struct content_file *f);
 /* Bytes of memory that the open file takes. */
 size_t content_file_memory(const struct content_file *f);
 /* Size of the data. */
@@ -116,9 +121,10 @@ MUST_CHECK struct err *content_file_check(struct content_file *f, uint64_t offse
 /* The stored CRC32C of a block, and the value from which it starts. */
 MUST_CHECK struct err *content_file_sum(struct content_file *f, uint64_t block, uint32_t *ret_seed,
                                         uint32_t *ret_crc);
-/* Reads exactly n bytes past the page cache, for a caller that has its own checksum. See file_read_direct(). */
-MUST_CHECK struct err *content_file_read_unchecked(struct content_file *f, uint64_t offset, char *to, size_t n);
-/* Gives those reads a second descriptor, until the file is closed. False: this call has not opened one. */
+/* Reads exactly n bytes past the page cache, for a caller that has its own checksum. See large_io_read(). */
+MUST_CHECK struct err *content_file_read_unchecked(struct content_file *f, uint64_t offset,
+                                                   struct read_buffer to, size_t n);
+/* Gives direct reads a second descriptor, until the file is closed. False: this call has not opened one. */
 bool content_file_open_direct(struct content_file *f);
 /* Whether the file has that descriptor. */
 bool content_file_has_direct(const struct content_file *f);
@@ -131,11 +137,13 @@ void content_file_offer_footer(struct content_file *f, const char *footer);
 /* The memory that content_file_pass() takes for a range. 0: the page cache has the range. */
 size_t content_file_passing(const struct content_file *f, uint64_t offset, uint64_t length);
 /* Reads and checks the blocks of a range by one read past the page cache, or (keep) through it.
- * `to` is a multiple of FILE_ALIGN, and gets the first block from its start. */
-MUST_CHECK struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t length, bool keep, char *to);
-/* The same for all data of an unread file that was opened as CONTENT_WHOLE, and that no other thread uses.
- * The read includes the footer, and needs no second descriptor. */
-MUST_CHECK struct err *content_file_pass_alone(struct content_file *f, char *to);
+ * `to` gets the first block from its start. */
+MUST_CHECK struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t length,
+                                         bool keep, struct read_buffer to);
+/* Whether nothing has been read yet, and a read of all data would include the footer. */
+bool content_file_passes_whole(const struct content_file *f);
+/* As content_file_pass() for all data of such a file, which no other thread uses. It needs no second descriptor. */
+MUST_CHECK struct err *content_file_pass_alone(struct content_file *f, struct read_buffer to);
 /* The self-description, in b: the replaced one if there is one. Only while the content_dir is open. */
 MUST_CHECK struct err *content_file_self(struct content_file *f, struct buf *b);
 /* The same for the footer of a copy. A long list of chunks, which does not fit there, is left out. */

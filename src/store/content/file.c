@@ -24,8 +24,8 @@ struct content_file {
         struct content_dir *dir;
         struct content_io io; /* a copy, because the file can outlive its directory */
         struct content_id id;
-        int fd;
-        _Atomic int direct_fd; /* -1, or the same file with O_DIRECT; set once */
+        struct shared_fd *file;
+        _Atomic(struct shared_fd *) direct; /* null, or the same file with O_DIRECT; set once */
         uint64_t size;
         struct timespec modified; /* when it was opened */
         size_t footer_n;
@@ -41,21 +41,23 @@ void content_dir_read_by(struct content_dir *d, struct content_io io)
 
 static struct err *read_at(const struct content_file *f, void *p, size_t n, int64_t offset)
 {
-        return f->io.pread ? f->io.pread(f->io.arg, f->fd, p, n, offset) : file_pread_full(f->fd, p, n, offset);
+        return f->io.pread ? f->io.pread(f->io.arg, f->file, p, n, offset)
+                           : file_pread_full(f->file->fd, p, n, offset);
 }
 
 static void start_reading(const struct content_file *f, uint64_t offset, uint64_t n)
 {
         if (f->io.will_need)
-                f->io.will_need(f->io.arg, f->id, f->fd, (int64_t)offset, (int64_t)n);
+                f->io.will_need(f->io.arg, f->id, f->file, (int64_t)offset, (int64_t)n);
         else
-                file_will_need(f->fd, (int64_t)offset, (int64_t)n);
+                file_will_need(f->file->fd, (int64_t)offset, (int64_t)n);
 }
 
 /* For a read that does not include the footer, so that it does not wait for the disk twice. */
 static void request_lazy_footer(struct content_file *f)
 {
-        if (f->is_lazy && content_file_is_unread(f) && !file_is_cached(f->fd, (int64_t)f->size, (int64_t)f->footer_n))
+        if (f->is_lazy && content_file_is_unread(f) &&
+            !file_is_cached(f->file->fd, (int64_t)f->size, (int64_t)f->footer_n))
                 start_reading(f, f->size, f->footer_n);
 }
 
@@ -67,7 +69,7 @@ void content_file_will_need(struct content_file *f, uint64_t offset, uint64_t le
                 to = f->size + (atomic_load(&f->footer) ? 0 : f->footer_n);
         else if (length > 0)
                 request_lazy_footer(f);
-        if (length > 0 && !file_is_cached(f->fd, (int64_t)from, (int64_t)(to - from)))
+        if (length > 0 && !file_is_cached(f->file->fd, (int64_t)from, (int64_t)(to - from)))
                 start_reading(f, from, to - from);
 }
 
@@ -95,7 +97,7 @@ static struct err *measure_footer(struct content_file *f)
         uint64_t sums = content__blocks(f->size) * sizeof(uint32_t), n;
         struct stat st;
 
-        TRY(file_stat(f->fd, &st));
+        TRY(file_stat(f->file->fd, &st));
         n = (uint64_t)st.st_size - f->size;
         if (f->size > CONTENT_SIZE_MAX || (uint64_t)st.st_size < f->size ||
             n < sums + CONTENT_TRAILER || n > sums + CONTENT_TRAILER + CONTENT_SELF_MAX)
@@ -148,23 +150,29 @@ static struct err *need_footer(struct content_file *f)
 static struct err *open_file(struct content_file *f, enum content_opening how)
 {
         char path[CONTENT_PATH];
+        int fd = -1;
 
         content__path(f->id, "", path);
-        TRY(f->io.open ? f->io.open(f->io.arg, f->dir->content_fd, path, &f->fd)
-                       : file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
+        TRY(f->io.open ? f->io.open(f->io.arg, f->dir->content_fd, path, &fd)
+                       : file_open(f->dir->content_fd, path, O_RDONLY, 0, &fd));
+        f->file = shared_fd_new(fd);
+        if (!f->file)
+                return err_static(ERR_NO_MEMORY);
         TRY(measure_footer(f));
         f->is_lazy = how == CONTENT_LAZY;
         if (f->is_lazy)
-                return file_is_cached(f->fd, (int64_t)f->size, (int64_t)f->footer_n) ? read_footer(f) : NULL;
+                return file_is_cached(f->file->fd, (int64_t)f->size, (int64_t)f->footer_n)
+                               ? read_footer(f)
+                               : NULL;
         if (how == CONTENT_WHOLE) {
-                f->reads_whole = !file_is_cached(f->fd, 0, (int64_t)(f->size + f->footer_n));
+                f->reads_whole = !file_is_cached(f->file->fd, 0, (int64_t)(f->size + f->footer_n));
                 return f->reads_whole ? NULL : read_footer(f);
         }
         uint64_t from = f->size <= READ_WHOLE ? 0 : f->size, n = f->size + f->footer_n - from;
         /* An awaited footer within one page skips the read queue, where it would make its slot's
          * next holder open this file again. */
         bool reads_now = how != CONTENT_DEFERRED && from > 0 && from % FILE_ALIGN + n <= FILE_ALIGN;
-        if (reads_now || file_is_cached(f->fd, (int64_t)from, (int64_t)n))
+        if (reads_now || file_is_cached(f->file->fd, (int64_t)from, (int64_t)n))
                 return read_footer(f);
         if (how == CONTENT_PASSING && f->size <= READ_WHOLE)
                 return NULL;
@@ -180,7 +188,7 @@ struct err *content_file_open_as(struct content_dir *d, struct content_id id, ui
 
         if (!f)
                 return err_static(ERR_NO_MEMORY);
-        *f = (struct content_file){ .dir = d, .io = d->io, .id = id, .fd = -1, .direct_fd = -1, .size = size };
+        *f = (struct content_file){ .dir = d, .io = d->io, .id = id, .size = size };
         e = in_its_file(f, open_file(f, how));
         if (e)
                 content_file_close(f);
@@ -216,8 +224,8 @@ void content_file_close(struct content_file *f)
 {
         if (!f)
                 return;
-        cleanup_fd(&f->fd);
-        cleanup_fd(&(int){ atomic_load(&f->direct_fd) });
+        shared_fd_unref(atomic_load(&f->direct));
+        shared_fd_unref(f->file);
         free(atomic_load(&f->footer));
         free(f);
 }
@@ -226,12 +234,18 @@ bool content_file_changed(const struct content_file *f)
 {
         struct stat st;
 
-        return fstat(f->fd, &st) != 0 || st.st_mtim.tv_sec != f->modified.tv_sec || st.st_mtim.tv_nsec != f->modified.tv_nsec;
+        return fstat(f->file->fd, &st) != 0 || st.st_mtim.tv_sec != f->modified.tv_sec ||
+               st.st_mtim.tv_nsec != f->modified.tv_nsec;
 }
 
 int content_file_fd(const struct content_file *f)
 {
-        return f->fd;
+        return f->file->fd;
+}
+
+struct shared_fd *content_file_shared_fd(const struct content_file *f)
+{
+        return f->file;
 }
 
 uint64_t content_file_size(const struct content_file *f)
@@ -276,7 +290,7 @@ static struct err *check_blocks(const struct content_file *f, const char *footer
                         char path[CONTENT_PATH];
 
                         /* The next read may get the right bytes from the disk. */
-                        (void)posix_fadvise(f->fd, 0, 0, POSIX_FADV_DONTNEED);
+                        (void)posix_fadvise(f->file->fd, 0, 0, POSIX_FADV_DONTNEED);
                         content__path(f->id, "", path);
                         return err_new(ERR_CORRUPT, "content/%s: block %llu has a wrong checksum", path,
                                        (unsigned long long)block);
@@ -406,27 +420,27 @@ struct err *content_file_sum(struct content_file *f, uint64_t block, uint32_t *r
 
 bool content_file_has_direct(const struct content_file *f)
 {
-        return atomic_load(&f->direct_fd) >= 0;
+        return atomic_load(&f->direct) != NULL;
 }
 
 bool content_file_open_direct(struct content_file *f)
 {
-        int fd = large_io_reopen(f->fd), none = -1;
-        if (fd >= 0 && atomic_compare_exchange_strong(&f->direct_fd, &none, fd))
+        struct shared_fd *direct = large_io_open_direct(f->file), *none = NULL;
+        if (direct && atomic_compare_exchange_strong(&f->direct, &none, direct))
                 return true;
-        cleanup_fd(&fd);
+        shared_fd_unref(direct);
         return false;
 }
 
-static struct err *read_direct(const struct content_file *f, int fd, uint64_t offset, char *to, size_t n)
+struct err *content_file_read_unchecked(struct content_file *f, uint64_t offset,
+                                        struct read_buffer to, size_t n)
 {
-        return in_its_file(f, f->io.read_direct ? f->io.read_direct(f->io.arg, fd, to, n, (int64_t)offset)
-                                                : file_read_direct(fd, to, n, (int64_t)offset));
-}
+        struct shared_fd *file = content_file_has_direct(f) ? atomic_load(&f->direct) : f->file;
 
-struct err *content_file_read_unchecked(struct content_file *f, uint64_t offset, char *to, size_t n)
-{
-        return read_direct(f, content_file_has_direct(f) ? atomic_load(&f->direct_fd) : f->fd, offset, to, n);
+        ASSERT(file_direct_room(n) <= to.size);
+        return in_its_file(f, f->io.read_direct
+                                      ? f->io.read_direct(f->io.arg, file, to, n, (int64_t)offset)
+                                      : large_io_read(file, to.p, n, (int64_t)offset));
 }
 
 bool content_file_is_unread(const struct content_file *f)
@@ -461,11 +475,15 @@ size_t content_file_passing(const struct content_file *f, uint64_t offset, uint6
 {
         uint64_t from = offset - offset % CONTENT_BLOCK, n = pass_end(f, offset + length) - from;
 
-        return content_file_is_unread(f) || !file_is_cached(f->fd, (int64_t)from, (int64_t)n) ? file_direct_room((size_t)n) : 0;
+        return content_file_is_unread(f) || !file_is_cached(f->file->fd, (int64_t)from, (int64_t)n)
+                       ? file_direct_room((size_t)n)
+                       : 0;
 }
 
-struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t length, bool keep, char *to)
+struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t length, bool keep,
+                              struct read_buffer buffer)
 {
+        char *to = buffer.p;
         uint64_t from = offset - offset % CONTENT_BLOCK, end = pass_end(f, offset + length);
         size_t n = (size_t)(end - from), data = (size_t)(MIN(end, f->size) - from);
 
@@ -473,24 +491,34 @@ struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t 
         request_lazy_footer(f);
         if (keep)
                 start_reading(f, from, n);
-        TRY(keep ? in_its_file(f, read_at(f, to, n, (int64_t)from)) : read_direct(f, f->fd, from, to, n));
+        TRY(keep ? in_its_file(f, read_at(f, to, n, (int64_t)from))
+                 : content_file_read_unchecked(f, from, buffer, n));
         TRY(n > data ? in_its_file(f, check_footer(f, to + data)) : need_footer(f));
         return check_blocks(f, n > data ? to + data : atomic_load(&f->footer), from / CONTENT_BLOCK,
                             to, data, crc_prefetching);
 }
 
-struct err *content_file_pass_alone(struct content_file *f, char *to)
+bool content_file_passes_whole(const struct content_file *f)
 {
-        ASSERT(f->reads_whole && content_file_is_unread(f));
-        bool direct = large_io_set_direct(f->fd, true);
+        return (f->reads_whole || f->size <= READ_WHOLE) && content_file_is_unread(f);
+}
+
+struct err *content_file_pass_alone(struct content_file *f, struct read_buffer to)
+{
+        ASSERT(content_file_passes_whole(f));
+        bool direct = large_io_set_direct(f->file->fd, true);
         struct err *e = content_file_pass(f, 0, f->size, false, to);
 
-        if (direct && !large_io_set_direct(f->fd, false))
+        if (direct && !large_io_set_direct(f->file->fd, false))
                 return err_first(e, err_sys(errno, "clear O_DIRECT"));
+        if (e && e->sys == EINVAL) { /* a disk with larger blocks refuses a direct read */
+                err_free(e);
+                e = content_file_pass(f, 0, f->size, true, to);
+        }
         TRY(e);
-        char *footer = malloc(f->footer_n);
+        char *footer = f->reads_whole ? malloc(f->footer_n) : NULL;
         if (footer) /* or it is read again when it is needed */
-                keep_footer(f, memcpy(footer, to + f->size, f->footer_n));
+                keep_footer(f, memcpy(footer, to.p + f->size, f->footer_n));
         return NULL;
 }
 

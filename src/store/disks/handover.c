@@ -1,11 +1,14 @@
 /* store/disks/handover.c: see handover.h. */
 #include "store/disks/handover.h"
 
+#include "os/lane.h"
 #include "os/pool.h"
+#include "os/sysinfo.h"
 #include "os/trace.h"
 
 #define HELPERS_MAX 4096u /* so many that a hung disk leaves enough for the others */
-#define GROUPS 8u         /* so that large writes do not share one lock */
+#define GROUPS_MIN 8u     /* so that large writes do not share one lock */
+#define CPUS_PER_GROUP 4u
 #define LOOK_NS (NS_PER_SEC / 4)
 #define READ_GRACE_NS NS_PER_SEC /* a disk whose writes hang may still be readable */
 
@@ -26,7 +29,8 @@ struct err *disk_helpers_new(struct pool **ret)
 {
         struct pool_limits limits = { .max_running[POOL_UPLOAD] = HELPERS_MAX,
                                       .max_queued[POOL_UPLOAD] = HELPERS_MAX };
-        return pool_new_groups(&limits, GROUPS, ret);
+        unsigned groups = MIN(sysinfo_cpus() / CPUS_PER_GROUP, LANES);
+        return pool_new_groups(&limits, MAX(groups, GROUPS_MIN), ret);
 }
 
 bool disk_hands_over(const struct mountpath *mp)

@@ -13,12 +13,15 @@
 /* How a range gets into the page cache. */
 enum load_kind { LOAD_PAGES, LOAD_HUGE, LOAD_HUGE_AHEAD };
 
-/* The arguments and results of a read. It owns fd, aligned, value, data, out and rows. */
+/* The arguments and results of a read. It owns fd, value, data, out and rows. A read of a file
+ * holds references to file, map and to.memory. */
 struct read {
         struct disk_call base;
         int dirfd, fd;
         int64_t offset, length;
-        char *aligned;
+        struct shared_fd *file;
+        struct large_map *map;
+        struct read_buffer to;
         enum load_kind load;
         struct started_read previous; /* of its slot in the read queue */
         struct content_id id;
@@ -33,12 +36,19 @@ struct read {
         bool seeks;
 };
 
+static void unref_file(struct read *r)
+{
+        shared_memory_unref(r->to.memory);
+        large_map_unref(r->map);
+        shared_fd_unref(r->file);
+}
+
 static void discard(void *call, bool succeeded)
 {
         struct read *r = call;
         (void)succeeded;
         cleanup_fd(&r->fd);
-        free(r->aligned);
+        unref_file(r);
         records_value_release(&r->value);
         free(r->data);
         buf_fini(&r->out);
@@ -62,6 +72,20 @@ static struct err *run(struct mountpath *mp, struct err *(*perform)(void *call),
 
 /* ---- data files ---- */
 
+/* The helper may outlive the caller's references. */
+static struct err *run_on_file(struct mountpath *mp, struct err *(*perform)(void *call),
+                               struct read *r)
+{
+        ASSERT(r->to.p == NULL || r->to.memory != NULL || !disk_hands_over(mp));
+        r->fd = -1;
+        shared_fd_ref(r->file);
+        large_map_ref(r->map);
+        shared_memory_ref(r->to.memory);
+        struct err *e = run(mp, perform, STR_NONE, r);
+        unref_file(r);
+        return e;
+}
+
 static struct err *perform_open(void *call)
 {
         struct read *r = call;
@@ -82,24 +106,22 @@ static struct err *perform_load(void *call)
 {
         struct read *r = call;
         char byte;
-        return file_pread_full(r->fd, &byte, 1, r->offset);
+        return file_pread_full(r->file->fd, &byte, 1, r->offset);
 }
 
-/* Waits until the page cache has this byte. The helper may outlive the caller's descriptor. */
-static struct err *load_page(struct mountpath *mp, int fd, int64_t offset)
+/* Waits until the page cache has this byte. */
+static struct err *load_page(struct mountpath *mp, struct shared_fd *file, int64_t offset)
 {
-        struct read r = { .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0), .offset = offset };
-        struct err *e = r.fd >= 0 ? run(mp, perform_load, STR_NONE, &r) : NULL;
-        cleanup_fd(&r.fd);
-        return e;
+        return run_on_file(mp, perform_load, &(struct read){ .file = file, .offset = offset });
 }
 
-static struct err *read_pages(void *mp, int fd, void *p, size_t n, int64_t offset)
+static struct err *read_pages(void *mp, struct shared_fd *file, void *p, size_t n, int64_t offset)
 {
         char *to = p;
+        int fd = file->fd;
         /* Nobody has started the read of a short footer, and starting it can wait for the disk. */
         if (n <= FILE_ALIGN && disk_hands_over(mp) && !file_is_cached(fd, offset, (int64_t)n))
-                TRY(load_page(mp, fd, offset));
+                TRY(load_page(mp, file, offset));
         for (bool loaded = false; disk_hands_over(mp); loaded = true) {
                 ssize_t got = cached_pread(fd, to, n, offset);
                 if (got < 0 || (got == 0 && loaded))
@@ -109,16 +131,16 @@ static struct err *read_pages(void *mp, int fd, void *p, size_t n, int64_t offse
                 n -= (size_t)got;
                 if (n == 0)
                         return NULL;
-                TRY(load_page(mp, fd, offset));
+                TRY(load_page(mp, file, offset));
         }
         return file_pread_full(fd, to, n, offset);
 }
 
-static struct err *read_file(void *arg, int fd, void *p, size_t n, int64_t offset)
+static struct err *read_file(void *arg, struct shared_fd *file, void *p, size_t n, int64_t offset)
 {
         struct mountpath *mp = arg;
         atomic_fetch_add_explicit(&mp->reading, 1, memory_order_relaxed);
-        struct err *e = read_pages(mp, fd, p, n, offset);
+        struct err *e = read_pages(mp, file, p, n, offset);
         atomic_fetch_sub_explicit(&mp->reading, 1, memory_order_relaxed);
         return e;
 }
@@ -140,106 +162,85 @@ static void yield_to_failover(const struct mountpath *mp, uint64_t bytes)
 
 struct huge_load {
         struct pool_task task;
-        int fd;
+        struct large_map *map;
         int64_t offset, length;
 };
 
 static void run_huge_load(struct pool_task *task)
 {
         struct huge_load *l = CONTAINER_OF(task, struct huge_load, task);
-        large_io_load(l->fd, l->offset, l->length);
-        cleanup_fd(&l->fd);
+        large_map_load(l->map, l->offset, l->length);
+        large_map_unref(l->map);
         free(l);
 }
 
-static bool start_huge_load(struct store *s, int fd, int64_t offset, int64_t length)
+static bool start_huge_load(struct store *s, struct large_map *map, int64_t offset, int64_t length)
 {
         struct huge_load *l = malloc(sizeof(*l));
         if (l == NULL)
                 return false;
         *l = (struct huge_load){ .task.run = run_huge_load,
-                                 .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0),
+                                 .map = large_map_ref(map),
                                  .offset = offset,
                                  .length = length };
-        if (l->fd >= 0 && pool_submit(s->helpers, POOL_UPLOAD, &l->task))
+        if (pool_submit(s->helpers, POOL_UPLOAD, &l->task))
                 return true;
-        cleanup_fd(&l->fd);
+        large_map_unref(l->map);
         free(l);
         return false;
 }
 
-/* Reads into r->aligned, or without that buffer starts a read into the page cache. Starting can
+/* Reads into r->to, or without that buffer starts a read into the page cache. Starting can
  * wait too, for the file's extents. */
 static struct err *perform_queued(void *call)
 {
         struct read *r = call;
         await_previous(r->base.mp, &r->previous);
         yield_to_failover(r->base.mp, (uint64_t)r->length);
-        if (r->aligned != NULL)
-                return file_read_direct(r->fd, r->aligned, (size_t)r->length, r->offset);
+        if (r->to.p != NULL)
+                return large_io_read(r->file, r->to.p, (size_t)r->length, r->offset);
         if (r->load == LOAD_HUGE)
-                large_io_load(r->fd, r->offset, r->length);
+                large_map_load(r->map, r->offset, r->length);
         else if (r->load == LOAD_PAGES ||
-                 !start_huge_load(r->base.mp->store, r->fd, r->offset, r->length))
-                file_will_need(r->fd, r->offset, r->length);
+                 !start_huge_load(r->base.mp->store, r->map, r->offset, r->length))
+                file_will_need(r->file->fd, r->offset, r->length);
         return NULL;
 }
 
-/* A helper gets its own descriptor and buffer, because it may outlive the caller. */
-static struct err *perform_on_helper(const struct read *borrowed)
-{
-        struct read r = *borrowed;
-        char *to = borrowed->aligned;
-        size_t n = (size_t)r.length;
-        r.fd = fcntl(r.fd, F_DUPFD_CLOEXEC, 0);
-        r.aligned = to != NULL ? aligned_alloc(FILE_ALIGN, file_direct_room(n)) : NULL;
-        struct err *e = r.fd < 0 || (to != NULL && r.aligned == NULL)
-                                ? err_static(ERR_NO_MEMORY)
-                                : run(r.base.mp, perform_queued, STR_NONE, &r);
-        if (e == NULL && to != NULL && r.aligned != NULL)
-                memcpy(to, r.aligned, n);
-        free(r.aligned);
-        cleanup_fd(&r.fd);
-        return e;
-}
-
-/* With p null, the range goes into the page cache. */
-static struct err *submit(struct mountpath *mp, int fd, struct started_read range, void *p,
-                          enum load_kind load)
+/* Performs r, which borrows what it points to, for this range. */
+static struct err *submit(struct mountpath *mp, struct started_read range, struct read *r)
 {
         struct read_slot *slot =
                 read_queue_take(&mp->read_queue, (uint64_t)range.length, &mp->stuck_reads);
         if (slot == NULL)
                 return disk_hung(mp);
-        struct read r = { .base.mp = mp,
-                          .fd = fd,
-                          .offset = range.offset,
-                          .length = range.length,
-                          .aligned = p,
-                          .load = load,
-                          .previous = slot->last };
-        struct err *e = disk_hands_over(mp) ? perform_on_helper(&r) : perform_queued(&r);
+        r->offset = range.offset;
+        r->length = range.length;
+        r->previous = slot->last;
+        struct err *e = run_on_file(mp, perform_queued, r);
         if (e == NULL)
-                slot->last = p == NULL ? range : (struct started_read){ .length = 0 };
+                slot->last = r->to.p == NULL ? range : (struct started_read){ .length = 0 };
         read_queue_give(slot);
         return e;
 }
 
-static struct err *read_direct(void *mp, int fd, void *p, size_t n, int64_t offset)
+static struct err *read_direct(void *mp, struct shared_fd *file, struct read_buffer to, size_t n,
+                               int64_t offset)
 {
-        return submit(mp, fd, (struct started_read){ .offset = offset, .length = (int64_t)n }, p,
-                      LOAD_PAGES);
+        return submit(mp, (struct started_read){ .offset = offset, .length = (int64_t)n },
+                      &(struct read){ .file = file, .to = to });
 }
 
-static void will_need(void *mp, struct content_id id, int fd, int64_t offset, int64_t n)
+static void will_need(void *mp, struct content_id id, struct shared_fd *file, int64_t offset,
+                      int64_t n)
 {
         AUTO_ERR struct err *e = NULL; /* the read reports a hang */
         for (int64_t done = 0, step; e == NULL && done < n; done += step) {
                 /* A range has grown to whole blocks here, and perhaps by its footer. */
                 bool is_run = n - done > (int64_t)(RUN_ABOVE + READ_SMALL_MAX) && disk_may_seek(mp);
                 step = MIN(n - done, (int64_t)(is_run ? RUN_MAX + READ_SMALL_MAX : READ_LARGE_MAX));
-                e = submit(mp, fd, (struct started_read){ id, offset + done, step }, NULL,
-                           LOAD_PAGES);
+                e = submit(mp, (struct started_read){ id, offset + done, step },
+                           &(struct read){ .file = file, .load = LOAD_PAGES });
         }
 }
 
@@ -249,28 +250,26 @@ void disk_guard_files(struct mountpath *mp)
         content_dir_read_by(mp->contents, io);
 }
 
-void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset, size_t n,
-                    bool ahead)
+void disk_load_huge(struct mountpath *mp, struct content_id id, struct shared_fd *file,
+                    struct large_map *map, uint64_t offset, size_t n, bool ahead)
 {
-        const struct started_read range = { id, (int64_t)offset, (int64_t)n };
-        err_free(submit(mp, fd, range, NULL, ahead ? LOAD_HUGE_AHEAD : LOAD_HUGE));
+        struct read r = { .file = file, .map = map, .load = ahead ? LOAD_HUGE_AHEAD : LOAD_HUGE };
+        err_free(submit(mp, (struct started_read){ id, (int64_t)offset, (int64_t)n }, &r));
 }
 
-/* It owns its slot and descriptor until it has run, and its buffers. */
+/* It owns its slot and a reference to its file until it has run, and its buffers. */
 struct buffer_read {
         struct disk_call base;
         struct read_slot *slot; /* null: the helper waits for one */
-        int fd;
+        struct shared_fd *file;
         int64_t offset;
         size_t n;
         struct read_pieces pieces;
 };
 
-static struct err *perform_buffer_read(void *call)
+static struct err *read_into_buffers(const struct buffer_read *r)
 {
-        struct buffer_read *r = call;
         struct mountpath *mp = r->base.mp;
-        AUTO_FD int fd = r->fd;
         struct read_slot *slot = r->slot != NULL
                                          ? r->slot
                                          : read_queue_take(&mp->read_queue, r->n, &mp->stuck_reads);
@@ -279,10 +278,18 @@ static struct err *perform_buffer_read(void *call)
         await_previous(mp, &slot->last);
         yield_to_failover(mp, r->n);
         int64_t began = clock_mono_ns();
-        struct err *e = large_io_read_run(fd, r->pieces.list, r->pieces.count, r->offset);
+        struct err *e = large_io_read_run(r->file, r->pieces.list, r->pieces.count, r->offset);
         disk_note_read(mp, r->n, clock_mono_ns() - began);
         slot->last.length = 0;
         read_queue_give(slot);
+        return e;
+}
+
+static struct err *perform_buffer_read(void *call)
+{
+        struct buffer_read *r = call;
+        struct err *e = read_into_buffers(r);
+        shared_fd_unref(r->file);
         return e;
 }
 
@@ -307,8 +314,8 @@ static bool take_buffers(struct buffer_read *r)
         return true;
 }
 
-struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, size_t n,
-                                 bool ahead)
+struct handover *disk_read_start(struct mountpath *mp, struct shared_fd *file, uint64_t offset,
+                                 size_t n, bool ahead)
 {
         ASSERT(offset % FILE_ALIGN == 0);
         if (atomic_load(&mp->stuck_reads) > 0)
@@ -326,12 +333,12 @@ struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, 
                 if (r.slot == NULL)
                         return NULL;
         }
-        r.fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-        struct handover *h = r.fd >= 0 && take_buffers(&r) ? disk_start(&r.base, sizeof(r)) : NULL;
+        r.file = shared_fd_ref(file);
+        struct handover *h = take_buffers(&r) ? disk_start(&r.base, sizeof(r)) : NULL;
         if (h == NULL) {
                 if (r.slot != NULL)
                         read_queue_give(r.slot);
-                cleanup_fd(&r.fd);
+                shared_fd_unref(r.file);
                 discard_buffer_read(&r, false);
         }
         return h;
@@ -339,7 +346,7 @@ struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, 
 
 struct err *disk_read_finish(struct handover *h, struct read_pieces *ret)
 {
-        struct buffer_read r = { .fd = -1 };
+        struct buffer_read r = { .file = NULL };
         struct err *e = disk_finish(h, &r.base, sizeof(r));
         if (e == NULL)
                 *ret = r.pieces;

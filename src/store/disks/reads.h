@@ -5,15 +5,16 @@
 #ifndef ORLOP_STORE_DISKS_READS_H
 #define ORLOP_STORE_DISKS_READS_H
 
+#include "os/large_io.h"
 #include "store/disks/handover.h"
 #include "store/disks/runs.h"
 
 /* Makes all opens and reads of the mountpath's finished data files behave in this way. */
 void disk_guard_files(struct mountpath *mp);
-/* Reads up to one huge page of a data file into the page cache (large_io_load()). With `ahead`, a
+/* Reads up to one huge page of a data file into the page cache (large_map_load()). With `ahead`, a
  * helper waits for it. Errors show when the bytes are read. */
-void disk_load_huge(struct mountpath *mp, struct content_id id, int fd, uint64_t offset, size_t n,
-                    bool ahead);
+void disk_load_huge(struct mountpath *mp, struct content_id id, struct shared_fd *file,
+                    struct large_map *map, uint64_t offset, size_t n, bool ahead);
 /* The store's buffers with a range of a file. A new one begins at each multiple of LARGE_IO_SIZE. */
 struct read_pieces {
         struct iovec list[LARGE_RUN_PIECES];
@@ -21,8 +22,8 @@ struct read_pieces {
 };
 /* Starts a direct read into such buffers. Null: that is impossible now. With `ahead`, and for a run, the
  * caller waits for no slot. End it with disk_read_finish() or disk_forget(), which need no mountpath. */
-struct handover *disk_read_start(struct mountpath *mp, int fd, uint64_t offset, size_t n,
-                                 bool ahead);
+struct handover *disk_read_start(struct mountpath *mp, struct shared_fd *file, uint64_t offset,
+                                 size_t n, bool ahead);
 /* Waits for such a read. On success, the caller owns the buffers. */
 MUST_CHECK struct err *disk_read_finish(struct handover *h, struct read_pieces *ret);
 /* Appends the self-description of a data file to b. `read` is content_file_self() or
