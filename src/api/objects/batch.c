@@ -23,6 +23,7 @@
 #include "api/route.h"
 #include "base/digest.h"
 #include "flow/own/limits.h"
+#include "net/raw.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -233,7 +234,7 @@ static struct err *answer(struct api_req *r, struct batch_msg *m)
         struct flow_batch *b;
         m->form = api__batch_form(r, m);
         o.describe = m->form == BATCH_DESCRIPTION;
-        o.copies = r->internal || r->rq->secure;
+        o.copies = r->internal || !http_req_can_sendfile(r->rq);
         TRY(flow_batch_open(r->node, m->items, m->n, &o, &b));
         struct err *e = api__batch_transform(r, m, b);
         if (!e)

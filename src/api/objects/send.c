@@ -129,7 +129,7 @@ static void read_release(void *arg)
 
 static bool copies_files(const struct api_req *r)
 {
-        return r->internal ? !http_req_takes_raw(r->rq) : r->rq->secure;
+        return r->internal ? !http_req_takes_raw(r->rq) : !http_req_can_sendfile(r->rq);
 }
 
 /* Between nodes, only frames leave from their files (flow/read/frames.h). */
