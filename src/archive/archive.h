@@ -30,6 +30,7 @@ enum {
         ARCHIVE_HEAD_MAX = 1024 * 1024,   /* extended headers of one member (pax, GNU long names) */
         ARCHIVE_MEMBERS_MAX = 10000000,   /* of one archive */
         ARCHIVE_DIRECTORY_MAX = 64 << 20, /* bytes of a ZIP's directory that we write: about 700,000 members */
+        ARCHIVE_TAR_END = 1024,           /* the zeros that end a TAR */
         ARCHIVE_RATIO_MAX = 100,          /* what is unpacked beyond ARCHIVE_RATIO_FROM may be so many times what was packed */
 };
 #define ARCHIVE_RATIO_FROM (256ull << 20)
@@ -93,6 +94,8 @@ MUST_CHECK struct err *archive_writer_continue(enum archive_format f, const stru
 MUST_CHECK struct err *archive_writer_member(struct archive_writer *w, struct str name, uint64_t size, uint32_t mode, int64_t mtime_s);
 /* Adds bytes of the member; more than announced is INVALID. */
 MUST_CHECK struct err *archive_writer_write(struct archive_writer *w, const void *p, size_t n);
+/* Ends the last member of a plain TAR, for a caller that adds the ARCHIVE_TAR_END zeros itself; only archive_writer_free() may follow. */
+MUST_CHECK struct err *archive_writer_end_members(struct archive_writer *w);
 /* Ends the archive; only archive_writer_free() may follow. */
 MUST_CHECK struct err *archive_writer_finish(struct archive_writer *w);
 /* Ends the writer; what was not finished is no archive. Null is fine. */

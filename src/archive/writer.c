@@ -20,7 +20,7 @@ struct archive_writer {
         unsigned short_by;            /* zeros that the last member of a continued TAR lacks */
 };
 
-static const char zeros[2 * TAR_BLOCK];
+static const char zeros[ARCHIVE_TAR_END];
 
 static enum archive__packing packing_of(enum archive_format f)
 {
@@ -98,6 +98,13 @@ struct err *archive_writer_write(struct archive_writer *w, const void *p, size_t
                 return err_new(ERR_INVALID, "archive: a member has more bytes than announced");
         w->left -= n;
         return w->zip ? archive__zipper_write(w->zip, p, n) : archive__pack_write(w->pack, p, n);
+}
+
+struct err *archive_writer_end_members(struct archive_writer *w)
+{
+        ASSERT(w->format == ARCHIVE_TAR);
+        TRY(end_member(w));
+        return archive__pack_end(w->pack);
 }
 
 struct err *archive_writer_finish(struct archive_writer *w)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/fork_guard.h"
+#include "base/hash_copy.h"
 #include "base/hash_git.h"
 
 #define XXH_INLINE_ALL
@@ -77,6 +78,23 @@ struct cksum_ctx *cksum_new(enum cksum_type t)
                 return NULL;
         }
         return c;
+}
+
+struct cksum_ctx *cksum_copy(const struct cksum_ctx *c)
+{
+        struct cksum_ctx *copy = malloc(sizeof(*copy));
+        if (!copy)
+                return NULL;
+        *copy = *c;
+        if (!c->md)
+                return copy;
+        NO_FORK_SCOPE();
+        copy->md = EVP_MD_CTX_new();
+        if (!copy->md || EVP_MD_CTX_copy_ex(copy->md, c->md) != 1) {
+                cksum_free(copy);
+                return NULL;
+        }
+        return copy;
 }
 
 /* No type of the API is SHA-1, so the context passes for another digest. */

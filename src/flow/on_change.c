@@ -11,6 +11,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
+#include "flow/object/append_state.h"
 #include "flow/object/chunks.h"
 #include "flow/write/held_body.h"
 #include "flow/read/cached.h"
@@ -280,6 +281,7 @@ static void stripe_init(struct flow_stripe *s)
         list_init(&s->staged);
         list_init(&s->layout_writes);
         list_init(&s->write_ids);
+        list_init(&s->append_states);
         list_init(&s->changes);
 }
 
@@ -343,6 +345,7 @@ static void end_work(struct node *n, struct flow_work *w)
 {
         flow_sites_free(n);
         flow_release_store(n);
+        flow__append_states_free(n);
         for (unsigned i = 0; i < FLOW_KEY_LISTS; i++) {
                 ASSERT(list_empty(&w->arrivals[i]));
                 ASSERT(list_empty(&w->stripes[i].flights));

@@ -95,6 +95,7 @@ struct flow_work {
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
                 struct list write_ids;     /* struct open_write of write/owner.c, by id */
                 struct list changes;       /* struct flow_change of changes/record.h, by name; oldest first */
+                struct list append_states; /* of object/append_state.c, by key */
                 atomic_uint nchanges;      /* may be read without the lock */
                 _Atomic uint64_t full_name; /* the digest of a name at its limit (replica/name_limit.c) */
         } stripes[FLOW_KEY_LISTS];

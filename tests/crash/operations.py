@@ -4,8 +4,10 @@ An operation works on a store that holds what `prepare` made. After the kill and
 is wrong. The rule is the same for all: acknowledged means new; else old or new, as a whole, and the operation can be done again.
 """
 
+import io
 import json
 import re
+import tarfile
 from urllib.parse import quote
 
 BUCKET = "kill"
@@ -198,6 +200,36 @@ class Append(Operation):
         return [] if read(wire, "o") in allowed else ["flush after the restart: not the acknowledged pieces"]
 
 
+class AppendMember(Operation):
+    """The append links the shard's first file, merges the second, and writes a new end marker."""
+
+    name = "append-member"
+
+    def add(self, wire, number):
+        return wire.request("PUT", wire.path(BUCKET, "o.tar") + f"?archpath={number}", self.members[number], {"Ais-Pine": "2"})
+
+    def prepare(self, wire):
+        self.members = [self.data("member", n, 50_000 if n else LARGE) for n in range(5)]
+        for number in range(3):
+            wire.expect(self.add(wire, number))
+
+    def act(self, wire):
+        return self.add(wire, 3)[0]
+
+    def stored(self, wire):
+        shard = read(wire, "o.tar")
+        if not isinstance(shard, bytes) or not shard.endswith(bytes(1024)):
+            return "no whole shard"
+        with tarfile.open(fileobj=io.BytesIO(shard)) as tar:
+            return b"".join(tar.extractfile(member).read() for member in tar)
+
+    def check(self, wire, acked):
+        found = self.stored(wire)
+        problems = judge("o.tar", found, b"".join(self.members[:3]), b"".join(self.members[:4]), acked)
+        wire.expect(self.add(wire, 4))
+        return problems or judge("o.tar", self.stored(wire), found, found + self.members[4], True)
+
+
 class Multipart(Operation):
     """stage: create, part, complete or abort."""
 
@@ -388,6 +420,7 @@ def all_operations(content):
         Append(content, "append-third-to-object", 3, SMALL, SMALL),
         Append(content, "append-flush", 0, LARGE, 50_000),
         Append(content, "append-flush-small", 0, None, SMALL),
+        AppendMember(content),
         Multipart(content, "create", None),
         Multipart(content, "part", SMALL),
         Multipart(content, "complete", LARGE),

@@ -21,21 +21,14 @@
 struct appending {
         struct s3_intake in; /* the first: what takes the body knows it alone */
         struct flow_extension *write;
-        struct s3_cksum_ctx cksum; /* of the whole object */
+        enum s3_cksum cksum; /* of the whole object */
         struct str pairs;
         char old_etag[FLOW_ETAG_MAX];
 };
 
-static struct err *see_old(void *cksum, const void *p, size_t n)
-{
-        s3_cksum_update(cksum, p, n);
-        return NULL;
-}
-
 static struct err *add(void *appending, const void *p, size_t n)
 {
         struct appending *a = appending;
-        s3_cksum_update(&a->cksum, p, n);
         return flow_extension_write(a->write, p, n);
 }
 
@@ -57,13 +50,15 @@ static struct err *describe(struct appending *a, const char *body_etag, struct b
         str_to_hex(sum, digest_size(DIGEST_MD5), hex);
         snprintf(text, sizeof(text), "%s" S3_NO_MD5, hex);
         s3_pair_set(pairs, S3_PAIR_ETAG, str_of(text));
-        if (a->cksum.kind != S3_CKSUM_NONE) {
-                s3_cksum_final(&a->cksum, sum);
-                snprintf(text, sizeof(text), "%s %s %s", s3_cksum_name(a->cksum.kind), s3_cksum_type_name(S3_CKSUM_FULL_OBJECT),
-                         s3_cksum_text(a->cksum.kind, sum, encoded));
+        if (a->cksum != S3_CKSUM_NONE) {
+                struct s3_cksum_ctx whole = flow_extension_s3_cksum(a->write);
+                s3_cksum_final(&whole, sum);
+                snprintf(text, sizeof(text), "%s %s %s", s3_cksum_name(a->cksum), s3_cksum_type_name(S3_CKSUM_FULL_OBJECT),
+                         s3_cksum_text(a->cksum, sum, encoded));
                 s3_pair_set(pairs, S3_PAIR_CKSUM, str_of(text));
         }
-        return buf_err(pairs);
+        TRY(buf_err(pairs));
+        return flow_extension_set_custom(a->write, buf_str(pairs));
 }
 
 /* Takes e. If the object has changed while the data was written, the error says what the client must do. */
@@ -94,7 +89,7 @@ static struct err *taken(struct s3_req *q, void *appending, struct err *e)
                 flow_extension_abort(a->write);
                 return e;
         }
-        TRY(explain_race(q, flow_extension_commit(a->write, buf_str(&pairs), q->r->arena, &m)));
+        TRY(explain_race(q, flow_extension_commit(a->write, q->r->arena, &m)));
         api__count_done(q->r, API_OP_APPEND, q->body.got);
         http_resp_header(q->r->rs, "ETag", str_of(s3_etag(&m, etag)));
         if (kind != S3_CKSUM_NONE) /* of the body, which the client can compare */
@@ -163,14 +158,15 @@ static struct err *begin(struct s3_req *q, struct flow_object *old, struct appen
         TRY(choose_pairs(q, old->meta.custom, &a->pairs));
         if (kind == S3_CKSUM_NONE && !s3_object_cksum(&old->meta, &kind, &type, &unused))
                 kind = S3_CKSUM_NONE;
-        s3_cksum_init(&a->cksum, kind);
+        a->cksum = kind;
         (void)flow_etag(&old->meta, a->old_etag);
         struct flow_put_options o = { .size = (int64_t)q->t.write_offset + q->body.rules.length, .custom_replace = true,
                                       .cond = flow_unchanged(r->bucket, &old->meta), .key = &a->in.key, .streams = true };
         o.cond.cksum = str_arena(r->arena, o.cond.cksum); /* the old object is closed before the commit */
         TRY(s3_seal_continued(q, old->meta.custom, &old_key, &a->in.key));
         TRY(flow_object_decrypt_with(old, &old_key));
-        return flow_extension_begin(r->node, r->bucket, r->object, &o, old, kind != S3_CKSUM_NONE ? see_old : NULL, &a->cksum, &a->write);
+        const struct flow_extension_base base = { .old = old, .keep = old->meta.size, .s3_cksum = kind, .follows_owner = true };
+        return flow_extension_begin(r->node, r->bucket, r->object, &o, &base, &a->write);
 }
 
 static struct err *created(struct s3_req *q, struct err *e)

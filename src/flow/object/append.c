@@ -8,10 +8,8 @@
  * Both handles end with the base, which names the data that the append began with. The flush requires that data.
  *
  * An append to a large object is always such an upload. Its first piece links the files of the object, and the flush links
- * those of all pieces. */
+ * those of all pieces. A flush that adds little is committed like any other append (extension.h), which merges small files. */
 #define LOG_FOLDER "flow"
-#include "flow/object/append.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -23,13 +21,13 @@
 #include "flow/object/append_failed.h"
 #include "flow/write/commit.h"
 #include "flow/object/condition.h"
+#include "flow/object/extension.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
 #include "flow/object/reuse.h"
 #include "flow/object/upload.h"
 #include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
-#include "flow/object/upload_sweep.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
 #include "os/clock.h"
@@ -37,6 +35,7 @@
 
 #define BASE_MAX 17
 #define FLUSH_TRIES 8u
+#define COPY_STEP ((size_t)256 << 10)
 #define MEAN_FILE_MIN ((uint64_t)128 << 10) /* data in smaller files is copied, which merges them */
 
 /* Both parts are empty for an empty handle. */
@@ -179,27 +178,19 @@ static bool may_link(struct node *n, const struct bucket *b, struct str name, co
                flow_origin_of(b, name, old, b, ret) != NULL;
 }
 
-/* Makes the object the first piece of a new upload `u`, which the caller closes. *ret_done stays false if this target cannot
- * link its files. An `internal` upload ends with its request. */
-static struct err *begin_linked(struct node *n, const struct bucket *b, const struct flow_origin *origin, bool internal,
-                                struct upload_record *u, struct flow_append *ret, bool *ret_done)
+/* Makes the object the first piece of a new upload. *ret_done stays false if this target cannot link its files. */
+static struct err *begin_linked(struct node *n, const struct bucket *b, const struct flow_origin *origin, struct flow_append *ret,
+                                bool *ret_done)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_BUF struct buf custom = BUF_INIT;
+        AUTO_UPLOAD struct upload_record u = { .node = NULL };
         AUTO_ARENA struct arena a;
         char id[FLOW_UPLOAD_ID_MAX], first[UPLOAD_PART_KEY_SIZE + 1];
         struct content *old;
         struct put *put;
         arena_init(&a, 1024, 0);
-        if (internal)
-                TRY(flow_pair_set(STR_NONE, UPLOAD_REQUEST_AT, str_of(s->member_id), &custom));
-        TRY(new_replicated(n, b, origin->key.name, buf_str(&custom), id, ret));
-        TRY(open_replicated(n, b, origin->key.name, str_of(id), false, &a, u));
-        u->custom = STR_NONE;
-        if (internal)
-                TRY(flow__claim(n, u->uploads->bid, str_skip(str_of(u->name), UPLOAD_KEY_ID_AT), clock_mono_ns() + FLOW_WAIT_NS, &u->claim));
-        u->claimed = internal;
-        const struct obj_key key = { u->uploads->bid, flow__part_name(str_of(u->parts), 1, first) };
+        TRY(new_replicated(n, b, origin->key.name, STR_NONE, id, ret));
+        TRY(open_replicated(n, b, origin->key.name, str_of(id), false, &a, &u));
+        const struct obj_key key = { u.uploads->bid, flow__part_name(str_of(u.parts), 1, first) };
         AUTO_ERR struct err *unlinked = flow__origin_link(n, origin, &key, &put, &old);
         if (unlinked == NULL) {
                 struct flow_source data = flow__content_source(old);
@@ -212,24 +203,6 @@ static struct err *begin_linked(struct node *n, const struct bucket *b, const st
         }
         *ret_done = unlinked == NULL;
         return begin_piece(n, b, origin->key.name, str_of(id), *ret_done, ret);
-}
-
-struct err *flow__append_link(struct node *n, const struct bucket *b, struct str name, const struct flow_object *old,
-                              struct upload_record *ret_upload, struct flow_append *ret)
-{
-        struct flow_append a = { .fast = b->props.fast };
-        struct flow_origin origin;
-        bool linked = false;
-        if (b->props.data_slices > 0 || !may_link(n, b, name, old, &origin))
-                return err_static(ERR_UNSUPPORTED);
-        struct err *e = begin_linked(n, b, &origin, true, ret_upload, &a, &linked);
-        if (e == NULL && !linked)
-                e = err_static(ERR_UNSUPPORTED);
-        if (e != NULL)
-                flow_append_abort(&a);
-        else
-                *ret = a;
-        return e;
 }
 
 static void set_local_handle(struct node *n, const char *id, struct flow_append *a)
@@ -270,7 +243,6 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         if (by.kind == ENCRYPTION_NONE)
                 by = flow_object_encryption(old.meta.custom);
         struct flow_origin origin;
-        AUTO_UPLOAD struct upload_record upload = { .node = NULL };
         bool linked = false;
         char away[STORE_PATH_MAX];
         /* Pieces with one copy cannot be listed while a disk is missing. */
@@ -278,7 +250,7 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         if (listable && by.kind == ENCRYPTION_NONE && may_link(n, b, key->name, &old, &origin)) {
                 e = flow__upload_count(n, b->bid, origin.size);
                 if (e == NULL)
-                        e = begin_linked(n, b, &origin, false, &upload, ret, &linked);
+                        e = begin_linked(n, b, &origin, ret, &linked);
         } else if (listable && flow__uploads_have_records(s, b)) {
                 e = begin_replicated(n, b, key->name, &by, ret);
         } else {
@@ -394,6 +366,7 @@ struct flush {
         struct str name;
         struct str base;           /* empty in the handle of an earlier release */
         struct obj_cond unchanged; /* if there is a base */
+        uint64_t base_size;        /* likewise; else 0 */
         bool outdated;             /* the object differs from the base */
         struct arena arena;
         struct upload_record upload; /* if the append is replicated, with `pieces` */
@@ -486,13 +459,62 @@ static bool commits_files(const struct flush *f)
                flow__commits_in_place(f->bucket);
 }
 
-/* Requires compute_checksum() with the bucket's type. */
-static struct err *commit_files(struct flush *f, const struct flow_put_options *o, struct arena *a, struct obj_meta *ret)
+static struct err *commit_files(struct flush *f, const struct flow_put_options *o)
 {
+        TRY(compute_checksum(f, f->bucket->props.checksum.type));
         struct flow_version v = { .data = f->data, .options = o, .cksum_type = f->cksum_type, .cksum = f->cksum };
-        TRY(flow__commit(f->node, f->bucket, f->name, &v, a));
-        *ret = v.meta;
+        return flow__commit(f->node, f->bucket, f->name, &v, &f->arena);
+}
+
+/* The pieces begin with the object's data. Linking them requires reading all of them for the checksum, which is
+ * worthwhile only if they add much. */
+static bool adds_little(const struct flush *f)
+{
+        return commits_files(f) && f->data.parts != NULL && f->bucket->props.data_slices == 0 &&
+               f->base_size >= REUSE_MIN && f->base_size <= f->data.size &&
+               f->data.size - f->base_size < f->base_size / 4;
+}
+
+static struct err *write_rest(struct flush *f, uint64_t offset, struct flow_extension *x)
+{
+        AUTO_FREE char *p = malloc(COPY_STEP);
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t n; offset < f->data.size; offset += n) {
+                n = (size_t)MIN(f->data.size - offset, (uint64_t)COPY_STEP);
+                TRY(flow__source_read(&f->data, offset, p, n));
+                TRY(flow_extension_write(x, p, n));
+        }
         return NULL;
+}
+
+static struct err *extend(struct flush *f, const struct flow_put_options *o, const struct flow_extension_base *base)
+{
+        struct flow_extension *x;
+        struct obj_meta unused;
+        TRY(flow_extension_begin(f->node, f->bucket, f->name, o, base, &x));
+        struct err *e = write_rest(f, base->keep, x);
+        if (e == NULL)
+                return flow_extension_commit(x, &f->arena, &unused);
+        flow_extension_abort(x);
+        return e;
+}
+
+/* If *ret_tried stays false, nothing has happened. */
+static struct err *try_to_extend(struct flush *f, const struct flow_put_options *o, bool *ret_tried)
+{
+        struct flow_object old;
+        if (!adds_little(f))
+                return NULL;
+        AUTO_ERR struct err *unopened = flow_open(f->node, f->bucket, f->name, FLOW_OPEN(.stored = true), &f->arena, &old);
+        if (unopened != NULL)
+                return NULL;
+        const struct flow_extension_base base = { .old = &old, .keep = old.meta.size };
+        *ret_tried = stamp_cmp(old.meta.stamp, f->unchanged.stamp) == 0 &&
+                     flow_extension_links(f->node, f->bucket, &base);
+        struct err *e = *ret_tried ? extend(f, o, &base) : NULL;
+        flow_object_close(&old);
+        return e;
 }
 
 /* Plain files become the object where they are. Anything else is written like the body of a PUT.
@@ -510,10 +532,12 @@ static struct err *write_object(struct flush *f)
         o.key = &key;
         if (!by_default) /* an encrypted append makes an encrypted object */
                 TRY(flow_key_new(f->node, &f->plaintext.by, NULL, false, &key));
+        bool extended = false;
+        TRY(try_to_extend(f, &o, &extended));
+        if (extended)
+                return NULL;
         if (commits_files(f)) {
-                struct obj_meta unused;
-                TRY(compute_checksum(f, f->bucket->props.checksum.type));
-                struct err *e = commit_files(f, &o, &f->arena, &unused);
+                struct err *e = commit_files(f, &o);
                 if (err_code(e) != ERR_NOT_OWNER || f->local == NULL)
                         return e;
                 err_free(e);
@@ -531,6 +555,7 @@ static struct err *check_base(struct flush *f)
         if (err_code(e) != ERR_NOT_FOUND)
                 TRY(e);
         f->unchanged = e == NULL ? flow_unchanged(f->bucket, &m) : (struct obj_cond){ .kind = COND_ABSENT };
+        f->base_size = e == NULL ? m.size : 0;
         name_base(f->bucket, e == NULL ? &m : NULL, now);
         err_free(e);
         f->outdated = !str_eq(f->base, str_of(now));
@@ -581,31 +606,4 @@ struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str
         flow__upload_close(&f.upload);
         arena_fini(&f.arena);
         return blocks ? err_wrap(e, "the append is discarded") : e;
-}
-
-/* The checksum takes long, so the bucket's settings are read after it. */
-static struct err *prepare_files(struct flush *f, struct str handle)
-{
-        struct str target, id;
-        unsigned pieces = 0;
-        TRY(parse_handle(handle, &target, &id));
-        if (!parse_replicated(id, &id, &pieces))
-                return err_static(ERR_UNSUPPORTED);
-        TRY(open_pieces(f, id, pieces));
-        TRY(compute_checksum(f, f->bucket->props.checksum.type));
-        return commits_files(f) ? NULL : err_static(ERR_UNSUPPORTED);
-}
-
-struct err *flow__append_commit(struct node *n, const struct bucket *b, struct str name, struct str handle,
-                                const struct flow_put_options *o, struct arena *a, struct obj_meta *ret)
-{
-        struct flush f = { .node = n, .bucket = b, .name = name };
-        arena_init(&f.arena, 4096, 0);
-        struct err *e = err_recode(prepare_files(&f, handle), ERR_UNSUPPORTED, "the pieces of the append cannot be linked");
-        if (e == NULL)
-                e = commit_files(&f, o, a, ret);
-        flow__parts_close(&f.pieces);
-        flow__upload_close(&f.upload);
-        arena_fini(&f.arena);
-        return e;
 }

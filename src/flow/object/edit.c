@@ -1,5 +1,5 @@
 /* flow/object/edit.c: see edit.h. Object data is immutable, so this is a conditional write of the whole object.
- * An edit that only appends to a large object reuses its files. */
+ * An edit that only appends can link the old files. */
 #include "flow/object/edit.h"
 
 #include "flow/cloud/tags.h"
@@ -7,7 +7,6 @@
 #include "flow/crypt/plaintext.h"
 #include "flow/object/condition.h"
 #include "flow/object/extension.h"
-#include "flow/object/reuse.h"
 #include "flow/object/write.h"
 #include "meta/edit.h"
 
@@ -41,8 +40,10 @@ static struct err *begin_write(struct flow_edit *edit, bool appends)
                 .key = &key,
         };
         edit->written = appends ? edit->keep : 0;
-        return flow_extension_begin(edit->node, edit->bucket, edit->name, &o,
-                                    appends ? &edit->old : NULL, NULL, NULL, &edit->write);
+        const struct flow_extension_base base = { .old = &edit->old,
+                                                  .keep = edit->written,
+                                                  .follows_owner = true };
+        return flow_extension_begin(edit->node, edit->bucket, edit->name, &o, &base, &edit->write);
 }
 
 struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name,
@@ -59,8 +60,7 @@ struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str n
         flow_keep_cloud_tags(b, old->custom, &inherited);
         store_custom_merge(buf_str(&inherited), custom, &edit->custom);
         TRY(err_first(buf_err(&inherited), buf_err(&edit->custom)));
-        bool may_append =
-                edit->keep == old->size && edit->keep >= REUSE_MIN && edit->size > edit->keep;
+        bool may_append = edit->keep == old->size && edit->keep > 0 && edit->size > edit->keep;
         return may_append ? NULL : begin_write(edit, false);
 }
 
@@ -99,7 +99,7 @@ struct err *flow_edit_commit(struct flow_edit *edit, struct arena *a, struct obj
         TRY(write_unchanged(edit, edit->size));
         struct flow_extension *write = edit->write;
         edit->write = NULL;
-        return flow_extension_commit(write, buf_str(&edit->custom), a, ret);
+        return flow_extension_commit(write, a, ret);
 }
 
 void flow_edit_fini(struct flow_edit *edit)

@@ -19,7 +19,6 @@
 
 #define SWEEP_EVERY_NS (60 * NS_PER_SEC)
 #define APPEND_IDLE_DAYS 7
-#define REQUESTS_PER_DAY 144 /* a request at a former owner gets ten minutes */
 #define QUEUE_MAX 10000u
 #define PAGE 256u
 #define DELETERS 8u
@@ -153,23 +152,6 @@ static struct err *delete_if_idle(struct page *p, struct str record, struct str 
         return NULL;
 }
 
-/* For an append that ends with its request, which `member` serves or has served. If that request is still running at a
- * former owner, it fails with 503. */
-static struct err *delete_if_orphaned(struct page *p, struct str record, struct str pieces, struct str member, int64_t began_ns)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        struct flow_claim claim;
-        if (!str_eq(member, str_of(s->member_id)) && began_ns >= date_earliest_ns() - day_ns(p->node) / REQUESTS_PER_DAY)
-                return NULL;
-        if (!flow__try_claim(p->node, p->uploads->bid, str_skip(record, UPLOAD_KEY_ID_AT), &claim))
-                return NULL;
-        struct err *e = flow_delete(p->node, p->uploads, record);
-        flow__unclaim(p->node, &claim);
-        if (e == NULL)
-                flow__sweep_parts_soon(p->node, p->uploads->bid, pieces.p);
-        return e;
-}
-
 static struct err *expire_append(struct page *p, struct str record, struct arena *a)
 {
         char memory[UPLOAD_KEY_SIZE];
@@ -179,9 +161,6 @@ static struct err *expire_append(struct page *p, struct str record, struct arena
         TRY(flow_head_present(p->node, p->uploads, record, a, &m));
         memcpy(memory, record.p, sizeof(memory));
         memory[UPLOAD_KEY_KIND_AT] = (char)toupper(UPLOAD_APPEND);
-        struct str member = store_custom_get(flow__upload_custom_of(&m), STR(UPLOAD_REQUEST_AT));
-        if (member.n > 0)
-                return delete_if_orphaned(p, record, pieces, member, m.mtime_ns);
         if (m.mtime_ns >= abandoned_before(p->node))
                 return NULL;
         TRY(flow__claim(p->node, p->uploads->bid, pieces, clock_mono_ns(), &claim)); /* excludes new pieces and a flush */

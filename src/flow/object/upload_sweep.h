@@ -7,10 +7,6 @@
 #include "flow/flow.h"
 #include "meta/upload_key.h"
 
-/* This pair marks an append that ends with its request, so that no client can continue it. Its
- * value is the member that serves the request, which holds a claim on the random part of the ID. */
-#define UPLOAD_REQUEST_AT "request-at"
-
 /* Iterates over the system buckets that store uploads. *at is 0 at first. Null at the end. */
 const struct bucket *flow_next_uploads_bucket(const struct snapshot *s, size_t *at);
 /* Has the parts with this prefix removed without waiting for the next sweep. Any thread. */

@@ -5,6 +5,7 @@
 #include "base/stream.h"
 #include "flow/flow.h"
 
+struct flow_addition;
 struct flow_origin;
 struct layout_write;
 struct part_list;
@@ -15,6 +16,7 @@ struct flow_source {
         /* If one of these is set, the same bytes are stored already and need not be copied: */
         const struct part_list *parts; /* of a replicated upload (parts.h) */
         const struct flow_origin *origin; /* the object that is being copied (origin.h) */
+        const struct flow_addition *addition; /* the object that is being appended to (addition.h) */
         struct unfinished *unfinished; /* an upload or append on this target */
         struct layout_write *slices;   /* of a streamed write; a commit that lists them closes it */
         struct staging *staged;        /* the copies of a streamed write; a transaction takes them */

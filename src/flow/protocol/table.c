@@ -8,6 +8,7 @@
 #include "flow/own/pins.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/chain.h"
+#include "flow/replica/extend.h"
 #include "flow/replica/health.h"
 #include "flow/replica/mend.h"
 #include "flow/replica/name_limit.h"
@@ -70,7 +71,8 @@ struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
                                                    flow__stage_routes,   flow__layout_routes,
                                                    flow__join_routes,    flow__coded_routes,
                                                    flow__pin_routes,     flow__chain_routes,
-                                                   flow__range_routes,   flow__shared_routes };
+                                                   flow__range_routes,   flow__shared_routes,
+                                                   flow__extend_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;

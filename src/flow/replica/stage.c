@@ -8,6 +8,7 @@
 #include "flow/own/parts.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
+#include "flow/replica/extend.h"
 #include "flow/replica/failing.h"
 #include "flow/replica/receive.h"
 #include "flow/work.h"
@@ -42,12 +43,18 @@ static struct err *push(struct node *n, struct outlet *out, unsigned count, cons
         return NULL;
 }
 
-static struct err *send_data(struct node *n, const struct flow_source *source, struct outlet *out, unsigned count, char *step)
+/* The body of a call. */
+struct range {
+        const struct flow_source *source;
+        uint64_t offset, size;
+};
+
+static struct err *send_data(struct node *n, const struct range *body, struct outlet *out, unsigned count, char *step)
 {
         uint32_t crc = 0;
-        for (uint64_t at = 0; at < source->size;) {
-                size_t len = (size_t)MIN(source->size - at, (uint64_t)STEP);
-                TRY(flow__source_read(source, at, step, len));
+        for (uint64_t at = 0; at < body->size;) {
+                size_t len = (size_t)MIN(body->size - at, (uint64_t)STEP);
+                TRY(flow__source_read(body->source, body->offset + at, step, len));
                 crc = hash_crc32c(crc, step, len);
                 TRY(push(n, out, count, step, len));
                 at += len;
@@ -55,16 +62,16 @@ static struct err *send_data(struct node *n, const struct flow_source *source, s
         return push(n, out, count, &crc, sizeof(crc));
 }
 
-static struct err *send_to(struct node *n, struct str target, const struct flow_source *source, struct outlet *out,
+static struct err *send_to(struct node *n, struct str target, const struct range *body, struct outlet *out,
                            unsigned count, struct staging *staging)
 {
-        struct rpc_request rq = flow__data_request(target, source->size);
+        struct rpc_request rq = flow__data_request(target, body->size);
         /* A holder that refuses a long body would close the connection without saying why. */
-        rq.expect_continue = source->size > STEP;
+        rq.expect_continue = body->size > STEP;
         for (unsigned i = 0; i < count; i++)
                 TRY(flow__write_step(n, rpc_begin(cluster_rpc(n->cluster), &out[i].peer, &rq, &out[i].call), out[i].to->target));
         char *step = bulk_take();
-        struct err *e = step != NULL ? send_data(n, source, out, count, step) : err_static(ERR_NO_MEMORY);
+        struct err *e = step != NULL ? send_data(n, body, out, count, step) : err_static(ERR_NO_MEMORY);
         bulk_give(step);
         TRY(e);
         for (unsigned i = 0; i < count; i++) {
@@ -74,10 +81,47 @@ static struct err *send_to(struct node *n, struct str target, const struct flow_
                 if (refused == NULL && staging->n < ARRAY_LEN(staging->at))
                         str_copy(staging->at[staging->n++], sizeof(staging->at[0]), str_of(out[i].to->target));
                 if (refused == NULL)
-                        stat_sent(&n->stats, source->size);
+                        stat_sent(&n->stats, body->size);
                 e = err_first(e, flow__write_step(n, refused, out[i].to->target));
         }
         return e;
+}
+
+/* Makes the call to those of the holders that do not have the data yet. */
+static struct err *send_to_lacking(struct node *n, const struct buf *target, const struct range *body,
+                                   const struct cluster_member *const *holders, unsigned nholders, struct staging *staging)
+{
+        struct outlet out[BUCKET_COPIES_MAX];
+        unsigned count = 0;
+        TRY(buf_err(target));
+        for (unsigned i = 0; i < nholders; i++)
+                if (!has_it(staging, holders[i]->target))
+                        out[count++] = (struct outlet){ holders[i], cluster_peer_of(holders[i]), NULL };
+        struct err *e = count > 0 ? send_to(n, buf_str(target), body, out, count, staging) : NULL;
+        for (unsigned i = 0; i < count; i++)
+                http_reply_close(out[i].call);
+        return e;
+}
+
+/* Sends what follows the first `keep` bytes of an append. UNSUPPORTED: a holder cannot link those. */
+static struct err *send_addition(struct node *n, const struct flow_source *source, uint64_t keep,
+                                 const struct cluster_member *const *holders, unsigned nholders, struct staging *staging)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
+        const struct range body = { source, keep, source->size - source->addition->data.zeros - keep };
+        flow__extend_target(&target, source->addition, keep, staging->ticket);
+        return send_to_lacking(n, &target, &body, holders, nholders, staging);
+}
+
+/* A holder that needs all of the data gets it by the same call, so that the end marker has its own file there too. */
+static struct err *stage_addition(struct node *n, const struct flow_source *source,
+                                  const struct cluster_member *const *holders, unsigned nholders, struct staging *staging)
+{
+        struct err *e = send_addition(n, source, source->addition->data.keep, holders, nholders, staging);
+        if (err_code(e) != ERR_UNSUPPORTED)
+                return e;
+        err_free(e);
+        return send_addition(n, source, 0, holders, nholders, staging);
 }
 
 /* Whether the holder has the parts or the origin, and has staged them as the data. */
@@ -98,11 +142,12 @@ struct err *flow__stage(struct node *n, const struct snapshot *s, const struct b
         AUTO_BUF struct buf target = BUF_INIT, join = BUF_INIT;
         AUTO_ARENA struct arena a;
         const struct cluster_member *holders[BUCKET_COPIES_MAX];
-        struct outlet out[BUCKET_COPIES_MAX];
         unsigned count = 0, nholders = flow__other_holders(s, b, snapshot_digest(b, name), holders);
         arena_init(&a, 1024, 0);
         while (nholders > 0 && staging->ticket == 0)
                 staging->ticket = random_u64();
+        if (source->addition != NULL && s->feature_level >= FEATURE_LEVEL_11)
+                return stage_addition(n, source, holders, nholders, staging);
         if (source->parts != NULL || source->origin != NULL) {
                 flow__peer_target(&join, "/data/replica/join", b->bid, name, &a);
                 buf_printf(&join, "&ticket=%lu", (unsigned long)staging->ticket);
@@ -112,16 +157,12 @@ struct err *flow__stage(struct node *n, const struct snapshot *s, const struct b
         }
         for (unsigned i = 0; i < nholders; i++)
                 if (!has_it(staging, holders[i]->target) && !joins(n, holders[i], join.p, source, staging))
-                        out[count++] = (struct outlet){ holders[i], cluster_peer_of(holders[i]), NULL };
+                        holders[count++] = holders[i];
         if (count == 0)
                 return NULL;
         flow__peer_target(&target, "/data/replica/stage", b->bid, name, &a);
         buf_printf(&target, "&ticket=%lu&size=%lu", (unsigned long)staging->ticket, (unsigned long)source->size);
-        TRY(buf_err(&target));
-        struct err *e = send_to(n, buf_str(&target), source, out, count, staging);
-        for (unsigned i = 0; i < count; i++)
-                http_reply_close(out[i].call);
-        return e;
+        return send_to_lacking(n, &target, &(struct range){ source, 0, source->size }, holders, count, staging);
 }
 
 struct staging flow__staging_of(struct node *n, uint64_t ticket, struct str targets)

@@ -1,10 +1,11 @@
 /* flow/shard/write.c: making a shard, and adding members to one.
  *
- * Contents are never changed in place: an append writes a new one that begins with what is kept of the old (all members of a TAR or ZIP, as they are; a packed TAR is packed
- * again), and it counts only if the object still is the old one. Two appends at a time would so undo each other's work again and again: they take turns. */
+ * An append writes a new version that begins with the old members (flow/object/extension.h). A compressed TAR is compressed
+ * again. The commit requires that the old version is still current, so appends to one shard run one after the other. */
 #include "flow/cloud/tags.h"
 #include "flow/crypt/data_key.h"
 #include "flow/object/condition.h"
+#include "flow/object/extension.h"
 #include "flow/object/write.h"
 #include "flow/shard/cache.h"
 #include "flow/work.h"
@@ -13,13 +14,13 @@
 #define TURN_WAIT_NS (60 * NS_PER_SEC)
 #define TOKENS CUSTOM_CONTENT "appends"
 #define TOKENS_MAX ((size_t)1100) /* bytes: the IDs of 100 jobs */
-enum { COPY_STEP = 512 * 1024 };
 
 struct flow_shard_write {
         struct list link; /* of the names that are taken */
         struct shard_cache *turns;
         uint64_t bid;
-        struct flow_put *put;
+        enum archive_format format;
+        struct flow_extension *data;
         struct archive_writer *writer;
         struct str token; /* borrowed during the begin; may be empty */
         size_t name_n;
@@ -60,23 +61,36 @@ static void end_turn(struct flow_shard_write *w)
 
 /* ---- the writing ---- */
 
-static struct err *to_put(void *arg, const void *p, size_t n)
+static struct err *to_data(void *shard_write, const void *p, size_t n)
 {
-        return flow_put_write(arg, p, n);
+        const struct flow_shard_write *w = shard_write;
+        return flow_extension_write(w->data, p, n);
 }
 
-static struct err *copy_kept(struct flow_shard *old, uint64_t n, struct flow_put *put)
+/* The new data begins with the first `keep` bytes of `old`, which may be null. */
+static struct err *begin_data(struct node *n, const struct bucket *b, const struct flow_put_options *o, const struct flow_object *old,
+                              uint64_t keep, struct flow_shard_write *w)
 {
-        AUTO_FREE char *p = malloc(COPY_STEP);
-        if (p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (uint64_t at = 0; at < n;) {
-                size_t step = (size_t)MIN(n - at, (uint64_t)COPY_STEP);
-                TRY(old->source.read(old->source.arg, at, p, step));
-                TRY(flow_put_write(put, p, step));
-                at += step;
+        const struct flow_extension_base base = { .old = old, .keep = keep, .end_marker = w->format == ARCHIVE_TAR ? ARCHIVE_TAR_END : 0 };
+        return flow_extension_begin(n, b, (struct str){ w->name, w->name_n }, o, &base, &w->data);
+}
+
+static struct err *continue_archive(struct node *n, const struct bucket *b, const struct flow_put_options *o, struct flow_shard *old,
+                                    struct flow_shard_write *w)
+{
+        const struct obj_key key = { b->bid, { w->name, w->name_n } };
+        uint64_t keep = 0;
+        if (w->format == ARCHIVE_TGZ || w->format == ARCHIVE_TLZ4) { /* their writer begins with all old members */
+                TRY(begin_data(n, b, o, NULL, 0, w));
+                return archive_writer_continue(w->format, &old->source, to_data, w, &keep, &w->writer);
         }
-        return NULL;
+        if (w->format == ARCHIVE_TAR && flow_extension_find_marker(n, &key, &old->object.meta, &keep))
+                TRY(archive_writer_new(w->format, to_data, w, &w->writer));
+        else
+                TRY(archive_writer_continue(w->format, &old->source, to_data, w, &keep, &w->writer));
+        struct err *e = begin_data(n, b, o, &old->object, keep, w);
+        old->unreadable |= e != NULL; /* the archive's format is not at fault */
+        return e;
 }
 
 /* Adds the pair that lists the tokens, newest first. */
@@ -95,7 +109,7 @@ static struct err *add_tokens(struct str token, struct str old, struct buf *cust
         return err_first(buf_err(&all), buf_err(custom));
 }
 
-static struct err *go_on(struct node *n, const struct bucket *b, struct str name, struct flow_shard *old, struct flow_shard_write *w)
+static struct err *go_on(struct node *n, const struct bucket *b, struct flow_shard *old, struct flow_shard_write *w)
 {
         AUTO_BUF struct buf kept = BUF_INIT;
         flow__add_tags_and_acl(old->object.meta.custom, &kept);
@@ -105,24 +119,21 @@ static struct err *go_on(struct node *n, const struct bucket *b, struct str name
                                       .cond = { .kind = COND_STAMP, .stamp = old->object.meta.stamp } };
         AUTO_KEY struct data_key key;
         struct encryption by = flow_object_encryption(old->object.meta.custom);
-        uint64_t keep = 0;
         if (flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE) { /* an encrypted shard stays encrypted */
                 TRY(flow_key_new(n, &by, NULL, false, &key));
                 o.key = &key;
         }
-        TRY(flow_put_begin(n, b, name, &o, &w->put));
-        TRY(archive_writer_continue(old->format, &old->source, to_put, w->put, &keep, &w->writer));
-        return copy_kept(old, keep, w->put);
+        return continue_archive(n, b, &o, old, w);
 }
 
-static struct err *create(struct node *n, const struct bucket *b, struct str name, enum archive_format f, bool only_new, struct flow_shard_write *w)
+static struct err *create(struct node *n, const struct bucket *b, bool only_new, struct flow_shard_write *w)
 {
         AUTO_BUF struct buf custom = BUF_INIT;
         TRY(add_tokens(w->token, STR_NONE, &custom));
         struct flow_put_options o = { .size = -1, .custom = buf_str(&custom), .has_custom = custom.n > 0,
                                       .cond = { .kind = only_new ? COND_ABSENT : COND_NONE } };
-        TRY(flow_put_begin(n, b, name, &o, &w->put));
-        return archive_writer_new(f, to_put, w->put, &w->writer);
+        TRY(begin_data(n, b, &o, NULL, 0, w));
+        return archive_writer_new(w->format, to_data, w, &w->writer);
 }
 
 static struct err *begin(struct node *n, const struct bucket *b, struct str name, enum archive_format f, enum flow_shard_mode mode, struct flow_shard_write *w)
@@ -130,18 +141,18 @@ static struct err *begin(struct node *n, const struct bucket *b, struct str name
         AUTO_SHARD struct flow_shard *old = NULL;
         AUTO_ARENA struct arena a = { .chunks = NULL };
         if (mode == FLOW_SHARD_CREATE)
-                return create(n, b, name, f, false, w);
+                return create(n, b, false, w);
         arena_init(&a, 1024, 0);
         TRY(take_turn(w));
         struct err *e = flow_fetch_for_change(n, b, name); /* the write's condition refers to the cached copy */
         if (e == NULL)
                 e = flow_shard_open_plain(n, b, name, str_of(archive_format_ext(f)), &a, &old);
         if (e == NULL)
-                return flow__archive_err(go_on(n, b, name, old, w), old);
+                return flow__archive_err(go_on(n, b, old, w), old);
         if (mode == FLOW_SHARD_APPEND || err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
-        return create(n, b, name, f, true, w);
+        return create(n, b, true, w);
 }
 
 static struct err *write_new(struct node *n, const struct bucket *b, struct str name, enum archive_format f, enum flow_shard_mode mode,
@@ -153,6 +164,7 @@ static struct err *write_new(struct node *n, const struct bucket *b, struct str 
         list_init(&w->link);
         w->turns = &n->work->shards;
         w->bid = b->bid;
+        w->format = f;
         w->token = token;
         w->name_n = name.n;
         memcpy(w->name, name.p, name.n);
@@ -183,12 +195,11 @@ struct archive_writer *flow_shard_writer(struct flow_shard_write *w)
 
 struct err *flow_shard_write_commit(struct flow_shard_write *w, struct arena *a, struct obj_meta *ret_meta)
 {
-        bool noop;
-        struct err *e = archive_writer_finish(w->writer);
+        struct err *e = w->format == ARCHIVE_TAR ? archive_writer_end_members(w->writer) : archive_writer_finish(w->writer);
         if (e == NULL) {
-                struct flow_put *put = w->put;
-                w->put = NULL;
-                e = flow_put_commit(put, a, ret_meta, &noop);
+                struct flow_extension *data = w->data;
+                w->data = NULL;
+                e = flow_extension_commit(data, a, ret_meta);
         }
         flow_shard_write_abort(w);
         return e;
@@ -199,7 +210,7 @@ void flow_shard_write_abort(struct flow_shard_write *w)
         if (w == NULL)
                 return;
         archive_writer_free(w->writer);
-        flow_put_abort(w->put);
+        flow_extension_abort(w->data);
         end_turn(w);
         free(w);
 }

@@ -7,6 +7,7 @@
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
+#include "flow/own/addition.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
 #include "flow/own/limits.h"
@@ -108,6 +109,12 @@ struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct st
                 TRY(store_put_begin(n->store, &key, 0, ret));
                 store_put_elsewhere(*ret, data->size);
                 return NULL;
+        }
+        if (data->addition != NULL) {
+                struct err *e = flow__addition_link(n, data->addition, ret);
+                if (!can_copy_instead(e) || e->code == ERR_PRECONDITION)
+                        return e;
+                err_free(e);
         }
         if (data->unfinished != NULL || (data->parts != NULL && data->size > small_max)) {
                 struct err *e = data->unfinished != NULL

@@ -71,7 +71,7 @@ static struct err *copy_files(struct content *c, struct mountpath *to, struct re
                 return err_static(ERR_NO_MEMORY);
         struct err *e = NULL;
         for (unsigned i = 0; !e && i < c->nslots; i++) {
-                e = copy_file(c, i, to, r, piece, fast, &id);
+                e = copy_file(c, i, to, r, piece, fast && r->where == RECORD_FILE, &id); /* chunks are always synced */;
                 if (!e)
                         record_chunk_add(chunks, &(struct record_chunk){ id, c->slots[i].size });
         }

@@ -83,8 +83,8 @@ static struct err *copy_files(struct mountpath *from, struct mountpath *to, cons
                         break;
                 }
                 e = self_of(from, key, r, c, &self);
-                if (!e)
-                        e = disk_copy(from, c.id, c.size, to, buf_str(&self), fast, &copy.id);
+                if (!e) /* chunks are always synced */
+                        e = disk_copy(from, c.id, c.size, to, buf_str(&self), fast && r->where == RECORD_FILE, &copy.id);
                 if (e)
                         break;
                 record_chunk_add(chunks, &(struct record_chunk){ copy.id, c.size });

@@ -1,0 +1,43 @@
+/* A library for LD_PRELOAD that counts a daemon's calls in the file $COUNT_COSTS/PID, for test_costs.py. */
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum { LINKS, SYNCS, RECORDS, COUNTERS };
+static _Atomic uint64_t early[COUNTERS], *counts = early;
+
+__attribute__((constructor)) static void map_counts(void)
+{
+        char path[4096];
+        snprintf(path, sizeof(path), "%s/%d", getenv("COUNT_COSTS"), getpid());
+        int fd = open(path, O_CREAT | O_RDWR, 0600);
+        if (fd < 0 || ftruncate(fd, sizeof(early)) != 0)
+                abort();
+        counts = mmap(NULL, sizeof(early), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+        close(fd);
+}
+
+#define COUNTED(counter, type, name, parameters, ...)                                              \
+        type name parameters                                                                       \
+        {                                                                                          \
+                static __typeof__(&name) real;                                                     \
+                if (real == NULL)                                                                  \
+                        real = dlsym(RTLD_NEXT, #name);                                            \
+                counts[counter]++;                                                                 \
+                return real(__VA_ARGS__);                                                          \
+        }
+
+COUNTED(LINKS, int, linkat, (int from, const char *old, int to, const char *new, int flags), from,
+        old, to, new, flags)
+COUNTED(SYNCS, int, fsync, (int fd), fd)
+COUNTED(SYNCS, int, fdatasync, (int fd), fd)
+COUNTED(RECORDS, void, rocksdb_iter_next, (void *it), it)
+COUNTED(RECORDS, void, rocksdb_iter_seek, (void *it, const char *key, size_t n), it, key, n)
+COUNTED(RECORDS, void *, rocksdb_get_pinned_cf,
+        (void *db, const void *options, void *family, const char *key, size_t n, char **error), db,
+        options, family, key, n, error)
