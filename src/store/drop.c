@@ -3,7 +3,8 @@
  * A drop first enters the bucket's id in memory (from then on nobody reads or writes it) and writes a marker on each
  * mountpath, synced. The background then walks the bucket's records, discards their content files, removes records,
  * small contents and uploads by range, and last the marker. A restart finds the markers and goes on. Ids are never used
- * again, so the ones in memory stay until the end. */
+ * again, so the ones in memory stay until the end. Each mountpath lists its markers in memory too, because a scan for
+ * them would pass over all markers that were deleted since the last compaction. */
 #include "store/cache.h"
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
@@ -26,6 +27,24 @@ static bool in_bucket(void *arg, const struct content *x)
         return x->key.bid == *(uint64_t *)arg;
 }
 
+static struct err *note_marker(struct mountpath *mp, uint64_t bid)
+{
+        LOCK_SCOPE(&mp->store->drop_lock);
+        buf_add_u64(&mp->drops, bid);
+        bool failed = mp->drops.bad;
+        mp->drops.bad = false; /* the next start finds this marker */
+        return failed ? err_static(ERR_NO_MEMORY) : NULL;
+}
+
+/* The caller frees the list. */
+static struct buf take_markers(struct mountpath *mp)
+{
+        LOCK_SCOPE(&mp->store->drop_lock);
+        struct buf bids = mp->drops;
+        mp->drops = (struct buf)BUF_INIT;
+        return bids;
+}
+
 static struct err *drop_id(struct store *s, uint64_t bid)
 {
         char kb[32];
@@ -34,8 +53,11 @@ static struct err *drop_id(struct store *s, uint64_t bid)
         cache_drop(s->cache, in_bucket, &bid);
         struct mp_set *set = store__set_enter(s);
         struct err *e = NULL;
-        for (unsigned i = 0; i < set->nall && !e; i++) /* also waits for the changes that were queued before */
+        for (unsigned i = 0; i < set->nall && !e;
+             i++) { /* also waits for the changes that were queued before */
                 e = store__commit_rows(set->mp[i], &row, 1, false);
+                e = e ? e : note_marker(set->mp[i], bid);
+        }
         store__set_leave(set);
         if (!e)
                 background_drop_kick(s->background);
@@ -78,8 +100,11 @@ struct err *store__drop_load(struct store *s, struct mountpath *mp)
 {
         AUTO_BUF struct buf bids = BUF_INIT;
         TRY(read_markers(mp, &bids));
-        for (struct buf_reader in = buf_reader_of(buf_str(&bids)); in.p != in.end;)
-                TRY(store__note_dropped(s, buf_get_u64(&in)));
+        for (struct buf_reader in = buf_reader_of(buf_str(&bids)); in.p != in.end;) {
+                uint64_t bid = buf_get_u64(&in);
+                TRY(store__note_dropped(s, bid));
+                TRY(note_marker(mp, bid));
+        }
         return NULL;
 }
 
@@ -161,16 +186,15 @@ void store__drop_run(struct mountpath *mp)
         struct store *s = mp->store;
         if (!mountpath_enter(mp))
                 return;
-        AUTO_BUF struct buf bids = BUF_INIT;
-        if (atomic_load(&s->ndropped) > 0 && atomic_load(&mp->state) != MOUNTPATH_FAILED)
-                log_err(LOG_ERROR, LOG_FOLDER, read_markers(mp, &bids),
-                        "%s: find the dropped buckets", mp->path);
-        struct buf_reader in = buf_reader_of(buf_str(&bids));
-        while (in.p != in.end && !atomic_load(&s->stopping) &&
-               atomic_load(&mp->state) != MOUNTPATH_FAILED) {
-                struct err *e = drop_on(s, mp, buf_get_u64(&in));
-                if (e)
-                        log_err(LOG_ERROR, LOG_FOLDER, e, "%s: a dropped bucket was not removed", mp->path);
+        AUTO_BUF struct buf bids = take_markers(mp);
+        for (struct buf_reader in = buf_reader_of(buf_str(&bids)); in.p != in.end;) {
+                uint64_t bid = buf_get_u64(&in);
+                bool waits =
+                        atomic_load(&s->stopping) || atomic_load(&mp->state) == MOUNTPATH_FAILED;
+                struct err *e = waits ? NULL : drop_on(s, mp, bid);
+                if (waits || e)
+                        log_err(LOG_ERROR, LOG_FOLDER, err_first(e, note_marker(mp, bid)),
+                                "%s: a dropped bucket was not removed", mp->path);
         }
         mountpath_leave(mp);
         store__trash_kick(s);

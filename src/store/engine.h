@@ -111,6 +111,8 @@ struct mountpath {
         unsigned resumed;       /* how often it has; under store.lock */
         int64_t resume_ns, resume_pause_ns; /* the next try (0: not planned), and the last pause; under store.lock */
         _Atomic unsigned io_errors; /* since the start */
+        struct buf
+                drops; /* the IDs (u64) that have a marker of drop.c here; under store.drop_lock */
         _Atomic int64_t io_error_ns[STORE_ERRORS_KEPT]; /* monotonic, of the last ones; a ring */
 };
 /* The active mountpaths at a moment: immutable but for `users`. Whoever reads or changes objects enters the set for

@@ -265,6 +265,7 @@ void store_close(struct store *s)
                 mutex_fini(&s->mp[i]->reserve_lock);
                 counts_fini(&s->mp[i]->counts);
                 mutex_fini(&s->mp[i]->counts.lock);
+                buf_fini(&s->mp[i]->drops);
                 free(s->mp[i]);
         }
         store__space_free(s->space);
