@@ -12,6 +12,7 @@
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
 #include "flow/object/append_state.h"
+#include "flow/object/upload_index.h"
 #include "flow/object/chunks.h"
 #include "flow/write/held_body.h"
 #include "flow/read/cached.h"
@@ -309,7 +310,10 @@ struct err *flow_start(struct node *n)
         w->heat = flow__heat_new();
         w->peers = host_peers_new();
         w->confirmed = flow__confirmed_new(share_of_memory(1024, UINT64_C(256) << 20));
-        struct err *e = w->heat != NULL && w->peers != NULL && w->confirmed != NULL ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
+        w->upload_index = flow__upload_index_new(share_of_memory(256, UINT64_C(256) << 20));
+        bool allocated = w->heat != NULL && w->peers != NULL && w->confirmed != NULL &&
+                         w->upload_index != NULL;
+        struct err *e = allocated ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
         if (e == NULL)
                 e = flow__target_cache_start(n);
         if (e == NULL)
@@ -366,6 +370,7 @@ static void end_work(struct node *n, struct flow_work *w)
         flow__heat_free(w->heat);
         free(w->peers);
         free(w->confirmed);
+        flow__upload_index_free(w->upload_index);
         flow__list_cursors_free(w->cursors);
         free(w->upkeep);
         mutex_fini(&w->lock);

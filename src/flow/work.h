@@ -30,6 +30,7 @@ struct flow_limits;
 struct change_subscriber;
 struct layout_queues;
 struct list_cursors;
+struct upload_index;
 struct upload_sweep;
 struct flow_sites;
 #define FLOW_KEY_LISTS 256u
@@ -75,6 +76,7 @@ struct flow_work {
         struct list_cursors *cursors;  /* list/cursors.h */
         struct layout_queues *layouts; /* layout/later.c */
         struct upload_sweep *uploads;  /* object/upload_sweep.c */
+        struct upload_index *upload_index; /* object/upload_index.h */
         struct flow_upkeep *upkeep;    /* on_change.c */
         _Atomic int64_t lacked_key_ns;           /* clock_mono of the last failure to unwrap an object's key, or 0 */
         _Atomic uint64_t repair_bid;             /* flow__repair_soon(); 0: none */

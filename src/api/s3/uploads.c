@@ -1,5 +1,6 @@
 /* api/s3/uploads.c: the uploads in progress of a bucket. With one copy, each target sends its part of
- * the page. Uploads are not stored by name, so all are read, and only the candidates for the page are kept. */
+ * the page. Uploads are not stored by name, so all are read, and only the candidates for the page are kept.
+ * A listing with a prefix first tries the targets' indexes (flow/object/upload_index.h). */
 #include "api/request/ask.h"
 #include "api/request/request.h"
 #include "api/s3/headers.h"
@@ -8,6 +9,7 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "base/json.h"
+#include "flow/object/upload_index.h"
 #include "flow/object/upload_list.h"
 #include "net/rpc.h"
 #include "os/clock.h"
@@ -15,6 +17,8 @@
 #include "s3/write.h"
 
 #define UPLOADS_MAX 1000u
+#define OWNED_IN                                                                                   \
+        "owned-in" /* between members: list the uploads that the target owns in this epoch */
 
 struct one {
         struct str key, id, by;
@@ -128,9 +132,14 @@ static void add_param(struct buf *b, const char *name, struct str value)
         buf_add_percent(b, value, false);
 }
 
-/* Those of another member. An earlier release ignores the page, and sends all. */
+static struct err *add_indexed(struct all *l, const struct s3_list_head *h, uint64_t epoch)
+{
+        return flow_uploads_find(l->q->r->node, l->q->r->bucket, epoch, h->prefix, add_listed, l);
+}
+
+/* The local uploads of another member, or those of its index. An earlier release ignores the page, and sends all. */
 static struct err *add_from(struct all *l, const struct s3_list_head *h,
-                            const struct cluster_member *m)
+                            const struct cluster_member *m, bool indexed)
 {
         struct rpc_client *c = cluster_rpc(l->q->r->node->cluster);
         const struct rpc_peer peer = cluster_peer_of(m);
@@ -142,6 +151,9 @@ static struct err *add_from(struct all *l, const struct s3_list_head *h,
         add_param(&target, "delimiter", h->delimiter);
         add_param(&target, "key-marker", h->marker);
         add_param(&target, "upload-id-marker", h->id_marker);
+        if (indexed)
+                buf_printf(&target, "&" OWNED_IN "=%lu",
+                           (unsigned long)l->q->r->snap->placement.epoch);
         if (c == NULL)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
         if (buf_cstr(&target) == NULL)
@@ -220,32 +232,87 @@ static struct err *unless_unavailable(struct err *e, bool tolerated)
         return NULL;
 }
 
+static struct err *gather_indexed(struct all *l, const struct s3_list_head *h)
+{
+        const struct snapshot *s = l->q->r->snap;
+        for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++)
+                if (m->target[0] != '\0' && strcmp(m->id, s->member_id) != 0)
+                        TRY(add_from(l, h, m, true));
+        return l->q->r->node->store != NULL ? add_indexed(l, h, s->placement.epoch) : NULL;
+}
+
+static bool all_targets_are_up(const struct snapshot *s)
+{
+        for (unsigned i = 0; i < s->member_count; i++)
+                if (s->members[i].target[0] != '\0' && !s->members[i].up)
+                        return false;
+        return s->placement.n > 0;
+}
+
+/* False: nothing was added, and all uploads must be read. */
+static bool try_indexes(struct all *l, const struct s3_list_head *h)
+{
+        const struct snapshot *s = l->q->r->snap;
+        if (h->prefix.n == 0 || !all_targets_are_up(s) || !flow_uploads_can_be_found(s))
+                return false;
+        AUTO_ERR struct err *e = gather_indexed(l, h);
+        if (e != NULL) {
+                all_fini(l);
+                *l = (struct all){ .q = l->q, .page = l->page };
+        }
+        return e == NULL;
+}
+
+/* A replicated bucket has local uploads only from before it was replicated, so a lost target or disk fails no listing. */
+static struct err *add_local(struct all *l)
+{
+        bool replicated = flow_uploads_are_replicated(l->q->r->snap, l->q->r->bucket);
+        return l->q->r->node->store != NULL
+                       ? unless_unavailable(add_scope(l, UPLOADS_LOCAL), replicated)
+                       : NULL;
+}
+
+static struct err *gather_all(struct all *l, const struct s3_list_head *h)
+{
+        const struct snapshot *s = l->q->r->snap;
+        bool replicated = flow_uploads_are_replicated(s, l->q->r->bucket);
+        TRY(add_local(l));
+        TRY(add_scope(l, UPLOADS_REPLICATED));
+        for (unsigned i = 0; i < s->member_count; i++)
+                if (s->members[i].target[0] != '\0' && strcmp(s->members[i].id, s->member_id) != 0)
+                        TRY(unless_unavailable(add_from(l, h, &s->members[i], false), replicated));
+        return NULL;
+}
+
+static bool read_epoch(const struct s3_req *q, uint64_t *ret)
+{
+        for (struct str rest = q->r->rq->query, key, value; http_query_next(&rest, &key, &value);)
+                if (str_eq(key, STR(OWNED_IN)))
+                        return str_u64(value, ret);
+        return false;
+}
+
 struct err *s3__list_uploads(struct s3_req *q)
 {
         AUTO_ALL struct all l = { .q = q };
-        const struct snapshot *s = q->r->snap;
+        uint64_t epoch;
         AUTO_BUF struct buf b = BUF_INIT;
         struct str prefix = s3_param(q, S3_P_PREFIX), encoding = s3_param(q, S3_P_ENCODING_TYPE);
         struct s3_list_head h = { .kind = S3_LIST_UPLOADS, .bucket = q->t.bucket, .prefix = prefix.p != NULL ? prefix : STR(""),
                                   .delimiter = s3_param(q, S3_P_DELIMITER), .marker = s3_param(q, S3_P_KEY_MARKER),
                                   .id_marker = s3_param(q, S3_P_UPLOAD_ID_MARKER), .url = str_eq(encoding, STR("url")) };
         struct s3_owner owner;
-        /* A replicated bucket has local uploads only from before it was replicated, so a lost target or disk fails no listing. */
-        bool replicated = flow_uploads_are_replicated(s, q->r->bucket);
         TRY(s3_judge(q, s3_target_count(&q->t, S3_P_MAX_UPLOADS, UPLOADS_MAX, UPLOADS_MAX,
                                         &h.max_keys, &q->fault)));
         /* A node of an earlier release expects all uploads. */
         l.page = q->passed_on && s3_param(q, S3_P_MAX_UPLOADS).p == NULL ? NULL : &h;
-        if (q->r->node->store != NULL)
-                TRY(unless_unavailable(add_scope(&l, UPLOADS_LOCAL), replicated));
         if (q->passed_on) {
+                TRY(read_epoch(q, &epoch) ? add_indexed(&l, &h, epoch) : add_local(&l));
                 keep_page(&l);
                 return tell(q, &l);
         }
-        TRY(add_scope(&l, UPLOADS_REPLICATED));
-        for (unsigned i = 0; i < s->member_count; i++)
-                if (s->members[i].target[0] != '\0' && strcmp(s->members[i].id, s->member_id) != 0)
-                        TRY(unless_unavailable(add_from(&l, &h, &s->members[i]), replicated));
+        if (!try_indexes(&l, &h))
+                TRY(gather_all(&l, &h));
         keep_page(&l);
         TRY(s3_rules_owner(q, &owner));
         write_page(q, &l, &h, &owner, &b);

@@ -8,6 +8,7 @@
 
 #include "flow/crypt/plaintext.h"
 #include "flow/object/parts_crypt.h"
+#include "flow/object/upload_index.h"
 #include "flow/object/upload_list.h"
 #include "flow/object/upload_quota.h"
 #include "flow/own/begin.h"
@@ -61,8 +62,8 @@ static struct err *own_upload(struct node *n, struct str id, struct str *ret)
         return NULL;
 }
 
-struct err *flow_upload_create(struct node *n, const struct bucket *b, struct str name, struct str custom,
-                               char ret_id[static FLOW_UPLOAD_ID_MAX])
+static struct err *create(struct node *n, const struct bucket *b, struct str name,
+                          struct str custom, char ret_id[static FLOW_UPLOAD_ID_MAX])
 {
         TRY(flow__check_owner(n, b, name));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -83,6 +84,16 @@ struct err *flow_upload_create(struct node *n, const struct bucket *b, struct st
         return NULL;
 }
 
+struct err *flow_upload_create(struct node *n, const struct bucket *b, struct str name,
+                               struct str custom, char ret_id[static FLOW_UPLOAD_ID_MAX])
+{
+        ret_id[0] = '\0';
+        struct err *e = create(n, b, name, custom, ret_id);
+        if (ret_id[0] != '\0') /* a commit that fails may still have taken effect */
+                flow__upload_index_add(n, &(struct obj_key){ b->bid, name }, str_of(ret_id));
+        return e;
+}
+
 struct err *flow__upload_find(struct node *n, const struct bucket *b, struct str name, struct str id, bool exclusive,
                               struct arena *a, struct upload *ret)
 {
@@ -94,6 +105,22 @@ struct err *flow__upload_find(struct node *n, const struct bucket *b, struct str
         }
         TRY(own_upload(n, id, &ret->id));
         return store_upload_custom(n->store, &ret->key, ret->id, a, &ret->custom);
+}
+
+struct err *flow__upload_info(struct node *n, const struct bucket *b, struct str name,
+                              struct str id, struct arena *a, struct upload_info *ret)
+{
+        AUTO_UPLOAD struct upload_record u = { .node = NULL };
+        struct str local_id;
+        if (flow__upload_is_replicated(id)) {
+                TRY(flow__upload_open(n, b, name, UPLOAD_MULTIPART, id, false, a, &u));
+                *ret = (struct upload_info){ id, name, u.custom, u.created_ns };
+                return NULL;
+        }
+        TRY(own_upload(n, id, &local_id));
+        TRY(store_upload_info(n->store, &(struct obj_key){ b->bid, name }, local_id, a, ret));
+        ret->id = id;
+        return NULL;
 }
 
 struct err *flow__upload_stored_parts(const struct upload *u, struct arena *a, struct upload_parts *ret)

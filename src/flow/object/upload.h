@@ -22,6 +22,9 @@ static inline void flow__upload_forget(struct upload *u)
 /* Finds it. `exclusive` is as for flow__upload_open(). *ret must be forgotten in any case. UPLOAD_NOT_FOUND, NOT_OWNER. */
 MUST_CHECK struct err *flow__upload_find(struct node *n, const struct bucket *b, struct str name, struct str id, bool exclusive,
                                          struct arena *a, struct upload *ret);
+/* Describes it. The result borrows the name and the ID. Errors as above. */
+MUST_CHECK struct err *flow__upload_info(struct node *n, const struct bucket *b, struct str name,
+                                         struct str id, struct arena *a, struct upload_info *ret);
 /* Lists its parts with their stored sizes. Only a replicated upload has `rows`. */
 MUST_CHECK struct err *flow__upload_stored_parts(const struct upload *u, struct arena *a, struct upload_parts *ret);
 /* Removes it with its parts. */

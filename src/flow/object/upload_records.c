@@ -221,6 +221,7 @@ static struct err *take_record(struct upload_record *u, struct str id, const str
         }
         TRY(e);
         u->custom = flow__upload_custom_of(m);
+        u->created_ns = m->mtime_ns;
         return NULL;
 }
 

@@ -23,6 +23,7 @@ struct upload_record {
         const struct bucket *uploads; /* the system bucket, in `snap` */
         char name[UPLOAD_KEY_SIZE + 1], parts[UPLOAD_KEY_SIZE + 1];
         struct str custom; /* the pairs of the future object, in the caller's arena */
+        int64_t created_ns;
         struct flow_claim claim;
         bool claimed;
 };

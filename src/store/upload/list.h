@@ -7,6 +7,9 @@
 /* Borrows one upload. No lock or scan is held, so it may abort the upload. An error ends the walk. */
 typedef struct err *upload_visit_fn(void *arg, const struct upload_info *u);
 
+/* Describes one upload. The result borrows the name and the ID, and its metadata is in the arena. UPLOAD_NOT_FOUND. */
+MUST_CHECK struct err *store_upload_info(struct store *s, const struct obj_key *key, struct str id,
+                                         struct arena *a, struct upload_info *ret);
 /* Visits the uploads of a bucket in no order, with one page of them in memory. */
 MUST_CHECK struct err *store_uploads_each(struct store *s, uint64_t bid, upload_visit_fn *visit,
                                           void *arg);

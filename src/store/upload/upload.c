@@ -25,6 +25,7 @@
 #include "store/put.h"
 #include "store/upload/unfinished.h"
 #include "store/upload/upload.h"
+#include "store/upload/list.h"
 
 /* ---- finding ---- */
 
@@ -127,16 +128,26 @@ struct err *upload_open(struct store *s, const struct obj_key *key, struct str i
         return NULL;
 }
 
-struct err *store_upload_custom(struct store *s, const struct obj_key *key, struct str id, struct arena *a,
-                                struct str *ret)
+struct err *store_upload_info(struct store *s, const struct obj_key *key, struct str id,
+                              struct arena *a, struct upload_info *ret)
 {
         AUTO_MOUNTPATH struct mountpath *mp = NULL;
         AUTO_BUF struct buf b = BUF_INIT;
         struct upload_row row;
 
         TRY(upload_open(s, key, id, &b, &row, &mp));
-        *ret = str_arena(a, row.custom);
-        return row.custom.n && !ret->p ? err_static(ERR_NO_MEMORY) : NULL;
+        *ret = (struct upload_info){ id, key->name, str_arena(a, row.custom), row.created_ns };
+        return row.custom.n && !ret->custom.p ? err_static(ERR_NO_MEMORY) : NULL;
+}
+
+struct err *store_upload_custom(struct store *s, const struct obj_key *key, struct str id,
+                                struct arena *a, struct str *ret)
+{
+        struct upload_info u;
+
+        TRY(store_upload_info(s, key, id, a, &u));
+        *ret = u.custom;
+        return NULL;
 }
 
 struct err *upload_each_part(struct mountpath *mp, uint64_t bid, struct str id,
