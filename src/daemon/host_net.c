@@ -197,6 +197,12 @@ struct err *host_net_read(struct settings *s, const json_t *host_net)
                                        "host_net: clients and nodes cannot both use " STR_FMT
                                        ": give the nodes another address or port",
                                        STR_ARG(s->cluster_listen));
+        if (!s->all_addresses && s->cluster_listen.n > 0 && str_find(s->public_url, ',') >= 0)
+                ignored_warn(s, "host_net.hostname has several addresses, but clients are "
+                                "redirected only to those "
+                                "in their own subnet. If every client reaches all of them, as "
+                                "AIStore assumes, "
+                                "start all nodes with --all-addresses");
         if (!shared)
                 offer_loopback(s, h.public.port);
         return NULL;

@@ -92,6 +92,7 @@ def test_redirects_and_gateways_use_the_cards_that_the_client_reaches(everywhere
     with Hosts(2, ["public", "second", "control", "data"]) as hosts:
         hosts.start([hosts.files(i, host_net(hosts, i, "public", "second")) + ["--all-addresses"] * everywhere for i in range(2)])
         await_addresses(hosts)
+        assert all(("--all-addresses" in node.log()) != everywhere for node in hosts.nodes)
         write(hosts, 1)
         for used, other in ("public", "second"), ("second", "public"):
             sent = read(hosts, hosts.wire(used))
