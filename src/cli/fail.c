@@ -36,6 +36,9 @@ static const char *advice(const struct orlop_error *e)
         if (strstr(e->message, "backend is not configured") && strstr(e->message, "hf://"))
                 return "an administrator must enable the provider first: orlop config set "
                        "backend='{\"hf\": {}}', together with any other providers";
+        if (strstr(e->message, "backend is not configured") && strstr(e->message, "ais://@"))
+                return "no cluster is attached under this alias "
+                       "(docs/use/cloud-buckets.md#other-clusters)";
         if (strstr(e->message, "backend is not configured"))
                 return "an administrator must enable the provider first, for example: orlop config "
                        "set backend='{\"aws\": {}}'";

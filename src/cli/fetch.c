@@ -12,10 +12,7 @@ static struct err *write_request(const char *link, const struct cli_uri *to, str
         jw_init(&w, b, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "type", into ? "range" : "single");
-        jw_object(&w, "bucket");
-        jw_cstr(&w, "name", to->bucket.name);
-        jw_cstr(&w, "provider", to->bucket.provider);
-        jw_object_end(&w);
+        cli__write_bucket(&w, "bucket", &to->bucket);
         jw_cstr(&w, into ? "template" : "link", link);
         jw_cstr(&w, into ? "subdir" : "object_name", to->object);
         jw_strf(&w, "description", "%s", link);

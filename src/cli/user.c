@@ -282,8 +282,13 @@ int cli__run_can(struct cli *c, const struct cli_args *a)
         struct str object = str_percent_encode(&arena, str_of(uri.object), false);
         struct str from = str_percent_encode(&arena, str_of(cli_has(a, "from") ? cli_opt(a, "from") : ""), false);
         struct str tls = str_percent_encode(&arena, str_of(cli_has(a, "tls") ? cli_opt(a, "tls") : ""), false);
-        struct str query = str_printf(&arena, "user=" STR_FMT "&access=" STR_FMT "&bucket=%s&provider=%s&object=" STR_FMT "&from=" STR_FMT "&tls=" STR_FMT,
-                                      STR_ARG(user), STR_ARG(access), uri.bucket.name, uri.bucket.provider, STR_ARG(object), STR_ARG(from), STR_ARG(tls));
+        struct str space = str_percent_encode(&arena, str_of(uri.bucket.namespace_), false);
+        struct str query = str_printf(
+                &arena,
+                "user=" STR_FMT "&access=" STR_FMT "&bucket=%s&provider=%s&namespace=" STR_FMT
+                "&object=" STR_FMT "&from=" STR_FMT "&tls=" STR_FMT,
+                STR_ARG(user), STR_ARG(access), uri.bucket.name, uri.bucket.provider,
+                STR_ARG(space), STR_ARG(object), STR_ARG(from), STR_ARG(tls));
         code = query.p != NULL ? get(c, "/v1/orlop/can", query.p, &answer) : cli__fail_err(err_static(ERR_NO_MEMORY));
         if (code)
                 return code;

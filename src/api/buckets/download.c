@@ -49,6 +49,7 @@ static struct err *post_download(struct api_req *r)
         TRY(read_body(r, &request));
         bool from_cloud;
         TRY(job_download_check(request, &r->bck, &from_cloud, about));
+        api__resolve_alias(r, &r->bck);
         const struct bucket *known = snapshot_bucket(r->snap, &r->bck);
         if (from_cloud && (known == NULL || known->props.backend_bck.name[0] == '\0'))
                 TRY(api__check_remote(r, "download from a backend"));

@@ -5,6 +5,7 @@
 #include "api/buckets/job_rights.h"
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
+#include "api/request/bucket_find.h"
 #include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
@@ -49,15 +50,19 @@ static struct err *named_buckets(struct api_req *r, const struct args *a, struct
 {
         size_t n = json_array_size(a->buckets);
         const struct bucket **all = arena_alloc(r->arena, (n + 1) * sizeof(*all));
+        struct bck *names = arena_alloc(r->arena, (n + 1) * sizeof(*names));
 
-        if (!all)
+        if (!all || !names)
                 return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i <= n; i++) { /* this can replace the snapshot, so it comes first */
+                TRY(bck_from_json(i == 0 ? a->bck : json_array_get(a->buckets, i - 1), &names[i]));
+                api__resolve_alias(r, &names[i]);
+                if (names[i].name[0])
+                        TRY(api__cloud_adopt_if_new(r, &names[i]));
+        }
         for (size_t i = 0; i <= n; i++) {
-                struct bck bck = { .name = "" };
-
-                TRY(bck_from_json(i == 0 ? a->bck : json_array_get(a->buckets, i - 1), &bck));
-                if (bck.name[0])
-                        TRY(api_find_bucket(r, &bck, &all[s->nbuckets++]));
+                if (names[i].name[0])
+                        TRY(api_find_bucket(r, &names[i], &all[s->nbuckets++]));
                 else if (i > 0 && (a->flags & JOB_FLAG_ZERO_SIZE)) /* a provider alone would mean all buckets */
                         return err_new(ERR_INVALID, "to remove empty objects, name each bucket, or none for all buckets");
         }
@@ -112,6 +117,7 @@ struct err *api__job_stop(struct api_req *r)
         if (a.kind.n)
                 TRY(known_kind(r, a.kind, &kind));
         TRY(bck_from_json(a.bck, &q.bck));
+        api__resolve_alias(r, &q.bck);
         q.id = a.id;
         q.kind = a.kind;
         TRY(job_rights_narrow(r, &q));
@@ -161,7 +167,9 @@ static struct err *decode_query(struct api_req *r, struct job_query *ret)
         if (ret->id.n == 0 &&
             !auth_has_policies(r->grant)) /* a policy can allow jobs, but cannot give this right */
                 TRY(api_permit(r, NULL, ACCESS_SHOW_CLUSTER));
-        return bck_from_json(q.bck, &ret->bck);
+        TRY(bck_from_json(q.bck, &ret->bck));
+        api__resolve_alias(r, &ret->bck);
+        return NULL;
 }
 
 /* Drops other users' jobs on buckets that the requester has no business with. A job of the whole cluster stays, without the texts

@@ -373,6 +373,7 @@ struct err *api__bucket_copy_list(struct api_req *r)
 
         TRY(api_value(r, fields, ARRAY_LEN(fields), "copy-listrange", &m));
         TRY(bck_from_json(m.to, &to));
+        api__resolve_alias(r, &to);
         if (to.name[0] == '\0')
                 return err_new(ERR_INVALID, "bucket name is missing");
         TRY(api__selection(r, &m.sel, &sel));

@@ -12,6 +12,7 @@
 #include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/author.h"
+#include "api/request/bucket_find.h"
 #include "api/request/reply.h"
 #include "api/users/people.h"
 #include "cluster/document.h"
@@ -232,7 +233,7 @@ static struct err *key_of(struct api_req *r, char ret[static 300])
                 return NULL;
         }
         TRY(bck_from_json(bucket, &r->bck));
-        TRY(api_find_bucket(r, &r->bck, &b));
+        TRY(api__find_named(r, &r->bck, &b));
         snprintf(ret, 300, LIMITS_DOC "%016llx", (unsigned long long)b->bid);
         return flow_check_own_setting(r->node->cluster, b->bid, "quota");
 }

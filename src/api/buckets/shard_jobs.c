@@ -2,6 +2,7 @@
  * into a shard), index-shard, summary-shard. */
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
+#include "api/request/bucket_find.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 
@@ -32,12 +33,16 @@ static struct err *decode_archive(struct api_req *r, struct archive_msg *m, stru
         if (to.name[0] == '\0')
                 return err_new(ERR_INVALID, "bucket name is missing");
         TRY(object_name_check(m->name));
-        *ret = (struct job_archive_options){ .from = r->bucket, .base_name = m->base_name, .bucket_name = m->bucket_name, .append = m->append, .limits = m->sel.limits };
+        *ret = (struct job_archive_options){ .base_name = m->base_name,
+                                             .bucket_name = m->bucket_name,
+                                             .append = m->append,
+                                             .limits = m->sel.limits };
         TRY(api__archive_format(m->name, m->mime, &ret->format));
         ret->name = str_arena(r->arena, m->name);
         if (!ret->name.p)
                 return err_static(ERR_NO_MEMORY);
-        TRY(api_find_bucket(r, &to, &ret->to));
+        TRY(api__find_named(r, &to, &ret->to));
+        ret->from = r->bucket;
         TRY(api_permit_object(r, &ret->to->bck, ret->name, m->append ? ACCESS_APPEND : ACCESS_PUT));
         return api__bucket_allows(r, ret->to, m->append ? ACCESS_APPEND : ACCESS_PUT);
 }

@@ -5,6 +5,7 @@
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
 #include "api/request/ask.h"
+#include "api/request/bucket_find.h"
 #include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
@@ -111,8 +112,11 @@ static struct err *post_sort(struct api_req *r)
         TRY_WRAP(json_parse_file(body, CONTROL_BODY_MAX, &doc),
                  "failed to unmarshal dsort request");
         TRY_WRAP(job_dsort_check(doc, &b), "dsort");
+        api__resolve_alias(r, &b.in);
+        api__resolve_alias(r, &b.out);
         TRY(permit_input(r, &b));
-        TRY(api_find_bucket(r, &b.in, &r->bucket));
+        r->bck = b.in;
+        TRY(api__find_named(r, &b.in, &r->bucket));
         TRY(api__bucket_allows(r, r->bucket, ACCESS_GET | ACCESS_LIST));
         if (b.map.n > 0)
                 TRY(read_map(r, b.map, &map));

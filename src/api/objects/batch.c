@@ -14,6 +14,7 @@
 
 #include "api/request/access.h"
 #include "api/request/author.h"
+#include "api/request/bucket_find.h"
 #include "api/request/effects.h"
 #include "api/request/rate.h"
 #include "api/request/redirect.h"
@@ -50,22 +51,25 @@ static bool same_place(const struct batch_in *a, const struct batch_in *b)
         return str_eq(a->bucket, b->bucket) && str_eq(a->provider, b->provider) && str_eq(a->uname, b->uname);
 }
 
-/* Gives each item its bucket. A reader who may not read all of a bucket is asked about each object. */
-static struct err *find_buckets(struct api_req *r, struct batch_msg *m)
+/* Gives each item its bucket. A reader who may not read all of a bucket is asked about each object.
+ * *ret_last is the name that was looked up last, also after an error. */
+static struct err *find_buckets(struct api_req *r, struct batch_msg *m, struct bck *ret_last)
 {
         bool whole = false;
         if (r->nitems > 2) {
                 TRY(bck_make(r->items[2], api_param(r, "provider"), api_param(r, "namespace"), &r->bck));
+                api__resolve_alias(r, &r->bck);
+                *ret_last = r->bck;
                 TRY(api_find_bucket(r, &r->bck, &r->bucket));
         }
         for (unsigned i = 0; i < m->n; i++) {
-                struct bck bck;
                 bool same = i > 0 && same_place(&m->in[i], &m->in[i - 1]);
                 if (same) {
                         m->items[i].bucket = m->items[i - 1].bucket;
                 } else {
-                        TRY(name_bucket(r, &m->in[i], &bck));
-                        TRY(api_find_bucket(r, &bck, &m->items[i].bucket));
+                        TRY(name_bucket(r, &m->in[i], ret_last));
+                        api__resolve_alias(r, ret_last);
+                        TRY(api_find_bucket(r, ret_last, &m->items[i].bucket));
                         whole = api_may(r, &m->items[i].bucket->bck, STR_NONE, ACCESS_GET);
                 }
                 if (whole && r->api->audit != NULL)
@@ -81,16 +85,24 @@ static struct err *find_buckets(struct api_req *r, struct batch_msg *m)
         return NULL;
 }
 
-/* Another node may have made a bucket a moment ago. */
+/* A cloud bucket may be new to the cluster, and another node may have made a bucket a moment ago. */
 static struct err *find_buckets_anew(struct api_req *r, struct batch_msg *m)
 {
-        struct err *e = find_buckets(r, m);
+        struct bck last = { .name = "" };
+        struct err *e = find_buckets(r, m, &last);
+        while (err_code(e) == ERR_REMOTE_BUCKET_NOT_FOUND &&
+               snapshot_bucket(r->snap, &last) == NULL && api__cloud_reaches(r, &last)) {
+                err_free(e);
+                TRY(api_permit(r, &last, ACCESS_GET));
+                TRY(api__cloud_adopt(r, &last));
+                e = find_buckets(r, m, &last);
+        }
         if (err_code(e) != ERR_BUCKET_NOT_FOUND || r->snap->member_count < 2)
                 return e;
         err_free(e);
         TRY(cluster_sync(r->node->cluster, clock_mono_ns() + NEWS_WAIT_NS));
         api__repin(r);
-        return find_buckets(r, m);
+        return find_buckets(r, m, &last);
 }
 
 /* ---- which target ---- */

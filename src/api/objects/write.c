@@ -74,8 +74,7 @@ static struct err *copy_object(struct api_req *r, struct str uname)
         const struct bucket *to;
         TRY_WRAP(uname_parse(uname, &bck, &name), "object_to");
         TRY(object_stored_name_check(name));
-        TRY(api__cloud_adopt_if_new(r, &bck));
-        TRY(api_find_bucket(r, &bck, &to));
+        TRY(api__find_named(r, &bck, &to));
         TRY(api_permit_object(r, &to->bck, name, ACCESS_PUT));
         TRY(api__bucket_allows(r, to, ACCESS_PUT));
         TRY(api_check_access(r, r->bucket, ACCESS_GET));

@@ -179,6 +179,18 @@ struct err *api__cloud_adopt_if_new(struct api_req *r, const struct bck *bck)
         return snapshot_bucket(r->snap, bck) == NULL && api__cloud_reaches(r, bck) ? api__cloud_adopt(r, bck) : NULL;
 }
 
+void api__resolve_alias(const struct api_req *r, struct bck *bck)
+{
+        backend_cluster_name(r->node->backends, bck);
+}
+
+struct err *api__find_named(struct api_req *r, struct bck *bck, const struct bucket **ret)
+{
+        api__resolve_alias(r, bck);
+        TRY(api__cloud_adopt_if_new(r, bck));
+        return api_find_bucket(r, bck, ret);
+}
+
 struct err *api__check_remote(const struct api_req *r, const char *action)
 {
         char text[192];

@@ -17,7 +17,13 @@ bool api__asks_presence(const struct api_req *r);
 MUST_CHECK struct err *api__cloud_adopt(struct api_req *r, const struct bck *bck);
 /* The same for the destination of a copy, which may be of any kind: only an unknown bucket of a reachable cloud is added. */
 MUST_CHECK struct err *api__cloud_adopt_if_new(struct api_req *r, const struct bck *bck);
-/* The same by its name, with properties that the client wants (null: none). Leader.
+/* Completes a name from the request's message or query: the ID of an attached cluster replaces its alias. */
+void api__resolve_alias(const struct api_req *r, struct bck *bck);
+/* As api_find_bucket() for such a name, after api__resolve_alias() and api__cloud_adopt_if_new(). Buckets that were
+ * found earlier become invalid, except r->bucket. */
+MUST_CHECK struct err *api__find_named(struct api_req *r, struct bck *bck,
+                                       const struct bucket **ret);
+/* Adds r->bck as api__cloud_adopt() does, with properties that the client wants (null: none). Leader.
  * BUCKET_EXISTS. */
 MUST_CHECK struct err *api__cloud_create(struct api_req *r, const json_t *wanted);
 /* Whether this node can reach clouds of the bucket's provider. */

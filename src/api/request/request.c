@@ -213,6 +213,7 @@ struct err *api_param_bck_to(struct api_req *r, struct bck *ret)
         if (v.n == 0)
                 return err_new(ERR_INVALID, "destination bucket is missing (query parameter bck_to)");
         TRY_WRAP(uname_parse(v, ret, NULL), "bck_to");
+        backend_cluster_name(r->node->backends, ret);
         return NULL;
 }
 

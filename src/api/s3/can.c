@@ -14,6 +14,7 @@
 #include <arpa/inet.h>
 
 #include "api/request/access.h"
+#include "api/request/bucket_find.h"
 #include "api/request/effects.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
@@ -403,8 +404,9 @@ static struct err *list_everybody(struct api_req *r)
         json_t *unused;
         TRY(api_permit(r, NULL, ACCESS_ADMIN));
         TRY(read_question(r, &about));
-        TRY(bck_make(api_param(r, "bucket"), api_param(r, "provider"), STR_NONE, &r->bck));
-        TRY(api_find_bucket(r, &r->bck, &r->bucket));
+        TRY(bck_make(api_param(r, "bucket"), api_param(r, "provider"), api_param(r, "namespace"),
+                     &r->bck));
+        TRY(api__find_named(r, &r->bck, &r->bucket));
         api__json(r, &s.w, &b);
         jw_object(&s.w, NULL);
         jw_array(&s.w, "allowed");
@@ -434,9 +436,10 @@ struct err *api__can(struct api_req *r)
                 return err_new(ERR_INVALID, "expecting a user, a bucket and a permission such as GET, PUT, DELETE-OBJECT or LIST-OBJECTS");
         TRY(read_question(r, &about));
         TRY(find_grant(r, user, &grant));
-        struct err *e = bck_make(api_param(r, "bucket"), api_param(r, "provider"), STR_NONE, &r->bck);
+        struct err *e = bck_make(api_param(r, "bucket"), api_param(r, "provider"),
+                                 api_param(r, "namespace"), &r->bck);
         if (e == NULL)
-                e = api_find_bucket(r, &r->bck, &r->bucket);
+                e = api__find_named(r, &r->bck, &r->bucket);
         if (e == NULL)
                 e = answer(r, grant != NULL ? str_of(grant->user) : user, grant, &about);
         auth_grant_unref(grant);

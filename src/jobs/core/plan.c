@@ -229,14 +229,27 @@ struct err *job__bck_read(struct str text, struct bck *ret)
 struct err *job__bck_decode(const char *what, const json_t *j, struct bck *ret)
 {
         struct raw_bck {
-                struct str name, provider;
+                struct str name, provider, uuid, space_name;
+                json_t *space;
         } b = { .name = STR_NONE };
         static const struct json_field members[] = {
                 JSON_FIELD(struct raw_bck, "name", JSON_F_STR, name),
                 JSON_FIELD(struct raw_bck, "provider", JSON_F_STR, provider),
+                JSON_FIELD(struct raw_bck, "namespace", JSON_F_OBJECT, space),
         };
+        static const struct json_field of_space[] = {
+                JSON_FIELD(struct raw_bck, "uuid", JSON_F_STR, uuid),
+                JSON_FIELD(struct raw_bck, "name", JSON_F_STR, space_name),
+        };
+        AUTO_BUF struct buf space = BUF_INIT;
         TRY(json_decode(j, members, ARRAY_LEN(members), false, what, &b));
-        return b.name.n > 0 ? err_wrap(bck_make(b.name, b.provider, STR(""), ret), "%s", what) : NULL;
+        TRY(json_decode(b.space, of_space, ARRAY_LEN(of_space), false, what, &b));
+        if (b.uuid.n > 0 || b.space_name.n > 0)
+                buf_printf(&space, "@" STR_FMT "#" STR_FMT, STR_ARG(b.uuid), STR_ARG(b.space_name));
+        TRY(buf_err(&space));
+        return b.name.n > 0
+                       ? err_wrap(bck_make(b.name, b.provider, buf_str(&space), ret), "%s", what)
+                       : NULL;
 }
 
 static struct err *read_extensions(struct job_plan *p, json_t *ext)

@@ -60,7 +60,7 @@ MUST_CHECK struct err *job__plan_args(const struct job_plan *p, const struct jso
 
 /* A bucket as a member of the JSON object that is being written; none, if it has no name. */
 void job__bck_write(struct json_w *w, const char *key, const struct bck *b);
-/* Reads one out of a client's message: {name, provider}; without a name *ret stays as it is. INVALID, with `what` before it. */
+/* Reads one out of a client's message: {name, provider, namespace}; without a name *ret stays as it is. INVALID, with `what` before it. */
 MUST_CHECK struct err *job__bck_decode(const char *what, const json_t *j, struct bck *ret);
 /* Reads one; an empty text leaves *ret as it is. INVALID. */
 MUST_CHECK struct err *job__bck_read(struct str text, struct bck *ret);
