@@ -342,6 +342,7 @@ static const struct cli_option mount_options[] = {
         { 0, "frozen", NULL, "assume that the bucket does not change, and cache metadata indefinitely", CLI_NOTHING },
         { 0, "cache", "DURATION", "how long names, sizes and times are cached (default 10s)", CLI_NOTHING },
         { 0, "wait", "DURATION", "how long file operations wait for an unreachable cluster (default 2m)", CLI_NOTHING },
+        { 0, "allow-offline", NULL, "mount even if the cluster is unreachable, as at boot; file operations then wait for it", CLI_NOTHING },
         { 0, "scratch", "DIR", "directory for files that are being written (default /var/tmp)", CLI_DIR },
         { 0, "scratch-limit", "SIZE", "space for all mounts in that directory together, such as 4GiB or 10% (default: no limit)", CLI_NOTHING },
         { 0, "scratch-reserve", "SIZE", "space to leave free on that disk, such as 20GiB or 15% (default 0)", CLI_NOTHING },

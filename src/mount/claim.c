@@ -63,11 +63,13 @@ static int try_take(struct mount *m, const struct wanted *w, size_t n, enum clai
 
 static int claim(struct mount *m, const struct wanted *w, size_t n, enum claim_mode mode)
 {
-        LOCK_SCOPE(&m->lock);
-        int error;
         mount__operation_begin();
         for (size_t i = 0; i < n; i++)
                 w[i].claim->m = NULL;
+        int error = mount__bucket_await(m);
+        if (error)
+                return error;
+        LOCK_SCOPE(&m->lock);
         while ((error = try_take(m, w, n, mode)) == EAGAIN)
                 if (mount__wait_locked(m))
                         return EINTR;

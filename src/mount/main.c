@@ -33,7 +33,7 @@ struct settings {
         char *endpoint, *token_file, *ca_file, *prefix, *cache, *wait, *scratch, *timeout, *file_mode, *dir_mode;
         char *scratch_limit, *scratch_reserve;
         int insecure, foreground, frozen, json, quiet, help, version, read_only, any_user;
-        int auth_exit_codes;
+        int auth_exit_codes, allow_offline;
         bool ro; /* as an option for libfuse */
         unsigned uid, gid;
         const char *source;
@@ -58,6 +58,7 @@ static const struct fuse_opt options[] = {
         OPTION("file-mode=%s", file_mode),
         OPTION("dir-mode=%s", dir_mode),
         OPTION("frozen", frozen),
+        OPTION("allow-offline", allow_offline),
         OPTION("uid=%u", uid),
         OPTION("gid=%u", gid),
         { "--foreground", offsetof(struct settings, foreground), 1 },
@@ -223,6 +224,7 @@ static int run(const struct settings *s, struct fuse_args *args)
                 .prefix = prefix,
                 .scratch = s->scratch ? s->scratch : "/var/tmp",
                 .frozen = s->frozen,
+                .allow_offline = s->allow_offline,
                 .grace_ms = GRACE_MS,
                 .memory = MEMORY,
                 .uid = s->uid == NO_ID ? getuid() : s->uid,

@@ -2,22 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "mount/priv.h"
 #include "os/random.h"
-
-/* Whether the cluster has only cached copies of objects that others can write. */
-static bool is_cached(const struct orlop_bucket *b, const char *props)
-{
-        json_t *j = NULL;
-        if (strcmp(b->provider, "ais") != 0)
-                return strcmp(b->provider, "hf") != 0;
-        AUTO_ERR struct err *e = json_parse(str_of(props), SIZE_MAX, &j);
-        const json_t *backend = json_object_get(j, "backend_bck");
-        bool cached = e || json_str(json_object_get(backend, "name")).n > 0;
-        json_decref(j);
-        return cached || b->namespace_[0] == '@';
-}
 
 static enum orlop_code open_quota(struct mount *m, struct orlop_error *ret_error)
 {
@@ -30,6 +16,20 @@ static enum orlop_code open_quota(struct mount *m, struct orlop_error *ret_error
         return error ? ORLOP_FAILED : ORLOP_OK;
 }
 
+static enum orlop_code find_bucket(struct mount *m, struct orlop_error *ret_error)
+{
+        struct orlop_error why = { .status = 0 };
+        enum orlop_code code = mount__bucket_describe(m, &why);
+        if (m->o.allow_offline && mount__errno(code) == ETIMEDOUT) {
+                mount__say(m, "mounting without the cluster, for which programs will wait: %s",
+                           why.message);
+                return ORLOP_OK;
+        }
+        if (code && ret_error)
+                *ret_error = why;
+        return code;
+}
+
 enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
                           struct orlop_error *ret_error)
 {
@@ -38,7 +38,6 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
                 .max_running = { [POOL_CONTROL] = 3, [POOL_DATA] = 16, [POOL_UPLOAD] = 16 },
                 .max_queued = { [POOL_CONTROL] = 3, [POOL_DATA] = 256, [POOL_UPLOAD] = 256 },
         };
-        char *props = NULL;
         if (!m)
                 return ORLOP_NO_MEMORY;
         m->o = *o;
@@ -55,26 +54,17 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
         m->root = (struct mount_inode){
                 .name = &m->top, .number = 1, .kind = KIND_FOLDER, .mtime_ns = clock_wall_ns()
         };
-        struct orlop_options server = o->server;
-        server.interrupted = mount__interrupted;
-        server.interrupted_arg = m;
+        m->o.server.interrupted = mount__interrupted;
+        m->o.server.interrupted_arg = m;
         struct err *e = pool_new(&limits, &m->pool);
-        enum orlop_code code = e ? ORLOP_NO_MEMORY : orlop_open(&server, &m->h, ret_error);
+        enum orlop_code code = e ? ORLOP_NO_MEMORY : orlop_open(&m->o.server, &m->h, ret_error);
         err_free(e);
         if (!code)
                 code = open_quota(m, ret_error);
         if (!code)
                 orlop_set_retry(m->h, 0, ORLOP_RETRY_DISCOVER); /* ask.c does the waiting */
         if (!code)
-                code = orlop_bucket_props(m->h, &o->bucket, &props, ret_error);
-        if (!code && is_cached(&o->bucket, props))
-                code = orlop_open(&server, &m->latest, ret_error);
-        if (m->latest) {
-                m->doubts_appends = true;
-                orlop_set_retry(m->latest, 0, ORLOP_RETRY_DISCOVER);
-                orlop_set_latest(m->latest, true);
-        }
-        free(props);
+                code = find_bucket(m, ret_error);
         if (code)
                 mount_free(m);
         else
@@ -120,7 +110,7 @@ static bool note_entry(void *found, const struct orlop_entry *e)
 bool mount_is_missing(struct mount *m)
 {
         bool found = false;
-        return m->o.prefix[0] &&
+        return m->o.prefix[0] && m->knows_bucket &&
                orlop_list(m->h, &m->o.bucket, m->o.prefix, NULL,
                           ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW, note_entry, &found,
                           NULL) == ORLOP_OK &&

@@ -37,6 +37,7 @@ struct mount_options {
         const char *prefix;   /* "" or a folder that ends in '/' */
         const char *scratch;  /* the directory for files that are being written */
         bool frozen;          /* other clients change nothing, so opening requires no request */
+        bool allow_offline;   /* mount_new() succeeds even if the cluster is unreachable */
         unsigned patience_ms; /* how long to retry while the server is unreachable or busy */
         unsigned grace_ms;    /* how long that must have lasted before a signal has an effect */
         size_t memory;        /* for read-ahead */

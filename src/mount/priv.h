@@ -182,7 +182,7 @@ struct mount {
         struct orlop *latest; /* reads with latest-ver. Null: the cluster caches nothing here */
         struct pool *pool;
         uint64_t id;
-        atomic_bool can_edit, told_of_names, told_of_times, ending;
+        atomic_bool knows_bucket, can_edit, told_of_names, told_of_times, ending;
         atomic_bool doubts_appends; /* the store may refuse them: see mount_write() */
         _Atomic uint64_t tick;
         struct mutex lock;
@@ -277,6 +277,13 @@ int mount__require_edits(struct mount *m);
 int mount__replace_time(struct mount *m, const char *path, int64_t mtime_ns);
 /* The same for an object whose listing had no exact time. In a cloud, a stored time stays, and an open file gets none. */
 int mount__store_time(struct mount *m, const char *path, int64_t mtime_ns);
+
+/* ---- bucket.c ---- */
+
+/* Checks that the bucket exists, and sets `latest` and `knows_bucket`. It makes one attempt. */
+enum orlop_code mount__bucket_describe(struct mount *m, struct orlop_error *ret_error);
+/* The same with retries, unless it has succeeded before. Each claim begins with this. */
+int mount__bucket_await(struct mount *m);
 
 /* ---- names.c: names and inodes. The caller holds the lock ---- */
 

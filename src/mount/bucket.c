@@ -1,0 +1,59 @@
+/* mount/bucket.c: learning what kind of bucket is mounted, at the start or at its first use. */
+#include <string.h>
+
+#include "base/json.h"
+#include "mount/priv.h"
+
+/* Whether the cluster has only cached copies of objects that others can write. */
+static bool is_cached(const struct orlop_bucket *b, const char *props)
+{
+        json_t *j = NULL;
+        if (strcmp(b->provider, "ais") != 0)
+                return strcmp(b->provider, "hf") != 0;
+        AUTO_ERR struct err *e = json_parse(str_of(props), SIZE_MAX, &j);
+        const json_t *backend = json_object_get(j, "backend_bck");
+        bool cached = e || json_str(json_object_get(backend, "name")).n > 0;
+        json_decref(j);
+        return cached || b->namespace_[0] == '@';
+}
+
+enum orlop_code mount__bucket_describe(struct mount *m, struct orlop_error *ret_error)
+{
+        AUTO_FREE char *props = NULL;
+        struct orlop *latest = NULL;
+        enum orlop_code code = orlop_bucket_props(m->h, &m->o.bucket, &props, ret_error);
+        if (!code && is_cached(&m->o.bucket, props))
+                code = orlop_open(&m->o.server, &latest, ret_error);
+        if (code)
+                return code;
+        if (latest) {
+                orlop_set_retry(latest, 0, ORLOP_RETRY_DISCOVER);
+                orlop_set_latest(latest, true);
+        }
+        mutex_lock(&m->lock);
+        bool is_first = !m->knows_bucket;
+        if (is_first) {
+                m->latest = latest;
+                m->doubts_appends = latest != NULL;
+                m->knows_bucket = true;
+        }
+        mutex_unlock(&m->lock);
+        if (!is_first)
+                orlop_close(latest);
+        return ORLOP_OK;
+}
+
+int mount__bucket_await(struct mount *m)
+{
+        struct backoff p = { .failures = 0 };
+        struct orlop_error why = { .status = 0 };
+        int error;
+        if (m->knows_bucket)
+                return 0;
+        do
+                error = mount__errno_logged(m, mount__bucket_describe(m, &why), &why);
+        while (mount__again(m, &p, &error));
+        if (error && error != EINTR)
+                mount__say(m, "bucket %s cannot be used: %s", m->o.bucket.name, why.message);
+        return error == ENOENT ? EIO : error; /* programs would take it for a missing file */
+}
