@@ -13,7 +13,9 @@
 #include "orlop_version.h"
 #include "os/background.h"
 #include "os/clock.h"
+#include "os/crash.h"
 #include "os/date.h"
+#include "os/frames.h"
 #include "os/machine.h"
 #include "os/sock.h"
 #include "os/tls_kernel.h"
@@ -151,6 +153,9 @@ static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
         const char *no_kernel_tls = tls_kernel_problem();
         if (no_kernel_tls != NULL)
                 json_object_set_new(facts, "kernel_tls_problem", json_string(no_kernel_tls));
+        const struct str crash = crash_previous().report;
+        json_object_set_new(facts, "build_id", json_string(frames_build_id()));
+        json_object_set_new(facts, "crash", json_stringn(crash.p, crash.n));
         json_object_set_new(facts, "unused_settings", unused_settings(s));
         json_object_set_new(facts, "state_write_ns", json_integer(cluster_state_write_ns(a->node->cluster)));
         json_object_set_new(facts, "date_ns", json_integer(date_now_ns()));

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assertion.h"
 #include "base/fork_guard.h"
 
 static const struct {
@@ -190,8 +191,14 @@ struct err *err_first(struct err *first, struct err *second)
         return first;
 }
 
+void (*assertion_reporter)(const char *condition, const char *file, int line);
+
 void assert_failed(const char *cond, const char *file, int line)
 {
+        if (assertion_reporter != NULL) {
+                assertion_reporter(cond, file, line);
+                abort();
+        }
         fprintf(stderr, "%s:%d: assertion failed: %s\n", file, line, cond);
         void *frames[64];
         backtrace_symbols_fd(frames, backtrace(frames, (int)ARRAY_LEN(frames)), STDERR_FILENO);

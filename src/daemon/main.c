@@ -5,6 +5,7 @@
 
 #include "daemon/serve.h"
 #include "orlop_version.h"
+#include "os/crash.h"
 
 static int complain(struct err *e)
 {
@@ -54,6 +55,7 @@ static struct err *check(struct settings *s)
 
 int main(int argc, char **argv)
 {
+        crash_setup("orlopd", ORLOP_VERSION);
         for (size_t i = 0; i < ARRAY_LEN(commands); i++)
                 if (argc > 1 && strcmp(argv[1], commands[i].name) == 0)
                         return commands[i].run(argc - 1, argv + 1);

@@ -51,12 +51,14 @@
 #include "jobs/kinds/withdraw.h"
 #include "jobs/table.h"
 #include "os/clock.h"
+#include "os/crash.h"
 #include "os/inherited.h"
 #include "os/missing.h"
 #include "os/notify.h"
 #include "os/guard.h"
 #include "os/sandbox.h"
 #include "os/sock.h"
+#include "os/stacks.h"
 #include "os/subnet.h"
 #include "os/supervised.h"
 #include "os/sysinfo.h"
@@ -693,6 +695,7 @@ static struct err *start(struct service *v, struct settings *s)
                 TRY_WRAP(backend_helper_start(&v->helper), "credential_process");
         bool sees_evictions = guard_setup();
         TRY(enter_sandbox(s, v->values.sandbox, &sandbox));
+        TRY(stacks_start());
         TRY(start_log(v));
         log_info("sandbox: running programs is %s, writing outside the permitted directories is %s",
                  sandbox.calls ? "forbidden" : "not forbidden", sandbox.writes ? "forbidden" : "not forbidden");
@@ -714,8 +717,10 @@ static struct err *start(struct service *v, struct settings *s)
         struct http_app app;
         for (unsigned i = 0; i < s->ndirs; i++)
                 store_make_room(s->dirs[i].p);
-        if (!ao.is_gateway)
+        if (!ao.is_gateway) {
                 TRY(find_home(v));
+                crash_use_file(v->home, "orlop-crash.txt");
+        }
         TRY(https_open(s, v->home, &v->renewal, &v->tls));
         ao.tls = v->tls;
         TRY(finding_secret(s));

@@ -5,6 +5,7 @@
 
 #include "base/macros.h"
 #include "os/clock.h"
+#include "os/crash.h"
 
 /* A call that is quick by itself is not interrupted because other calls wait for an unreachable node. */
 #define SIGNAL_DELAY_NS (500 * NS_PER_MS)
@@ -18,6 +19,7 @@ static _Thread_local struct {
 void kernel_call_begin(const struct call *c)
 {
         ASSERT(!current.call.req && !current.dismissed);
+        crash_prepare_thread(); /* libfuse has started this thread */
         current.call = *c;
         current.signaled_ns = 0;
 }

@@ -18,6 +18,7 @@
 #include "mount/flock.h"
 #include "mount/reopen.h"
 #include "os/clock.h"
+#include "os/stacks.h"
 #include "os/supervised.h"
 #include "os/thread.h"
 
@@ -452,6 +453,7 @@ static const struct fuse_lowlevel_ops ops = {
 static void serve(void)
 {
         struct fuse_loop_config *c = fuse_loop_cfg_create();
+        err_free(stacks_start()); /* after the fork; the mount works without it */
         fuse_loop_cfg_set_max_threads(c, THREADS);
         mutex_init(&misses.lock, "misses", RANK_LEAF);
         fuse_session_loop_mt(session, c);

@@ -12,6 +12,7 @@
 #include "mount/call.h"
 #include "mount/kernel.h"
 #include "os/clock.h"
+#include "os/crash.h"
 #include "os/unmount.h"
 
 #define MEMORY ((size_t)256 << 20)
@@ -201,6 +202,8 @@ static void ready(void *arg)
         }
         fflush(stdout);
         in_background = !s->foreground;
+        if (in_background)
+                crash_use_syslog();
 }
 
 static int exit_code(const struct settings *s, enum orlop_code code, int status)
@@ -294,6 +297,7 @@ int main(int argc, char **argv)
 {
         struct fuse_args args = FUSE_ARGS_INIT(argc, argv);
         struct settings s = { .uid = NO_ID, .gid = NO_ID };
+        crash_setup("orlop-mount", orlop_version());
         signal(SIGUSR1, SIG_IGN); /* schedulers warn all processes of a job with these */
         signal(SIGUSR2, SIG_IGN);
         if (fuse_opt_parse(&args, &s, options, take_word))

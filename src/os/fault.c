@@ -20,7 +20,7 @@ _Atomic bool fault_on;
 
 enum { RULES_MAX = 32, CLASS_MAX = 64 };
 
-enum action { ACT_ERRNO, ACT_SHORT, ACT_KILL, ACT_KILL_AFTER, ACT_HANG };
+enum action { ACT_ERRNO, ACT_SHORT, ACT_KILL, ACT_KILL_AFTER, ACT_HANG, ACT_SEGV };
 
 struct rule {
         char cls[CLASS_MAX]; /* class of calls, or name of a point */
@@ -66,6 +66,12 @@ static NORETURN void hang(void)
                 (void)pause();
 }
 
+static void write_to_null(void)
+{
+        volatile int *volatile nowhere = NULL;
+        *nowhere = 1; /* NOLINT(clang-analyzer-core.NullDereference) */
+}
+
 static bool parse_action(struct str s, struct rule *r)
 {
         r->action = ACT_ERRNO;
@@ -75,6 +81,8 @@ static bool parse_action(struct str s, struct rule *r)
                 r->action = ACT_KILL_AFTER;
         else if (str_eq(s, STR("hang")))
                 r->action = ACT_HANG;
+        else if (str_eq(s, STR("segv")))
+                r->action = ACT_SEGV;
         else if (str_eq(s, STR("short")))
                 r->action = ACT_SHORT;
         else {
@@ -195,6 +203,8 @@ int fault_before(const char *cls, bool mutating, size_t *n)
                 atomic_store(&hits, true);
                 if (r->action == ACT_KILL)
                         die();
+                if (r->action == ACT_SEGV)
+                        write_to_null();
                 if (r->action == ACT_KILL_AFTER)
                         kill_after = true;
                 hangs = hangs || r->action == ACT_HANG;

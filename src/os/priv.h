@@ -18,7 +18,9 @@
 #define OS__STACK_SCALE 1u
 #endif
 
-/* Starts a joinable thread with all signals blocked; stack in bytes, 0: the system's default. Returns an errno. */
+/* Threads that start from now on do not block this signal. */
+void os__thread_allow_signal(int sig);
+/* Starts a joinable thread that blocks all other signals except faults; stack in bytes, 0: the system's default. Returns an errno. */
 int os__thread_spawn(pthread_t *ret, size_t stack, void *(*fn)(void *arg), void *arg);
 /* Gives the calling thread, a new one, its name and role. */
 void os__thread_begin(const char *name, enum thread_role role);

@@ -13,6 +13,7 @@
 
 #include "base/str.h"
 #include "os/clock.h"
+#include "os/crash.h"
 #include "os/limit.h"
 #include "os/priv.h"
 #include "os/slice.h"
@@ -225,6 +226,13 @@ static void *thread_main(void *arg)
         return NULL;
 }
 
+static _Atomic int allowed_signal;
+
+void os__thread_allow_signal(int sig)
+{
+        allowed_signal = sig;
+}
+
 int os__thread_spawn(pthread_t *ret, size_t stack, void *(*fn)(void *arg), void *arg)
 {
         pthread_attr_t a;
@@ -236,8 +244,11 @@ int os__thread_spawn(pthread_t *ret, size_t stack, void *(*fn)(void *arg), void 
         if (stack)
                 r = pthread_attr_setstacksize(&a, stack * OS__STACK_SCALE);
         if (r == 0) {
-                /* The new thread inherits the mask: signals are for the main thread alone. */
+                /* The new thread inherits the mask: other signals are for the main thread alone. */
                 (void)sigfillset(&all);
+                crash_allow_faults(&all);
+                if (allowed_signal != 0)
+                        (void)sigdelset(&all, allowed_signal);
                 (void)pthread_sigmask(SIG_SETMASK, &all, &before);
                 r = pthread_create(ret, &a, fn, arg);
                 (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -252,6 +263,7 @@ void os__thread_begin(const char *name, enum thread_role role)
 {
         (void)pthread_setname_np(pthread_self(), name); /* too long a name is cosmetic */
         my_role = role;
+        crash_prepare_thread();
         os__slice_begin();
         tally(NULL, role == THREAD_WORKER && strcmp(name, "worker") == 0 ? "start of a worker" : "start of another thread");
 }

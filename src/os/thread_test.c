@@ -125,6 +125,7 @@ static void test_signals_blocked(void **state)
         thread_join(t);
         assert_true(sigismember(&inside, SIGTERM));
         assert_true(sigismember(&inside, SIGHUP));
+        assert_false(sigismember(&inside, SIGSEGV));
         (void)pthread_sigmask(SIG_SETMASK, NULL, &here);
         assert_false(sigismember(&here, SIGTERM));
 }

@@ -21,6 +21,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/sandbox.h"
+#include "os/stacks.h"
 #include "store/faults.h"
 
 #define LOG_TEXT_MAX (16 * 1024 * 1024)
@@ -200,6 +201,21 @@ static struct err *get_log(struct api_req *r)
         return err_new(ERR_INVALID, "unknown log severity \"" STR_FMT "\"", STR_ARG(severity));
 }
 
+static struct err *get_stacks(struct api_req *r)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        TRY(api_permit(r, NULL, ACCESS_ADMIN));
+        TRY(stacks_collect(&b));
+        return api_reply_buf(r, "text/plain; charset=utf-8", &b);
+}
+
+/* The text of /metrics, which names all buckets if another node relays the request. */
+static struct err *get_prometheus(struct api_req *r)
+{
+        TRY(api_permit(r, NULL, ACCESS_ADMIN));
+        return api__metrics_get(r);
+}
+
 static struct err *get_certificate(struct api_req *r)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -245,6 +261,8 @@ struct err *api__daemon_get(struct api_req *r)
                 { "metrics", false, get_metrics },
                 { "software_version", false, get_version },
                 { "log", false, get_log },
+                { "stacks", false, get_stacks },
+                { "prometheus", false, get_prometheus },
                 { "tls_certificate", false, get_certificate },
                 { "mountpaths", true, get_mountpaths },
                 { "disk", true, get_disk },
