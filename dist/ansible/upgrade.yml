@@ -1,4 +1,4 @@
-# The newest packages, one host after the other; the next one when all objects are where they belong:
+# Installs the newest packages on one node after the other, and then on the gateways:
 #   ansible-playbook -i inventory.yml upgrade.yml
 - name: Upgrade Orlop
   hosts: orlop
@@ -6,27 +6,18 @@
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Wait for the rebalance before upgrading this host
+    - name: Upgrade this node
       ansible.builtin.include_role:
         name: orlop
-        tasks_from: settled
+        tasks_from: upgrade
 
-    - name: Wait until this host may stop
+- name: Upgrade Orlop's gateways
+  hosts: "{{ groups.orlop_gateways | default([]) }}"
+  become: true
+  serial: [1, 25%]
+  any_errors_fatal: true
+  tasks:
+    - name: Upgrade this gateway
       ansible.builtin.include_role:
         name: orlop
-        tasks_from: may_stop
-
-    - name: Packages
-      ansible.builtin.include_role:
-        name: orlop
-        tasks_from: packages
-      vars:
-        orlop_packages_state: latest
-
-    - name: Restart
-      ansible.builtin.meta: flush_handlers
-
-    - name: Wait for the rebalance after the upgrade
-      ansible.builtin.include_role:
-        name: orlop
-        tasks_from: settled
+        tasks_from: upgrade

@@ -1,80 +1,30 @@
-- name: User of the service
-  ansible.builtin.user:
-    name: orlop
-    system: true
-    home: /var/lib/orlop
-    create_home: false
-    shell: /usr/sbin/nologin
+# No task depends on what an earlier one has changed in this run, so the next run completes an interrupted one.
+- name: Check the inventory
+  ansible.builtin.import_tasks: members.yml
 
-- name: Disks
-  ansible.builtin.include_tasks: disk.yml
-  loop: "{{ orlop_disks }}"
-  loop_control:
-    loop_var: disk
-    label: "{{ disk.path }}"
+- name: Check the cluster and its keys
+  when: not orlop_is_gateway | bool
+  ansible.builtin.include_tasks: survey.yml
 
-- name: Folder of its secrets
-  ansible.builtin.file:
-    path: /etc/orlop
-    state: directory
-    owner: root
-    group: orlop
-    mode: "0750"
+- name: Check the certificate
+  when: not orlop_is_gateway | bool and (orlop_tls_cert or orlop_tls_key) is truthy
+  orlop_certificate:
+    cert: "{{ orlop_pems['tls.pem'] | default('') }}"
+    key: "{{ orlop_pems['tls.key'] | default('') }}"
+    ca: "{{ orlop_pems['ca.pem'] | default('') }}"
+    address: "{{ '' if 'public_url' in orlop_options else orlop_address }}"
 
-- name: Secrets
-  ansible.builtin.copy:
-    content: "{{ item.secret }}\n"
-    dest: "/etc/orlop/{{ item.file }}"
-    owner: orlop
-    group: orlop
-    mode: "0600"
-  loop:
-    - {file: join.secret, secret: "{{ orlop_join_secret }}"}
-    - {file: token.key, secret: "{{ orlop_token_key }}"}
-  loop_control:
-    label: "{{ item.file }}"
-  no_log: true
-  notify: Restart Orlop
+- name: Prepare the host
+  ansible.builtin.import_tasks: host.yml
 
-- name: Options
-  ansible.builtin.template:
-    src: orlopd.j2
-    dest: /etc/default/orlopd
-    validate: "{{ orlop_check_options }} %s"
-    owner: root
-    group: root
-    mode: "0644"
-  notify: Restart Orlop
+- name: Write the configuration
+  ansible.builtin.import_tasks: configure.yml
 
-- name: Drop-in directory of the unit
-  ansible.builtin.file:
-    path: /etc/systemd/system/orlopd.service.d
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
-- name: Disks of the unit
-  ansible.builtin.template:
-    src: disks.conf.j2
-    dest: /etc/systemd/system/orlopd.service.d/disks.conf
-    owner: root
-    group: root
-    mode: "0644"
-  notify: Restart Orlop
-
-- name: Packages
+- name: Install the programs
   ansible.builtin.import_tasks: packages.yml
 
-- name: Service
-  ansible.builtin.systemd_service:
-    name: orlopd
-    enabled: true
-    state: started
-    daemon_reload: true
+- name: Run the service
+  ansible.builtin.import_tasks: service.yml
 
-- name: Restarts
-  ansible.builtin.meta: flush_handlers
-
-- name: Wait for the rebalance
+- name: Wait until the cluster is complete
   ansible.builtin.import_tasks: settled.yml

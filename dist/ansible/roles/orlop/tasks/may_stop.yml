@@ -1,4 +1,4 @@
 - name: The cluster can spare this node
-  ansible.builtin.shell:
-    cmd: "{{ orlop_await_stop }}"
-  changed_when: false
+  orlop_cluster:
+    action: may_stop
+    script: "{{ orlop_may_stop_script }}"

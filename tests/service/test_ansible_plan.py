@@ -1,0 +1,47 @@
+"""The Ansible role's decision on membership and keys, which needs no host."""
+
+from __future__ import annotations
+
+import runpy
+from typing import Any
+
+import pytest
+
+from lib.node import ROOT
+
+plan = runpy.run_path(str(ROOT / "dist/ansible/roles/orlop/filter_plugins/orlop.py"))["orlop_plan"]
+NEW, SILENT = ("", ""), None
+
+
+def decide(hosts: list[tuple[str, str] | None], playing: str = "abc", wanted: str = "", replace: bool = False) -> dict[str, Any]:
+    """Each host is (its cluster, its key)."""
+    survey = [{"item": name, **({"cluster": host[0], "secrets": {"token.key": host[1]}} if host else {"unreachable": True})}
+              for name, host in zip("abc", hosts)]
+    return plan(survey, list(playing), {"token.key": wanted}, replace)
+
+
+@pytest.mark.parametrize("hosts, options, key", [
+    ([NEW, NEW], {}, ""),
+    ([NEW, NEW], {"wanted": "mine\n"}, "mine"),
+    ([("", "left by a failed run"), NEW], {"wanted": "mine"}, "mine"),
+    ([("x", "k"), NEW], {}, "k"),
+    ([("x", "k"), SILENT, NEW], {"playing": "c"}, "k"),
+    ([("x", "k"), ("x", "k")], {"wanted": "k"}, "k"),
+    ([("x", "half done"), ("x", "k")], {"wanted": "half done", "replace": True}, "half done"),
+])
+def test_the_key_of_a_run(hosts: list, options: dict[str, Any], key: str) -> None:
+    assert decide(hosts, **options) == {"refusal": "", "secrets": {"token.key": key}}
+
+
+@pytest.mark.parametrize("hosts, options, said", [
+    ([SILENT, SILENT, NEW], {"playing": "c"}, "unreachable or outside --limit: a, b"),
+    ([("x", "k"), SILENT], {}, "state of b cannot be read"),
+    ([NEW, NEW], {"playing": "b"}, "unreachable or outside --limit: a"),
+    ([("x", "k"), ("x", "k"), ("y", "k")], {}, "(a, b), (c)"),
+    ([("x", "k"), NEW], {"wanted": "mine"}, "another token.key"),
+    ([("x", "k"), ("x", "other")], {}, "differs between (a) and (b)"),
+    ([("x", "k"), ("x", "k")], {"playing": "a", "wanted": "mine", "replace": True}, "without --limit"),
+    ([("x", "k")], {"replace": True}, "requires a new key"),
+])
+def test_a_harmful_run_is_refused(hosts: list, options: dict[str, Any], said: str) -> None:
+    assert said in decide(hosts, **options)["refusal"]
