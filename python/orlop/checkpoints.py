@@ -23,7 +23,7 @@ from .bucket import Bucket, locate, locate_object
 from .errors import Changed, Denied, Error, Invalid, NotFound
 
 _MARKER = ".complete"
-_SINGLE_FILES = (".ckpt", ".pt", ".pth", ".safetensors")
+_WEIGHTS = (".pt", ".pth", ".safetensors")
 _POINTERS = ("latest", "latest_checkpointed_iteration.txt")  # of DeepSpeed and Megatron
 _DCP_FILE = re.compile(rb"__\d+_\d+\.distcp")  # found without unpickling, which could run code
 _STEP_PATTERNS = (
@@ -33,6 +33,9 @@ _STEP_PATTERNS = (
     r"(\d+)\D*$",
 )
 _LIGHTNING_METRIC = re.compile(r"(?<!global)_(?:step|epoch)=\d+\.\d+")  # as in train_loss_step=0.52
+_SET_OFF_NUMBER = re.compile(r"(?:^|[=_.-]|steps?|iters?|epoch|ckpt|checkpoint)\d+(?:[_.-]|$)")  # not as in resnet50.pth
+_ONE_OF_SEVERAL = re.compile(r"\d-of-\d|(?<![a-z])(?:rank|rng_state)[=_-]?\d")  # a shard, or the state of one rank
+_BRIEF_WAITS = {"patience": 15, "timeout": 15}  # seconds; a failover takes less
 _COPY_BYTES = 64 << 20
 
 _log = logging.getLogger("orlop")
@@ -43,13 +46,15 @@ def newest(where: str, *archives: str, **options: Any) -> str | None:
 
     The step is the number after `step`, `iter` or `epoch` in its name, or else the last integer. Of equal steps, the first
     folder's is returned. A file is a checkpoint if it ends with `.ckpt`, or has a step and ends with `.pt`, `.pth` or
-    `.safetensors`. A folder is whole if it has all files that `mark()` or `torch.distributed.checkpoint` has recorded, or
-    if the pointer of DeepSpeed or Megatron names it.
+    `.safetensors`. The numbers in `resnet50.pth`, `rng_state_3.pth` and `model-00001-of-00002.safetensors` are not steps.
+    A folder is whole if it has all files that `mark()` or `torch.distributed.checkpoint` has recorded, or if the pointer of
+    DeepSpeed or Megatron names it.
 
-    An unavailable archive gives a warning if an earlier folder has a checkpoint, and raises its error otherwise."""
+    If an earlier folder has a checkpoint, an unavailable archive gives a warning, and the default of `patience` and `timeout`
+    is 15 seconds there. Otherwise it raises its error."""
     best = None
     for place in where, *archives:
-        bucket, prefix = _locate_folder(place, options)
+        bucket, prefix = _locate_folder(place, _BRIEF_WAITS | options if best else options)
         _login.warn_of_expiry(bucket)
         try:
             name = next(_whole(bucket, prefix, _step(best) if best else None), None)
@@ -139,6 +144,10 @@ def _step(name: str) -> int:
     return next((int(found[1]) for pattern in _STEP_PATTERNS if (found := re.search(pattern, base))), -1)
 
 
+def _is_saved_step(name: str) -> bool:
+    return name.endswith(_WEIGHTS) and bool(_SET_OFF_NUMBER.search(name)) and not _ONE_OF_SEVERAL.search(name)
+
+
 def _whole(bucket: Bucket, prefix: str, above: int | None = None) -> Iterator[str]:
     """The names of a folder's whole checkpoints with a step above this one, newest first."""
     names = {entry.name[len(prefix) :] for entry in bucket.list(prefix, recursive=False)}
@@ -148,8 +157,10 @@ def _whole(bucket: Bucket, prefix: str, above: int | None = None) -> Iterator[st
         if name.rstrip("/").removesuffix(".ckpt") + "-unfinished" in names:  # NeMo
             continue
         if not name.endswith("/"):
-            if name.endswith(_SINGLE_FILES if _step(name) >= 0 else ".ckpt"):
+            if name.endswith(".ckpt") or _is_saved_step(name):
                 yield name
+            elif name.endswith(_WEIGHTS) and _step(name) >= 0:
+                _log.warning("skipped %s/%s%s, whose name does not give a step as step-100.pt does", bucket.uri, prefix, name)
         elif _is_whole(bucket, prefix, name, names):
             yield name[:-1]
         else:

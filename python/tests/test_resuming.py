@@ -38,6 +38,8 @@ def put(bucket, *names):
     (["epoch=1-loss_step=2.50.ckpt", "epoch=2-loss_step=0.50.ckpt"], "epoch=2-loss_step=0.50.ckpt"),
     (["llama-3.1-20.pt", "llama-3.1-100.pt"], "llama-3.1-100.pt"),
     (["7b-20.pt", "7b-100.pt"], "7b-100.pt"),
+    (["resnet50.pth", "llama-7b.pt", "step10.pt", "checkpoint9.pth"], "step10.pt"),
+    (["rng_state_7.pth", "model-00001-of-00002.safetensors", "step-5-rank-0.pt"], None),
     (["step=1/weights/.metadata", "step=2/weights/.metadata", "step=2-unfinished"], "step=1"),
     (["1/.metadata", "1/common.pt", "1/metadata.json", "2/.metadata", "2/common.pt"], "1"),
 ])

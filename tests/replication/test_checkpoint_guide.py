@@ -57,9 +57,13 @@ def site(*args, set_up=SET_UP):
         yield cluster, admin, user
 
 
+def torch_python():
+    return os.environ.get("TORCH_PYTHON") or subprocess.check_output([ROOT / "python/tests/environment"], text=True).strip()
+
+
 @contextlib.contextmanager
 def job(user, package):
-    python = os.environ.get("TORCH_PYTHON") or subprocess.check_output([ROOT / "python/tests/environment"], text=True).strip()
+    python = torch_python()
     env = user.env() | {"PYTHONPATH": str(package), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(free_port()), "WORLD_SIZE": "2",
                         "GLOO_SOCKET_IFNAME": "lo", "OMP_NUM_THREADS": "1"}
     ranks = [subprocess.Popen([python, ROOT / "tests/replication/guide_rank.py", JOB], env=env | {"RANK": str(rank)}, text=True,
@@ -80,6 +84,14 @@ def checkpoints(user, bucket):
     return {step: files & FILES for step, files in found.items() if ".metadata" in files}
 
 
+def newest_without_the_cloud(user, package):
+    program = "import orlop.checkpoints as c; print(c.newest('ais://runs/llm', 's3://archive/llm'))"
+    done = subprocess.run([torch_python(), "-c", program], env=user.env() | {"PYTHONPATH": str(package)}, text=True,
+                          capture_output=True, check=True, timeout=1.5 * PATIENCE)  # the usual patience is 120 s
+    assert "cannot look for a newer checkpoint" in done.stderr
+    return done.stdout.strip()
+
+
 def test_another_cluster_resumes_with_equal_weights(link, tmp_path, seed):
     subprocess.run([ROOT / "python/build-in-place", tmp_path], check=True)
     rng, weights = random.Random(seed), {}
@@ -97,6 +109,7 @@ def test_another_cluster_resumes_with_equal_weights(link, tmp_path, seed):
         begin_saves(3)
         until("three overdue checkpoints", lambda: "ais://runs: 9 object(s)" in admin.orlop("health", status=None).stdout, every=0.5)
         assert checkpoints(user, "ais://runs") == dict.fromkeys((3, 4, 5), FILES)
+        assert newest_without_the_cloud(user, tmp_path) == "ais://runs/llm/step-00000005"
         link.open.set()
         assert "all earlier writes have been replicated" in shell(user, WAIT)
         begin_saves(rng.randint(1, 4))
