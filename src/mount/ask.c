@@ -226,7 +226,7 @@ int mount__head(struct mount *m, const char *path, struct facts *ret, struct orl
 
 static bool is_open(struct mount *m, const struct facts *object)
 {
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         LIST_FOREACH (l, &m->files) {
                 const struct facts *stored = &LIST_ENTRY(l, struct file, link)->inode->stored;
                 if (stored->size > 0 && mount__same(stored, object))

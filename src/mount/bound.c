@@ -29,7 +29,7 @@ void mount__bound_note_lookup(struct mount *m, const char *leaf)
 
 bool mount__bound_detect(struct mount *m, struct mount_inode *inode)
 {
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         int64_t now = clock_mono_ns();
         const unsigned before = inode->lookups;
         if (inode->refused_ns == 0) {
@@ -41,8 +41,7 @@ bool mount__bound_detect(struct mount *m, struct mount_inode *inode)
                         if (clock_mono_ns() - now > LOOKUP_NS)
                                 inode->bound = true;
                         else
-                                (void)cond_wait_until(&m->changed, &m->lock,
-                                                      clock_mono_ns() + POLL_NS);
+                                mount__await(m, &m->changed, clock_mono_ns() + POLL_NS);
         }
         inode->lookups = lookups_locked(m, inode);
         return inode->bound;
@@ -51,7 +50,7 @@ bool mount__bound_detect(struct mount *m, struct mount_inode *inode)
 /* Gives the inode its place back, after this mount has deleted or replaced the file. */
 static int restore_name(struct mount *m, struct mount_inode *inode)
 {
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         struct name *old = inode->name;
         if (inode->file)
                 return EAGAIN;
@@ -77,7 +76,7 @@ static int update_once(struct mount *m, struct mount_inode *inode, int flags)
         if (flags & O_TRUNC)
                 return 0;
         error = mount__head(m, c.path.text, &now, NULL);
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         const struct file *f = inode->file;
         if (error || (f && f->state != FILE_CLEAN && !inode->abandoned))
                 return error;
@@ -120,8 +119,8 @@ int mount__bound_open(struct mount *m, struct mount_inode *inode, int flags,
 
 bool mount_is_abandoned(struct mount *m, struct mount_inode *inode)
 {
-        mutex_lock(&m->lock);
+        struct held held = mount__hold_inode(m, inode);
         bool abandoned = inode->abandoned, is_open = inode->file != NULL;
-        mutex_unlock(&m->lock);
+        mount__let_go(&held);
         return abandoned && (is_open || !mount__bound_detect(m, inode) || update(m, inode, 0) != 0);
 }

@@ -30,14 +30,14 @@ enum orlop_code mount__bucket_describe(struct mount *m, struct orlop_error *ret_
                 orlop_set_retry(latest, 0, ORLOP_RETRY_DISCOVER);
                 orlop_set_latest(latest, true);
         }
-        mutex_lock(&m->lock);
+        mount__lock(m);
         bool is_first = !m->knows_bucket;
         if (is_first) {
                 m->latest = latest;
                 m->doubts_appends = latest != NULL;
                 m->knows_bucket = true;
         }
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         if (!is_first)
                 orlop_close(latest);
         return ORLOP_OK;

@@ -51,7 +51,7 @@ int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf,
         /* A user may have the right to write only further down. */
         if (error && error != ENOTSUP && error != EACCES)
                 return error;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         facts.marked = !error;
         c.name->inode = NULL;
         mount__note(m, c.name, facts.marked ? NOTE_NONE : NOTE_LOCAL_FOLDER);
@@ -65,15 +65,15 @@ void mount__preserve(struct mount *m, struct mount_inode *folder, unsigned leavi
         struct path path;
         unsigned objects;
         bool marked;
-        mutex_lock(&m->lock);
+        mount__lock(m);
         bool safe = folder == &m->root || folder->stored.marked ||
                     mount__path(m, folder->name, &path) != 0;
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         if (safe || mount__look_in(m, path.text, &objects, &marked) != 0 ||
             (!marked && (objects == 0 || objects > leaving)))
                 return;
         int error = marked ? 0 : mount__create_marker(m, path.text, clock_wall_ns());
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         folder->stored.marked = !error || error == EEXIST;
         if (!folder->stored.marked)
                 mount__note(m, folder->name, NOTE_LOCAL_FOLDER);
@@ -85,10 +85,10 @@ int mount__remove_empty_folder(const struct claim *c)
         unsigned objects;
         bool marked;
         int error = mount__look_in(c->m, c->path.text, &objects, &marked);
-        mutex_lock(&c->m->lock);
+        mount__lock(c->m);
         if (!error && (objects > 0 || mount__has_local(c->m, c->name)))
                 error = ENOTEMPTY;
-        mutex_unlock(&c->m->lock);
+        mount__unlock(c->m);
         return !error && marked && mount__join(&marker, c->path.text, "/")
                        ? remove_object(c->m, marker.text)
                        : error;
@@ -103,7 +103,7 @@ int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf)
         mount__commit();
         mount__preserve(m, folder, 1);
         error = mount__remove_empty_folder(&c);
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         if (!error)
                 mount__name_remove(m, c.name);
         return error;
@@ -130,10 +130,10 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
                                  inode->kind == KIND_FOLDER ? CLAIM_SHARED : CLAIM_EXCLUSIVE, &c);
         if (error)
                 return error;
-        mutex_lock(&m->lock);
+        mount__lock(m);
         bool local =
                 c.removed || inode == &m->root || (inode->file && inode->file->state != FILE_CLEAN);
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         mount__commit();
         if (!local)
                 error = inode->kind == KIND_FOLDER ? store_folder_time(m, c.path.text, mtime_ns)
@@ -149,7 +149,7 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
         }
         if (error)
                 return error;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         inode->mtime_ns = mtime_ns;
         if (!local) {
                 inode->stored.mtime_ns = mtime_ns;
@@ -171,11 +171,11 @@ int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf)
                 error = mount__each_file(&c, mount__retain);
         if (error)
                 return error;
-        mutex_lock(&m->lock);
+        mount__lock(m);
         bool known = mount__is_unsaved(c.name) || c.name->note == NOTE_FAILED_SAVE;
         bool never_sent = mount__is_unsaved(c.name) && c.name->inode->stored.kind == KIND_ABSENT &&
                           c.name->note == NOTE_NONE;
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         if (!never_sent) {
                 mount__commit();
                 mount__preserve(m, folder, 1);
@@ -183,7 +183,7 @@ int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf)
         }
         if (error && !(error == ENOENT && known))
                 return error;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         mount__name_remove(m, c.name);
         return 0;
 }

@@ -5,7 +5,7 @@
 #include "mount/priv.h"
 
 struct wanted {
-        const struct mount_inode *inode;
+        struct mount_inode *inode;
         const char *leaf; /* in the folder `inode`; null: the inode's own name */
         struct claim *claim;
 };
@@ -23,7 +23,8 @@ static void take(struct mount *m, struct name *name, enum claim_mode mode, struc
         c->name = name;
         c->mode = mode;
         c->counted = mode == CLAIM_EXCLUSIVE ? name->parent : name;
-        name->exclusive = mode == CLAIM_EXCLUSIVE;
+        if (mode == CLAIM_EXCLUSIVE)
+                name->exclusive = true;
         if (c->counted)
                 c->counted->refs++;
         for (struct name *above = c->counted; above; above = above->parent)
@@ -61,17 +62,29 @@ static int try_take(struct mount *m, const struct wanted *w, size_t n, enum clai
         return error;
 }
 
+/* A shared claim that need not wait requires only the shard of its name. */
+static struct held hold_for(struct mount *m, const struct wanted *w, enum claim_mode mode)
+{
+        if (mode == CLAIM_EXCLUSIVE)
+                return mount__lock(m);
+        return w->leaf ? mount__hold_leaf(m, mount__leaf_hash(w->leaf))
+                       : mount__hold_inode(m, w->inode);
+}
+
 static int claim(struct mount *m, const struct wanted *w, size_t n, enum claim_mode mode)
 {
+        ASSERT(n == 1 || mode == CLAIM_EXCLUSIVE);
         mount__operation_begin();
         for (size_t i = 0; i < n; i++)
                 w[i].claim->m = NULL;
         int error = mount__bucket_await(m);
         if (error)
                 return error;
-        LOCK_SCOPE(&m->lock);
+        AUTO_HELD struct held held = hold_for(m, w, mode);
         while ((error = try_take(m, w, n, mode)) == EAGAIN)
-                if (mount__wait_locked(m))
+                if (held.shard)
+                        mount__hold_all(&held);
+                else if (mount__wait_locked(m))
                         return EINTR;
         for (size_t i = 0; i < n && mode == CLAIM_EXCLUSIVE; i++)
                 while (!error && w[i].claim->name->users > 0)
@@ -79,20 +92,20 @@ static int claim(struct mount *m, const struct wanted *w, size_t n, enum claim_m
         return error;
 }
 
-int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode,
+int mount__claim(struct mount *m, struct mount_inode *inode, enum claim_mode mode,
                  struct claim *ret)
 {
         return claim(m, &(struct wanted){ inode, NULL, ret }, 1, mode);
 }
 
-int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf,
+int mount__claim_in(struct mount *m, struct mount_inode *folder, const char *leaf,
                     enum claim_mode mode, struct claim *ret)
 {
         return claim(m, &(struct wanted){ folder, leaf, ret }, 1, mode);
 }
 
-int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf,
-                      const struct mount_inode *to, const char *new_leaf, struct claim *ret_from,
+int mount__claim_pair(struct mount *m, struct mount_inode *from, const char *leaf,
+                      struct mount_inode *to, const char *new_leaf, struct claim *ret_from,
                       struct claim *ret_to)
 {
         const struct wanted both[] = { { from, leaf, ret_from }, { to, new_leaf, ret_to } };
@@ -104,7 +117,9 @@ void mount__release(struct claim *c)
         struct mount *m = c->m;
         if (!m)
                 return;
-        LOCK_SCOPE(&m->lock);
+        /* The claim keeps the name from moving. */
+        AUTO_HELD struct held held =
+                c->mode == CLAIM_SHARED ? mount__hold_leaf(m, c->name->leaf_hash) : mount__lock(m);
         for (struct name *above = c->counted; above; above = above->parent) {
                 ASSERT(above->users > 0);
                 above->users--;
@@ -115,6 +130,6 @@ void mount__release(struct claim *c)
         }
         mount__name_unref(m, c->counted);
         mount__name_unref(m, c->name);
-        cond_broadcast(&m->changed);
+        mount__signal(&m->changed);
         c->m = NULL;
 }

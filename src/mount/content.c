@@ -117,12 +117,13 @@ int mount__download(struct mount *m, const char *path, const struct facts *facts
         return error;
 }
 
-/* ---- pieces. The mount's lock is held ---- */
+/* ---- pieces. The shard of their file is held ---- */
 
 /* A piece is loaded without a claim. If a rename makes that fail, the reader fetches the range itself. */
 struct piece {
         struct pool_task task;
         struct list link; /* in its file, which holds a reference until `dropped` */
+        struct shard *shard; /* where its readers wait, unless the file was renamed since */
         unsigned refs;
         atomic_bool dropped;
         bool loaded;
@@ -166,6 +167,7 @@ static bool is_whole(const struct piece *piece)
 static void drop_idle(struct mount *m, int64_t idle_ns)
 {
         int64_t before = clock_mono_ns() - idle_ns;
+        ASSERT(m->is_held_whole);
         LIST_FOREACH (file, &m->files)
                 LIST_FOREACH_SAFE (l, next, &LIST_ENTRY(file, struct file, link)->pieces) {
                         struct piece *piece = LIST_ENTRY(l, struct piece, link);
@@ -178,27 +180,47 @@ static void drop_idle(struct mount *m, int64_t idle_ns)
 static void sweep(struct pool_task *task)
 {
         struct mount *m = CONTAINER_OF(task, struct mount, sweep);
-        mutex_lock(&m->lock);
+        mount__lock(m);
         for (bool more = true; more && !m->ending; more = m->piece_bytes > 0) {
-                (void)cond_wait_until(&m->ended, &m->lock, clock_mono_ns() + IDLE_NS / 4);
+                mount__await(m, &m->ended, clock_mono_ns() + IDLE_NS / 4);
                 drop_idle(m, IDLE_NS);
         }
         m->sweeping = false;
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         malloc_trim(0);
+}
+
+/* Frees the idle pieces of all files. The file's shard is released meanwhile. */
+static void make_room(struct file *f, struct held *held)
+{
+        mount__hold_all(held);
+        drop_idle(f->m, IDLE_NS / 10);
+        mount__let_go(held);
+        *held = mount__hold_inode(f->m, f->inode);
+}
+
+static bool take_memory(struct mount *m, uint64_t n)
+{
+        for (size_t used = m->piece_bytes; used + n <= m->o.memory;)
+                if (atomic_compare_exchange_weak(&m->piece_bytes, &used, used + n))
+                        return true;
+        return false;
 }
 
 /* The caller gets a reference for the loading. Null: no memory is left for read-ahead. */
 static struct piece *piece_new(struct file *f, const char *path, uint64_t at, uint64_t n)
 {
         struct mount *m = f->m;
-        if (m->piece_bytes + n > m->o.memory)
-                drop_idle(m, IDLE_NS / 10);
-        struct piece *piece = m->piece_bytes + n <= m->o.memory ? malloc(sizeof(*piece) + n) : NULL;
-        if (!piece)
+        if (!take_memory(m, n))
                 return NULL;
+        struct piece *piece = malloc(sizeof(*piece) + n);
+        if (!piece) {
+                m->piece_bytes -= n;
+                return NULL;
+        }
         memset(piece, 0, sizeof(*piece));
         piece->refs = 2;
+        piece->shard = mount__shard_of(m, f->inode->name->leaf_hash);
         piece->x = (struct fetch){ .m = m,
                                    .path = piece->path.text,
                                    .facts = f->inode->stored,
@@ -207,8 +229,7 @@ static struct piece *piece_new(struct file *f, const char *path, uint64_t at, ui
                                    .p = piece->data };
         (void)mount__join(&piece->path, path, "");
         list_append(&f->pieces, &piece->link);
-        m->piece_bytes += n;
-        if (!m->sweeping) {
+        if (!m->sweeping && !atomic_exchange(&m->sweeping, true)) {
                 m->sweep.run = sweep;
                 m->sweeping = pool_submit(m->pool, POOL_CONTROL, &m->sweep);
         }
@@ -219,7 +240,7 @@ static void piece_loaded(struct piece *piece, int error)
 {
         piece->loaded = !error;
         piece->used_ns = clock_mono_ns();
-        cond_broadcast(&piece->x.m->changed);
+        cond_broadcast(&piece->shard->loaded);
         piece_leave(piece, error != 0);
 }
 
@@ -230,7 +251,7 @@ static void load_ahead(struct pool_task *task)
         mount__stop = &piece->dropped;
         int error = piece->dropped ? EINTR : fetch_once(&piece->x);
         mount__stop = NULL;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m); /* its file may be gone */
         piece_loaded(piece, error);
 }
 
@@ -294,10 +315,11 @@ static const struct stream *advance(struct file *f, uint64_t at, size_t n)
         return s;
 }
 
-/* Starts loading those parts of a range that are neither buffered nor delivered. */
-static void prefetch(struct file *f, const char *path, uint64_t at, uint64_t limit)
+/* Starts loading those parts of a range that are neither buffered nor delivered.
+ * False: the memory was not enough. */
+static bool prefetch(struct file *f, const char *path, struct byte_range range)
 {
-        for (uint64_t end; at < limit; at = end) {
+        for (uint64_t at = range.start, limit = range.end, end; at < limit; at = end) {
                 struct byte_range had = mount__ranges_next(&f->delivered, at);
                 end = had.start <= at ? had.end : MIN(had.start, limit);
                 end = MIN(end, at + PIECE_MAX);
@@ -305,14 +327,16 @@ static void prefetch(struct file *f, const char *path, uint64_t at, uint64_t lim
                         continue;
                 struct piece *piece = piece_new(f, path, at, end - at);
                 if (!piece)
-                        return;
+                        return false;
                 piece->task.run = load_ahead;
                 if (!pool_submit(f->m->pool, POOL_DATA, &piece->task))
                         piece_loaded(piece, EAGAIN);
         }
+        return true;
 }
 
-static void read_ahead(struct file *f, const char *path, uint64_t at, size_t n)
+/* Notes a read, and returns the range that is to be read ahead. */
+static struct byte_range note_read(struct file *f, uint64_t at, size_t n)
 {
         const struct stream *s = advance(f, at, n);
         struct byte_range had = mount__ranges_next(&f->delivered, at);
@@ -321,15 +345,14 @@ static void read_ahead(struct file *f, const char *path, uint64_t at, size_t n)
         (void)mount__ranges_add(&f->delivered, at, at + n);
         uint64_t window = s->start == 0 ? s->run : s->run / 8, step = NEAR;
         if (window < NEAR)
-                return;
+                return (struct byte_range){ 0, 0 };
         /* The read-ahead ends at a multiple of the step, so that it advances by whole pieces. */
         while (step < PIECE_MAX && 2 * step <= window)
                 step *= 2;
         uint64_t pieces = window >= LONG_STREAM ? LONG_STREAM_PIECES : 2;
         if (s->start == at && s->run > n)
-                prefetch(f, path, (at - MIN(at, step)) / step * step, at);
-        else
-                prefetch(f, path, s->end, MIN((s->end / step + pieces) * step, f->draft.keep));
+                return (struct byte_range){ (at - MIN(at, step)) / step * step, at };
+        return (struct byte_range){ s->end, MIN((s->end / step + pieces) * step, f->draft.keep) };
 }
 
 /* Without checksums, only the data ID reveals an object that was deleted and written again. */
@@ -340,28 +363,28 @@ static int check_data_id(struct file *f, const struct fetch *x)
         return !x->data_id || x->data_id == f->data_id ? 0 : ESTALE;
 }
 
-/* Reads from `at` up to *end, which it may lower. It releases the lock meanwhile. */
-static int read_some(struct file *f, const char *path, char *p, uint64_t at, uint64_t *end)
+/* Reads from `at` up to *end, which it may lower. It releases the shard meanwhile. */
+static int read_some(struct file *f, struct held *held, const char *path, char *p, uint64_t at, uint64_t *end)
 {
         struct mount *m = f->m;
         struct piece *piece = find(f, at, end);
         if (piece && !piece->loaded) {
                 *end = at;
-                return mount__wait_locked(m);
+                return mount__wait_for_piece(f, held);
         }
         struct fetch x = {
                 .m = m, .path = path, .facts = f->inode->stored, .at = at, .n = *end - at, .p = p
         };
         if (!piece) {
-                mutex_unlock(&m->lock);
+                mount__let_go(held);
                 int error = fetch(&x);
-                mutex_lock(&m->lock);
+                *held = mount__hold_inode(m, f->inode);
                 return error ? error : check_data_id(f, &x);
         }
         piece->refs++;
-        mutex_unlock(&m->lock);
+        mount__let_go(held);
         memcpy(p, piece->data + (at - piece->x.at), x.n);
-        mutex_lock(&m->lock);
+        *held = mount__hold_inode(m, f->inode);
         int error = check_data_id(f, &piece->x);
         piece->used_ns = clock_mono_ns();
         piece->consumed += x.n;
@@ -373,12 +396,16 @@ int mount__content_read(struct file *f, const char *path, char *p, size_t n, uin
 {
         if (f->retained_fd >= 0)
                 return mount__scratch_read(f->retained_fd, p, n, at);
-        LOCK_SCOPE(&f->m->lock);
+        AUTO_HELD struct held held = mount__hold_inode(f->m, f->inode);
+        const struct byte_range ahead = note_read(f, at, n);
         int error = 0;
-        read_ahead(f, path, at, n);
+        if (!prefetch(f, path, ahead)) {
+                make_room(f, &held);
+                (void)prefetch(f, path, ahead);
+        }
         for (uint64_t next = at, end; next < at + n && !error; next = end) {
                 end = at + n;
-                error = read_some(f, path, p + (next - at), next, &end);
+                error = read_some(f, &held, path, p + (next - at), next, &end);
         }
         if (error == ESTALE && f->state == FILE_CLEAN)
                 mount__outdate(f->inode);
@@ -387,13 +414,14 @@ int mount__content_read(struct file *f, const char *path, char *p, size_t n, uin
         return error;
 }
 
-int mount__identify(struct mount *m, const char *path, struct facts *stored)
+int mount__identify(struct file *f, const char *path, struct facts *stored)
 {
+        struct mount *m = f->m;
         struct facts now;
         int error = mount__head(m, path, &now, NULL);
         if (error)
                 return error;
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, f->inode);
         if (!mount__unchanged(m, stored, &now))
                 return ESTALE;
         stored->etag = now.etag;
@@ -412,23 +440,25 @@ static bool is_loading_whole(struct file *f)
 int mount__content_open(struct file *f, const char *path, bool reads)
 {
         struct mount *m = f->m;
-        mutex_lock(&m->lock);
+        struct held held = mount__hold_inode(m, f->inode);
+        if (reads && f->inode->stored.size <= SMALL && m->piece_bytes + f->inode->stored.size > m->o.memory)
+                make_room(f, &held);
         while (reads && is_loading_whole(f)) /* another open, which may find the version gone */
-                if (mount__wait_locked(m)) {
-                        mutex_unlock(&m->lock);
+                if (mount__wait_for_piece(f, &held)) {
+                        mount__let_go(&held);
                         return EINTR;
                 }
         const struct fetch x = { .m = m, .path = path, .facts = f->inode->stored };
         bool wanted = reads && x.facts.size > 0 && x.facts.size <= SMALL && !f->inode->was_read &&
                       list_empty(&f->pieces);
         struct piece *piece = wanted ? piece_new(f, path, 0, x.facts.size) : NULL;
-        mutex_unlock(&m->lock);
+        mount__let_go(&held);
         if (!piece)
-                return mount__identify(m, path, &f->inode->stored);
-        int error = mount__is_ambiguous(m, &x.facts) ? mount__identify(m, path, &f->inode->stored) : 0;
+                return mount__identify(f, path, &f->inode->stored);
+        int error = mount__is_ambiguous(m, &x.facts) ? mount__identify(f, path, &f->inode->stored) : 0;
         if (!error)
                 error = fetch(&piece->x);
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, f->inode);
         piece_loaded(piece, error);
         return error;
 }

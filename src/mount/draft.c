@@ -7,7 +7,7 @@
 
 static void changed(struct file *f, uint64_t size, enum file_event event)
 {
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         f->inode->size = size;
         f->inode->mtime_ns = clock_wall_ns();
         mount__step_locked(f, event);
@@ -34,7 +34,7 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
 static void note_broken(struct file *f, const char *path, int error)
 {
         mount__save_failed(f, path, strerror(error));
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         f->error = error;
         mount__step_locked(f, EVENT_WRITE_FAILED);
 }
@@ -67,7 +67,7 @@ static int check_unchanged(struct file *f, const char *path)
 {
         struct facts now;
         int error = mount__head_latest(f->m, path, &now, NULL);
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         if (error || mount__unchanged(f->m, &f->inode->stored, &now))
                 return error;
         mount__outdate(f->inode);

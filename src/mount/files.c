@@ -26,7 +26,7 @@ static bool reads(int flags)
 
 static struct mount_handle *handle_new(struct mount *m, struct mount_inode *inode, int flags)
 {
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         struct mount_handle *h = malloc(sizeof(*h));
         struct file *f = inode->file || !h ? inode->file : malloc(sizeof(*f));
         if (!h || !f) {
@@ -41,6 +41,7 @@ static struct mount_handle *handle_new(struct mount *m, struct mount_inode *inod
                 list_init(&f->pieces);
                 list_init(&f->handles);
                 list_init(&f->locks);
+                LOCK_SCOPE(&m->files_lock);
                 list_append(&m->files, &f->link);
                 inode->file = f;
                 inode->refs++;
@@ -56,18 +57,23 @@ static struct mount_handle *handle_new(struct mount *m, struct mount_inode *inod
 static void file_unref(struct file *f)
 {
         struct mount *m = f->m;
-        mutex_lock(&m->lock);
+        struct held held = mount__hold_inode(m, f->inode);
+        if (m->leader == f)
+                mount__hold_all(&held);
         bool last = --f->refs == 0;
         if (last) {
                 f->inode->file = NULL;
+                m->unsaved_files -= f->state != FILE_CLEAN;
+                mutex_lock(&m->files_lock);
                 list_remove(&f->link);
+                mutex_unlock(&m->files_lock);
                 mount__content_drop_locked(f);
                 mount__room_leave_locked(f);
         }
-        mutex_unlock(&m->lock);
+        mount__let_go(&held);
         if (!last)
                 return;
-        mount__draft_reset(f);
+        mount__draft_free(f);
         mount_forget(m, f->inode, 1);
         free(f);
 }
@@ -75,12 +81,12 @@ static void file_unref(struct file *f)
 static void handle_free(struct mount_handle *h)
 {
         struct file *f = h->file;
-        mutex_lock(&f->m->lock);
+        struct held held = mount__hold_inode(f->m, f->inode);
         f->pinning_readers -= h->pins && reads(h->flags);
         f->readers -= reads(h->flags);
         f->writers -= writes(h->flags);
         list_remove(&h->link);
-        mutex_unlock(&f->m->lock);
+        mount__let_go(&held);
         free(h);
         file_unref(f);
 }
@@ -102,7 +108,7 @@ void mount__file_abort(struct file *f)
 static struct file *next_file(const struct claim *c, const struct list *after,
                               struct path *ret_path)
 {
-        LOCK_SCOPE(&c->m->lock);
+        MOUNT_SCOPE(c->m);
         for (struct list *l = after->next; l != &c->m->files; l = l->next) {
                 struct file *f = LIST_ENTRY(l, struct file, link);
                 if (mount__is_within(f->inode->name, c->name) &&
@@ -158,7 +164,7 @@ int mount__retain(struct file *f, const char *path)
 static int open_emptied(const struct mount_handle *h, const char *path)
 {
         struct file *f = h->file;
-        mutex_lock(&f->m->lock);
+        mount__lock(f->m);
         bool only_read = f->readers - f->pinning_readers > reads(h->flags) &&
                          f->state == FILE_CLEAN && f->inode->size > 0 && list_empty(&f->locks);
         LIST_FOREACH (l, &f->handles) {
@@ -166,7 +172,7 @@ static int open_emptied(const struct mount_handle *h, const char *path)
                 if (other != h && writes(other->flags) && (!other->flushed || reads(other->flags)))
                         only_read = false;
         }
-        mutex_unlock(&f->m->lock);
+        mount__unlock(f->m);
         if (!only_read || !path[0])
                 return mount__draft_empty(f);
         int error = mount__retain(f, path);
@@ -185,18 +191,18 @@ static int open_claimed(const struct claim *c, struct mount_inode *inode, int fl
         if (!h)
                 return ENOMEM;
         struct file *f = h->file;
-        mutex_lock(&m->lock);
+        struct held held = mount__hold_inode(m, inode);
         /* A removed file can be opened through /proc while it has its data. */
         bool usable = c->removed ? f->refs > 1 && (f->retained_fd >= 0 || f->draft.keep == 0)
                                  : c->name->inode == inode;
-        mutex_unlock(&m->lock);
+        mount__let_go(&held);
         int error = usable ? 0 : ESTALE;
         if (!error && flags & O_TRUNC)
                 error = open_emptied(h, c->path.text);
         else if (!error && verify && f->state == FILE_CLEAN && !c->removed && !m->o.frozen)
                 error = mount__content_open(f, c->path.text, reads(flags));
         if (error == ESTALE) {
-                LOCK_SCOPE(&m->lock);
+                MOUNT_SCOPE(m);
                 mount__outdate(inode);
         }
         if (error)
@@ -209,7 +215,7 @@ static int open_claimed(const struct claim *c, struct mount_inode *inode, int fl
 bool mount_keeps_cache(struct mount_handle *h)
 {
         struct mount_inode *inode = h->file->inode;
-        LOCK_SCOPE(&h->file->m->lock);
+        INODE_SCOPE(h->file->m, inode);
         bool same = inode->open_etag == inode->stored.etag;
         inode->open_etag = inode->stored.etag;
         return !inode->bound && (same || !mount__is_ambiguous(h->file->m, &inode->stored));
@@ -250,14 +256,14 @@ static int create(const struct claim *c, enum kind kind, int flags, struct mount
                 return EINVAL;
         if (mount__check_writable(c))
                 return EACCES;
-        mutex_lock(&m->lock);
+        mount__lock(m);
         struct mount_inode *inode =
                 mount__enter(m, c->name, &(struct facts){ .mtime_ns = clock_wall_ns() });
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         if (!inode)
                 return ENOMEM;
         struct mount_handle *h = handle_new(m, inode, flags);
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         if (!h) {
                 mount__unref(m, inode, 1);
                 return ENOMEM;
@@ -386,7 +392,7 @@ int mount_sync(struct mount_handle *h)
 /* The kernel releases a handle only after close() has returned. By then the name must not show the refused data. */
 static void abandon_if_closed(struct file *f)
 {
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         bool used = false;
         LIST_FOREACH (l, &f->handles) {
                 const struct mount_handle *h = LIST_ENTRY(l, struct mount_handle, link);
@@ -410,7 +416,7 @@ int mount_flush(struct mount_handle *h)
         error = mount__store(h->file, c.path.text);
         if (error)
                 abandon_if_closed(h->file);
-        LOCK_SCOPE(&c.m->lock);
+        MOUNT_SCOPE(c.m);
         h->closed_ns = clock_mono_ns();
         return error;
 }
@@ -422,11 +428,11 @@ static void close_claimed(struct mount_handle *h, const struct claim *c)
         if (f->writers == 1 && f->state == FILE_DIRTY)
                 (void)mount__store(f, c->path.text);
         if (f->writers == 1 && f->state != FILE_CLEAN && !c->removed) {
-                mutex_lock(&f->m->lock);
+                mount__lock(f->m);
                 mount__step_locked(f, EVENT_DISCARDED);
                 mount__outdate(f->inode);
                 f->inode->abandoned = f->refs == 1;
-                mutex_unlock(&f->m->lock);
+                mount__unlock(f->m);
         }
         handle_free(h);
 }

@@ -64,7 +64,7 @@ static bool add_entry(void *arg, const struct orlop_entry *e)
 /* This precedes the request, so that a file that is stored meanwhile is not missed. */
 static void add_local(struct mount_folder *f)
 {
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         const struct name *parent = f->name->parent;
         f->dots[1] = parent && parent->inode ? parent->inode->number : f->dots[0];
         LIST_FOREACH(l, &f->m->files) {
@@ -167,12 +167,14 @@ struct mount_inode *mount_folder_inode(const struct mount_folder *f, size_t i)
         const struct entry *e = &f->v[i - DOTS];
         if (e->facts.brief && f->m->latest) /* a lookup finds its time */
                 return NULL;
-        LOCK_SCOPE(&f->m->lock);
+        AUTO_HELD struct held held = mount__hold_leaf(f->m, mount__leaf_hash(e->name));
+        if (mount__any_is_local(f->m)) /* the name may have a note */
+                mount__hold_all(&held);
         struct name *name = mount__name_get(f->m, f->name, e->name);
         if (!name)
                 return NULL;
         struct mount_inode *inode = name->inode;
-        if (!e->local && !mount__is_covered(name) && !mount__is_unsaved(name) && MAX(name->checked, f->name->changed) <= f->began) {
+        if (!e->local && !mount__is_covered(name) && !mount__is_unsaved(name) && name->checked <= f->began && f->name->changed <= f->began) {
                 inode = mount__enter(f->m, name, &e->facts);
                 name->checked = f->began;
         } else if (inode) {

@@ -20,10 +20,13 @@
 #include "os/clock.h"
 #include "os/stacks.h"
 #include "os/supervised.h"
+#include "os/sysinfo.h"
 #include "os/thread.h"
 
 #define WRITE_MAX (1u << 20)
-#define THREADS 64u
+#define THREADS_LEAST 64u
+#define THREADS_MAX 512u
+#define THREADS_PER_CPU 2u /* most of them wait for the cluster */
 #define MISSING_S 1 /* how long the kernel caches a missing name */
 #define MISSES_UNCACHED 2u
 
@@ -39,6 +42,11 @@ static struct {
                 unsigned count;
         } recent[4096];
 } misses;
+
+static unsigned thread_count(void)
+{
+        return MIN(MAX(THREADS_PER_CPU * sysinfo_cpus(), THREADS_LEAST), THREADS_MAX);
+}
 
 static struct mount_inode *node_of(fuse_ino_t ino)
 {
@@ -105,7 +113,7 @@ static void do_init(void *arg, struct fuse_conn_info *c)
 {
         (void)arg;
         c->max_write = WRITE_MAX;
-        c->max_background = THREADS;
+        c->max_background = thread_count();
         c->want |= c->capable & (FUSE_CAP_READDIRPLUS | FUSE_CAP_PARALLEL_DIROPS);
         c->want &= ~(unsigned)(FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_AUTO_INVAL_DATA);
         if (served->read_only) /* the kernel keeps the locks, and so close() requires no request */
@@ -454,7 +462,7 @@ static void serve(void)
 {
         struct fuse_loop_config *c = fuse_loop_cfg_create();
         err_free(stacks_start()); /* after the fork; the mount works without it */
-        fuse_loop_cfg_set_max_threads(c, THREADS);
+        fuse_loop_cfg_set_max_threads(c, thread_count());
         mutex_init(&misses.lock, "misses", RANK_LEAF);
         fuse_session_loop_mt(session, c);
         mutex_fini(&misses.lock);

@@ -44,7 +44,7 @@ static bool await_release(struct mount *m, const struct lock *held, int64_t bega
         int64_t deadline_ns = MIN(held->handle->closed_ns, began_ns) + RELEASE_NS;
         if (held->handle->closed_ns == 0 || clock_mono_ns() >= deadline_ns)
                 return false;
-        (void)cond_wait_until(&m->changed, &m->lock, deadline_ns);
+        mount__await(m, &m->changed, deadline_ns);
         return true;
 }
 
@@ -133,8 +133,8 @@ static void grant_and_unlock(const struct file *f)
                 granted = w;
                 w->result = apply(w->handle, w->l);
         }
-        cond_broadcast(&f->m->changed);
-        mutex_unlock(&f->m->lock);
+        mount__signal(&f->m->changed);
+        mount__unlock(f->m);
         while (granted) {
                 struct lock *w = granted;
                 /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a waiter is granted only once */
@@ -179,7 +179,7 @@ int mount_lock(struct mount_handle *h, const struct mount_lock *l,
 {
         const struct file *f = h->file;
         ASSERT(l->start < l->end);
-        mutex_lock(&f->m->lock);
+        mount__lock(f->m);
         h->closed_ns = 0;
         const struct lock *held = waiter ? find_conflict(f, l) : find_lasting_conflict(f, l);
         int error = !held ? apply(h, *l) : waiter ? enqueue(h, l, held, waiter) : EAGAIN;
@@ -194,7 +194,7 @@ int mount_lock(struct mount_handle *h, const struct mount_lock *l,
 
 bool mount_lock_cancel(struct mount *m, const void *id)
 {
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         LIST_FOREACH (i, &m->waiters) {
                 struct lock *w = LIST_ENTRY(i, struct lock, link);
                 if (w->waiter.id == id) {
@@ -207,14 +207,30 @@ bool mount_lock_cancel(struct mount *m, const void *id)
 
 struct mount_lock mount_lock_test(struct mount_handle *h, const struct mount_lock *l)
 {
-        LOCK_SCOPE(&h->file->m->lock);
+        MOUNT_SCOPE(h->file->m);
         const struct lock *held = find_lasting_conflict(h->file, l);
         return held ? held->l : (struct mount_lock){ .mode = MOUNT_UNLOCKED, .end = UINT64_MAX };
 }
 
+/* Most files have no locks, and so no waiters either. If so, it notes the close and returns false.
+ * Otherwise it takes the mount's lock. */
+static bool begin_close(struct mount_handle *h)
+{
+        struct file *f = h->file;
+        struct held held = mount__hold_inode(f->m, f->inode);
+        if (!list_empty(&f->locks) || f->m->ending) {
+                mount__hold_all(&held);
+                return true;
+        }
+        h->closed_ns = clock_mono_ns();
+        mount__let_go(&held);
+        return false;
+}
+
 void mount_unlock(struct mount_handle *h, uint64_t owner)
 {
-        mutex_lock(&h->file->m->lock);
+        if (!begin_close(h))
+                return;
         h->closed_ns = clock_mono_ns();
         (void)apply(h, (struct mount_lock){ .owner = owner, .end = UINT64_MAX });
         grant_and_unlock(h->file);
@@ -223,7 +239,8 @@ void mount_unlock(struct mount_handle *h, uint64_t owner)
 void mount__locks_release(struct mount_handle *h)
 {
         struct mount *m = h->file->m;
-        mutex_lock(&m->lock);
+        if (!begin_close(h))
+                return;
         LIST_FOREACH_SAFE (i, next, &m->waiters)
                 if (m->ending) /* the kernel has failed their calls */
                         discard(LIST_ENTRY(i, struct lock, link));
@@ -263,7 +280,7 @@ static enum locks examine(struct mount *m, const struct name *name, const struct
 /* A closed file's lock must cause no error. In a cloud, any lock can make a rename fail. */
 enum locks mount__locks(struct mount *m, const struct name *name, const struct facts *now)
 {
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         int64_t began_ns = clock_mono_ns();
         for (;;) {
                 const struct lock *held = NULL;

@@ -13,15 +13,20 @@ int mount__resolve(const struct claim *c, struct mount_inode **ret)
         struct mount *m = c->m;
         struct name *name = c->name;
         struct facts facts = { .kind = KIND_FOLDER };
-        mutex_lock(&m->lock);
+        struct held before = mount__hold_leaf(m, name->leaf_hash);
+        if (mount__any_is_local(m))
+                mount__hold_all(&before);
         uint64_t began = ++m->tick;
         bool unsaved = mount__is_unsaved(name);
-        bool local_folder = name->note == NOTE_LOCAL_FOLDER || mount__has_local(m, name);
-        mutex_unlock(&m->lock);
+        bool local_folder =
+                name->note == NOTE_LOCAL_FOLDER || (!before.shard && mount__has_local(m, name));
+        mount__let_go(&before);
         int error = unsaved ? 0 : mount__ask(m, c->path.text, &facts);
         if (error)
                 return error;
-        LOCK_SCOPE(&m->lock);
+        AUTO_HELD struct held after = mount__hold_leaf(m, name->leaf_hash);
+        if (name->note != NOTE_NONE)
+                mount__hold_all(&after);
         if (name->inode &&
             (unsaved || name->checked > began)) { /* a later lookup has overtaken this one */
                 name->inode->refs++;
@@ -52,13 +57,13 @@ int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf,
 
 void mount_hold(struct mount *m, struct mount_inode *inode)
 {
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         inode->refs++;
 }
 
 void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n)
 {
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         mount__unref(m, inode, n);
 }
 
@@ -67,7 +72,7 @@ void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret)
         const mode_t modes[] = { [KIND_FILE] = S_IFREG | m->o.file_mode,
                                  [KIND_LINK] = S_IFLNK | 0777,
                                  [KIND_FOLDER] = S_IFDIR | m->o.folder_mode };
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         *ret = (struct stat){ .st_ino = inode->number,
                               .st_mode = modes[inode->kind],
                               .st_nlink = mount__is_within(inode->name, &m->top),
@@ -83,13 +88,13 @@ void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret)
 
 void mount_set_creator(struct mount *m, struct mount_inode *inode, uid_t uid, gid_t gid)
 {
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         inode->creator = (struct creator){ true, uid, gid };
 }
 
-void mount_stat_creator(struct mount *m, const struct mount_inode *inode, struct stat *st)
+void mount_stat_creator(struct mount *m, struct mount_inode *inode, struct stat *st)
 {
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         if (inode->creator.known) {
                 st->st_uid = inode->creator.uid;
                 st->st_gid = inode->creator.gid;

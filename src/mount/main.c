@@ -13,9 +13,12 @@
 #include "mount/kernel.h"
 #include "os/clock.h"
 #include "os/crash.h"
+#include "os/sysinfo.h"
 #include "os/unmount.h"
 
-#define MEMORY ((size_t)256 << 20)
+#define MEMORY_PART 128u /* of the machine's or the cgroup's is for read-ahead */
+#define MEMORY_LEAST (UINT64_C(256) << 20)
+#define MEMORY_MAX (UINT64_C(4) << 30)
 #define GRACE_MS 10000u /* longer than a failover */
 #define NO_ID UINT32_MAX
 #define FROZEN_S (365.0 * 86400)
@@ -229,7 +232,7 @@ static int run(const struct settings *s, struct fuse_args *args)
                 .frozen = s->frozen,
                 .allow_offline = s->allow_offline,
                 .grace_ms = GRACE_MS,
-                .memory = MEMORY,
+                .memory = (size_t)MIN(MAX(sysinfo_memory_limit() / MEMORY_PART, MEMORY_LEAST), MEMORY_MAX),
                 .uid = s->uid == NO_ID ? getuid() : s->uid,
                 .gid = s->gid == NO_ID ? getgid() : s->gid,
                 .file_mode = 0644,

@@ -4,6 +4,10 @@
 
 #include "mount/priv.h"
 #include "os/random.h"
+#include "os/sysinfo.h"
+
+#define WORKERS_LEAST 16u /* for read-ahead, and as many for uploads */
+#define WORKERS_MAX 128u
 
 static enum orlop_code open_quota(struct mount *m, struct orlop_error *ret_error)
 {
@@ -34,19 +38,18 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
                           struct orlop_error *ret_error)
 {
         struct mount *m = calloc(1, sizeof(*m));
+        unsigned workers = MIN(MAX(sysinfo_cpus() / 2, WORKERS_LEAST), WORKERS_MAX);
         const struct pool_limits limits = {
-                .max_running = { [POOL_CONTROL] = 3, [POOL_DATA] = 16, [POOL_UPLOAD] = 16 },
-                .max_queued = { [POOL_CONTROL] = 3, [POOL_DATA] = 256, [POOL_UPLOAD] = 256 },
+                .max_running = { [POOL_CONTROL] = 3, [POOL_DATA] = workers, [POOL_UPLOAD] = workers },
+                .max_queued = { [POOL_CONTROL] = 3, [POOL_DATA] = 16 * workers, [POOL_UPLOAD] = 16 * workers },
         };
         if (!m)
                 return ORLOP_NO_MEMORY;
         m->o = *o;
         m->id = random_u64() >> 16;
         m->last_number = m->id + 1; /* so that other file systems hardly have the same numbers */
-        mutex_init(&m->lock, "mount", RANK_STORE);
-        cond_init(&m->changed);
-        cond_init(&m->ended);
-        list_init(&m->inodes);
+        mount__shards_init(m);
+        mutex_init(&m->files_lock, "mount.files", RANK_LEAF);
         list_init(&m->files);
         list_init(&m->notes);
         list_init(&m->waiters);
@@ -54,6 +57,8 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
         m->root = (struct mount_inode){
                 .name = &m->top, .number = 1, .kind = KIND_FOLDER, .mtime_ns = clock_wall_ns()
         };
+        if (m->o.server.connections == 0)
+                m->o.server.connections = 4 * workers;
         m->o.server.interrupted = mount__interrupted;
         m->o.server.interrupted_arg = m;
         struct err *e = pool_new(&limits, &m->pool);
@@ -79,24 +84,23 @@ void mount_free(struct mount *m)
         m->ending = true;
         LIST_FOREACH_SAFE (l, next, &m->files)
                 mount__file_abort(LIST_ENTRY(l, struct file, link));
-        mutex_lock(&m->lock);
+        mount__lock(m);
         LIST_FOREACH_SAFE (l, next, &m->notes)
                 mount__note(m, LIST_ENTRY(l, struct name, in_notes), NOTE_NONE);
-        LIST_FOREACH_SAFE (l, next,
-                           &m->inodes) { /* the kernel keeps its references when it unmounts */
-                struct mount_inode *inode = LIST_ENTRY(l, struct mount_inode, link);
-                mount__unref(m, inode, inode->refs);
-        }
-        cond_broadcast(&m->ended);
-        mutex_unlock(&m->lock);
+        for (unsigned i = 0; i < SHARDS; i++) /* the kernel keeps its references when it unmounts */
+                LIST_FOREACH_SAFE (l, next, &m->shards[i].inodes) {
+                        struct mount_inode *inode = LIST_ENTRY(l, struct mount_inode, link);
+                        mount__unref(m, inode, inode->refs);
+                }
+        mount__signal(&m->ended);
+        mount__unlock(m);
         pool_free(m->pool);
-        ASSERT(!m->names && m->piece_bytes == 0);
+        ASSERT(m->piece_bytes == 0 && m->unsaved_files == 0);
         mount__quota_free(m->quota);
         orlop_close(m->h);
         orlop_close(m->latest);
-        cond_fini(&m->changed);
-        cond_fini(&m->ended);
-        mutex_fini(&m->lock);
+        mutex_fini(&m->files_lock);
+        mount__shards_fini(m);
         free(m);
 }
 

@@ -84,7 +84,7 @@ bool mount_is_bound(const struct mount_inode *inode);
 /* Records the user who has created an inode. It is not stored. */
 void mount_set_creator(struct mount *m, struct mount_inode *inode, uid_t uid, gid_t gid);
 /* Makes that user the owner in *st, if one is recorded. */
-void mount_stat_creator(struct mount *m, const struct mount_inode *inode, struct stat *st);
+void mount_stat_creator(struct mount *m, struct mount_inode *inode, struct stat *st);
 /* Sets the modification time. */
 int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns);
 /* Creates a folder and its marker. */

@@ -18,6 +18,11 @@ uint64_t mount__leaf_hash(const char *leaf)
         return hash_xxh64(leaf, strlen(leaf), 0);
 }
 
+static void **tree_of(struct mount *m, const struct name *name)
+{
+        return &mount__shard_of(m, name->leaf_hash)->names;
+}
+
 struct name *mount__name_get(struct mount *m, struct name *parent, const char *leaf)
 {
         struct name *name = malloc(sizeof(*name));
@@ -27,7 +32,7 @@ struct name *mount__name_get(struct mount *m, struct name *parent, const char *l
                                .leaf = strdup(leaf),
                                .leaf_hash = mount__leaf_hash(leaf) };
         list_init(&name->in_notes);
-        struct name **slot = name->leaf ? tsearch(name, &m->names, compare) : NULL;
+        struct name **slot = name->leaf ? tsearch(name, tree_of(m, name), compare) : NULL;
         if (slot && *slot == name) {
                 parent->refs++;
         } else {
@@ -40,16 +45,36 @@ struct name *mount__name_get(struct mount *m, struct name *parent, const char *l
         return *slot;
 }
 
+static void raise_to(_Atomic uint64_t *tick, uint64_t least)
+{
+        for (uint64_t old = *tick; old < least && !atomic_compare_exchange_weak(tick, &old, least);)
+                continue;
+}
+
+/* Another shard's name cannot be freed now, so its last reference is dropped after the unlock. */
+static void unref_from_shard(struct shard *held, struct name *other)
+{
+        for (uint64_t refs = other->refs; refs > 1;)
+                if (atomic_compare_exchange_weak(&other->refs, &refs, refs - 1))
+                        return;
+        ASSERT(!held->orphan);
+        held->orphan = other;
+}
+
 void mount__name_unref(struct mount *m, struct name *name)
 {
         while (name && --name->refs == 0) {
                 struct name *parent = name->parent;
                 ASSERT(name != &m->top && !name->inode && name->users == 0);
                 if (parent) {
-                        tdelete(name, &m->names, compare);
-                        parent->changed = MAX(parent->changed, name->checked);
+                        tdelete(name, tree_of(m, name), compare);
+                        raise_to(&parent->changed, name->checked);
                 }
                 struct name *next = parent ? parent : name->former_parent;
+                if (next && !m->is_held_whole) {
+                        unref_from_shard(mount__shard_of(m, name->leaf_hash), next);
+                        next = NULL;
+                }
                 free(name->leaf);
                 free(name);
                 name = next;
@@ -67,8 +92,8 @@ static void clear_notes(struct mount *m, const struct name *top)
 
 static void detach(struct mount *m, struct name *name)
 {
-        ASSERT(name->exclusive && name->users == 0);
-        tdelete(name, &m->names, compare);
+        ASSERT(m->is_held_whole && name->exclusive && name->users == 0);
+        tdelete(name, tree_of(m, name), compare);
         name->parent->changed = ++m->tick;
         mount__touch(name->parent);
         mount__name_unref(m, name->parent);
@@ -88,7 +113,7 @@ void mount__name_move(struct mount *m, struct name *from, struct name *to)
 {
         char *leaf = from->leaf, *former_leaf = strdup(to->leaf);
         detach(m, from);
-        struct name **slot = tfind(to, &m->names, compare);
+        struct name **slot = tfind(to, tree_of(m, to), compare);
         ASSERT(slot && *slot == to && to->exclusive);
         *slot = from;
         from->parent = to->parent;
@@ -135,6 +160,7 @@ int mount__path(const struct mount *m, const struct name *name, struct path *ret
 void mount__note(struct mount *m, struct name *name, enum note note)
 {
         bool had = name->note != NOTE_NONE;
+        ASSERT(m->is_held_whole);
         name->note = note;
         if (!had && note != NOTE_NONE) {
                 name->refs++;
@@ -150,8 +176,14 @@ bool mount__is_unsaved(const struct name *name)
         return name->inode && name->inode->file && name->inode->file->state != FILE_CLEAN;
 }
 
+bool mount__any_is_local(const struct mount *m)
+{
+        return m->unsaved_files > 0 || !list_empty(&m->notes);
+}
+
 bool mount__has_local(const struct mount *m, const struct name *folder)
 {
+        ASSERT(m->is_held_whole);
         LIST_FOREACH (l, &m->files) {
                 const struct name *name = LIST_ENTRY(l, struct file, link)->inode->name;
                 if (mount__is_unsaved(name) && mount__is_within(name->parent, folder))
@@ -192,12 +224,15 @@ struct mount_inode *mount__enter(struct mount *m, struct name *name, const struc
                 if (!inode)
                         return NULL;
                 *inode = (struct mount_inode){ .name = name,
+ .last_leaf_hash = name->leaf_hash,
                                                .number = ++m->last_number,
                                                .kind = facts->kind == KIND_ABSENT ? KIND_FILE
                                                                                   : facts->kind,
                                                .stored = *facts,
                                                .size = facts->size };
-                list_append(&m->inodes, &inode->link);
+                struct shard *listed = &m->shards[inode->number % SHARDS];
+                LOCK_SCOPE(&listed->inodes_lock);
+                list_append(&listed->inodes, &inode->link);
                 name->refs++;
                 name->inode = inode;
         }
@@ -210,7 +245,10 @@ struct mount_inode *mount__enter(struct mount *m, struct name *name, const struc
 
 void mount__step_locked(struct file *f, enum file_event event)
 {
+        ASSERT(f->m->is_held_whole);
+        f->m->unsaved_files -= f->state != FILE_CLEAN;
         f->state = mount__next_state(f->state, event);
+        f->m->unsaved_files += f->state != FILE_CLEAN;
         ASSERT(f->state != FILE_STATES);
         f->inode->abandoned = false;
 }
@@ -232,6 +270,7 @@ void mount__unref(struct mount *m, struct mount_inode *inode, uint64_t n)
         ASSERT(!inode->file);
         mount__outdate(inode);
         mount__name_unref(m, inode->name);
+        LOCK_SCOPE(&m->shards[inode->number % SHARDS].inodes_lock);
         list_remove(&inode->link);
         free(inode);
 }

@@ -32,7 +32,7 @@ static struct contention contention_locked(const struct mount *m, uint64_t leaf)
 static void note_refusal(struct mount *m, const struct mount_inode *inode, int flags)
 {
         struct pins *p = &m->pins;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         p->contended_until_ns = clock_mono_ns() + CONTENDED_NS;
         p->refusals[p->refused++ % REFUSALS_MAX] =
                 (struct refusal){ inode->name->leaf_hash, flags, p->contended_until_ns };
@@ -53,9 +53,11 @@ void mount__pins_expire(struct mount *m)
 {
         struct mount_handle *h;
         do {
-                mutex_lock(&m->lock);
+                struct held held = mount__hold_any(m);
+                if (m->pins.n > 0)
+                        mount__hold_all(&held);
                 h = take_oldest_locked(&m->pins, 0);
-                mutex_unlock(&m->lock);
+                mount__let_go(&held);
                 mount_close(h);
         } while (h);
 }
@@ -63,12 +65,12 @@ void mount__pins_expire(struct mount *m)
 static void pin(struct mount *m, struct mount_handle *h)
 {
         struct pins *p = &m->pins;
-        mutex_lock(&m->lock);
+        mount__lock(m);
         struct mount_handle *oldest = take_oldest_locked(p, 1);
         h->pins = h->flushed = true;
         h->file->pinning_readers += !(h->flags & O_PATH);
         p->v[(p->first + p->n++) % PINS_MAX] = (struct pin){ h, clock_mono_ns() + PINNED_NS };
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         mount_close(oldest);
 }
 
@@ -77,9 +79,9 @@ int mount__pins_lookup(struct mount *m, struct mount_inode *folder, const char *
 {
         struct mount_handle *h;
         mount__pins_expire(m);
-        mutex_lock(&m->lock);
+        struct held held = mount__hold_any(m);
         struct contention c = contention_locked(m, mount__leaf_hash(leaf));
-        mutex_unlock(&m->lock);
+        mount__let_go(&held);
         if (!c.any)
                 return mount_lookup(m, folder, leaf, ret);
         int error = mount_open_name(m, folder, leaf, c.reads ? O_RDONLY : O_PATH, ret, &h);
@@ -91,9 +93,9 @@ int mount__pins_lookup(struct mount *m, struct mount_inode *folder, const char *
 }
 
 /* Emptying needs no data. If it was refused because the file has readers, they now see it, as on a local disk. */
-static bool is_prepared(struct mount *m, const struct mount_inode *inode, int flags)
+static bool is_prepared(struct mount *m, struct mount_inode *inode, int flags)
 {
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         if (!inode->file)
                 return false;
         if (flags & O_TRUNC)
@@ -119,7 +121,7 @@ int mount__pins_open(struct mount *m, struct mount_inode *inode, int flags,
 
 bool mount_allow_caching(struct mount *m, struct mount_inode *inode)
 {
-        LOCK_SCOPE(&m->lock);
+        INODE_SCOPE(m, inode);
         if (inode->kind != KIND_FILE || !contention_locked(m, inode->name->leaf_hash).any)
                 inode->cacheable = true;
         return inode->cacheable;

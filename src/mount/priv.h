@@ -1,6 +1,6 @@
 /* mount/priv.h: what the files of the mount share.
  *
- * The mount's lock guards all structures, and is never held during a request. An operation also holds a claim on its
+ * The mount's lock (shards.h) guards all structures, and is never held during a request. An operation also holds a claim on its
  * name, which keeps the path valid. A draft changes only under an exclusive claim, and so do a file's state and size. */
 #ifndef ORLOP_MOUNT_PRIV_H
 #define ORLOP_MOUNT_PRIV_H
@@ -15,6 +15,7 @@
 #include "mount/mount.h"
 #include "mount/quota.h"
 #include "mount/ranges.h"
+#include "mount/shards.h"
 #include "mount/state.h"
 #include "os/backoff.h"
 #include "os/clock.h"
@@ -57,10 +58,10 @@ struct name {
         char *leaf;
         uint64_t leaf_hash;        /* it stays when the name is removed */
         struct mount_inode *inode; /* the newest; may be null */
-        uint64_t refs;
-        uint64_t checked,
-                changed; /* ticks: the last news of this name; the last removal from this folder */
-        unsigned users;  /* shared claims on this name, and all claims below it */
+        _Atomic uint64_t refs;
+        uint64_t checked;         /* the tick of the last news of this name */
+        _Atomic uint64_t changed; /* the tick of the last removal from this folder */
+        atomic_uint users;  /* shared claims on this name, and all claims below it */
         bool exclusive;
         bool writable; /* rights.c: the server has not refused a write in this folder */
         enum note {
@@ -76,6 +77,7 @@ struct name {
  * bound.c has the exception. */
 struct mount_inode {
         struct name *name;
+        _Atomic uint64_t last_leaf_hash; /* a guess at its name's, for mount__hold_inode() */
         uint64_t number, refs;
         enum kind kind;
         struct facts stored;
@@ -185,10 +187,12 @@ struct mount {
         atomic_bool knows_bucket, can_edit, told_of_names, told_of_times, ending;
         atomic_bool doubts_appends; /* the store may refuse them: see mount_write() */
         _Atomic uint64_t tick;
-        struct mutex lock;
-        struct cond changed, ended;
-        void *names; /* a tree of search.h, by parent and leaf */
-        struct list inodes, files, notes, waiters;
+        struct shard shards[SHARDS];
+        bool is_held_whole; /* one thread holds all shards */
+        struct event changed, ended;
+        struct mutex files_lock; /* is also held while `files` changes */
+        struct list files, notes, waiters;
+        atomic_uint unsaved_files; /* those that are not FILE_CLEAN */
         struct pins pins;
         atomic_uint lookups[4096]; /* bound.c: counts by the hash of the leaf */
         struct quota *quota;
@@ -198,10 +202,10 @@ struct mount {
         struct file *leader; /* see room.c */
         int64_t led_ns;      /* its last progress */
         atomic_uint sending; /* files and parts whose scratch space is about to be free */
-        uint64_t last_number;
-        size_t piece_bytes;
+        _Atomic uint64_t last_number;
+        _Atomic size_t piece_bytes;
         struct pool_task sweep;
-        bool sweeping;
+        atomic_bool sweeping;
         struct outage {
                 struct pool_task probe;
                 bool probing;
@@ -233,6 +237,8 @@ bool mount__interrupted(void *m);
 extern _Thread_local const atomic_bool *mount__stop;
 /* Waits briefly for any change. EINTR. */
 int mount__wait_locked(struct mount *m);
+/* The same for a piece of a file, whose shard alone is held. */
+int mount__wait_for_piece(struct file *f, struct held *h);
 
 /* ---- ask.c: requests ---- */
 
@@ -285,7 +291,10 @@ enum orlop_code mount__bucket_describe(struct mount *m, struct orlop_error *ret_
 /* The same with retries, unless it has succeeded before. Each claim begins with this. */
 int mount__bucket_await(struct mount *m);
 
-/* ---- names.c: names and inodes. The caller holds the lock ---- */
+/* ---- names.c: names and inodes. The caller holds the lock ----
+ *
+ * The name's shard is enough to get, read and unreference a name or an inode, to outdate an inode,
+ * and to enter one under a name without a note. */
 
 /* For name.leaf_hash. It requires no lock. */
 uint64_t mount__leaf_hash(const char *leaf);
@@ -305,7 +314,9 @@ int mount__path(const struct mount *m, const struct name *name, struct path *ret
 void mount__note(struct mount *m, struct name *name, enum note note);
 /* Whether the name's newest inode has changes that are not stored. */
 bool mount__is_unsaved(const struct name *name);
-/* Whether a folder contains something that the server may not have. */
+/* Whether any folder could contain something that the server may not have. Any shard is enough. */
+bool mount__any_is_local(const struct mount *m);
+/* Whether this folder does. */
 bool mount__has_local(const struct mount *m, const struct name *folder);
 /* The name's inode if it has these facts, or else a new one. Adds a reference. Null: out of memory. */
 struct mount_inode *mount__enter(struct mount *m, struct name *name, const struct facts *facts);
@@ -329,14 +340,14 @@ struct claim {
         struct path path;
 };
 /* Claims the name of an inode, even if the name was removed. EINTR. */
-int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode,
+int mount__claim(struct mount *m, struct mount_inode *inode, enum claim_mode mode,
                  struct claim *ret);
 /* Claims a name in a folder. */
-int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf,
+int mount__claim_in(struct mount *m, struct mount_inode *folder, const char *leaf,
                     enum claim_mode mode, struct claim *ret);
 /* Claims two names exclusively. EINVAL: one is within the other. */
-int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf,
-                      const struct mount_inode *to, const char *new_leaf, struct claim *ret_from,
+int mount__claim_pair(struct mount *m, struct mount_inode *from, const char *leaf,
+                      struct mount_inode *to, const char *new_leaf, struct claim *ret_from,
                       struct claim *ret_to);
 /* Ends a claim. The functions above require this after a failure too. */
 void mount__release(struct claim *c);
@@ -369,8 +380,8 @@ int mount__remove_empty_folder(const struct claim *c);
 
 /* ---- content.c: reading objects. Here and below, `path` is that of the caller's claim ---- */
 
-/* Checks that the server still has this version, and records its ETag there. ESTALE. */
-int mount__identify(struct mount *m, const char *path, struct facts *stored);
+/* Checks that the server still has this version of the file, and records its ETag there. ESTALE. */
+int mount__identify(struct file *f, const char *path, struct facts *stored);
 /* Checks that the server still has the inode's version, and may fetch a small file. ESTALE. */
 int mount__content_open(struct file *f, const char *path, bool reads);
 /* Reads exactly n bytes of the stored version. */
@@ -496,6 +507,8 @@ int mount__draft_recall_or_break(struct file *f, const char *path, uint64_t star
 
 /* ---- store.c ---- */
 
+/* Frees what the draft holds. It must be reset or never used again. */
+void mount__draft_free(struct file *f);
 /* Drops the changes, and starts from the inode's stored version. */
 void mount__draft_reset(struct file *f);
 /* Stores the draft, unless the file is clean or its name was removed. */

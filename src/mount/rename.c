@@ -24,7 +24,7 @@ static bool is_followed(const struct file *f, const char *path)
 static bool check_followed(struct mount *m, const char *path, const struct facts *now)
 {
         bool found = false;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         LIST_FOREACH (l, &m->files) {
                 struct file *f = LIST_ENTRY(l, struct file, link);
                 if (!is_followed(f, path))
@@ -41,7 +41,7 @@ static bool check_followed(struct mount *m, const char *path, const struct facts
 
 static void note_renamed(struct mount *m, const char *path, const struct facts *result)
 {
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         LIST_FOREACH (l, &m->files) {
                 struct file *f = LIST_ENTRY(l, struct file, link);
                 if (is_followed(f, path))
@@ -52,7 +52,7 @@ static void note_renamed(struct mount *m, const char *path, const struct facts *
 static int follow_rename(struct file *f, const char *path)
 {
         struct facts *stored = &f->inode->stored;
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         if (f->draft.upload) { /* it was refused, and would complete under the old name */
                 f->error = EIO;
                 mount__step_locked(f, EVENT_WRITE_FAILED);
@@ -321,7 +321,7 @@ static int prepare_file(struct file *f, const char *path)
 static int check_saved(const struct claim *c)
 {
         struct path path;
-        LOCK_SCOPE(&c->m->lock);
+        MOUNT_SCOPE(c->m);
         LIST_FOREACH (l, &c->m->notes) {
                 const struct name *name = LIST_ENTRY(l, struct name, in_notes);
                 if (name->note == NOTE_FAILED_SAVE && mount__is_within(name, c->name) &&
@@ -342,7 +342,7 @@ static int describe(const struct claim *c, struct facts *ret)
         int error = mount__resolve(c, &inode);
         if (error)
                 return error;
-        LOCK_SCOPE(&c->m->lock);
+        MOUNT_SCOPE(c->m);
         *ret = inode->stored;
         mount__unref(c->m, inode, 1);
         return 0;
@@ -389,8 +389,8 @@ int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf,
         error = facts.kind == KIND_FOLDER ? rename_folder(&old, &new) : rename_object(&one);
         if (error)
                 return error == ENOTEMPTY && keep ? EEXIST : error;
-        mutex_lock(&m->lock);
+        mount__lock(m);
         mount__name_move(m, old.name, new.name);
-        mutex_unlock(&m->lock);
+        mount__unlock(m);
         return mount__each_file(&old, follow_rename);
 }

@@ -16,34 +16,38 @@ struct attempt {
         uint64_t refused;            /* the number of the inode; 0 after a lookup */
 };
 
-/* Guarded by the mount's lock. */
 struct reopens {
         struct mount *m;
-        size_t n;
+        struct mutex lock; /* guards the rest */
+        _Atomic size_t n;  /* may be read without it */
         struct attempt v[ATTEMPTS_MAX];
 };
 
 struct reopens *mount_reopens_new(struct mount *m)
 {
         struct reopens *r = calloc(1, sizeof(*r));
-        if (r)
-                r->m = m;
+        if (!r)
+                return NULL;
+        r->m = m;
+        mutex_init(&r->lock, "mount.reopens", RANK_LEAF);
         return r;
 }
 
 void mount_reopens_free(struct reopens *r)
 {
+        if (r)
+                mutex_fini(&r->lock);
         free(r);
 }
 
 static void remember(struct reopens *r, pid_t thread, int flags, struct mount_handle *handle,
                      uint64_t refused)
 {
-        mutex_lock(&r->m->lock);
+        mutex_lock(&r->lock);
         bool fits = r->n < ATTEMPTS_MAX;
         if (fits)
                 r->v[r->n++] = (struct attempt){ thread, flags, clock_mono_ns(), handle, refused };
-        mutex_unlock(&r->m->lock);
+        mutex_unlock(&r->lock);
         if (!fits)
                 mount_close(handle);
 }
@@ -55,7 +59,9 @@ static bool is_expired(const struct attempt *a)
 
 static bool take_own_or_expired(struct reopens *r, pid_t thread, struct attempt *ret)
 {
-        LOCK_SCOPE(&r->m->lock);
+        if (r->n == 0)
+                return false;
+        LOCK_SCOPE(&r->lock);
         for (size_t i = 0; i < r->n; i++)
                 if (r->v[i].thread == thread || is_expired(&r->v[i])) {
                         *ret = r->v[i];
@@ -119,9 +125,9 @@ int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inod
                         remember(r, thread, flags, NULL, inode->number);
                 return error;
         }
-        mutex_lock(&r->m->lock);
+        mount__lock(r->m);
         a.handle->flags |= flags & O_TRUNC;
-        mutex_unlock(&r->m->lock);
+        mount__unlock(r->m);
         int error = flags & O_TRUNC ? mount_resize(a.handle, 0) : 0;
         if (error)
                 mount_close(a.handle);

@@ -5,7 +5,7 @@
 
 static bool is_checked(const struct claim *c)
 {
-        LOCK_SCOPE(&c->m->lock);
+        MOUNT_SCOPE(c->m);
         const struct name *folder = c->name->parent;
         while (folder && !folder->writable)
                 folder = folder->parent;
@@ -30,7 +30,7 @@ int mount__check_writable(const struct claim *c)
                         return EACCES;
                 }
         }
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         if (code == ORLOP_INVALID || code == ORLOP_UNSUPPORTED)
                 c->name->parent->writable = true;
         return 0;

@@ -52,7 +52,7 @@ static bool reclaim_locked(struct mount *m, const struct quota_state *s)
 
 static bool reclaim(struct mount *m)
 {
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         return reclaim_locked(m, NULL);
 }
 
@@ -65,7 +65,7 @@ bool mount__room_make(struct file *f, const char *path)
 static void monitor(struct pool_task *task)
 {
         struct mount *m = CONTAINER_OF(task, struct mount, monitor);
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         while (m->monitoring && !m->ending) {
                 struct quota_state s = mount__quota_state(m->quota);
                 if (s.is_short)
@@ -76,7 +76,7 @@ static void monitor(struct pool_task *task)
                         (void)reclaim_locked(m, NULL);
                 m->monitoring = m->leader || s.own >= (int64_t)PROGRESS;
                 if (m->monitoring)
-                        (void)cond_wait_until(&m->ended, &m->lock, clock_mono_ns() + POLL_NS);
+                        mount__await(m, &m->ended, clock_mono_ns() + POLL_NS);
         }
 }
 
@@ -93,7 +93,7 @@ static void start_monitor_locked(struct mount *m)
 static bool follows(struct file *f)
 {
         struct mount *m = f->m;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         if (m->leader == f)
                 return false;
         drop_idle_leader_locked(m, f->inode->name);
@@ -221,7 +221,7 @@ void mount__room_note_write(struct file *f, size_t n, int64_t began_ns)
         f->draft.total += n;
         if (f->draft.total % PROGRESS >= n && now - began_ns < POLL_NS)
                 return;
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         if (f->m->leader == f)
                 f->m->led_ns = now;
         if (f->draft.upload)

@@ -33,7 +33,8 @@ void mount__scratch_freed(struct file *f, uint64_t n)
 {
         ASSERT(n <= f->draft.space);
         f->draft.space -= n;
-        mount__quota_return(f->m->quota, n);
+        if (n > 0)
+                mount__quota_return(f->m->quota, n);
 }
 
 int mount__scratch_write(int fd, const void *p, size_t n, uint64_t at)

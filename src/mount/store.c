@@ -245,19 +245,24 @@ void mount__save_failed(struct file *f, const char *path, const char *why)
         if (!path[0])
                 return;
         mount__say(f->m, "%s was not stored: %s", path, why);
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         f->inode->name->noted = f->inode->stored;
         mount__note(f->m, f->inode->name, NOTE_FAILED_SAVE);
 }
 
-void mount__draft_reset(struct file *f)
+void mount__draft_free(struct file *f)
 {
         mount__upload_drop(&f->draft);
         if (f->draft.fd >= 0)
                 close(f->draft.fd);
         mount__scratch_freed(f, f->draft.space);
         free(f->draft.written.v);
-        LOCK_SCOPE(&f->m->lock);
+}
+
+void mount__draft_reset(struct file *f)
+{
+        mount__draft_free(f);
+        MOUNT_SCOPE(f->m);
         mount__room_leave_locked(f);
         f->draft = (struct draft){ .fd = -1, .keep = f->inode->stored.size, .id = ++f->m->tick };
 }
@@ -265,7 +270,7 @@ void mount__draft_reset(struct file *f)
 static void stored(struct file *f, const struct facts *result)
 {
         struct mount_inode *inode = f->inode;
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         inode->stored = *result;
         inode->refused_ns = 0;
         inode->stored.kind = inode->kind;
@@ -294,7 +299,7 @@ static int store(struct file *f, const char *path, bool replaces)
         if (!error) {
                 bool lacks_etag = !s.result.etag && mount__is_ambiguous(f->m, &s.result);
                 if (lacks_etag && !s.result.unmatched) /* earlier releases do not send it */
-                        s.result.unmatched = mount__identify(f->m, path, &s.result) != 0;
+                        s.result.unmatched = mount__identify(f, path, &s.result) != 0;
                 stored(f, &s.result);
                 mount__draft_reset(f);
                 return 0;
@@ -302,7 +307,7 @@ static int store(struct file *f, const char *path, bool replaces)
         if (error == ENOTSUP)
                 f->m->doubts_appends = true;
         mount__save_failed(f, path, s.why.message[0] ? s.why.message : strerror(error));
-        LOCK_SCOPE(&f->m->lock);
+        MOUNT_SCOPE(f->m);
         mount__step_locked(f, EVENT_STORE_FAILED);
         if (error == EACCES)
                 mount__doubt_writable(f->inode->name);

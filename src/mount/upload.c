@@ -94,7 +94,7 @@ static void send_part(struct pool_task *task)
                                                                 &body.source, body.cksum, &why));
         } while (mount__again(m, &p, &error));
         mount__stop = NULL;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         u->states[part->index] = error ? PART_REVISED : PART_SENT;
         if (error && !u->error) {
                 u->why = why;
@@ -102,13 +102,13 @@ static void send_part(struct pool_task *task)
         }
         u->in_transit--;
         m->sending--;
-        cond_broadcast(&m->changed);
+        mount__signal(&m->changed);
 }
 
 static void wait_for(struct upload *u, unsigned in_transit)
 {
         mount__commit();
-        LOCK_SCOPE(&u->m->lock);
+        MOUNT_SCOPE(u->m);
         while (u->in_transit > in_transit)
                 (void)mount__wait_locked(u->m);
 }

@@ -66,7 +66,7 @@ static void probe(struct pool_task *task)
                 error = mount__errno(client_edit_probe(m->h, &m->o.bucket));
         while (mount__again(m, &p, &error));
         mount__stop = NULL;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         m->outage.probing = false;
 }
 
@@ -74,7 +74,7 @@ static void probe(struct pool_task *task)
 static bool is_unreachable(struct mount *m)
 {
         struct outage *o = &m->outage;
-        LOCK_SCOPE(&m->lock);
+        MOUNT_SCOPE(m);
         int64_t now = clock_mono_ns();
         if (!o->probing && now - o->probed_ns >= PROBE_INTERVAL_NS) {
                 o->probe.run = probe;
@@ -143,9 +143,18 @@ bool mount__interrupted(void *arg)
 
 int mount__wait_locked(struct mount *m)
 {
-        (void)cond_wait_until(&m->changed, &m->lock, clock_mono_ns() + POLL_NS);
-        mutex_unlock(&m->lock);
+        mount__await(m, &m->changed, clock_mono_ns() + POLL_NS);
+        mount__unlock(m);
         bool interrupted = mount__interrupted(m);
-        mutex_lock(&m->lock);
+        mount__lock(m);
+        return interrupted ? EINTR : 0;
+}
+
+int mount__wait_for_piece(struct file *f, struct held *h)
+{
+        (void)cond_wait_until(&h->shard->loaded, &h->shard->lock, clock_mono_ns() + POLL_NS);
+        mount__let_go(h);
+        bool interrupted = mount__interrupted(f->m);
+        *h = mount__hold_inode(f->m, f->inode);
         return interrupted ? EINTR : 0;
 }

@@ -26,7 +26,7 @@ def require_fuse():
 
 
 @contextlib.contextmanager
-def mounted(url, bucket, *options, contained=False, status=0):
+def mounted(url, bucket, *options, contained=False, status=0, env=None):
     """A contained mount has its own PID namespace, as in a sidecar or a CSI driver's pod, and an empty /proc."""
     at = scratch("orlop-mount-")
     program = pathlib.Path(BINARY).with_name("orlop-mount")
@@ -35,7 +35,7 @@ def mounted(url, bucket, *options, contained=False, status=0):
         subprocess.run(["mount", "--bind", "--make-shared", at, at], check=True)
         command = ["unshare", "--pid", "--fork", "--kill-child", "--mount", "--propagation=unchanged",
                    "sh", "-ec", 'mount -t tmpfs none /proc; exec "$@"', "-", *command]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=ENV) as p:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**ENV, **(env or {})}) as p:
         try:
             assert "mounted" in p.stdout.readline()
             PIDS[at] = p.pid

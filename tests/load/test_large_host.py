@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib.large_server import Counts, LargeServer
+from lib.mounts import mounted, require_fuse
 from lib.orlop import Node, Wire, until
 
 KIB = 1 << 10
@@ -36,7 +37,7 @@ def server(tmp_path: pathlib.Path) -> LargeServer:
 
 
 def gateway_of(node: Node, server: LargeServer, *options: object) -> Node:
-    return Node([], env=server.env, args=["--role", "gateway", "--endpoint", node.url, *options])
+    return Node([], env=server.env, args=["--role", "gateway", "--endpoint", node.url, "--weight", "", *options])  # loopfs.py sets a weight
 
 
 def cached_bytes(w: Wire, source: str) -> int:
@@ -104,3 +105,12 @@ def test_a_batch_reads_the_cache_disk_concurrently(node: Node, server: LargeServ
             read_batch(w)
         assert cached_bytes(w, "cluster") == fetched
         assert counts.overlapping_reads > 1.5 * len(OBJECTS)  # first the extents, then the data
+
+
+@pytest.mark.parametrize(("options", "contained"), [(["--read-only"], False), ([], False), ([], True)])
+def test_readers_of_small_files_share_no_lock_of_the_mount(node: Node, server: LargeServer, options: list[str], contained: bool) -> None:
+    require_fuse()
+    with mounted(node.url, "data", *options, contained=contained, env=server.env) as at, ThreadPoolExecutor(32) as pool:
+        with server.counted() as counts:
+            assert list(pool.map(lambda name: (at / name).read_bytes(), OBJECTS)) == list(OBJECTS.values())
+        assert max(n[0] for name, n in counts.locks.items() if name.startswith("mount")) <= 4 * len(OBJECTS)
