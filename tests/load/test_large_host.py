@@ -114,3 +114,30 @@ def test_readers_of_small_files_share_no_lock_of_the_mount(node: Node, server: L
         with server.counted() as counts:
             assert list(pool.map(lambda name: (at / name).read_bytes(), OBJECTS)) == list(OBJECTS.values())
         assert max(n[0] for name, n in counts.locks.items() if name.startswith("mount")) <= 4 * len(OBJECTS)
+
+
+def test_open_files_are_read_while_renames_change_their_shard(node: Node) -> None:
+    require_fuse()
+    files = {f"a/b/{i}": random.Random(i).randbytes(size) for i, size in enumerate([10 * KIB, 900 * KIB, 3000 * KIB] * 2)}
+    with node.wire() as w:
+        w.expect(w.create_bucket("renamed", {"durability": "fast"}))
+        for name, data in files.items():
+            w.expect(w.put("renamed", name, data))
+    with mounted(node.url, "renamed", "--cache=0") as at, ThreadPoolExecutor(2 * len(files)) as pool:
+        def rename(name: str) -> None:
+            path = at / name
+            for i in range(12):
+                path = path.rename(at / f"{name}.{i}")
+                (at / f"a/b/{i}.tmp{path.name}").write_bytes(b"x")
+
+        def read(name: str, fd: int) -> None:
+            for _ in range(12):
+                os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+                assert os.pread(fd, 4000 * KIB, 0) == files[name] and os.fstat(fd).st_size == len(files[name])
+                assert os.listdir(at / "a/b")
+
+        with contextlib.ExitStack() as stack:
+            opened = {name: stack.enter_context((at / name).open("rb")).fileno() for name in files}
+            for done in [pool.submit(read, *item) for item in opened.items()] + [pool.submit(rename, name) for name in files]:
+                done.result()
+        assert all((at / f"{name}.11").read_bytes() == data for name, data in files.items())
