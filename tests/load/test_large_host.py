@@ -19,7 +19,7 @@ from lib.orlop import Node, Wire, until
 
 KIB = 1 << 10
 OBJECTS = {f"train/{i:03}": random.Random(i).randbytes(10 * KIB) for i in range(512)}
-CLIENTS = 64
+CLIENTS = 256  # so many that each group of workers gets about its share
 
 
 @pytest.fixture(scope="module")
@@ -50,7 +50,7 @@ def read_all(wires: list[Wire]) -> None:
     def read(i: int) -> bool:
         return all(Wire.expect(wires[i].get("data", name))[2] == OBJECTS[name] for name in list(OBJECTS)[i::len(wires)])
 
-    with ThreadPoolExecutor(len(wires)) as pool:
+    with ThreadPoolExecutor(32) as pool:
         assert all(pool.map(read, range(len(wires))))
 
 

@@ -205,15 +205,15 @@ def test_readers_of_slices_share_no_lock(large: Large) -> None:
     server, cluster = large
     node, data = cluster.members[0], os.urandom(315 * KIB)
     with contextlib.ExitStack() as stack, ThreadPoolExecutor(16) as pool:
-        wires = [stack.enter_context(node.wire(120)) for _ in range(32)]
+        wires = [stack.enter_context(node.wire(120)) for _ in range(64)]
         wires[0].expect(wires[0].create_bucket("slices", {"redundancy": "2+1"}))
-        for i in range(8):
+        for i in range(4):
             wires[0].expect(wires[0].request("PUT", f"/s3/slices/{i}", data))
 
         def read(w: Wire) -> bool:
-            return all(w.expect(w.request("GET", f"/s3/slices/{i}"))[2] == data for i in range(8))
+            return all(w.expect(w.request("GET", f"/s3/slices/{i}"))[2] == data for i in range(4))
 
-        count = 8 * len(wires)
+        count = 4 * len(wires)
         with server.counted() as counts:
             assert all(pool.map(read, wires))
     assert sum(counts.locks["pins"]) > count and counts.busiest("pins") < count
