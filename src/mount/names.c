@@ -57,8 +57,8 @@ static void unref_from_shard(struct shard *held, struct name *other)
         for (uint64_t refs = other->refs; refs > 1;)
                 if (atomic_compare_exchange_weak(&other->refs, &refs, refs - 1))
                         return;
-        ASSERT(!held->orphan);
-        held->orphan = other;
+        ASSERT(!held->deferred.call);
+        held->deferred = (struct deferred){ mount__name_unref, other };
 }
 
 void mount__name_unref(struct mount *m, struct name *name)

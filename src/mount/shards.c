@@ -31,7 +31,7 @@ void mount__shards_init(struct mount *m)
 void mount__shards_fini(struct mount *m)
 {
         for (struct shard *s = m->shards; s < m->shards + SHARDS; s++) {
-                ASSERT(!s->names && !s->orphan && list_empty(&s->inodes));
+                ASSERT(!s->names && !s->deferred.call && list_empty(&s->inodes));
                 cond_fini(&s->loaded);
                 mutex_fini(&s->inodes_lock);
                 mutex_fini(&s->lock);
@@ -93,13 +93,13 @@ void mount__let_go(struct held *h)
                 mount__unlock(h->m);
                 return;
         }
-        struct name *orphan = h->shard->orphan;
-        h->shard->orphan = NULL;
+        const struct deferred deferred = h->shard->deferred;
+        h->shard->deferred.call = NULL;
         mutex_unlock(&h->shard->lock);
-        if (!orphan)
+        if (!deferred.call)
                 return;
         mount__lock(h->m);
-        mount__name_unref(h->m, orphan);
+        deferred.call(h->m, deferred.name);
         mount__unlock(h->m);
 }
 

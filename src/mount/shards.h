@@ -27,7 +27,10 @@ struct shard {
         struct mutex lock;
         struct cond loaded;  /* a piece of one of its files */
         void *names;         /* a tree of search.h, by parent and leaf */
-        struct name *orphan; /* the next unlock drops a reference to it; see mount__name_unref() */
+        struct deferred {
+                void (*call)(struct mount *m, struct name *name);
+                struct name *name;
+        } deferred; /* if set, the next unlock of this shard makes that call under all shards */
         struct mutex inodes_lock;
         struct list inodes; /* by their numbers, not by their names */
         char gap[LANE_GAP];
