@@ -25,8 +25,8 @@ struct name;
 
 struct shard {
         struct mutex lock;
-        struct cond loaded;  /* a piece of one of its files */
-        void *names;         /* a tree of search.h, by parent and leaf */
+        struct cond loaded; /* a piece of one of its files */
+        void *names;        /* a tree of search.h, by parent and leaf */
         struct deferred {
                 void (*call)(struct mount *m, struct name *name);
                 struct name *name;
