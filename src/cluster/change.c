@@ -67,6 +67,8 @@ static struct err *check_own_props(const struct state *s, const struct bucket *b
                 TRY(check_skip_md5(s, b, is_remote || b->props.backend_bck.name[0]));
         if (b->props.chunks.single_disk && s->feature_level < FEATURE_LEVEL_9) /* the previous release could not read the bucket */
                 return err_new(ERR_NOT_IMPLEMENTED, "chunks.single_disk requires a finished upgrade: run `orlop cluster upgrade finish`");
+        if (b->props.chunks.cold_readers != 0 && s->feature_level < FEATURE_LEVEL_11)
+                return err_new(ERR_NOT_IMPLEMENTED, "chunks.cold_readers requires a finished upgrade: run `orlop cluster upgrade finish`");
         if (b->props.rate_limit.backend.on_demand && s->feature_level < FEATURE_LEVEL_10)
                 return err_new(ERR_NOT_IMPLEMENTED,
                                "rate_limit.backend.on_demand requires a finished upgrade: run "

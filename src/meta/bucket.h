@@ -74,7 +74,7 @@ struct bucket_props {
         } ec;
         struct {
                 uint64_t objsize_limit, max_monolithic_size, chunk_size;
-                int64_t checkpoint_every;
+                int64_t checkpoint_every, cold_readers;
                 uint64_t flags;
                 bool single_disk; /* no copy or slice is spread over its node's disks */
         } chunks;

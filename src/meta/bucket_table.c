@@ -64,6 +64,7 @@ static const struct prop props[] = {
         INHERITED(PROP_U64, chunks.max_monolithic_size, CHUNKS_MAX_MONOLITHIC_SIZE),
         INHERITED(PROP_U64, chunks.chunk_size, CHUNKS_CHUNK_SIZE),
         INHERITED(PROP_I64, chunks.checkpoint_every, CHUNKS_CHECKPOINT_EVERY),
+        INHERITED(PROP_I64, chunks.cold_readers, CHUNKS_COLD_READERS),
         INHERITED(PROP_U64, chunks.flags, CHUNKS_FLAGS),
         OWN("chunks.single_disk", BOOL, PROP_BOOL, chunks.single_disk, 0, 0, F_OMIT),
         /* One copy is how clients switch mirroring off, so the range is wider than the configuration's. */

@@ -139,6 +139,7 @@
           NULL, F_C | F_Z | F_OMIT)                                                                                    \
         X(CHUNKS_CHUNK_SIZE, "chunks.chunk_size", SIZE, "1GiB", KIB(1), GIB(5), NULL, F_C | F_Z | F_OMIT)              \
         X(CHUNKS_CHECKPOINT_EVERY, "chunks.checkpoint_every", INT, "0", 0, 1024, NULL, F_C | F_OMIT)                   \
+        X(CHUNKS_COLD_READERS, "chunks.cold_readers", INT, "0", 0, 1024, NULL, F_C | F_OMIT | F_APART)                 \
         X(CHUNKS_FLAGS, "chunks.flags", INT, "0", 0, INT64_MAX, NULL, F_C | F_OMIT)                                    \
         X(LRU_DONT_EVICT_TIME, "lru.dont_evict_time", DURATION, "2h0m", MINS(60), INT64_MAX, NULL, F_Z)                \
         X(LRU_CAPACITY_UPD_TIME, "lru.capacity_upd_time", DURATION, "10m", SECS(10), INT64_MAX, NULL, F_Z)             \

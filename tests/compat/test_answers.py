@@ -65,6 +65,12 @@ def test_a_mirror_reports_all_copies(cluster, admin, bucket):
         assert json.loads(w.action("GET", f"/v1/buckets/{bucket}", "list", {"props": "name,copies"})[2])["entries"][0]["copies"] == 6
 
 
+def test_cold_readers_is_accepted_with_a_warning(admin, bucket) -> None:
+    for where in ["bucket", "props", "set", f"ais://{bucket}"], ["config", "set"]:
+        for value in 8, 0:
+            assert "no effect" in admin.orlop(*where, f"chunks.cold_readers={value}").stderr
+
+
 def test_on_demand_is_accepted_with_a_warning(admin, bucket):
     for where in ["config", "set"], ["bucket", "props", "set", f"ais://{bucket}"]:
         for value in "true", "false":
