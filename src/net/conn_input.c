@@ -243,10 +243,9 @@ void net__input_read(struct conn *c)
                         return;
                 }
                 size_t room = x->cap - x->end, n;
-                switch (net__recv(c, x->in + x->end, room, &n)) {
+                switch (net__recv(c, x->in + x->end, room, &c->window_bytes, &n)) {
                 case NET_GOT:
                         x->end += n;
-                        c->window_bytes += n;
                         /* epoll(7): a short read from a stream socket says that it is empty, unless its end came with
                          * the data. */
                         if (n < room && !c->tls && !c->hungup)
@@ -278,10 +277,9 @@ void net__input_drop(struct conn *c)
                         return;
                 }
                 size_t n, want = c->state == CONN_LINGER ? NET_SCRATCH : (size_t)MIN((uint64_t)NET_SCRATCH, c->dropped);
-                switch (net__recv(c, c->lp->scratch, want, &n)) {
+                switch (net__recv(c, c->lp->scratch, want, &c->window_bytes, &n)) {
                 case NET_GOT:
                         c->dropped = c->state == CONN_LINGER ? c->dropped + n : c->dropped - n;
-                        c->window_bytes += n;
                         if (c->state != CONN_LINGER || c->dropped <= NET_LINGER_MAX)
                                 break;
                         net__conn_close(c);

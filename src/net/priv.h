@@ -390,8 +390,9 @@ void net__exchange_count(struct exchange *x);
 bool net__exchange_room(struct exchange *x, size_t n);
 
 /* recv.c */
-/* One receive without waiting. */
-enum net_got net__recv(struct conn *c, void *p, size_t n, size_t *ret_n);
+/* One receive without waiting. It adds what has arrived to the *window of the minimum rate. That includes a part
+ * of a TLS record, because a whole record can take longer than a window. */
+enum net_got net__recv(struct conn *c, void *p, size_t n, uint64_t *window, size_t *ret_n);
 
 /* On a worker: the next up to n bytes of the body that are here. Both zero: its end. */
 struct err *net__read_some(struct http_req *rq, void *p, size_t n, size_t *ret_n, bool *ret_dry);

@@ -10,10 +10,11 @@
 #include "net/priv.h"
 #include "net/receive.h"
 #include "os/sock.h"
+#include "os/tls_more.h"
 
 #define CROWDED_WINDOWS 5 /* a window of the minimum rate is so many times shorter while the pool is full */
 
-enum net_got net__recv(struct conn *c, void *p, size_t n, size_t *ret_n)
+static enum net_got receive(struct conn *c, void *p, size_t n, size_t *ret_n)
 {
         if (c->tls) {
                 switch (tls_read(c->tls, p, n, ret_n)) {
@@ -41,6 +42,14 @@ enum net_got net__recv(struct conn *c, void *p, size_t n, size_t *ret_n)
         net__count_shared(&c->lp->bytes_in, (uint64_t)k);
         *ret_n = (size_t)k;
         return NET_GOT;
+}
+
+enum net_got net__recv(struct conn *c, void *p, size_t n, uint64_t *window, size_t *ret_n)
+{
+        enum net_got got = receive(c, p, n, ret_n);
+        size_t read = got == NET_GOT ? *ret_n : 0;
+        *window += c->tls ? tls_progress(c->tls, read) : read;
+        return got;
 }
 
 /* While others wait for the worker that this client holds, its rate is judged sooner. */
@@ -76,9 +85,8 @@ static struct err *recv_wait(struct conn *c, void *p, size_t n, size_t *ret_n)
 {
         struct net_body *b = &c->x->body;
         for (;;) {
-                switch (net__recv(c, p, n, ret_n)) {
+                switch (net__recv(c, p, n, &b->window_bytes, ret_n)) {
                 case NET_GOT:
-                        b->window_bytes += *ret_n;
                         return NULL;
                 case NET_GOT_AGAIN:
                         if (b->no_wait) {

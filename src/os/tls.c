@@ -29,6 +29,7 @@
 #include "os/tls_raw.h"
 #include "os/tls_reload.h"
 
+#define OTHER_KEY "the key belongs to another certificate"
 #define RECORD_MAX ((size_t)SSL3_RT_MAX_PLAIN_LENGTH)
 
 /* Contexts. */
@@ -131,7 +132,7 @@ static struct err *file_err(const char *file, const char *what)
         if (ERR_SYSTEM_ERROR(n))
                 return os__ssl_err(ERR_INVALID, file);
         if (ERR_GET_REASON(ERR_peek_last_error()) == X509_R_KEY_VALUES_MISMATCH)
-                what = "the key belongs to another certificate";
+                what = OTHER_KEY;
         ERR_clear_error();
         return err_new(ERR_INVALID, "%s: %s", file, what);
 }
@@ -141,8 +142,10 @@ static struct err *use_pair(SSL_CTX *s, const char *cert_file, const char *key_f
         ERR_clear_error();
         if (SSL_CTX_use_certificate_chain_file(s, cert_file) != 1)
                 return file_err(cert_file, "it has no certificate in PEM");
-        return SSL_CTX_use_PrivateKey_file(s, key_file, SSL_FILETYPE_PEM) == 1 && SSL_CTX_check_private_key(s) == 1 ?
-                       NULL : file_err(key_file, "no unencrypted PEM private key found");
+        if (SSL_CTX_use_PrivateKey_file(s, key_file, SSL_FILETYPE_PEM) != 1)
+                return file_err(key_file, "no unencrypted PEM private key found");
+        /* A key of another algorithm is accepted above, as if its certificate came later. */
+        return SSL_CTX_check_private_key(s) == 1 ? NULL : file_err(key_file, OTHER_KEY);
 }
 
 static struct err *load_server(const struct tls_ctx *c, SSL_CTX **ret)
@@ -685,6 +688,13 @@ enum tls_result tls_write(struct tls_conn *c, const void *p, size_t n, size_t *r
 {
         NO_FORK_SCOPE();
         return tls_writev(c, &(struct iovec){ (void *)(uintptr_t)p, n }, 1, false, ret_n);
+}
+
+size_t tls_progress(struct tls_conn *c, size_t read)
+{
+        size_t received = c->socket.received;
+        c->socket.received = 0;
+        return c->records ? read : received;
 }
 
 bool tls_pending(const struct tls_conn *c)

@@ -1,4 +1,4 @@
-/* os/tls_more.h: MSG_MORE for TLS connections. Threads: the connection's owner. */
+/* os/tls_more.h: what a server needs to treat TLS like a plain socket. Threads: the connection's owner. */
 #ifndef ORLOP_OS_TLS_MORE_H
 #define ORLOP_OS_TLS_MORE_H
 
@@ -7,5 +7,8 @@
 /* tls_writev() for a caller whose next bytes are ready, so that they can fill the last TCP segment. */
 enum tls_result tls_writev_more(struct tls_conn *c, const struct iovec *iov, unsigned n, bool clear,
                                 size_t *ret_n);
+/* The bytes that the peer has sent since the previous call, even if they complete no record. `read`
+ * is what tls_read() has returned meanwhile, and is the result between nodes. */
+size_t tls_progress(struct tls_conn *c, size_t read);
 
 #endif

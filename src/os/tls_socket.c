@@ -67,9 +67,10 @@ static int bio_write(BIO *b, const char *p, int n)
         return (int)k;
 }
 
-static ssize_t receive(BIO *b, int fd, char *p, size_t n)
+static ssize_t receive(BIO *b, struct tls_socket *s, char *p, size_t n)
 {
-        ssize_t k = recv(fd, p, n, 0);
+        ssize_t k = recv(s->fd, p, n, 0);
+        s->received += k > 0 ? (size_t)k : 0;
         if (k < 0 && must_wait())
                 BIO_set_retry_read(b);
         if (k == 0)
@@ -85,8 +86,8 @@ static int bio_read(BIO *b, char *p, int n)
         if (in->p == NULL) {
                 in->p = s->read_ahead > (size_t)n ? bulk_take() : NULL;
                 if (in->p == NULL)
-                        return (int)receive(b, s->fd, p, (size_t)n);
-                ssize_t k = receive(b, s->fd, in->p, MIN(s->read_ahead, BULK_SIZE));
+                        return (int)receive(b, s, p, (size_t)n);
+                ssize_t k = receive(b, s, in->p, MIN(s->read_ahead, BULK_SIZE));
                 if (k <= 0) {
                         int saved = errno;
                         buffer_drop(in);

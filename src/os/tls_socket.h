@@ -20,6 +20,7 @@ struct tls_socket {
         int fd;
         bool gathers;      /* records go to `out` until os__socket_flush() */
         size_t read_ahead; /* one receive may take so many bytes, if OpenSSL asks for fewer */
+        size_t received;   /* bytes from the socket; the owner resets this */
         struct tls_buffer in, out;
 };
 

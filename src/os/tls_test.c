@@ -14,6 +14,7 @@
 #include "os/test_cert.h"
 #include "os/test_tls.h"
 #include "os/tls.h"
+#include "os/tls_more.h"
 
 static char cert_path[400], key_path[400];
 
@@ -157,6 +158,42 @@ static void test_full_socket(void **state)
         free_ends(&e);
 }
 
+static void test_part_of_a_record_is_progress(void **state)
+{
+        char got[100];
+        struct ends e;
+        size_t n;
+
+        (void)state;
+        connect_insecure(&e);
+        (void)tls_progress(e.server, 0); /* the handshake */
+        assert_int_equal(write(e.fd[1],
+                               "\x17\3\3\x40\0"
+                               "abc",
+                               8),
+                         8);
+        assert_int_equal(tls_read(e.server, got, sizeof(got), &n), TLS_WANT_READ);
+        assert_int_equal(tls_progress(e.server, 0), 8);
+        assert_int_equal(tls_progress(e.server, 0), 0);
+        free_ends(&e);
+}
+
+static void test_key_of_another_algorithm(void **state)
+{
+        EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+        struct tls_ctx *server;
+        char text[600];
+        FILE *f = fopen(key_path, "w");
+
+        (void)state;
+        assert_true(f && PEM_write_PrivateKey(f, key, NULL, NULL, 0, NULL, NULL) && fclose(f) == 0);
+        EVP_PKEY_free(key);
+        AUTO_ERR struct err *e = tls_server_new(cert_path, key_path, &server);
+        assert_non_null(e);
+        assert_non_null(strstr(err_text(e, text, sizeof(text)), "belongs to another certificate"));
+        test_cert_make(dir, "node.example", 7, cert_path, key_path);
+}
+
 static void test_verification(void **state)
 {
         struct tls_ctx *server, *client;
@@ -259,10 +296,13 @@ static void test_reload(void **state)
 
 int main(void)
 {
-        const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_data),         cmocka_unit_test(test_verification),
-                cmocka_unit_test(test_read_ahead),   cmocka_unit_test(test_full_socket),
-                cmocka_unit_test(test_old_versions), cmocka_unit_test(test_reload)
-        };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_data),
+                                            cmocka_unit_test(test_verification),
+                                            cmocka_unit_test(test_read_ahead),
+                                            cmocka_unit_test(test_full_socket),
+                                            cmocka_unit_test(test_part_of_a_record_is_progress),
+                                            cmocka_unit_test(test_key_of_another_algorithm),
+                                            cmocka_unit_test(test_old_versions),
+                                            cmocka_unit_test(test_reload) };
         return cmocka_run_group_tests(tests, setup, teardown);
 }
