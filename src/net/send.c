@@ -282,6 +282,8 @@ void net__answer_prepare(struct conn *c)
                 (void)net__drop_chunks(x);
         x->keep = x->rq.head->keep_alive && !rs->close && body_permits_keep(&x->body) &&
                   !atomic_load_explicit(&c->lp->server->stopping, memory_order_relaxed);
+        if (c->tls && tls_kernel_owes_key(c->tls))
+                x->keep = false;
         if (rs->kind == BODY_NONE && !head_method)
                 rs->length = 0;
         strip_body(rs, head_method);

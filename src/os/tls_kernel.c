@@ -55,6 +55,14 @@ void os__kernel_offer(struct tls_conn *c)
         c->kernel = KERNEL_OFFERED;
 }
 
+/* The kernel attaches TLS only to a connection that neither side has begun to close. */
+static bool is_established(int fd)
+{
+        struct tcp_info info;
+        return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){ sizeof(info) }) == 0 &&
+               info.tcpi_state == TCP_ESTABLISHED;
+}
+
 void os__kernel_begin(struct tls_conn *c)
 {
         ASSERT(c->kernel == KERNEL_OFFERED);
@@ -68,7 +76,7 @@ void os__kernel_begin(struct tls_conn *c)
                 SSL_set0_wbio(c->ssl, own);
         (void)SSL_clear_options(c->ssl, SSL_OP_ENABLE_KTLS);
         c->kernel = KERNEL_UNUSED;
-        if (refused++ == 0)
+        if (is_established(c->socket.fd) && refused++ == 0)
                 log_warn("kernel TLS was refused for a connection with %s and %s, so OpenSSL "
                          "encrypts it; orlop_kernel_tls_refused_total counts such connections",
                          SSL_get_version(c->ssl), SSL_get_cipher_name(c->ssl));
@@ -92,6 +100,11 @@ enum tls_result os__kernel_write(struct tls_conn *c, const struct iovec *iov, un
 bool tls_kernel_sends(const struct tls_conn *c)
 {
         return c->kernel == KERNEL_SENDS;
+}
+
+bool tls_kernel_owes_key(const struct tls_conn *c)
+{
+        return tls_kernel_sends(c) && SSL_get_key_update_type(c->ssl) != SSL_KEY_UPDATE_NONE;
 }
 
 /* The kernel holds a record back only while the socket is full. */

@@ -17,6 +17,9 @@ const char *tls_kernel_problem(void);
 
 /* Whether the kernel encrypts what is written to this connection's socket, also by sendfile. */
 bool tls_kernel_sends(const struct tls_conn *c);
+/* Whether the client has asked for a new sending key. Most kernels cannot take one, so the
+ * connection should end after the next response. */
+bool tls_kernel_owes_key(const struct tls_conn *c);
 /* Whether the kernel may have a record that it has accepted and not passed to TCP, which closing the
  * socket would drop. If so, the socket becomes writable later. */
 bool tls_kernel_may_hold_data(const struct tls_conn *c);

@@ -9,6 +9,7 @@ import random
 import re
 import socket
 import ssl
+import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
@@ -125,6 +126,27 @@ def test_a_cipher_that_the_kernel_lacks_is_served_and_counted(machine: Machine) 
         machine.sent_by_sendfile()
         assert_data(w, "/s3/data/a")
         assert (machine.sent_by_sendfile(), connections(observer)) == (0, (used, refused + 1))
+
+
+def test_a_client_that_hangs_up_is_no_refusal(machine: Machine) -> None:
+    with machine.wire() as observer:
+        refused = connections(observer)[1]
+        for _ in range(5):
+            machine.context().wrap_socket(socket.create_connection(("127.0.0.1", machine.node), PATIENCE), server_hostname="localhost").close()
+        until("their end", lambda: b"\norlop_http_connections_open 1\n" in observer.expect(observer.request("GET", "/metrics"))[2], PATIENCE)
+        assert connections(observer)[1] == refused
+
+
+def test_a_key_update_closes_the_connection_after_a_response(machine: Machine, tmp_path: pathlib.Path) -> None:
+    """At a second request for a key, OpenSSL would announce one that the kernel does not use."""
+    output = tmp_path / "output"
+    with output.open("w") as file, subprocess.Popen(["openssl", "s_client", "-connect", f"127.0.0.1:{machine.node}"],
+                                                    stdin=subprocess.PIPE, stdout=file, stderr=file, text=True) as client:
+        print("K", file=client.stdin, flush=True)
+        until("the key update", lambda: b"KEYUPDATE" in output.read_bytes(), PATIENCE)
+        print("GET /v1/health HTTP/1.1\r\nHost: localhost\r\n\r", file=client.stdin, flush=True)
+        client.wait(PATIENCE)
+    assert re.search(rb"HTTP/1.1 200 OK.*Connection: close", output.read_bytes(), re.S)
 
 
 def test_slow_clients_get_the_last_record_before_the_close(machine: Machine) -> None:
