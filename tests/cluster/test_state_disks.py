@@ -125,6 +125,33 @@ def test_a_damaged_log_is_set_aside_and_fetched_again(proxies):
         assert logs_set_aside(m) == expected and identity(m)["voter"] != voter
 
 
+def test_a_lack_of_inodes_costs_no_log(proxies):
+    m = proxies.followers()[0]
+    assert m.stop() == 0
+    proxies.fail(m, "create", "raft/*")
+    refusal(m.start, "no space left")
+    proxies.repair()
+    m.start()
+    proxies.check()
+    assert not logs_set_aside(m)
+
+
+def test_all_voters_get_the_option_state_at_once(voters):
+    """Doctor advises it for slow disks."""
+    voters.change()
+    voters.kill_all()
+    before = [identity(m)["voter"] for m in voters.members]
+    for m in voters.members:  # as a node without --state has them
+        shutil.rmtree(m.dirs[0] / "orlop/control")
+        for name in "control", "raft":
+            shutil.move(m.dir / "state/orlop" / name, m.dirs[0] / "orlop")
+        shutil.rmtree(m.dir / "state/orlop")
+    voters.start_all()
+    voters.check()
+    assert [identity(m)["voter"] for m in voters.members] == before
+    assert not any((m.dirs[0] / "orlop/raft").exists() for m in voters.members)
+
+
 def test_the_only_voter_says_how_to_replace_its_log():
     with Cluster(1, 0) as c:
         m = c.members[0]

@@ -106,8 +106,11 @@ static void add_disks(struct report *r, const struct cluster_member *m, const js
         }
         for (size_t i = 0; i < json_array_size(disabled); i++) {
                 struct str path = json_str(json_array_get(disabled, i));
-                say(r->warnings, "mountpath " STR_FMT " of node %s is disabled and is not used: enable or detach it, or if its disk was "
-                                 "replaced, run \"orlop mountpath attach --anew " STR_FMT " --node %s\"",
+                say(r->warnings,
+                    "mountpath " STR_FMT " of node %s is disabled and is not used: enable or "
+                    "detach it, or if its disk was "
+                    "replaced, run \"orlop mountpath attach --anew " STR_FMT
+                    " --node %s\". A disk that was taken out for a hang returns by itself",
                     STR_ARG(path), m->id, STR_ARG(path), m->target);
         }
 }

@@ -256,8 +256,11 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
         check_limits(d, machine);
         check_features(d, json_object_get(machine, "missing"));
         if (cli__number(machine, "state_write_ns") >= STATE_WRITE_SLOW_NS)
-                doctor_say(d, DOCTOR_WARNING, "slow-state", "Put the state directory on an SSD with --state.",
-                           "a synced write to the state directory takes %.1f s, which prolongs every failover",
+                doctor_say(d, DOCTOR_WARNING, "slow-state",
+                           "Restart the node with --state on an SSD. Its state moves there from "
+                           "the data disk.",
+                           "a synced write to the state directory takes %.1f s, which prolongs "
+                           "every failover",
                            (double)cli__number(machine, "state_write_ns") / NS_PER_SEC);
         if (is_true(machine, "clock_adrift"))
                 doctor_say(d, DOCTOR_WARNING, "clock", "Run a time service such as systemd-timesyncd or chrony.", "the clock is not synchronized");

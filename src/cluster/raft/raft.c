@@ -11,6 +11,7 @@
 #include "cluster/raft/core.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "cluster/raft/mark.h"
@@ -46,6 +47,9 @@ struct err *raft__error(int rv, const char *what, const char *message)
         default:
                 break;
         }
+        /* libraft reports a lack of inodes as an I/O error, with libuv's text. */
+        if (rv == RAFT_IOERR && strstr(message, uv_strerror(UV_ENOSPC)) != NULL)
+                code = ERR_NO_SPACE;
         return err_new(code, "%s: %s (%s)", what, message, raft_strerror(rv));
 }
 

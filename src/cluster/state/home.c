@@ -4,6 +4,7 @@
  * state. An older program writes the state directory alone; it counts its starts there, so that its files win. */
 #define LOG_FOLDER "cluster"
 
+#include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 
@@ -12,6 +13,8 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
 #include "os/file.h"
+
+#define LOG_FILE_MAX ((size_t)1 << 30) /* more than the largest snapshot */
 
 struct found_set {
         const char *disk;
@@ -126,6 +129,55 @@ static const struct found_set *lagging_home(const struct found_set *list, unsign
         return NULL;
 }
 
+struct log_copy {
+        int from, to;
+};
+
+static struct err *copy_log_file(void *arg, const char *name, unsigned char type)
+{
+        const struct log_copy *c = arg;
+        AUTO_BUF struct buf content = BUF_INIT;
+        if (type == DT_DIR)
+                return NULL;
+        TRY(file_read_all(c->from, name, LOG_FILE_MAX, &content));
+        return file_replace(c->to, name, buf_str(&content), 0600);
+}
+
+/* The old log is set aside before the copy gets its name, because two usable logs could vote twice. */
+static struct err *move_log(const char *disk, const char *home)
+{
+        AUTO_FD int source = -1, orlop = -1, from = -1, to = -1;
+        char path[PATH_MAX];
+        snprintf(path, sizeof path, "%s/orlop", disk);
+        TRY(file_open_dir(AT_FDCWD, path, &source));
+        TRY(file_lock(source));
+        TRY(file_open_dir(source, "raft", &from));
+        snprintf(path, sizeof path, "%s/orlop", home);
+        TRY(file_open_dir(AT_FDCWD, path, &orlop));
+        if (cluster__places_has(orlop, "raft.new"))
+                TRY(file_remove_tree(orlop, "raft.new"));
+        TRY(cluster__places_sub(orlop, "raft.new", &to));
+        TRY(file_each(from, ".", copy_log_file, &(struct log_copy){ from, to }));
+        TRY(cluster__places_old_log(orlop));
+        TRY(cluster__places_old_log(source));
+        TRY(file_rename(orlop, "raft.new", orlop, "raft"));
+        log_info("the Raft log has moved from %s to %s", disk, home);
+        return file_sync(orlop);
+}
+
+/* If --state is new, the voter's current log is on the disk that was the state directory. Without it, a cluster in which
+ * most voters get that option at once would have no majority. */
+static struct err *fetch_log(const char *home, const struct found_set *list, unsigned n,
+                             const struct found_set *best)
+{
+        for (const struct found_set *f = list; f < list + n; f++)
+                if (f->whole && f->home && f->raft && f->starts == best->starts &&
+                    !log_is_old(f, best))
+                        return err_wrap(move_log(f->disk, home), "move the Raft log from %s to %s",
+                                        f->disk, home);
+        return NULL;
+}
+
 /* `control recover` may have been run on any disk of the node. */
 static struct err *collect_promotion(const char *home, const struct found_set *f)
 {
@@ -175,6 +227,8 @@ struct err *cluster_home(const char *state_dir, const char *const *disks, unsign
                 home = best->disk;
                 e = NULL;
         }
+        if (!e && best && state_dir && !have->raft)
+                e = fetch_log(home, list, found, best);
         for (unsigned i = 0; !e && best && i < found; i++)
                 if (list[i].whole && list[i].starts == best->starts)
                         e = collect_promotion(home, &list[i]);

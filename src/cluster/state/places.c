@@ -330,7 +330,8 @@ static void spread_locked(struct places *p, unsigned names)
         while (p->copier.thread && !p->late && p->done < mine)
                 if (!cond_wait_until(&p->copied, &p->lock, until) && p->done < mine) {
                         p->late = true;
-                        log_warn("copies of the node's state are delayed: a disk does not respond");
+                        log_warn("copies of the node's state are delayed: a disk has taken more "
+                                 "than a second");
                 }
 }
 
