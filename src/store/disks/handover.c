@@ -14,11 +14,12 @@
 
 struct handover {
         struct pool_task task;
+        _Atomic unsigned refs; /* of the caller and the helper */
         struct err *err;
         struct mutex lock; /* guards done, abandoned and stuck */
         struct cond ended;
         bool done;
-        bool abandoned;         /* the helper frees the handover */
+        bool abandoned;         /* the helper discards the call */
         bool stuck;             /* it counts in stuck_calls() */
         struct disk_call *call; /* stored behind this struct, and followed by its bytes */
 };
@@ -52,6 +53,12 @@ static void handover_free(struct handover *h)
         free(h);
 }
 
+static void handover_unref(struct handover *h)
+{
+        if (atomic_fetch_sub(&h->refs, 1) == 1)
+                handover_free(h);
+}
+
 static void help(struct pool_task *task)
 {
         struct handover *h = CONTAINER_OF(task, struct handover, task);
@@ -67,15 +74,15 @@ static void help(struct pool_task *task)
         if (!abandoned) /* a result that nobody collects yet must not keep the disk in service */
                 atomic_fetch_sub(&c->mp->users, 1);
         h->done = true;
-        cond_signal(&h->ended);
         mutex_unlock(&h->lock);
-        if (!abandoned)
-                return;
-        c->discard(c, h->err == NULL);
-        err_free(h->err);
-        atomic_fetch_sub(stuck_calls(c), stuck);
-        atomic_fetch_sub(&c->mp->users, 1);
-        handover_free(h);
+        cond_signal(&h->ended); /* under the lock, the caller would wake up only to wait for it */
+        if (abandoned) {
+                c->discard(c, h->err == NULL);
+                err_free(h->err);
+                atomic_fetch_sub(stuck_calls(c), stuck);
+                atomic_fetch_sub(&c->mp->users, 1);
+        }
+        handover_unref(h);
 }
 
 struct handover *disk_start(const struct disk_call *c, size_t size)
@@ -83,7 +90,7 @@ struct handover *disk_start(const struct disk_call *c, size_t size)
         struct handover *h = malloc(sizeof(*h) + size + c->bytes.n);
         if (h == NULL)
                 return NULL;
-        *h = (struct handover){ .task.run = help };
+        *h = (struct handover){ .task.run = help, .refs = 2 };
         h->call = memcpy(h + 1, c, size);
         if (c->bytes.n > 0)
                 h->call->bytes.p = memcpy((char *)h->call + size, c->bytes.p, c->bytes.n);
@@ -140,8 +147,8 @@ static struct err *collect(struct handover *h, struct disk_call *c, size_t size,
         if (!c->abandoned) {
                 h->call->bytes = c->bytes;
                 memcpy(c, h->call, size);
-                handover_free(h);
         }
+        handover_unref(h);
         return e;
 }
 
@@ -173,9 +180,9 @@ void disk_forget(struct handover *h)
         bool done = h->done;
         h->abandoned = true;
         mutex_unlock(&h->lock);
-        if (!done)
-                return;
-        h->call->discard(h->call, h->err == NULL);
-        err_free(h->err);
-        handover_free(h);
+        if (done) {
+                h->call->discard(h->call, h->err == NULL);
+                err_free(h->err);
+        }
+        handover_unref(h);
 }
