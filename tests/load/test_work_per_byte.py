@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import hashlib
 import json
 import os
 import pathlib
@@ -79,6 +80,26 @@ def test_a_put_is_not_copied(folder):
             assert_stored_directly(works[0])
             assert 0.99 < works[0].summed < 1.05
             assert_body(w.request("GET", path), DATA)
+
+
+def test_concurrent_uploads_are_copied_once_for_their_md5(folder):
+    """The copy lets them share the lanes of MD5. One client leaves in the middle of its body."""
+    size, step = 12 * MIB + 1, MIB + 7
+    with Node([folder / "data"]) as node, node.wire() as w, contextlib.ExitStack() as stack:
+        w.expect(w.create_bucket("data"))
+        conns = [stack.enter_context(node.wire()).conn for _ in range(5)]
+        with counted(folder, [node], size * len(conns)) as works:
+            for i, conn in enumerate(conns):
+                conn.request("PUT", f"/s3/data/{i}", headers={"Content-Length": str(size)})
+            for at in range(0, size, step):
+                for i, conn in enumerate(conns):
+                    if i == len(conns) - 1 and at + step >= size:
+                        conn.close()
+                    else:
+                        conn.send(DATA[i + at:i + min(at + step, size)])
+            for i, conn in enumerate(conns[:-1]):
+                assert conn.getresponse().headers["ETag"] == f'"{hashlib.md5(DATA[i:i + size]).hexdigest()}"'
+        assert works[0].cached < 0.05 and 0.1 < works[0].copied < 1.2 + works[0].pauses / 8
 
 
 def test_only_the_second_read_loads_the_page_cache(folder):

@@ -197,6 +197,6 @@ struct err *s3__append_object(struct s3_req *q)
                 flow_key_wipe(&a->in.key);
                 return e;
         }
-        s3_intake_begin(&a->in, r, &q->body.rules, NULL, add, a);
+        s3_intake_begin(&a->in, r, &q->body.rules, add, a);
         return s3_take_body(q, s3_intake_write, taken, a);
 }

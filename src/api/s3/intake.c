@@ -2,42 +2,35 @@
 #include "api/s3/intake.h"
 
 #include "api/s3/encrypt.h"
-#include "api/s3/sums.h"
 #include "api/state.h"
-#include "flow/write/writer.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "store/put_direct.h"
-#include "store/put_hold.h"
-#include "store/unstored.h"
 
-#define COMPANY 4u /* concurrent uploads on this node that justify computing their MD5s together */
+#define COMPANY 3u /* concurrent uploads on this node that justify computing their MD5s together */
 #define COMPANY_NS (2 * NS_PER_SEC)
-#define LATE_LEAST ((int64_t)256 << 10)
-#define LATE_MOST ((int64_t)64 << 20) /* a larger object may have left the page cache before its MD5 is computed */
+#define DEFERRED_MIN ((int64_t)256 << 10)
 
 /* Whether enough uploads are running to fill the SIMD lanes of MD5 (sums.h). Uploads that are hashed together also finish
  * together, so their clients' next uploads find an idle node. The result therefore stays true for COMPANY_NS. */
 static bool has_company(struct api *a)
 {
         int64_t now = clock_mono_coarse_ns();
-        if (atomic_load_explicit(&a->uploads, memory_order_relaxed) >= COMPANY)
+        int64_t until = atomic_load_explicit(&a->s3_company_ns, memory_order_relaxed);
+        if (atomic_load_explicit(&a->uploads, memory_order_relaxed) < COMPANY)
+                return now < until;
+        if (until != now + COMPANY_NS) /* all workers read this cache line for each piece */
                 atomic_store_explicit(&a->s3_company_ns, now + COMPANY_NS, memory_order_relaxed);
-        return now < atomic_load_explicit(&a->s3_company_ns, memory_order_relaxed);
+        return true;
 }
 
-void s3_intake_begin(struct s3_intake *in, const struct api_req *r, const struct s3_body_rules *rules,
-                     struct put *put, sink_fn *sink, void *arg)
+void s3_intake_begin(struct s3_intake *in, const struct api_req *r,
+                     const struct s3_body_rules *rules, sink_fn *sink, void *arg)
 {
-        digest_init(&in->md5, DIGEST_MD5);
+        s3_sum_begin(&r->api->s3_sums, &in->md5);
+        in->api = r->api;
         in->promised = rules->has_md5 ? rules->md5 : NULL;
-        in->put = put;
         in->skips_md5 = in->promised == NULL && r->bucket->props.skip_md5;
-        bool late = in->promised == NULL && !in->skips_md5 && put != NULL && rules->length >= LATE_LEAST &&
-                    rules->length <= LATE_MOST && has_company(r->api);
-        in->sums = late ? &r->api->s3_sums : NULL;
-        if (late) /* the MD5 is computed from the page cache */
-                store_put_set_direct(put, false);
+        in->may_defer = rules->length < 0 || rules->length >= DEFERRED_MIN;
         in->sink = sink;
         in->arg = arg;
 }
@@ -45,57 +38,19 @@ void s3_intake_begin(struct s3_intake *in, const struct api_req *r, const struct
 struct err *s3_intake_write(void *intake, const void *p, size_t n)
 {
         struct s3_intake *in = intake;
-        if (in->promised == NULL && !in->skips_md5 && in->sums == NULL)
-                digest_update(&in->md5, p, n);
+        if (in->promised == NULL && !in->skips_md5)
+                s3_sum_add(&in->md5, p, n, in->may_defer && has_company(in->api));
         return in->sink(in->arg, p, n);
-}
-
-static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
-{
-        return store_put_read(put, offset, p, n);
-}
-
-static struct err *sum_late(struct s3_intake *in)
-{
-        struct s3_sum sum = {
-                .read = read_put, .arg = in->put, .size = store_put_size(in->put), .md5 = &in->md5
-        };
-        char first;
-        if (!store_put_is_complete(in->put))
-                return err_static(ERR_IO);
-        /* The first read of a file can block to update its access time. Do it here, where it delays no other upload. */
-        TRY(store_put_read(in->put, 0, &first, 1));
-        s3_sum_offer(in->sums, &sum);
-        store_put_write_back(in->put); /* writeback runs while the MD5 is computed */
-        return s3_sum_finish(in->sums, &sum);
-}
-
-static struct err *add_to_md5(void *md5, const void *p, size_t n)
-{
-        digest_update(md5, p, n);
-        return NULL;
-}
-
-/* Takes e, the failure to read this node's copy. */
-static struct err *sum_elsewhere(struct s3_intake *in, struct err *e)
-{
-        unsigned char partial[DIGEST_MAX];
-        (void)digest_final(&in->md5, partial);
-        digest_init(&in->md5, DIGEST_MD5);
-        return flow_writer_read_elsewhere(in->writer, e, add_to_md5, &in->md5);
 }
 
 struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[static S3_INTAKE_ETAG_MAX])
 {
-        unsigned char md5[DIGEST_MAX];
-        if (e == NULL && in->sums != NULL) { /* without an error, the body has its declared length */
-                e = sum_late(in);
-                if (e != NULL && in->writer != NULL)
-                        e = sum_elsewhere(in, e);
-                if (err_code(e) == ERR_IO)
-                        e = store_unstored(e);
-        }
-        size_t n = digest_final(&in->md5, md5);
+        unsigned char md5[DIGEST_MAX] = { 0 };
+        size_t n = digest_size(DIGEST_MD5);
+        if (e == NULL)
+                (void)s3_sum_finish(&in->md5, md5);
+        else
+                s3_sum_abort(&in->md5);
         if (in->skips_md5) {
                 random_bytes(md5, n);
                 str_to_hex(md5, n, ret_etag);

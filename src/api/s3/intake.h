@@ -10,6 +10,7 @@
 #define ORLOP_API_S3_INTAKE_H
 
 #include "api/s3/encrypt.h"
+#include "api/s3/sums.h"
 #include "s3/body.h"
 
 /* An ETag is 32 hex digits. If it is not derived from the MD5 of the data, S3_NO_MD5 follows: clients that compare
@@ -17,22 +18,21 @@
 #define S3_NO_MD5 "-0"
 #define S3_INTAKE_ETAG_MAX (32 + sizeof(S3_NO_MD5))
 
-/* The data of one upload, and its ETag. The caller fills in `key` and `writer` first. */
+/* The data of one upload, and its ETag. The caller fills in `key` first. */
 struct s3_intake {
         struct data_key key;
-        struct flow_writer *writer; /* may be null */
+        struct api *api;
         sink_fn *sink;
         void *arg;
-        struct digest md5;
+        struct s3_sum md5;
         bool skips_md5;                /* the ETag is random */
         const unsigned char *promised; /* the MD5 that the body checks; null: it is computed here */
-        struct s3_sums *sums;          /* not null: at the end, beside others (sums.h) */
-        struct put *put;
+        bool may_defer;                /* it is long enough to be hashed beside others */
 };
-/* Prepares to write the body that `rules` describe to `sink`, for the request's bucket. If `put` is not null, the data
- * can be read back from it. The caller must call s3_intake_end(). */
-void s3_intake_begin(struct s3_intake *in, const struct api_req *r, const struct s3_body_rules *rules, struct put *put,
-                     sink_fn *sink, void *arg);
+/* Prepares to write the body that `rules` describe to `sink`, for the request's bucket.
+ * The caller must call s3_intake_end(). */
+void s3_intake_begin(struct s3_intake *in, const struct api_req *r,
+                     const struct s3_body_rules *rules, sink_fn *sink, void *arg);
 /* A sink_fn over a struct s3_intake. */
 struct err *s3_intake_write(void *intake, const void *p, size_t n);
 /* Ends it, unless e says that it failed, and wipes it; returns what went wrong first. ret_etag:

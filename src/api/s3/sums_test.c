@@ -1,138 +1,168 @@
-/* Contents get their own sums, whoever sums them; one that can not be read fails alone. */
+/* Each upload gets its own MD5, whichever worker hashes its backlog. */
 #include "api/s3/sums.h"
 
 #include <stdatomic.h>
+#include <string.h>
 
 #include "base/hash.h"
 #include "base/md5_lanes.h"
-#include "os/clock.h"
 #include "os/test_util.h"
 
 #define STEP S3_SUM_STEP
-#define LONGEST (6 * STEP)
-#define WORKERS 20u
-#define ROUNDS 40u
+#define MIB ((size_t)1 << 20)
+#define RING (S3_SUM_BUFFERS * LARGE_IO_SIZE)
+#define LONGEST (RING + 3 * MIB)
+#define BUFFERS 24u
+#define WORKERS 12u
+#define ROUNDS 6u
 
-static unsigned char bytes[2 * LONGEST];
+static unsigned char bytes[LONGEST + MIB];
 static struct s3_sums all;
 
-struct content {
+struct upload {
         struct s3_sum sum;
-        struct digest md5;
         size_t from;
-        uint64_t damaged; /* from here on */
-        uint64_t read;    /* bytes */
-        atomic_bool hangs, hung;
 };
 
-static struct err *read_content(void *arg, uint64_t offset, void *p, size_t n)
+static void add(struct upload *u, size_t n, bool defers)
 {
-        struct content *c = arg;
-        ASSERT(offset == c->read && offset + n <= c->sum.size);
-        for (; c->hangs; clock_sleep_ns(NS_PER_MS))
-                c->hung = true;
-        if (offset + n > c->damaged)
-                return err_new(ERR_CORRUPT, "damaged");
-        memcpy(p, bytes + c->from + offset, n);
-        c->read += n;
-        return NULL;
+        s3_sum_add(&u->sum, bytes + u->from + u->sum.size, n, defers);
 }
 
-static void offer(struct content *c, size_t from, uint64_t size, uint64_t damaged)
+static void begin(struct upload *u, size_t from, size_t deferred)
 {
-        *c = (struct content){
-                .sum = { .read = read_content, .arg = c, .size = size, .md5 = &c->md5 },
-                .from = from,
-                .damaged = damaged,
-        };
-        digest_init(&c->md5, DIGEST_MD5);
-        s3_sum_offer(&all, &c->sum);
+        u->from = from;
+        s3_sum_begin(&all, &u->sum);
+        add(u, deferred, true);
 }
 
-static bool ends_right(struct content *c)
+static bool ends_right(struct upload *u)
 {
         unsigned char got[DIGEST_MAX], want[DIGEST_MAX];
-        AUTO_ERR struct err *e = s3_sum_finish(&all, &c->sum);
-        if (c->damaged < c->sum.size)
-                return err_code(e) == ERR_CORRUPT;
-        digest_of(DIGEST_MD5, bytes + c->from, c->sum.size, want);
-        return e == NULL && memcmp(got, want, digest_final(&c->md5, got)) == 0;
+        digest_of(DIGEST_MD5, bytes + u->from, u->sum.size, want);
+        return memcmp(got, want, s3_sum_finish(&u->sum, got)) == 0;
+}
+
+static int check_all_is_returned(void **state)
+{
+        (void)state;
+        assert_int_equal(atomic_load(&all.buffers_left), BUFFERS);
+        assert_int_equal(all.free_lanes, 0);
+        return 0;
 }
 
 static void test_sizes(void **state)
 {
-        static const uint64_t sizes[] = { 0, 1, STEP - 1, STEP, STEP + 1, 3 * STEP, LONGEST - 1 };
+        static const size_t sizes[] = {
+                0, 1, STEP - 1, STEP, STEP + 1, LARGE_IO_SIZE, RING, RING + 1, LONGEST,
+        };
         (void)state;
         for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
-                struct content c;
-                offer(&c, i, sizes[i], UINT64_MAX);
-                assert_true(ends_right(&c));
+                struct upload u;
+                begin(&u, i, sizes[i]);
+                assert_true(ends_right(&u));
         }
 }
 
-static void test_others_are_taken_along(void **state)
+static void test_a_lone_upload_has_no_backlog(void **state)
 {
-        struct content own, shorter, longer, damaged;
+        struct upload u;
         (void)state;
-        offer(&shorter, 1, 2 * STEP + 5, UINT64_MAX);
-        offer(&damaged, 2, 4 * STEP, STEP + 1);
-        offer(&longer, 3, 6 * STEP, UINT64_MAX);
-        offer(&own, 4, 4 * STEP + 7, UINT64_MAX);
+        begin(&u, 0, 0);
+        add(&u, MIB + 7, false);
+        assert_int_equal(u.sum.nbuffers, 0);
+        add(&u, MIB, true);
+        assert_int_equal(u.sum.nbuffers, 1);
+        add(&u, 1, false);
+        assert_int_equal(u.sum.nbuffers, 0);
+        assert_true(ends_right(&u));
+}
+
+static void test_uploads_in_progress_are_taken_along(void **state)
+{
+        struct upload own, shorter, longer;
+        (void)state;
+        begin(&shorter, 1, 2 * STEP + 5);
+        begin(&longer, 2, 6 * STEP);
+        begin(&own, 3, 4 * STEP + 7);
         assert_true(ends_right(&own));
-        assert_int_equal(shorter.read, 2 * STEP);
-        assert_int_equal(damaged.read, STEP);
-        assert_int_equal(longer.read, 4 * STEP); /* nobody stays for others */
-        assert_true(ends_right(&shorter));
-        assert_true(ends_right(&damaged));
+        assert_int_equal(shorter.sum.summed, 2 * STEP);
+        assert_int_equal(longer.sum.summed, 4 * STEP); /* no worker stays for others */
+        add(&shorter, 3 * STEP, true);
         assert_true(ends_right(&longer));
+        assert_int_equal(shorter.sum.summed, 4 * STEP);
+        assert_true(ends_right(&shorter));
+}
+
+/* Three uploads take little more passes than one. */
+static void test_long_uploads_share_their_passes(void **state)
+{
+        struct upload u[3];
+        uint64_t passes = 0;
+        (void)state;
+        for (unsigned i = 0; i < ARRAY_LEN(u); i++)
+                begin(&u[i], i, 0);
+        for (size_t done = 0; done < LONGEST; done += MIB / 4) {
+                for (unsigned i = 0; i < ARRAY_LEN(u); i++) {
+                        uint64_t before = u[i].sum.summed;
+                        add(&u[i], MIB / 4, true);
+                        passes += u[i].sum.summed - before;
+                }
+        }
+        assert_int_equal(passes, LONGEST - RING);
+        for (unsigned i = 0; i < ARRAY_LEN(u); i++)
+                assert_int_equal(u[i].sum.summed, passes);
+        for (unsigned i = 0; i < ARRAY_LEN(u); i++)
+                assert_true(ends_right(&u[i]));
 }
 
 static void test_a_lane_that_ends_takes_the_next(void **state)
 {
-        struct content own, others[MD5_LANES];
+        struct upload own, others[MD5_LANES];
         (void)state;
         for (unsigned i = 0; i < MD5_LANES; i++)
-                offer(&others[i], i, STEP, UINT64_MAX);
-        offer(&own, 99, 2 * STEP, UINT64_MAX);
+                begin(&others[i], i, STEP);
+        begin(&own, 99, 2 * STEP);
         assert_true(ends_right(&own));
         for (unsigned i = 0; i < MD5_LANES; i++)
-                assert_int_equal(others[i].read, STEP);
+                assert_int_equal(others[i].sum.summed, STEP);
         for (unsigned i = 0; i < MD5_LANES; i++)
                 assert_true(ends_right(&others[i]));
 }
 
-static void finish(void *content)
+static void test_without_buffers(void **state)
 {
-        ASSERT(ends_right(content));
-}
-
-static void test_a_disk_that_hangs_keeps_no_later_ones(void **state)
-{
-        struct content stuck, later;
-        struct thread *worker;
+        struct upload stalled[BUFFERS - 1], short_ring, no_ring;
         (void)state;
-        offer(&stuck, 1, 2 * STEP, UINT64_MAX);
-        stuck.hangs = true;
-        assert_ok(thread_start(&worker, "worker", THREAD_WORKER, finish, &stuck));
-        while (!stuck.hung)
-                clock_sleep_ns(NS_PER_MS);
-        offer(&later, 2, 3 * STEP, UINT64_MAX);
-        assert_true(ends_right(&later));
-        stuck.hangs = false;
-        thread_join(worker);
+        for (unsigned i = 0; i < ARRAY_LEN(stalled); i++)
+                begin(&stalled[i], i, STEP);
+        begin(&short_ring, 1, 3 * MIB);
+        begin(&no_ring, 2, MIB);
+        assert_int_equal(no_ring.sum.nbuffers, 0);
+        for (unsigned i = 0; i < ARRAY_LEN(stalled); i++)
+                s3_sum_abort(&stalled[i].sum);
+        add(&short_ring, 3 * MIB, true);
+        assert_int_equal(short_ring.sum.nbuffers, 1); /* it has wrapped */
+        assert_true(ends_right(&short_ring));
+        assert_true(ends_right(&no_ring));
 }
-
-static atomic_uint right;
 
 static void work(void *seed)
 {
         uint64_t x = *(uint64_t *)seed;
         for (unsigned i = 0; i < ROUNDS; i++) {
-                struct content c;
+                struct upload u;
                 x = hash_mix(x);
-                uint64_t size = x % LONGEST;
-                offer(&c, (x >> 20) % LONGEST, size, x >> 61 == 0 ? size / 2 : UINT64_MAX);
-                right += ends_right(&c);
+                size_t size = x % (i == 0 ? LONGEST : 3 * MIB);
+                begin(&u, (x >> 32) % MIB, 0);
+                while (u.sum.size < size) {
+                        x = hash_mix(x);
+                        add(&u, MIN(size - u.sum.size, x % 300000), x >> 58 != 0);
+                }
+                if (x % 5 == 0)
+                        s3_sum_abort(&u.sum);
+                else
+                        ASSERT(ends_right(&u));
         }
 }
 
@@ -147,23 +177,26 @@ static void test_more_workers_than_lanes(void **state)
         }
         for (unsigned i = 0; i < WORKERS; i++)
                 thread_join(workers[i]);
-        assert_int_equal(right, WORKERS * ROUNDS);
-        assert_int_equal(all.free_lanes, 0);
 }
 
 int main(void)
 {
+#define TEST(name) cmocka_unit_test_teardown(name, check_all_is_returned)
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_sizes),
-                cmocka_unit_test(test_others_are_taken_along),
-                cmocka_unit_test(test_a_lane_that_ends_takes_the_next),
-                cmocka_unit_test(test_a_disk_that_hangs_keeps_no_later_ones),
-                cmocka_unit_test(test_more_workers_than_lanes),
+                TEST(test_sizes),
+                TEST(test_a_lone_upload_has_no_backlog),
+                TEST(test_uploads_in_progress_are_taken_along),
+                TEST(test_long_uploads_share_their_passes),
+                TEST(test_a_lane_that_ends_takes_the_next),
+                TEST(test_without_buffers),
+                TEST(test_more_workers_than_lanes),
         };
+        struct buffers *pool = buffers_new(BUFFERS * LARGE_IO_SIZE);
         for (size_t i = 0; i < sizeof(bytes); i++)
                 bytes[i] = (unsigned char)hash_mix(i);
-        s3_sums_init(&all);
+        s3_sums_init(&all, pool, BUFFERS);
         int failed = cmocka_run_group_tests(tests, NULL, NULL);
         s3_sums_fini(&all);
+        buffers_free(pool);
         return failed;
 }

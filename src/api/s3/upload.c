@@ -131,8 +131,7 @@ struct part_taking {
 static struct err *begin_part(struct s3_req *q, const struct s3_body_rules *rules, struct part_taking *p)
 {
         TRY(flow_upload_part_begin_anywhere(q->r->node, q->r->bucket, q->r->object, upload_id(q), q->t.part_number, rules->length, &p->in.key, &p->part));
-        p->in.writer = p->part.writer;
-        s3_intake_begin(&p->in, q->r, rules, p->part.sealer == NULL ? p->part.put : NULL, flow_part_write, &p->part);
+        s3_intake_begin(&p->in, q->r, rules, flow_part_write, &p->part);
         return NULL;
 }
 

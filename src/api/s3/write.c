@@ -135,8 +135,7 @@ struct err *s3_put_if(struct s3_req *q, const struct obj_cond *cond, s3_committe
         o.streams = s3_is_upload(q);
         o.anywhere = o.streams && !q->t.appends;
         TRY(flow_put_begin(q->r->node, q->r->bucket, q->r->object, &o, &p->put));
-        p->in.writer = flow_put_writer(p->put);
-        s3_intake_begin(&p->in, q->r, &q->body.rules, flow_put_content(p->put), s3_put_write, p->put);
+        s3_intake_begin(&p->in, q->r, &q->body.rules, s3_put_write, p->put);
         s3_body_into(q, flow_put_lend, p->put);
         return s3_take_body(q, s3_intake_write, put_taken, p);
 }

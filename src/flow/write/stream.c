@@ -105,12 +105,10 @@ bool flow__write_stream_drop_copy(struct write_stream *x)
         return true;
 }
 
-struct err *flow__write_stream_end_chain(struct write_stream *x, bool can_repeat)
+static struct err *end_chain(struct write_stream *x, bool can_repeat)
 {
         struct str unreached = buf_str(&x->holders);
-        ASSERT(x->written == x->size && x->slices == NULL && x->state <= STREAM_ENDED);
-        if (x->state == STREAM_ENDED)
-                return NULL;
+        ASSERT(x->written == x->size && x->slices == NULL && x->state == STREAM_OPEN);
         x->state = STREAM_ENDED;
         for (unsigned reached = flow__chain_end(&x->chain); reached > 0; reached--)
                 (void)str_cut(&unreached, ',');
@@ -122,7 +120,7 @@ struct err *flow__write_stream_end_chain(struct write_stream *x, bool can_repeat
 
 static struct err *end_copies(struct write_stream *x, bool can_repeat)
 {
-        TRY(flow__write_stream_end_chain(x, can_repeat));
+        TRY(end_chain(x, can_repeat));
         if (x->chain.put != NULL)
                 buf_printf(&x->holders, "%s,", x->snap->target->id);
         TRY(buf_err(&x->holders));

@@ -43,8 +43,6 @@ MUST_CHECK struct err *flow__write_stream_add(struct write_stream *x, const void
                                               bool can_repeat);
 /* Continues without this node's copy. False: it has none, or no other holder gets the data. */
 bool flow__write_stream_drop_copy(struct write_stream *x);
-/* Ends the copies at the other holders, so that `staged` can be read. It may be called again. */
-MUST_CHECK struct err *flow__write_stream_end_chain(struct write_stream *x, bool can_repeat);
 /* Ends the data at all targets. After an error the stream cannot be committed. */
 MUST_CHECK struct err *flow__write_stream_end(struct write_stream *x, bool can_repeat,
                                               struct write_record *r, struct arena *a);

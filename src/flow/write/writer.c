@@ -173,18 +173,6 @@ struct err *flow__writer_write(void *writer, const void *p, size_t n)
         return NULL;
 }
 
-struct err *flow_writer_read_elsewhere(struct flow_writer *w, struct err *e, sink_fn *sink,
-                                       void *arg)
-{
-        ASSERT(w->step == WRITER_RECEIVING);
-        if (w->stream == NULL)
-                return e;
-        const struct flow_source data = flow__staged_source(&w->stream->staged, w->stream->size);
-        err_free(e);
-        TRY(flow__write_stream_end_chain(w->stream, flow__body_is_here(&w->body)));
-        return flow__source_each(&data, sink, arg);
-}
-
 /* ---- one attempt ---- */
 
 /* A client that has stopped waiting may have written again, and this write must not follow that

@@ -13,10 +13,6 @@
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size);
 /* Whether an owner can stream such a body to its successor. */
 bool flow_can_resend(const struct bucket *b, uint64_t size);
-/* Takes e, the failure to read this node's copy of a complete body, and passes another holder's
- * copy to `sink`. The write can still be committed. It returns e if the body is not streamed. */
-MUST_CHECK struct err *flow_writer_read_elsewhere(struct flow_writer *w, struct err *e,
-                                                  sink_fn *sink, void *arg);
 /* The lend_fn for flow_put_write(), over a struct flow_put. */
 struct lent flow_put_lend(void *put);
 /* The lend_fn for flow_part_write(). */
