@@ -1,4 +1,4 @@
-/* A library for LD_PRELOAD that counts a daemon's work in the file $COUNT_WORK/PID, for test_work_per_byte.py and test_read_costs.py. */
+/* A library for LD_PRELOAD that counts a daemon's work in the file $COUNT_WORK/PID, for test_work_per_byte.py and test_path_costs.py. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>

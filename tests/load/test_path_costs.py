@@ -1,4 +1,4 @@
-"""What an uncached read costs a node with 192 CPUs, two disks, copies and TLS. All results are counts of count_work.c."""
+"""What reads and small writes cost a node with 192 CPUs, two disks, copies and TLS. All results are counts of count_work.c."""
 
 import contextlib
 import http.client
@@ -121,3 +121,17 @@ def test_slow_readers_share_the_buffers(folder: pathlib.Path) -> None:
             for offset, response in readers.items():
                 assert response.read(6 * MIB) == DATA[offset + MIB:offset + 7 * MIB]
         assert passed(node) == 32 and works[0].cached < 1 and works[0].mappings == 0
+
+
+def test_a_small_put_is_one_direct_write_and_one_awaited_helper(folder: pathlib.Path) -> None:
+    """The node receives each body from the client, and owns about half of the names."""
+    size, count = 315 * KIB, 32
+    with large_node(folder) as (server, node), node.wire(120) as w:
+        w.expect(w.request("PUT", "/s3/data/first", DATA[:size]))
+        with server.counted() as counts, counted(folder, [node], size * count) as works:
+            for i in range(count):
+                w.expect(w.request("PUT", f"/s3/data/{i}", DATA[:size]))
+        work = works[0]
+        assert work.opens == work.descriptors == count and work.mappings == 0
+        assert work.cached < 0.1, "only the last page and the journal use the page cache"
+        assert sum(counts.locks["disk call"]) < 3 * count, "a hand-over takes this lock twice"
