@@ -120,10 +120,6 @@ MUST_CHECK struct err *flow_put_begin(struct node *n, const struct bucket *b, st
 MUST_CHECK struct err *flow_put_write(struct flow_put *p, const void *data, size_t len);
 /* Replaces the custom pairs given at the begin (packed, copied): for what is known only when all bytes have passed. */
 MUST_CHECK struct err *flow_put_set_custom(struct flow_put *p, struct str custom);
-/* Where the bytes lie until the commit, for reading them back; not beside flow_put_write(). Null: they are encrypted, or not here. */
-struct put *flow_put_content(const struct flow_put *p);
-/* Its writer (write/writer.h). */
-struct flow_writer *flow_put_writer(struct flow_put *p);
 /* Checks the checksum (BAD_CHECKSUM), commits. Ends the put whatever the outcome. *ret_meta (strings in the arena) is what was stored;
  * *ret_noop: the data was the same, so the version stayed. */
 MUST_CHECK struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop);

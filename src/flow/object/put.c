@@ -160,16 +160,6 @@ struct lent flow_put_lend(void *put)
         return encrypts(p) ? (struct lent){ NULL, 0 } : flow__writer_lend(&p->writer);
 }
 
-struct put *flow_put_content(const struct flow_put *p)
-{
-        return encrypts(p) ? NULL : flow__writer_copy(&p->writer);
-}
-
-struct flow_writer *flow_put_writer(struct flow_put *p)
-{
-        return &p->writer;
-}
-
 /* Compares what the client announced with what arrived. */
 static struct err *put_verify(struct flow_put *p, const char *stored_hex)
 {
