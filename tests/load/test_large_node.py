@@ -142,6 +142,7 @@ def test_a_node_has_90_disks(tmp_path: pathlib.Path) -> None:
         w.expect(w.create_bucket("chunked", {"chunks": {"objsize_limit": "1MiB", "chunk_size": "64KiB"}}))
         w.expect(w.put("chunked", "a", data))
         assert all(any(f.is_file() for f in d.glob("orlop/content/**/*")) for d in disks)
+        until("the node's state on every disk", lambda: all((d / "orlop/control/state.json").exists() for d in disks))
         assert node.stop() == 0
         node.start()
         assert w.expect(w.get("chunked", "a"))[2] == data and len(w.names("mirrored")) == 20

@@ -10,7 +10,7 @@
 #include "cluster/control.h"
 #include "os/background.h"
 
-#define PLACES_MAX 80u
+#define PLACES_MAX (CLUSTER_MOUNTPATHS_MAX + 2u) /* with the state directory and its copy */
 #define PLACES_FILES 8u
 #define PLACES_ERROR_SIZE 256u
 #define PLACES_COPY "copy" /* in "orlop/control" of a node with one disk */
