@@ -56,12 +56,12 @@ void flow__append_state_set(struct node *n, const struct obj_key *key, struct st
         struct flow_stripe *stripe = flow__stripe(n->work, fresh->digest);
         unsigned others = 0;
         LOCK_SCOPE(&stripe->lock);
+        list_prepend(&stripe->append_states, &fresh->link);
         LIST_FOREACH_SAFE (at, next, &stripe->append_states) {
                 struct entry *e = LIST_ENTRY(at, struct entry, link);
-                if (e->digest == fresh->digest || ++others >= STATES_PER_STRIPE)
+                if (e != fresh && (e->digest == fresh->digest || ++others >= STATES_PER_STRIPE))
                         drop(e);
         }
-        list_prepend(&stripe->append_states, &fresh->link);
 }
 
 void flow__append_states_free(struct node *n)
