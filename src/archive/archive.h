@@ -87,7 +87,7 @@ struct archive_writer;
 /* Begins an archive. */
 MUST_CHECK struct err *archive_writer_new(enum archive_format f, sink_fn *sink, void *arg, struct archive_writer **ret);
 /* Goes on with an archive: the new one is the first *ret_keep bytes of src, then what the sink gets. (For packed TARs that is all of it, and some of it may come during this
- * call.) UNSUPPORTED: a ZIP with other bytes before it. */
+ * call.) UNSUPPORTED: a ZIP with other bytes before it. INVALID: a TAR with members after its end marker. */
 MUST_CHECK struct err *archive_writer_continue(enum archive_format f, const struct archive_source *src, sink_fn *sink, void *arg, uint64_t *ret_keep,
                                                struct archive_writer **ret);
 /* Begins a member, whose size must be known. mode 0: 0644. INVALID: the name is empty or longer than ARCHIVE_NAME_MAX, or the member before is short. */

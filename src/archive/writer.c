@@ -145,23 +145,48 @@ static struct err *find_end(enum archive_format f, const struct archive_source *
         return NULL;
 }
 
-static struct err *repack(struct archive_writer *w, const struct archive_source *src, uint64_t n)
-{
-        enum { PIECE = 64 * 1024 };
-        AUTO_FREE char *p = malloc(PIECE);
-        struct archive__stream s;
-        struct err *e = p ? archive__run_open(w->format, src, NULL, &s) : err_static(ERR_NO_MEMORY);
+enum { PIECE = 64 * 1024 };
 
-        if (!p)
-                return e;
-        while (!e && n > 0) {
+static struct err *repack(struct archive_writer *w, struct archive__stream *s, uint64_t n, char *p)
+{
+        while (n > 0) {
                 size_t piece = (size_t)MIN(n, (uint64_t)PIECE);
 
-                e = archive__stream_read_full(&s, p, piece);
-                if (!e)
-                        e = archive__pack_write(w->pack, p, piece);
+                TRY(archive__stream_read_full(s, p, piece));
+                TRY(archive__pack_write(w->pack, p, piece));
                 n -= piece;
         }
+        return NULL;
+}
+
+/* What follows the end marker is dropped, as `tar -r` does. It may be garbage, but must not have further members,
+ * as those of a second archive or those behind a zeroed header. */
+static struct err *check_rest(struct archive__stream *s, char *p)
+{
+        for (size_t n = TAR_BLOCK; n == TAR_BLOCK;) {
+                TRY(archive__stream_read(s, p, TAR_BLOCK, &n));
+                if (archive_format_of_magic(p, n) == ARCHIVE_TAR)
+                        return err_new(ERR_INVALID, "archive: an append would drop the members "
+                                                    "that follow its end marker: "
+                                                    "unpack it with `tar -i`, and pack it again");
+        }
+        return NULL;
+}
+
+/* Passes over the first n bytes of a TAR's run. Those of a packed TAR are packed again. */
+static struct err *pass_members(struct archive_writer *w, const struct archive_source *src,
+                                uint64_t n)
+{
+        AUTO_FREE char *p = malloc(PIECE);
+        struct archive__stream s;
+
+        if (!p)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = archive__run_open(w->format, src, NULL, &s);
+        if (!e)
+                e = w->format == ARCHIVE_TAR ? archive__stream_skip(&s, n) : repack(w, &s, n, p);
+        if (!e)
+                e = check_rest(&s, p);
         archive__stream_fini(&s);
         return e;
 }
@@ -176,7 +201,7 @@ static struct err *continue_any(struct archive_writer *w, const struct archive_s
         w->short_by = (unsigned)(TAR_BLOCK - end % TAR_BLOCK) % TAR_BLOCK;
         TRY(archive__pack_new(packing_of(w->format), sink, arg, &w->pack));
         *ret_keep = w->format == ARCHIVE_TAR ? end : 0;
-        return w->format == ARCHIVE_TAR ? NULL : repack(w, src, end);
+        return pass_members(w, src, end);
 }
 
 struct err *archive_writer_continue(enum archive_format f, const struct archive_source *src, sink_fn *sink, void *arg, uint64_t *ret_keep,

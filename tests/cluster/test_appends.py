@@ -1,6 +1,7 @@
 """Appends that link the old files leave the right bytes and checksums on every holder. tests/load/test_costs.py has their costs."""
 
 import base64
+import gzip
 import hashlib
 import io
 import random
@@ -130,6 +131,30 @@ def test_the_apis_take_turns_on_one_object(nodes: Cluster) -> None:
         add_member(w, "turns", "fourth", b"4")
         _, headers, shard = w.expect(w.get("turns", "o.tar"))
         assert headers["Ais-Checksum-Value"] == hashlib.sha256(shard).hexdigest()
+        second = tar_of({"behind": b"the end marker"})
+        w.expect(w.flush("turns", "o.tar", w.append("turns", "o.tar", "", second)[1]))
+        assert w.request("PUT", "/v1/objects/turns/o.tar?archpath=fifth", b"5", {"Ais-Pine": "1"})[0] == 400
+        assert zlib.crc32(w.expect(w.get("turns", "o.tar"))[2]) == zlib.crc32(shard + second)
+
+
+def test_a_refused_member_leaves_the_shard_unchanged(nodes: Cluster) -> None:
+    shard = tar_of({"first": b"1"})
+    wrong, right = ({"Ais-Checksum-Type": "md5", "Ais-Checksum-Value": hashlib.md5(data).hexdigest()} for data in (b"other", b"data"))
+    with nodes.wire(timeout=120) as w:
+        create(w, "refused")
+        for name, old, query, headers, status, words in [
+            ("o.tar", shard + shard, "archpath=m", {"Ais-Pine": "1"}, 400, b"end marker"),
+            ("o.tgz", gzip.compress(shard + shard), "archpath=m", {"Ais-Pine": "1"}, 400, b"end marker"),
+            ("o.tar", shard, "archpath=", {"Ais-Pine": "1"}, 400, b"must name a file"),
+            ("o.tar", shard, "", {"Ais-Pine": "1"}, 400, b"must name a file"),
+            ("o.tar", shard, "archpath=dir/", {"Ais-Pine": "2"}, 400, b"must name a file"),
+            ("o.tar", shard, "archpath=m", {"Ais-Pine": "2", **wrong}, 500, b"BAD CHECKSUM"),
+            ("o.tar", shard, "archpath=m", wrong, 500, b"BAD CHECKSUM"),
+        ]:
+            w.expect(w.put("refused", name, old))
+            assert words in w.expect(w.request("PUT", f"/v1/objects/refused/{name}?{query}", b"data", headers), status)[2]
+            assert read_verified(w, "refused", name) == old
+        w.expect(w.request("PUT", "/v1/objects/refused/o.tar?archpath=m", b"data", {"Ais-Pine": "1", **right}))
 
 
 def test_old_versions_stay_as_they_were(nodes: Cluster, seed: int) -> None:

@@ -22,6 +22,8 @@ struct member_put {
         enum archive_format format;
         enum flow_shard_mode mode;
         uint64_t size;
+        struct str expected; /* the checksum of the body; empty: none */
+        struct cksum_ctx *sum;
         struct flow_shard_write *shard; /* a new one, or: */
         struct flow_spool *spool;
 };
@@ -29,6 +31,7 @@ struct member_put {
 static struct err *take(void *arg, const void *p, size_t n)
 {
         struct member_put *m = arg;
+        cksum_update(m->sum, p, n);
         return m->shard != NULL ? archive_writer_write(flow_shard_writer(m->shard), p, n) : flow_spool_write(m->spool, p, n);
 }
 
@@ -71,10 +74,24 @@ static struct err *append(struct api_req *r, struct member_put *m, struct obj_me
         }
 }
 
+static struct err *verify(struct member_put *m)
+{
+        char hex[CKSUM_HEX_MAX];
+        cksum_final(m->sum, hex);
+        if (m->expected.n == 0 || str_eq_nocase(str_of(hex), m->expected))
+                return NULL;
+        return err_new(ERR_BAD_CHECKSUM,
+                       "BAD CHECKSUM: member \"" STR_FMT "\": expected " STR_FMT ", got %s",
+                       STR_ARG(m->path), STR_ARG(m->expected), hex);
+}
+
 static struct err *member_end(struct api_req *r, void *arg, struct err *e)
 {
         struct member_put *m = arg;
         struct obj_meta meta;
+        if (e == NULL)
+                e = verify(m);
+        cksum_free(m->sum);
         if (e == NULL && m->spool != NULL)
                 e = append(r, m, &meta);
         else if (e == NULL)
@@ -100,6 +117,16 @@ static struct err *parse_mode(struct api_req *r, enum flow_shard_mode *ret)
         return NULL;
 }
 
+static struct err *take_body(struct api_req *r, struct member_put *m)
+{
+        enum cksum_type type = CKSUM_NONE;
+        bool has;
+        struct err *e = api__checksum_headers(r, &has, &type, &m->expected);
+        if (e == NULL && (m->sum = cksum_new(has ? type : CKSUM_NONE)) == NULL)
+                e = err_static(ERR_NO_MEMORY);
+        return e != NULL ? member_end(r, m, e) : api__body_take(r, take, member_end, m);
+}
+
 struct err *api__archive_put(struct api_req *r)
 {
         struct member_put *m = arena_new(r->arena, struct member_put);
@@ -113,18 +140,18 @@ struct err *api__archive_put(struct api_req *r)
         TRY(parse_mode(r, &m->mode));
         TRY(api_check_access(r, r->bucket, m->mode == FLOW_SHARD_CREATE ? ACCESS_PUT : ACCESS_APPEND));
         TRY(api__archive_format(r->object, mime, &m->format));
+        if (m->path.n == 0 ||
+            str_ends(m->path, STR("/"))) /* tar would read a directory's data as headers */
+                return err_new(ERR_INVALID, "archpath must name a file, but is \"" STR_FMT "\"",
+                               STR_ARG(m->path));
         if (r->rq->body_length <= 0)
                 return err_new(ERR_INVALID, "failed to archive \"" STR_FMT "\": missing \"Content-Length\" in the request, or the body is empty", STR_ARG(m->path));
         m->size = (uint64_t)r->rq->body_length;
         if (m->mode != FLOW_SHARD_CREATE) {
                 TRY(flow_spool_new(r->node, r->rq->body_length, &m->spool));
-                return api__body_take(r, take, member_end, m);
+                return take_body(r, m);
         }
         TRY(flow_shard_write_begin(r->node, r->bucket, r->object, m->format, m->mode, &m->shard));
         struct err *e = begin_member(m, m->shard);
-        if (e != NULL) {
-                flow_shard_write_abort(m->shard);
-                return e;
-        }
-        return api__body_take(r, take, member_end, m);
+        return e != NULL ? member_end(r, m, e) : take_body(r, m);
 }
