@@ -188,7 +188,8 @@ static int write_with_room(const struct mount_handle *h, const char *path, const
                         return EINTR;
                 if (!path[0] || !can_store_early(h)) {
                         if (mount__room_wait(f->m, &w, growth) ||
-                            (error == EDQUOT && mount__upload_squeeze(f, path)))
+                            (error == EDQUOT && mount__upload_squeeze(f, path)) ||
+                            mount__room_drop_copy(f, path))
                                 continue;
                         if (path[0] && mount__draft_overwrites(f))
                                 mount__say(f->m,

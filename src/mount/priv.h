@@ -485,6 +485,8 @@ void mount__room_spare(struct file *f, const char *path);
 void mount__room_note_write(struct file *f, size_t n, int64_t began_ns);
 /* Frees the sent parts of this file, or else of unclaimed files. False: nothing was freed. */
 bool mount__room_make(struct file *f, const char *path);
+/* The last resort of a writer: frees the largest copy of mount__retain(). False: there is none. */
+bool mount__room_drop_copy(const struct file *writer, const char *path);
 /* Call when the file's scratch space is freed. */
 void mount__room_leave_locked(struct file *f);
 

@@ -7,6 +7,8 @@
  *
  * Other mounts may never free their space. A mount that has waited too long is starved: until the
  * shortage ends, it has a leader of its own, and may hold QUOTA_HEADROOM despite the limit. */
+#include <unistd.h>
+
 #include "mount/priv.h"
 
 #define SMALL ((uint64_t)64 << 10) /* a draft of this size waits for no other mount or leader */
@@ -59,6 +61,41 @@ static bool reclaim(struct mount *m)
 bool mount__room_make(struct file *f, const char *path)
 {
         return (path[0] && mount__upload_make_room(f->draft.upload)) || reclaim(f->m);
+}
+
+/* A copy is read only under a claim. The writer's own claim excludes all others on that name. */
+static struct file *largest_idle_copy_locked(const struct file *writer)
+{
+        struct file *largest = NULL;
+        LIST_FOREACH (l, &writer->m->files) {
+                struct file *f = LIST_ENTRY(l, struct file, link);
+                const struct name *name = f->inode->name;
+                bool is_idle = name == writer->inode->name ||
+                               (name->users == 0 && !mount__is_covered(name));
+                if (f != writer && is_idle && f->retained_fd >= 0 &&
+                    (!largest || f->retained_size > largest->retained_size))
+                        largest = f;
+        }
+        return largest;
+}
+
+bool mount__room_drop_copy(const struct file *writer, const char *path)
+{
+        struct mount *m = writer->m;
+        mount__lock(m);
+        struct file *f = largest_idle_copy_locked(writer);
+        if (f) {
+                close(f->retained_fd);
+                f->retained_fd = -1;
+                mount__quota_return(m->quota, f->retained_size);
+        }
+        mount__unlock(m);
+        if (f)
+                mount__say(m,
+                           "%s needs the scratch space of a deleted or replaced file that is "
+                           "still open: further reads of that file can fail with ESTALE",
+                           path[0] ? path : "a deleted file");
+        return f != NULL;
 }
 
 /* Gives up space and the turn for other mounts, even while no program calls this mount. */

@@ -295,6 +295,20 @@ def test_an_open_file_above_the_limit_can_be_deleted_or_replaced(node, disk, cap
     assert "model is being deleted or replaced while it is open" in capfd.readouterr().err
 
 
+def test_copies_of_deleted_files_yield_to_a_writer(node, disk, capfd):
+    for name in "abcd":
+        node.wire().put("b", name, bytes(DATA[: 16 * MIB]))
+    with limited(node, disk) as at, contextlib.ExitStack() as stack:
+        readers = [stack.enter_context(open(at / name, "rb", buffering=0)) for name in "abcd"]
+        for name in "abcd":
+            os.unlink(at / name)
+        (at / "small").write_bytes(DATA[: 3 * MIB])
+        results = [outcome(os.pread, reader.fileno(), 100, 9 * MIB) for reader in readers]
+        assert results.count("ESTALE") == 1 and results.count(DATA[9 * MIB : 9 * MIB + 100]) == 3
+    assert stored(node, "small") == digest(DATA[: 3 * MIB])
+    assert "small needs the scratch space of a deleted" in capfd.readouterr().err
+
+
 def test_a_rewrite_that_cannot_be_sent_in_parts_is_refused(node, disk, capfd):
     node.wire().put("b", "locked", b"old")
     with limited(node, disk) as at, open(at / "locked", "r+b", buffering=0) as f:
