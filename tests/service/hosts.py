@@ -131,9 +131,9 @@ class Checkout:
         assert (process.returncode != 0) == bool(fails) and re.search(fails, output), output[-5000:]
         return output
 
-    def interrupt(self, at: str, **more: Any) -> None:
+    def interrupt(self, at: str, *options: str, **more: Any) -> None:
         """Kills a run when it prints this text."""
-        with self.start(**more) as process:
+        with self.start(*options, **more) as process:
             assert process.stdout is not None
             assert any(at in line for line in process.stdout), f"the run has ended before {at}"
             os.killpg(process.pid, signal.SIGKILL)

@@ -116,6 +116,13 @@ def test_check_names_the_devices_and_changes_nothing(site: Site) -> None:
     assert not (site.book.folder / "secrets").exists()
 
 
+def test_a_disk_of_another_program_is_refused(site: Site) -> None:
+    site.b.sh("mkfs.xfs /disks/2; mount /disks/2 /mnt; mkdir /mnt/pgdata; umount /mnt")
+    site.book.play("--check", fails="/disks/2 has other files, such as pgdata")
+    site.b.sh("mount /disks/2 /mnt; rmdir /mnt/pgdata; umount /mnt")
+    site.book.play("--check", orlop_disks=[{"path": "/var"}], fails="/var has other files")
+
+
 def test_a_new_cluster_requires_all_its_hosts(site: Site) -> None:
     site.book.play("--limit", "node1", fails="outside --limit: node2")
 
@@ -147,9 +154,21 @@ def test_a_colleague_without_secrets_changes_nothing(site: Site) -> None:
     assert site.orlop(site.b, "cat ais://data/first") == "hello"
 
 
-def test_a_certificate_without_an_address_is_not_installed(site: Site) -> None:
+def test_a_certificate_that_clients_would_refuse_is_not_installed(site: Site) -> None:
     issue(site.work, "partial", [site.a.address])
     assert changes(site.book.play(orlop_tls_cert="../partial.pem", orlop_tls_key="../partial.key", fails="IP address mismatch")) == 0
+    (site.work / "other").mkdir()
+    issue(site.work / "other", "tls", [site.a.address, site.b.address])
+    other = {"orlop_tls_cert": "../other/tls.pem", "orlop_tls_key": "../other/tls.key", "orlop_tls_ca": "../other/ca.pem"}
+    assert changes(site.book.play(fails="not from the CA that the nodes have", **other)) == 0
+    site.book.play("--check", "--limit", "node1", orlop_replace_ca=True, **other)
+
+
+def test_an_incomplete_inventory_is_refused(site: Site) -> None:
+    assert changes(site.book.play(orlop_disks=[], orlop_disk=DISKS, fails="did you mean orlop_disks")) == 0
+    assert changes(site.book.play(orlop_disks=DISKS[:1], fails="lacks /srv/orlop-data/2, which this node uses")) == 0
+    assert changes(site.book.play(orlop_tls_cert="", orlop_tls_key="", fails="This node has TLS")) == 0
+    assert changes(site.book.play(orlop_tls_ca="absent.pem", fails="absent.pem does not exist")) == 0
 
 
 def test_limit_adds_a_host_and_a_gateway(site: Site) -> None:
@@ -174,6 +193,16 @@ def test_an_interrupted_run_is_completed(site: Site) -> None:
     assert site.pids()[0] == halfway[0]
     for host in site.nodes:
         assert host.sh(f"grep -zc ^ORLOP_LOG_LEVEL=info,store=debug /proc/{host.pid()}/environ") == "1"
+
+
+def test_a_restart_waits_while_another_node_is_down(site: Site) -> None:
+    site.c.sh("systemctl stop orlopd")
+    pid = site.a.pid()
+    site.book.interrupt("is down", "--limit", "node1", orlop_options={"s3_require_user": True, "loops": 1})
+    site.book.play("--limit", "node1", fails="the rebalance cannot complete. blocked: .* is down")
+    assert site.a.pid() == pid
+    site.c.sh("systemctl start orlopd")
+    site.await_health()
 
 
 def test_the_upgrade_fails_no_write(site: Site) -> None:
@@ -225,6 +254,15 @@ def test_the_packaged_service_reports_stacks_and_crashes(site: Site) -> None:
     assert re.search(r"daemon/serve\.c:\d+", run("addr2line", "-fipe", symbols, *re.findall(r" orlopd (0x\w+)", report)))
     site.gpu.sh("systemctl kill --kill-who=all -s SEGV mnt-data.mount")
     until("the mount's report", lambda: "orlop-mount crashed: SIGSEGV" in site.gpu.sh("journalctl -t orlop-mount -b"), every=1)
+
+
+def test_a_detached_disk_can_leave_the_inventory(site: Site) -> None:
+    target = re.search(rf"(\S+) +target .*//{site.c.address}:", site.orlop(site.c, "cluster nodes"))
+    assert target
+    site.orlop(site.c, f"mountpath detach {DISKS[1]['path']} --node {target[1]}")
+    until("the detached disk", lambda: site.orlop(site.c, "mountpath ls").count("/srv/") == 5, every=1)
+    site.inventory["orlop"]["hosts"]["node3"]["orlop_disks"] = DISKS[:1]
+    assert "would restart because of" in site.book.play("--check", "--limit", "node3")
 
 
 def test_keys_change_on_request(site: Site) -> None:

@@ -12,7 +12,7 @@ orlop_use_archive: >-
   {{ orlop_archives | length > 0 and (orlop_packages | length == 0 or ansible_facts.distribution != 'Debian') }}
 
 # A list of {path, device}. An empty device is formatted with XFS. It is mounted at the path, by its UUID.
-# Without a device, the path is used as it is. If the list is empty, objects are stored in /var/lib/orlop.
+# Without a device, the path is a folder for Orlop alone. If the list is empty, objects are stored in /var/lib/orlop.
 orlop_disks: []
 
 # The host's address for clients and for the other nodes, and the ports there. A gateway listens on 127.0.0.1.
@@ -30,6 +30,8 @@ orlop_label: ""
 orlop_tls_cert: ""
 orlop_tls_key: ""
 orlop_tls_ca: ""
+# Lets one run install a certificate from another CA than the present one.
+orlop_replace_ca: false
 
 # Any other option of the nodes: {log_format: json}.
 orlop_options: {}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 from typing import Any
 
 Facts = dict  # the result of the module orlop_facts for one host
@@ -69,6 +70,13 @@ def orlop_variables(options: dict[str, Any]) -> dict[str, str]:
             for name, value in options.items() if value is not None and value != ""}
 
 
+def orlop_typos(names: list[str], defaults: dict[str, Any]) -> dict[str, str]:
+    """Maps unknown variables to the settings that they nearly spell, among those that are empty by default."""
+    optional = [name for name, value in defaults.items() if not value]
+    return {name: setting for name in names if name not in defaults
+            for setting in difflib.get_close_matches(name, optional, n=1, cutoff=0.92)}
+
+
 class FilterModule:
     def filters(self) -> dict[str, Any]:
-        return {"orlop_plan": orlop_plan, "orlop_variables": orlop_variables}
+        return {"orlop_plan": orlop_plan, "orlop_typos": orlop_typos, "orlop_variables": orlop_variables}

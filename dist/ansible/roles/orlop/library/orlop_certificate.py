@@ -26,7 +26,8 @@ def shake_hands(cert: str, key: str, ca: str, address: str) -> None:
 
 
 def main() -> None:
-    module = AnsibleModule({"cert": {}, "key": {"no_log": True}, "ca": {}, "address": {}}, supports_check_mode=True)
+    module = AnsibleModule({"cert": {}, "key": {"no_log": True}, "ca": {}, "address": {}, "present_cas": {"type": "list", "elements": "str"}},
+                           supports_check_mode=True)
     p = module.params
     if not p["cert"] or not p["key"]:
         module.fail_json(msg="TLS requires both orlop_tls_cert and orlop_tls_key")
@@ -35,6 +36,12 @@ def main() -> None:
     except (ssl.SSLError, ssl.CertificateError) as error:
         module.fail_json(msg=f"clients could not use orlop_tls_cert: {error}. It must be valid now, match orlop_tls_key, "
                              "contain this node's address, and be signed by orlop_tls_ca or by a CA that this host trusts.")
+    try:
+        for ca in p["present_cas"]:
+            shake_hands(p["cert"], p["key"], ca, "")
+    except ssl.SSLError:
+        module.fail_json(msg="orlop_tls_cert is not from the CA that the nodes have in /etc/orlop/ca.pem, so their clients would refuse it. "
+                             "Use that CA. To change the CA, let the clients trust the new one first, and pass -e orlop_replace_ca=true.")
     module.exit_json()
 
 

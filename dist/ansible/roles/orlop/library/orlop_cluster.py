@@ -13,7 +13,6 @@ from ansible.module_utils.orlop import cluster_id, environment, is_running, last
 
 ROUND_S = 30
 SILENCE_S = 60  # longer than an election
-MAY_STOP_S = 3600
 
 
 def address_of(variables: Dict[str, str]) -> str:
@@ -24,31 +23,44 @@ def orlop(module: AnsibleModule, *words: str, **variables: str) -> Tuple[int, st
     return module.run_command(["orlop", "--timeout", "20s", *words], environ_update=variables)
 
 
+def url_of(variables: Dict[str, str]) -> str:
+    return ("https://" if "ORLOP_TLS_CERT" in variables else "http://") + address_of(variables)
+
+
+def token_for(module: AnsibleModule, url: str) -> str:
+    return module.run_command(["sh", "-c", module.params["script"], "orlop-may-stop", "--token", url,
+                               "--user", "ansible", "--admin", "--expires", "10m"], check_rc=True)[1].strip()
+
+
 def may_stop(module: AnsibleModule, variables: Dict[str, str]) -> None:
     if "ORLOP_CLUSTER_LISTEN" not in variables:  # it is stopped, or standalone
-        module.exit_json()
-    address = address_of(variables)
+        module.exit_json(may_stop=True)
+    address, url = address_of(variables), url_of(variables)
     text = variables.get("ORLOP_PUBLIC_URL", "//" + address).split(",")[0] + " "
-    status, _, said = module.run_command(["timeout", str(MAY_STOP_S), "sh", "-c", module.params["script"], "orlop-may-stop", address, text])
-    if status != 0:
-        module.fail_json(msg=f"the cluster cannot spare this node: see `orlop health --without NODE`. {said.strip()}")
-    module.exit_json()
+    status, _, said = module.run_command(["timeout", module.params["seconds"], "sh", "-c", module.params["script"], "orlop-may-stop", address, text])
+    if status == 0:
+        module.exit_json(may_stop=True)
+    _, out, more = orlop(module, "--endpoint", url, "--insecure", "health", ORLOP_TOKEN=token_for(module, url))
+    advice = "`orlop health --without NODE` has the details. To restart the node anyway, run `systemctl restart orlopd` there."
+    module.exit_json(may_stop=False, report=[*filter(None, (said + out + more).splitlines()), advice])
 
 
 def settle(module: AnsibleModule, variables: Dict[str, str]) -> None:
-    url = ("https://" if "ORLOP_TLS_CERT" in variables else "http://") + address_of(variables)
+    url = url_of(variables)
     # With a public URL, the certificate need not contain this address.
     trust = ["--insecure"] if "ORLOP_PUBLIC_URL" in variables else ["--ca-file", module.params["ca"]] if module.params["ca"] else []
     began = responded = time.monotonic()
     while True:
-        token = module.run_command(["sh", "-c", module.params["script"], "orlop-may-stop", "--token", url,
-                                    "--user", "ansible", "--admin", "--expires", "10m"], check_rc=True)[1].strip()
+        token = token_for(module, url)
         status, out, said = orlop(module, "--endpoint", url, *trust, "--json", "cluster", "show", ORLOP_TOKEN=token)
         now = time.monotonic()
         if status == 0 and json.loads(out)["settled"]:
             module.exit_json(settled=True, cluster=cluster_id())
         if status == 0 and now - began > ROUND_S:
             progress = orlop(module, "--endpoint", url, *trust, "cluster", "rebalance", "status", ORLOP_TOKEN=token)[1]
+            blockers = [line for line in progress.splitlines() if line.startswith("blocked:") and "needs no action" not in line]
+            if blockers:
+                module.fail_json(msg=f"the rebalance cannot complete. {' '.join(blockers)}")
             module.exit_json(settled=False, msg=progress.strip())
         if status == 0:
             responded = now
@@ -81,7 +93,8 @@ def reach(module: AnsibleModule, variables: Dict[str, str]) -> None:
 
 def main() -> None:
     actions = {"may_stop": may_stop, "settle": settle, "reach": reach}
-    module = AnsibleModule({"action": {"choices": list(actions), "required": True}, "script": {}, "ca": {"default": ""}}, no_log=True)
+    module = AnsibleModule({"action": {"choices": list(actions), "required": True}, "script": {},
+                            "ca": {"default": ""}, "seconds": {}}, no_log=True)
     os.environ.update(PATH=os.environ["PATH"] + ":/usr/local/bin", ORLOP_TOKEN_KEY="/etc/orlop/token.key")
     service = unit(module)
     if module.params["action"] != "may_stop" and not is_running(service):

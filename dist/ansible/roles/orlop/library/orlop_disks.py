@@ -9,8 +9,9 @@ import os
 import pwd
 import re
 import stat
+import tempfile
 from pathlib import Path
-from typing import Dict, List, NamedTuple
+from typing import Dict, List, NamedTuple, Tuple
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.orlop import read
@@ -45,6 +46,32 @@ def fstab() -> Dict[str, List[str]]:
     return {fields[1].rstrip("/"): fields for fields in entries if len(fields) >= 4 and not fields[0].startswith("#")}
 
 
+def service_ids() -> Tuple[int, int]:
+    try:
+        return pwd.getpwnam("orlop")[2:4]
+    except KeyError:  # --check has not created the user
+        return -1, -1
+
+
+def foreign_names(folder: str) -> List[str]:
+    """The entries of a folder that Orlop has never used."""
+    if not os.path.isdir(folder) or os.stat(folder).st_uid == service_ids()[0]:
+        return []
+    names = set(os.listdir(folder)) - {"lost+found"}
+    return [] if any(name == "orlop" or name.startswith("orlop.left-") for name in names) else sorted(names)
+
+
+def foreign_files(module: AnsibleModule, device: str) -> List[str]:
+    """The same for a file system that is not mounted. Nothing is written to it."""
+    folder = tempfile.mkdtemp()
+    output(module, "mount", "-o", "ro,norecovery", device, folder)
+    try:
+        return foreign_names(folder)
+    finally:
+        output(module, "umount", folder)
+        os.rmdir(folder)
+
+
 def locate(module: AnsibleModule, path: str, device: str) -> Disk:
     mounted = output(module, "findmnt", "-nv", "-o", "SOURCE", "--mountpoint", path, allowed=1).split()
     if mounted:
@@ -62,6 +89,9 @@ def locate(module: AnsibleModule, path: str, device: str) -> Disk:
     uses += [other for other, fields in fstab().items() if other != path and fields[0] == f"UUID={found.get('UUID')}"]
     if uses:
         module.fail_json(msg=f"{device} for {path} already belongs to {uses[0]}: name the device by its link in /dev/disk/by-id")
+    names = foreign_files(module, device) if found and source not in (device, f"UUID={found.get('UUID')}") else []
+    if names:
+        module.fail_json(msg=f"{device} has other files, such as {names[0]}: name another device, or erase it with wipefs")
     return Disk(path, device, not found, False)
 
 
@@ -95,15 +125,11 @@ def prepare(module: AnsibleModule, disk: Disk) -> bool:
 
 
 def give_to_service(module: AnsibleModule, path: str) -> bool:
-    try:
-        user = pwd.getpwnam("orlop")
-    except KeyError:  # --check has not created the user
-        return True
     old = os.stat(path) if os.path.exists(path) else None
-    changed = not old or (old.st_uid, old.st_gid, stat.S_IMODE(old.st_mode)) != (user.pw_uid, user.pw_gid, 0o700)
+    changed = not old or (old.st_uid, old.st_gid, stat.S_IMODE(old.st_mode)) != (*service_ids(), 0o700)
     if changed and not module.check_mode:
         os.makedirs(path, 0o755, exist_ok=True)
-        os.chown(path, user.pw_uid, user.pw_gid)
+        os.chown(path, *service_ids())
         os.chmod(path, 0o700)
     return changed
 
@@ -119,6 +145,8 @@ def main() -> None:
             module.fail_json(msg=f"the disk '{path}' requires an absolute path of its own, without spaces or commas")
         if not device and path in fstab() and not os.path.ismount(path):
             module.fail_json(msg=f"{path} is in /etc/fstab but is not mounted: mount it, or remove it from the inventory")
+        for name in foreign_names(path)[:1]:
+            module.fail_json(msg=f"{path} has other files, such as {name}, and would become private to Orlop: name a new folder in it")
     disks = [locate(module, path, device) for path, device in given if device]
     devices = [os.path.realpath(disk.device) for disk in disks if not disk.is_mounted]
     if len(set(devices)) < len(devices):

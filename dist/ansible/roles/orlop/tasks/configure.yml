@@ -15,7 +15,7 @@
     owner: "{{ 'root' if item == 'ca.pem' else 'orlop' }}"
     group: "{{ 'root' if item == 'ca.pem' else 'orlop' }}"
     mode: "{{ '0644' if item == 'ca.pem' else '0600' }}"
-    backup: "{{ item in orlop_keys | default({}) }}"
+    backup: true
   loop: "{{ orlop_pems | combine(orlop_keys | default({})) | list }}"
   diff: false
   no_log: "{{ ansible_verbosity > 0 }}"

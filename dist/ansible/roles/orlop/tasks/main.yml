@@ -13,6 +13,9 @@
     key: "{{ orlop_pems['tls.key'] | default('') }}"
     ca: "{{ orlop_pems['ca.pem'] | default('') }}"
     address: "{{ '' if 'public_url' in orlop_options else orlop_address }}"
+    present_cas: >-
+      {{ [] if orlop_replace_ca | bool else orlop_survey.results | selectattr('cluster', 'defined') | selectattr('cluster')
+         | selectattr('tls') | map(attribute='ca') | select | unique | list }}
 
 - name: Prepare the host
   ansible.builtin.import_tasks: host.yml

@@ -6,6 +6,21 @@
     fail_msg: Put the nodes into the group orlop, and other hosts into orlop_gateways. No host can be in both.
     quiet: true
 
+# Other variables that begin with orlop_ may be the operator's own.
+- name: No setting is mistyped
+  when: lookup('ansible.builtin.vars', item.value) is falsy
+  ansible.builtin.fail:
+    msg: "{{ item.key }} is not a setting of this role: did you mean {{ item.value }}?"
+  loop: >-
+    {{ query('ansible.builtin.varnames', '^orlop_')
+       | orlop_typos(lookup('ansible.builtin.file', role_path ~ '/defaults/main.yml') | from_yaml) | dict2items }}
+
+- name: The certificate's files exist
+  when: item.value | length > 0 and ([inventory_dir, item.value | expanduser] | path_join) is not file
+  ansible.builtin.fail:
+    msg: "{{ [inventory_dir, item.value | expanduser] | path_join }} does not exist on this machine"
+  loop: "{{ orlop_pem_sources | dict2items }}"
+
 # With --limit, Ansible has no facts about the other nodes.
 - name: Addresses of the nodes outside this run
   when:

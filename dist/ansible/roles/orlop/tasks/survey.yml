@@ -29,6 +29,20 @@
     msg: "{{ orlop_plan.refusal }}"
   run_once: true # noqa: run-once[task]
 
+- name: The node loses neither a disk nor TLS
+  when: orlop_own.cluster | length > 0
+  vars:
+    orlop_own: "{{ orlop_survey.results | selectattr('item', 'eq', inventory_hostname) | first }}"
+    orlop_dropped: "{{ orlop_own.disks | difference(orlop_all_options.dirs.split() | map('regex_replace', '/+$', '') | list) }}"
+  ansible.builtin.assert:
+    that:
+      - orlop_dropped | length == 0
+      - not orlop_own.tls or orlop_tls_cert | length > 0 or 'tls_cert' in orlop_options
+    fail_msg: >-
+      {{ 'orlop_disks lacks ' ~ orlop_dropped | join(', ') ~ ', which this node uses. To remove a disk, first run `orlop mountpath detach`.'
+         if orlop_dropped else 'This node has TLS, but orlop_tls_cert is not set. To turn TLS off, put tls_cert: "" into orlop_options.' }}
+    quiet: true
+
 - name: Create the keys that do not exist yet
   ansible.builtin.set_fact:
     orlop_keys: >-

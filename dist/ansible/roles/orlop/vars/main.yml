@@ -8,7 +8,7 @@ orlop_peers: >-
   {%- set peers = [] -%}
   {%- for node in groups.orlop | map('extract', hostvars) -%}
   {%-   set address = node.orlop_address if 'orlop_address' in node else node.ansible_facts.default_ipv4.address -%}
-  {%-   set tls = node.orlop_tls_cert | default(orlop_tls_cert) or 'tls_cert' in node.orlop_options | default(orlop_options) -%}
+  {%-   set tls = node.orlop_tls_cert | default(orlop_tls_cert) or (node.orlop_options | default(orlop_options)).tls_cert | default('') -%}
   {%-   set own_url = ('https://' if tls else 'http://') ~ address ~ ':' ~ node.orlop_port | default(orlop_port) -%}
   {%-   set _ = peers.append({
           'cluster': address ~ ':' ~ node.orlop_cluster_port | default(orlop_cluster_port),
