@@ -197,10 +197,12 @@ def test_an_interrupted_run_is_completed(site: Site) -> None:
 
 def test_a_restart_waits_while_another_node_is_down(site: Site) -> None:
     site.c.sh("systemctl stop orlopd")
+    site.inventory["orlop"]["hosts"]["node3"]["ansible_port"] = 2223  # unreachable
     pid = site.a.pid()
     site.book.interrupt("is down", "--limit", "node1", orlop_options={"s3_require_user": True, "loops": 1})
     site.book.play("--limit", "node1", fails="the rebalance cannot complete. blocked: .* is down")
     assert site.a.pid() == pid
+    del site.inventory["orlop"]["hosts"]["node3"]["ansible_port"]
     site.c.sh("systemctl start orlopd")
     site.await_health()
 

@@ -32,6 +32,7 @@
   delegate_to: "{{ item }}"
   delegate_facts: true
   ignore_unreachable: true
+  ignore_errors: true # noqa: ignore-errors
   run_once: true # noqa: run-once[task]
   loop: "{{ groups.orlop }}"
 

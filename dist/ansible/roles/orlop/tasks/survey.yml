@@ -7,7 +7,7 @@
   run_once: true # noqa: run-once[task]
   loop: "{{ groups.orlop }}"
   register: orlop_survey
-  failed_when: false # no_log would hide the error, so the plan names the host
+  ignore_errors: true # without it, run_once ends the play at an unreachable host; the plan judges failures
   no_log: true
 
 - name: Decide on the keys
