@@ -90,11 +90,12 @@ def test_a_sample_takes_one_descriptor_and_no_copy(folder: pathlib.Path) -> None
     size, names = 110 * KIB, [str(i) for i in range(128)]
     with large_node(folder, ORLOP_TEST_PAGE_CACHE="2MiB") as (server, node):
         store(folder, node, dict.fromkeys(names, size))
+        batch = f"/v1/ml/moss/data?tid={node.ids()['target']}"  # otherwise a random target serves it
         with node.wire(120) as w, server.counted() as counts, counted(folder, [node], size * len(names)) as works:
             for name in names[:64]:
                 assert_body(w.request("GET", f"/s3/data/{name}"), DATA[:size])
             message = {"in": [{"objname": name} for name in names[64:]], "strm": True}
-            assert w.request("GET", "/v1/ml/moss/data", json.dumps(message))[2].count(DATA[:size]) == 64
+            assert w.request("GET", batch, json.dumps(message))[2].count(DATA[:size]) == 64
         assert counts.proc_opens == 0 and 64 < counts.direct_reads <= len(names)
         assert works[0].descriptors <= len(names), "one close for each file"
         assert works[0].allocated < 0.2 and works[0].copied < 2.2
