@@ -8,6 +8,7 @@
  * threads end their queues, what they discarded is removed, and the mountpaths are closed. Callers have given all
  * contents, puts and scans back before. */
 #include "os/buffers.h"
+#include "os/crew.h"
 #include "os/sysinfo.h"
 #include "os/pool.h"
 #include "store/cache.h"
@@ -237,6 +238,29 @@ struct err *store_open(const struct store_options *o, struct store **ret)
         return NULL;
 }
 
+struct closing {
+        struct store *store;
+        atomic_uint next;
+};
+
+static void close_some(void *arg)
+{
+        struct closing *c = arg;
+        for (unsigned i; (i = c->next++) < c->store->nmp;)
+                mountpath__close(c->store->mp[i]);
+}
+
+/* Closing a disk takes about ten syncs. For 90 hard disks in a row, that would outlast the time for a shutdown. */
+static void close_disks(struct store *s)
+{
+        enum { DISKS_PER_THREAD = 8 };
+        struct closing c = { .store = s };
+        if (s->nmp > DISKS_PER_THREAD)
+                crew_run("close", (s->nmp + DISKS_PER_THREAD - 1) / DISKS_PER_THREAD, close_some, &c);
+        else
+                close_some(&c);
+}
+
 void store_close(struct store *s)
 {
         if (!s)
@@ -259,8 +283,8 @@ void store_close(struct store *s)
         store__windows_release(s);
         store__uploads_free(s->uploads);
         mirror__free(s->mirror);
+        close_disks(s);
         for (unsigned i = 0; i < s->nmp; i++) {
-                mountpath__close(s->mp[i]);
                 read_queue_fini(&s->mp[i]->read_queue);
                 mutex_fini(&s->mp[i]->reserve_lock);
                 counts_fini(&s->mp[i]->counts);
