@@ -541,8 +541,10 @@ static bool begin_write(struct host_disk *d, const struct host_piece *p, bool *r
         LOCK_SCOPE(&d->lock);
         while (d->backlog > d->backlog_max && is_usable(d))
                 if (!cond_wait_until(&d->progress, &d->lock, clock_mono_ns() + PATIENCE_NS) &&
-                    d->backlog > d->backlog_max)
-                        *ret_hung = d->hung_writes = true;
+                    d->backlog > d->backlog_max) {
+                        d->hung_writes = true;
+                        *ret_hung = true;
+                }
         if (!is_usable(d) || limit_locked(d) < host_span_length(&p->span) ||
             !host__index_admit(current_index_locked(d), &p->span, limit_locked(d), clock_mono_ns()))
                 return false;

@@ -33,7 +33,7 @@
                 static _Atomic(__typeof__(&(f))) real;                                             \
                 if (real == NULL)                                                                  \
                         real = dlsym(RTLD_NEXT, #f);                                               \
-                real;                                                                              \
+                (__typeof__(&(f)))real;                                                            \
         })
 #define ALIAS(name, f) __asm__(".globl " #name "\n.set " #name ", " #f)
 
