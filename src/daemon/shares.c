@@ -21,6 +21,8 @@
 #define TASK_THREADS 64u      /* background tasks, Raft and RocksDB */
 #define THREADS_PER_DISK 10u  /* the same for each disk */
 #define THREADS_PER_WORKER 2u /* with the helper that waits for its disk */
+#define TASK_THREADS_LEAST 32u
+#define FILES_PER_DISK 20u /* of an idle one */
 #define QUOTA_LEAST 8u
 #define QUOTA_PART_LEAST 4u /* rather than shrink the quotas further, use fewer groups */
 
@@ -72,6 +74,20 @@ static void fit_threads(struct shares *s, unsigned disks, uint64_t limit)
                  "this machine could use %lu", (unsigned long)limit, (unsigned long)(others + wanted * THREADS_PER_WORKER));
 }
 
+/* With less, RocksDB would abort the process, or healthy disks would be disabled. */
+static struct err *check_enough(unsigned disks, uint64_t loops, uint64_t threads, uint64_t files)
+{
+        uint64_t least_threads = loops + TASK_THREADS_LEAST + (uint64_t)THREADS_PER_DISK * disks;
+        if (disks > 0 && threads < least_threads)
+                return err_new(ERR_INVALID, "%u disks and %lu event loops require more than %lu threads, but only %lu are allowed: "
+                               "raise TasksMax, pids.max or ulimit -u", disks, (unsigned long)loops, (unsigned long)least_threads,
+                               (unsigned long)threads);
+        if (files < (uint64_t)FILES_PER_DISK * disks)
+                return err_new(ERR_INVALID, "%u disks require more than %u open files, but only %lu are allowed: raise LimitNOFILE or ulimit -Hn",
+                               disks, FILES_PER_DISK * disks, (unsigned long)files);
+        return NULL;
+}
+
 struct err *shares_make(const struct settings *s, uint64_t files, struct shares *ret)
 {
         uint64_t all = sysinfo_memory_limit();
@@ -82,6 +98,8 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
                 return err_new(ERR_INVALID, "--loops: expecting a number up to %u", LOOPS_MAX);
         if (loops == 0)
                 loops = sysinfo_cpus();
+        uint64_t threads = sysinfo_thread_limit();
+        TRY(check_enough(s->ndirs, loops, threads, files));
         unsigned groups = (unsigned)MAX(MIN(loops / LOOPS_PER_GROUP, all / ENOUGH), (uint64_t)1);
         uint64_t requests = all / 4, cache = MIN(64 * MIB * groups, all / 16);
         TRY(size_setting(s->memory, "memory", LEAST_REQUESTS, &requests));
@@ -115,7 +133,7 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
                                         [POOL_BACKEND] = 1024, [POOL_JOBS] = 1024, [POOL_PEER] = 16384 },
                 },
         };
-        fit_threads(ret, s->ndirs + s->cache_dir_count, sysinfo_thread_limit());
+        fit_threads(ret, s->ndirs + s->cache_dir_count, threads);
         log_info("memory: %lu MiB available; limits: %lu MiB for requests, %lu MiB for the cache", (unsigned long)(all / MIB),
                  (unsigned long)(ret->requests / MIB), (unsigned long)(ret->cache / MIB));
         return NULL;

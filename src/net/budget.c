@@ -6,6 +6,7 @@
 #include "net/budget.h"
 
 #include "base/hash.h"
+#include "os/limit.h"
 
 static unsigned client_of(struct str address)
 {
@@ -25,6 +26,7 @@ struct err *http_budget_take(struct http_budget *b, struct http_charge *c, size_
         size_t before = atomic_fetch_add_explicit(&b->used, n, memory_order_relaxed);
         if (before + n > max) {
                 atomic_fetch_sub_explicit(&b->used, n, memory_order_relaxed);
+                limit_reached(LIMIT_MEMORY);
                 return err_new(ERR_OVERLOAD,
                                "requests in progress hold too much memory (%zu of %zu bytes), "
                                "cannot take %zu more",
@@ -51,11 +53,13 @@ static struct err *hold(struct http_budget *b, struct http_charge *c, struct str
                 (address.n == 0 ? used + n <= max / 4 * 3 : used + n + own + added <= max / 8 * 7);
         bool is_alone =
                 own == c->held && c->used + n > max / 8 * 3; /* it would fit in no other case */
-        if (!fits && !is_alone)
+        if (!fits && !is_alone) {
+                limit_reached(LIMIT_MEMORY);
                 return err_new(ERR_OVERLOAD,
                                "requests of slow clients hold too much memory (%zu of %zu bytes, "
                                "%zu for this client), cannot take %zu more",
                                used, max, own, n);
+        }
         TRY(http_budget_take(b, c, n));
         atomic_fetch_add_explicit(&b->held, added, memory_order_relaxed);
         atomic_fetch_add_explicit(&b->held_by[client], added, memory_order_relaxed);

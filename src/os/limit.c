@@ -26,6 +26,8 @@ static const struct {
                             "the system has refused a new thread; raise TasksMax, pids.max or "
                             "ulimit -u",
                             LOG_WARN },
+        [LIMIT_MEMORY] = { "memory", "further requests that need memory get 503; raise --memory",
+                           LOG_WARN },
         [LIMIT_UPLOADS] = { "uploads", "further uploads get 503; raise ulimit -n", LOG_WARN },
         [LIMIT_FORMS] = { "forms", "further POST form uploads get 503; use PUT", LOG_WARN },
         [LIMIT_STREAMS] = { "streams", "further uploads are stored before they are replicated",

@@ -10,6 +10,7 @@ enum limit {
         LIMIT_ADDRESS_CONNECTIONS,
         LIMIT_WORKERS,
         LIMIT_THREADS,
+        LIMIT_MEMORY,
         LIMIT_UPLOADS,
         LIMIT_FORMS,
         LIMIT_STREAMS,

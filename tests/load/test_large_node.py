@@ -18,6 +18,7 @@ import pytest
 from lib.cluster import Cluster, Member
 from lib.large_server import LargeServer, large_cluster
 from lib.network import need_namespaces
+from lib.node import StartFailed
 from lib.orlop import Node, Wire, scratch_until_exit, until
 from load.common import raise_nofile, threads
 
@@ -44,7 +45,7 @@ def reached(at: Node | Member, limit: str) -> int:
     return metric(at, f'limit_reached_total{{limit="{limit}"')
 
 
-# ---- connections ----
+# ---- connections and memory ----
 
 @pytest.fixture
 def two_hosts() -> Iterator[None]:
@@ -89,6 +90,16 @@ def test_one_host_cannot_take_the_last_descriptors() -> None:
         assert served(stack, node, OTHER_HOST, 50) == 50
         assert reached(node, "address_connections") == 75
         assert node.log().count('the limit "address_connections" was reached') == 1
+
+
+def test_refusals_for_memory_are_counted() -> None:
+    with Node(args=["--memory", "8MiB"]) as node, node.wire() as w, contextlib.ExitStack() as stack:
+        w.expect(w.create_bucket("data"))
+        for i in range(100):
+            s = stack.enter_context(socket.create_connection((node.host, node.port), 60))
+            s.sendall(b"PUT /s3/data/%d HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 204800\r\n\r\n" % i + bytes(100 * KIB))
+        until("several refusals", lambda: reached(node, "memory") > 10)
+        assert node.log().count('the limit "memory" was reached') == 1
 
 
 # ---- threads ----
@@ -143,9 +154,18 @@ def test_a_node_has_90_disks(tmp_path: pathlib.Path) -> None:
         w.expect(w.put("chunked", "a", data))
         assert all(any(f.is_file() for f in d.glob("orlop/content/**/*")) for d in disks)
         until("the node's state on every disk", lambda: all((d / "orlop/control/state.json").exists() for d in disks))
-        assert node.stop() == 0
+        with server.counted() as counts:
+            assert node.stop() == 0
+        assert counts.threads >= 90 // 8, "the disks were closed one after the other"
         node.start()
         assert w.expect(w.get("chunked", "a"))[2] == data and len(w.names("mirrored")) == 20
+
+
+@pytest.mark.parametrize(("limit", "message"), [("--nproc=900", "more than 934 threads"), ("--nofile=1024", "more than 1800 open files")])
+def test_too_low_a_limit_for_the_disks_stops_the_start(tmp_path: pathlib.Path, limit: str, message: str) -> None:
+    with pytest.raises(StartFailed, match=message):
+        Node([tmp_path / str(i) for i in range(90)], args=["--loops", "2"], prefix=["prlimit", limit]).start()
+    assert not list(tmp_path.glob("*/orlop/records"))
 
 
 def test_a_listing_compares_a_name_with_few_disks(tmp_path: pathlib.Path) -> None:
