@@ -10,9 +10,17 @@
 struct entry {
         struct list link;
         uint64_t digest; /* of the key */
-        struct stamp stamp;
+        struct data_id {
+                uint64_t born, size, cksum;
+        } of;
         struct append_state state;
 };
+
+static struct data_id id_of(const struct obj_meta *m)
+{
+        return (struct data_id){ m->born, m->size,
+                                 m->cksum.n > 0 ? hash_xxh3(m->cksum.p, m->cksum.n) : 0 };
+}
 
 static void drop(struct entry *e)
 {
@@ -21,15 +29,16 @@ static void drop(struct entry *e)
         free(e);
 }
 
-bool flow__append_state_get(struct node *n, const struct obj_key *key, struct stamp stamp,
+bool flow__append_state_get(struct node *n, const struct obj_key *key, const struct obj_meta *m,
                             struct append_state *ret)
 {
         const uint64_t digest = obj_key_digest(key);
+        const struct data_id id = id_of(m);
         struct flow_stripe *stripe = flow__stripe(n->work, digest);
         LOCK_SCOPE(&stripe->lock);
         LIST_FOREACH (at, &stripe->append_states) {
                 const struct entry *e = LIST_ENTRY(at, struct entry, link);
-                if (e->digest != digest || stamp_cmp(e->stamp, stamp) != 0)
+                if (e->digest != digest || memcmp(&e->of, &id, sizeof(id)) != 0)
                         continue;
                 struct cksum_ctx *sum = cksum_copy(e->state.sum);
                 if (sum == NULL)
@@ -41,7 +50,7 @@ bool flow__append_state_get(struct node *n, const struct obj_key *key, struct st
         return false;
 }
 
-void flow__append_state_set(struct node *n, const struct obj_key *key, struct stamp stamp,
+void flow__append_state_set(struct node *n, const struct obj_key *key, const struct obj_meta *m,
                             const struct append_state *state)
 {
         struct entry *fresh = malloc(sizeof(*fresh));
@@ -51,7 +60,7 @@ void flow__append_state_set(struct node *n, const struct obj_key *key, struct st
                 cksum_free(sum);
                 return;
         }
-        *fresh = (struct entry){ .digest = obj_key_digest(key), .stamp = stamp, .state = *state };
+        *fresh = (struct entry){ .digest = obj_key_digest(key), .of = id_of(m), .state = *state };
         fresh->state.sum = sum;
         struct flow_stripe *stripe = flow__stripe(n->work, fresh->digest);
         unsigned others = 0;

@@ -1,5 +1,5 @@
 /* flow/object/append_state.h (inside flow): what an owner remembers of its last append to an object, so that the next
- * one need not read the old data. A state belongs to one timestamp, and may be lost at any time. Threads: workers. */
+ * one need not read the old data. A state outlasts changes of the metadata, and may be lost at any time. Threads: workers. */
 #ifndef ORLOP_FLOW_OBJECT_APPEND_STATE_H
 #define ORLOP_FLOW_OBJECT_APPEND_STATE_H
 
@@ -14,11 +14,11 @@ struct append_state {
         struct s3_cksum_ctx s3_sum;
 };
 
-/* Copies the state of the object with this timestamp. The caller frees ret->sum. False: there is none. */
-bool flow__append_state_get(struct node *n, const struct obj_key *key, struct stamp stamp,
+/* Copies the state of this version. The caller frees ret->sum. False: there is none. */
+bool flow__append_state_get(struct node *n, const struct obj_key *key, const struct obj_meta *m,
                             struct append_state *ret);
 /* Replaces the object's state with a copy of this one. */
-void flow__append_state_set(struct node *n, const struct obj_key *key, struct stamp stamp,
+void flow__append_state_set(struct node *n, const struct obj_key *key, const struct obj_meta *m,
                             const struct append_state *state);
 /* Frees all states, when no append is running. */
 void flow__append_states_free(struct node *n);

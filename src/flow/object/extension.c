@@ -57,7 +57,7 @@ bool flow_extension_find_marker(struct node *n, const struct obj_key *key, const
                                 uint64_t *ret)
 {
         struct append_state state;
-        if (!flow__append_state_get(n, key, m->stamp, &state))
+        if (!flow__append_state_get(n, key, m, &state))
                 return false;
         cksum_free(state.sum);
         if (state.offset < m->size)
@@ -96,7 +96,7 @@ static struct err *begin_checksums(struct flow_extension *x, const struct flow_e
 {
         struct append_state last;
         x->state.type = x->bucket->props.checksum.type;
-        if (flow__append_state_get(x->node, &x->key, base->old->meta.stamp, &last)) {
+        if (flow__append_state_get(x->node, &x->key, &base->old->meta, &last)) {
                 if (last.offset <= base->keep && last.type == x->state.type &&
                     (base->s3_cksum == S3_CKSUM_NONE || base->s3_cksum == last.s3_sum.kind)) {
                         x->state = last;
@@ -241,7 +241,7 @@ static struct err *commit_linked(struct flow_extension *x, struct arena *a, stru
                 return send_all(x, &v, a, ret);
         }
         TRY(o.err);
-        flow__append_state_set(x->node, &x->key, v.meta.stamp, &x->state);
+        flow__append_state_set(x->node, &x->key, &v.meta, &x->state);
         *ret = v.meta;
         return NULL;
 }
