@@ -2,13 +2,14 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <rocksdb/c.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum { LINKS, SYNCS, RECORDS, COUNTERS };
+enum { LINKS, SYNCS, RECORDS, TOMBSTONES, COUNTERS };
 static _Atomic uint64_t early[COUNTERS], *counts = early;
 
 __attribute__((constructor)) static void map_counts(void)
@@ -36,8 +37,21 @@ COUNTED(LINKS, int, linkat, (int from, const char *old, int to, const char *new,
         old, to, new, flags)
 COUNTED(SYNCS, int, fsync, (int fd), fd)
 COUNTED(SYNCS, int, fdatasync, (int fd), fd)
-COUNTED(RECORDS, void, rocksdb_iter_next, (void *it), it)
-COUNTED(RECORDS, void, rocksdb_iter_seek, (void *it, const char *key, size_t n), it, key, n)
-COUNTED(RECORDS, void *, rocksdb_get_pinned_cf,
-        (void *db, const void *options, void *family, const char *key, size_t n, char **error), db,
-        options, family, key, n, error)
+COUNTED(RECORDS, void, rocksdb_iter_next, (rocksdb_iterator_t * it), it)
+COUNTED(RECORDS, rocksdb_pinnableslice_t *, rocksdb_get_pinned_cf,
+        (rocksdb_t * db, const rocksdb_readoptions_t *options, rocksdb_column_family_handle_t *family,
+         const char *key, size_t n, char **error),
+        db, options, family, key, n, error)
+COUNTED(RECORDS, void, rocksdb_iter_seek, (rocksdb_iterator_t * it, const char *key, size_t n), it,
+        key, n)
+
+/* The start of a scan passes over deleted keys. The store has enabled RocksDB's counters in this thread. */
+void rocksdb_iter_seek_to_first(rocksdb_iterator_t *it)
+{
+        void (*real)(rocksdb_iterator_t *) = dlsym(RTLD_NEXT, "rocksdb_iter_seek_to_first");
+        rocksdb_perfcontext_t *context = rocksdb_perfcontext_create();
+        uint64_t before = rocksdb_perfcontext_metric(context, rocksdb_internal_delete_skipped_count);
+        real(it);
+        counts[TOMBSTONES] += rocksdb_perfcontext_metric(context, rocksdb_internal_delete_skipped_count) - before;
+        rocksdb_perfcontext_destroy(context);
+}

@@ -18,6 +18,7 @@ from urllib.parse import quote
 
 import pytest
 
+from lib import idle
 from lib.cluster import Member
 from lib.orlop import BINARY, Cluster, Node, Wire, until
 
@@ -53,7 +54,7 @@ def counters() -> Iterator[pathlib.Path]:
 def costs_of(work: Callable[[], object], counters: pathlib.Path, daemons: Sequence[Member | Node]) -> list[Cost]:
     def so_far(pid: int) -> Cost:
         io_ = {key: int(value) for key, value in map(str.split, pathlib.Path(f"/proc/{pid}/io").read_text().splitlines())}
-        return Cost(io_["rchar:"], io_["wchar:"], io_["syscr:"] + io_["syscw:"], *struct.unpack("3Q", (counters / str(pid)).read_bytes()))
+        return Cost(io_["rchar:"], io_["wchar:"], io_["syscr:"] + io_["syscw:"], *struct.unpack_from("3Q", (counters / str(pid)).read_bytes()))
 
     before = [so_far(d.pid) for d in daemons]
     work()
@@ -150,9 +151,9 @@ class Subject:
     def set_metadata(self) -> None:
         self.request("PATCH", "native", body=json.dumps({"value": {"run": str(self.run)}}))
 
-    def set_tags(self) -> None:
+    def set_tags(self, name: str = "native") -> None:
         tags = f"<Tagging><TagSet><Tag><Key>run</Key><Value>{self.run}</Value></Tag></TagSet></Tagging>"
-        self.ok(self.w.request("PUT", f"/s3/{self.bucket}/native?tagging", tags))
+        self.ok(self.w.request("PUT", f"/s3/{self.bucket}/{name}?tagging", tags))
 
     def rename(self) -> None:
         self.ok(self.w.rename(self.bucket, f"renamed-{self.run}", f"renamed-{self.run + 1}"))
@@ -177,6 +178,10 @@ class Subject:
         headers = {"x-amz-write-offset-bytes": str(self.sizes["s3"]), "x-amz-checksum-crc32": CRC32}
         self.ok(self.w.request("PUT", f"/s3/{self.bucket}/s3", LITTLE, headers))
         self.sizes["s3"] += len(LITTLE)
+
+    def set_tags_and_append(self) -> None:
+        self.set_tags("s3")
+        self.append_through_s3()
 
     def append_and_flush(self) -> None:
         self.ok(self.w.flush(self.bucket, "native", self.w.append(self.bucket, "native", "", LITTLE)[1]))
@@ -265,6 +270,7 @@ TABLE = {
     Subject.append_member_and_read_it: "read written calls",
     Subject.job_append: "",
     Subject.append_through_s3: "",
+    Subject.set_tags_and_append: "",
     Subject.append_and_flush: "",
     Subject.append_as_the_mount: "",
     Subject.overwrite_as_the_mount: "read written calls",
@@ -309,6 +315,16 @@ def test_table(operation: Callable[[Subject], None], subjects: list[Subject], no
     noise = JOB_NOISE if operation.__name__.startswith("job_") else NOISE
     growing = {name for name, a, b, extra in zip(Cost._fields, small, large, noise, strict=True) if b > 2 * a + extra}
     assert growing <= set(TABLE[operation].split()), (small, large)
+
+
+def test_a_delete_does_not_revisit_the_buckets_that_were_deleted_earlier(counters: pathlib.Path) -> None:
+    with Node() as node, node.wire() as w:
+        for _ in range(200):
+            w.expect(w.request("PUT", "/s3/scratch"))
+            w.expect(w.request("DELETE", "/s3/scratch"), 204)
+        idle.wait(w)
+        tombstones_passed = struct.unpack("4Q", (counters / str(node.pid)).read_bytes())[3]
+        assert tombstones_passed < 200, tombstones_passed
 
 
 def data_files(node: Member) -> int:
