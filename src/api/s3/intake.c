@@ -3,12 +3,18 @@
 
 #include "api/s3/encrypt.h"
 #include "api/state.h"
+#include "base/md5_lanes.h"
 #include "os/clock.h"
 #include "os/random.h"
 
-#define COMPANY 3u /* concurrent uploads on this node that justify computing their MD5s together */
 #define COMPANY_NS (2 * NS_PER_SEC)
 #define DEFERRED_MIN ((int64_t)256 << 10)
+
+/* The concurrent uploads that justify computing their MD5s together. Only with AVX-512 do all lanes take no longer than one. */
+static unsigned company(void)
+{
+        return md5_vectors_best() == MD5_VECTORS_AVX512 ? 2 : 3;
+}
 
 /* Whether enough uploads are running to fill the SIMD lanes of MD5 (sums.h). Uploads that are hashed together also finish
  * together, so their clients' next uploads find an idle node. The result therefore stays true for COMPANY_NS. */
@@ -16,7 +22,7 @@ static bool has_company(struct api *a)
 {
         int64_t now = clock_mono_coarse_ns();
         int64_t until = atomic_load_explicit(&a->s3_company_ns, memory_order_relaxed);
-        if (atomic_load_explicit(&a->uploads, memory_order_relaxed) < COMPANY)
+        if (atomic_load_explicit(&a->uploads, memory_order_relaxed) < company())
                 return now < until;
         if (until != now + COMPANY_NS) /* all workers read this cache line for each piece */
                 atomic_store_explicit(&a->s3_company_ns, now + COMPANY_NS, memory_order_relaxed);
