@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from lib.cluster import Cluster, Member
 from lib.large_server import LargeServer
-from load.test_work_per_byte import MIB, Work, assert_body, counted, evict, folder  # noqa: F401
+from load.test_work_per_byte import MIB, Work, assert_body, counted, evict
 
 KIB = 1 << 10
 LARGE = 140 * MIB

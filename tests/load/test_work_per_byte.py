@@ -5,11 +5,8 @@ import contextlib
 import hashlib
 import json
 import os
-import pathlib
 import random
 import struct
-import subprocess
-import tempfile
 import zlib
 
 import pytest
@@ -24,16 +21,6 @@ DATA = random.Random(1).randbytes(SIZE)
 # `allocated` bytes are in new aligned buffers. The `opens` and `reads` of data files are totals, and so are the
 # duplicates and closes of their `descriptors`, and the changes of their `mappings`.
 Work = collections.namedtuple("Work", "copied summed encrypted cached file_calls socket_calls huge pauses allocated opens reads descriptors mappings")
-
-
-@pytest.fixture
-def folder(monkeypatch):
-    """It is on a disk, because a file system in memory has no direct I/O."""
-    with tempfile.TemporaryDirectory(prefix="orlop-work-", dir="/var/tmp") as path:
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", f"{path}/count.so", pathlib.Path(__file__).with_name("count_work.c")], check=True)
-        monkeypatch.setenv("LD_PRELOAD", f"{path}/count.so")
-        monkeypatch.setenv("COUNT_WORK", path)
-        yield pathlib.Path(path)
 
 
 @contextlib.contextmanager
