@@ -355,1841 +355,840 @@ static const struct cli_option mount_options[] = {
 };
 
 static const struct cli_command commands[] = {
-        { .name = "ls",
-          .synopsis = "[URI...]",
-          .summary = "list buckets, or the objects in a bucket",
+        { .name = "ls", .synopsis = "[URI...]", .summary = "list buckets, or the objects in a bucket",
           .section = "Objects",
-          .details = "Without a URI, lists buckets. With a URI, lists the objects whose names "
-                     "begin with it, sorted by\n"
+          .details = "Without a URI, lists buckets. With a URI, lists the objects whose names begin with it, sorted by\n"
                      "name. Without -r, deeper names appear as directories that end in \"/\".",
           .examples = "  orlop ls\n"
                       "  orlop ls ais://data/train/ -l\n"
                       "  orlop ls ais://data -r --json | wc -l\n"
                       "  orlop ls ais://data --summary",
-          .options = ls_options,
-          .max_args = 1000,
-          .complete = CLI_URI,
-          .run = cli__run_ls },
-        { .name = "put",
-          .synopsis = "FILE|DIR|- ... URI",
-          .summary = "upload files as objects",
-          .details = "If the URI names a bucket or ends in \"/\", the file's name is appended. "
-                     "With -r, every file under a\n"
-                     "directory is stored under its relative path. \"-\" reads standard input. "
-                     "Every upload is verified by\n"
+          .options = ls_options, .max_args = 1000, .complete = CLI_URI, .run = cli__run_ls },
+        { .name = "put", .synopsis = "FILE|DIR|- ... URI", .summary = "upload files as objects",
+          .details = "If the URI names a bucket or ends in \"/\", the file's name is appended. With -r, every file under a\n"
+                     "directory is stored under its relative path. \"-\" reads standard input. Every upload is verified by\n"
                      "checksum.",
           .examples = "  orlop put model.bin ais://data/models/\n"
                       "  orlop put -r ./train ais://data/train\n"
                       "  tar c . | orlop put - ais://data/all.tar",
-          .options = put_options,
-          .min_args = 2,
-          .max_args = 100000,
-          .complete = CLI_FILE,
-          .run = cli__run_put },
-        { .name = "get",
-          .synopsis = "URI [FILE|DIR|-]",
-          .summary = "download objects to files",
-          .details = "The default destination is the current directory. With -r, the part of the "
-                     "URI up to its last \"/\" is\n"
-                     "left out of the file names. A file gets its final name only after it is "
-                     "complete and its checksum\n"
-                     "matches. If no object has the exact name, *, **, ? and [a-z] are wildcards; "
-                     "quote them.",
+          .options = put_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_put },
+        { .name = "get", .synopsis = "URI [FILE|DIR|-]", .summary = "download objects to files",
+          .details = "The default destination is the current directory. With -r, the part of the URI up to its last \"/\" is\n"
+                     "left out of the file names. A file gets its final name only after it is complete and its checksum\n"
+                     "matches. If no object has the exact name, *, **, ? and [a-z] are wildcards; quote them.",
           .examples = "  orlop get ais://data/models/model.bin\n"
                       "  orlop get 'ais://data/train/*.jpg' ./pictures\n"
                       "  orlop get -r ais://data/train/ ./train\n"
                       "  orlop get ais://data/log --range -1000 -",
-          .options = get_options,
-          .min_args = 1,
-          .max_args = 2,
-          .complete = CLI_URI,
-          .run = cli__run_get },
-        { .name = "cat",
-          .synopsis = "URI...",
-          .summary = "write objects to standard output",
-          .details = "On a checksum mismatch the exit code is 1, but the bytes have already been "
-                     "written.",
+          .options = get_options, .min_args = 1, .max_args = 2, .complete = CLI_URI, .run = cli__run_get },
+        { .name = "cat", .synopsis = "URI...", .summary = "write objects to standard output",
+          .details = "On a checksum mismatch the exit code is 1, but the bytes have already been written.",
           .examples = "  orlop cat ais://data/notes.txt\n"
                       "  orlop cat ais://data/shard-0.tar --archpath a.json",
-          .options = cat_options,
-          .min_args = 1,
-          .max_args = 100000,
-          .complete = CLI_URI,
-          .run = cli__run_cat },
-        { .name = "get-batch",
-          .synopsis = "BUCKET FILE|- [NAME...]",
-          .summary = "download many objects as one archive",
-          .details = "Sends one request for all objects. The archive has them in the order given. "
-                     "If one is missing,\n"
+          .options = cat_options, .min_args = 1, .max_args = 100000, .complete = CLI_URI, .run = cli__run_cat },
+        { .name = "get-batch", .synopsis = "BUCKET FILE|- [NAME...]", .summary = "download many objects as one archive",
+          .details = "Sends one request for all objects. The archive has them in the order given. If one is missing,\n"
                      "nothing is written.",
           .examples = "  orlop get-batch ais://data sample.tar a.jpg b.jpg\n"
                       "  shuf -n 256 names | orlop get-batch ais://data - --from - | tar t",
-          .options = get_batch_options,
-          .min_args = 2,
-          .max_args = 65538,
-          .complete = CLI_BUCKET,
-          .run = cli__run_get_batch },
-        { .name = "rm",
-          .synopsis = "URI...",
-          .summary = "delete objects",
-          .details = "With -r, \"ais://data/train/\" means a directory and \"ais://data\" every "
-                     "object in the bucket. On a\n"
-                     "terminal, -r and --glob ask for confirmation. In a script, --glob requires "
-                     "--force; -r requires it\n"
-                     "only if ORLOP_CAREFUL is set. Without its last \"/\", the URI is a prefix: "
-                     "run1 also matches run10/.",
+          .options = get_batch_options, .min_args = 2, .max_args = 65538, .complete = CLI_BUCKET, .run = cli__run_get_batch },
+        { .name = "rm", .synopsis = "URI...", .summary = "delete objects",
+          .details = "With -r, \"ais://data/train/\" means a directory and \"ais://data\" every object in the bucket. On a\n"
+                     "terminal, -r and --glob ask for confirmation. In a script, --glob requires --force; -r requires it\n"
+                     "only if ORLOP_CAREFUL is set. Without its last \"/\", the URI is a prefix: run1 also matches run10/.",
           .examples = "  orlop rm ais://data/a ais://data/b\n"
                       "  orlop rm -r ais://data/train/\n"
                       "  orlop rm --glob 'ais://data/*.tmp'",
-          .options = rm_options,
-          .min_args = 1,
-          .max_args = 100000,
-          .complete = CLI_URI,
-          .run = cli__run_rm },
-        { .name = "cp",
-          .synopsis = "SOURCE... DESTINATION",
-          .summary = "copy objects or files",
-          .details = "If both sides are URIs, the copy happens inside the cluster. Otherwise cp "
-                     "works like put or get.\n"
-                     "URIs need their scheme (ais://). If the destination bucket cannot store an "
-                     "object's tags or lock,\n"
-                     "cp copies the rest, names the object and exits with 4. A copy does not get "
-                     "the ACL of its source.\n"
-                     "With --content-type or --custom, a copy of an object onto itself changes "
-                     "only that metadata.\n"
-                     "A destination is a directory only if it ends in \"/\". Both URIs belong to "
-                     "one cluster: to reach\n"
+          .options = rm_options, .min_args = 1, .max_args = 100000, .complete = CLI_URI, .run = cli__run_rm },
+        { .name = "cp", .synopsis = "SOURCE... DESTINATION", .summary = "copy objects or files",
+          .details = "If both sides are URIs, the copy happens inside the cluster. Otherwise cp works like put or get.\n"
+                     "URIs need their scheme (ais://). If the destination bucket cannot store an object's tags or lock,\n"
+                     "cp copies the rest, names the object and exits with 4. A copy does not get the ACL of its source.\n"
+                     "With --content-type or --custom, a copy of an object onto itself changes only that metadata.\n"
+                     "A destination is a directory only if it ends in \"/\". Both URIs belong to one cluster: to reach\n"
                      "another one, use a pipe as below, or \"orlop import\" for a bucket.",
           .examples = "  orlop cp ais://data/a ais://backup/a\n"
                       "  orlop cp -r ais://data/train/ ais://backup/train/\n"
                       "  orlop cp *.jpg ais://data/pictures/\n"
                       "  orlop cat ais://data/a | orlop put --profile other - ais://data/a",
-          .options = cp_options,
-          .min_args = 2,
-          .max_args = 100000,
-          .complete = CLI_FILE,
-          .run = cli__run_cp },
-        { .name = "mv",
-          .synopsis = "SOURCE... DESTINATION",
-          .summary = "rename or move objects or files",
-          .details = "Works like cp, and deletes each source after its copy is stored and "
-                     "verified. Within one bucket,\n"
-                     "objects are renamed, and keep their ACL. A source is not deleted if its copy "
-                     "lacks its tags or lock.\n"
-                     "With \"-\" or a device as the destination, the object is deleted once it has "
-                     "been written there.\n"
-                     "If two sources have the same destination, the second stays where it is and "
-                     "the command fails.",
+          .options = cp_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_cp },
+        { .name = "mv", .synopsis = "SOURCE... DESTINATION", .summary = "rename or move objects or files",
+          .details = "Works like cp, and deletes each source after its copy is stored and verified. Within one bucket,\n"
+                     "objects are renamed, and keep their ACL. A source is not deleted if its copy lacks its tags or lock.\n"
+                     "With \"-\" or a device as the destination, the object is deleted once it has been written there.\n"
+                     "If two sources have the same destination, the second stays where it is and the command fails.",
           .examples = "  orlop mv ais://data/a ais://data/b",
-          .options = mv_options,
-          .min_args = 2,
-          .max_args = 100000,
-          .complete = CLI_FILE,
-          .run = cli__run_mv },
-        { .name = "sync",
-          .synopsis = "SOURCE DESTINATION",
-          .summary = "copy new and changed files between directories and buckets",
-          .details = "Each side is a directory or a URI with its scheme. Copies whatever is new or "
-                     "differs in size or\n"
-                     "checksum. If an object has no checksum, a newer copy of the same size counts "
-                     "as up to date,\n"
+          .options = mv_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_mv },
+        { .name = "sync", .synopsis = "SOURCE DESTINATION", .summary = "copy new and changed files between directories and buckets",
+          .details = "Each side is a directory or a URI with its scheme. Copies whatever is new or differs in size or\n"
+                     "checksum. If an object has no checksum, a newer copy of the same size counts as up to date,\n"
                      "with a warning, unless you add --exact.\n"
-                     "A cloud bucket is always compared with the cloud, so changes made outside "
-                     "Orlop are noticed.",
+                     "A cloud bucket is always compared with the cloud, so changes made outside Orlop are noticed.",
           .examples = "  orlop sync ./train ais://data/train\n"
                       "  orlop sync ais://data/train ./train --delete --dry-run\n"
                       "  orlop sync ais://data s3://backup",
-          .options = sync_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_FILE,
-          .run = cli__run_sync },
-        { .name = "du",
-          .synopsis = "[URI...]",
-          .summary = "show bytes and object counts per directory",
+          .options = sync_options, .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_sync },
+        { .name = "du", .synopsis = "[URI...]", .summary = "show bytes and object counts per directory",
           .examples = "  orlop du\n"
                       "  orlop du ais://data\n"
                       "  orlop du --depth 3 ais://data/train/",
-          .options = du_options,
-          .max_args = 1000,
-          .complete = CLI_URI,
-          .run = cli__run_du },
-        { .name = "uploads ls",
-          .synopsis = "URI",
-          .summary = "list unfinished multipart uploads",
-          .details = "The columns are the upload ID, the time when it began, the size of its "
-                     "parts, and the object.",
+          .options = du_options, .max_args = 1000, .complete = CLI_URI, .run = cli__run_du },
+        { .name = "uploads ls", .synopsis = "URI", .summary = "list unfinished multipart uploads",
+          .details = "The columns are the upload ID, the time when it began, the size of its parts, and the object.",
           .examples = "  orlop uploads ls ais://data",
-          .options = uploads_ls_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_uploads_ls },
-        { .name = "uploads rm",
-          .synopsis = "URI [ID]",
-          .summary = "abort unfinished multipart uploads and delete their parts",
-          .details = "Objects are not changed. A client that is still uploading fails. Exits with "
-                     "code 3 if no upload matches.",
+          .options = uploads_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_uploads_ls },
+        { .name = "uploads rm", .synopsis = "URI [ID]", .summary = "abort unfinished multipart uploads and delete their parts",
+          .details = "Objects are not changed. A client that is still uploading fails. Exits with code 3 if no upload matches.",
           .examples = "  orlop uploads rm -r ais://data --older-than 7d",
-          .options = uploads_rm_options,
-          .min_args = 1,
-          .max_args = 2,
-          .complete = CLI_URI,
-          .run = cli__run_uploads_rm },
-        { .name = "find",
-          .synopsis = "URI...",
-          .summary = "find objects by name, size or age",
-          .details = "Prints the URI of each object in a bucket or directory that meets all "
-                     "conditions.",
+          .options = uploads_rm_options, .min_args = 1, .max_args = 2, .complete = CLI_URI, .run = cli__run_uploads_rm },
+        { .name = "find", .synopsis = "URI...", .summary = "find objects by name, size or age",
+          .details = "Prints the URI of each object in a bucket or directory that meets all conditions.",
           .examples = "  orlop find ais://data --name '*.ckpt' --larger 1GiB --older-than 30d",
-          .options = find_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .complete = CLI_URI,
-          .run = cli__run_find },
-        { .name = "share",
-          .synopsis = "OBJECT",
-          .summary =
-                  "print a presigned link that downloads or uploads an object without credentials",
-          .details = "The link uses the address of your endpoint, or of the cluster if that is a "
-                     "gateway.\n"
+          .options = find_options, .min_args = 1, .max_args = 1000, .complete = CLI_URI, .run = cli__run_find },
+        { .name = "share", .synopsis = "OBJECT", .summary = "print a presigned link that downloads or uploads an object without credentials",
+          .details = "The link uses the address of your endpoint, or of the cluster if that is a gateway.\n"
                      "With a login it lasts up to 12h, and no longer than the\n"
-                     "login. Otherwise it is signed with the S3 key in AWS_ACCESS_KEY_ID and "
-                     "AWS_SECRET_ACCESS_KEY.",
+                     "login. Otherwise it is signed with the S3 key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
           .examples = "  orlop share ais://data/report.pdf --expires 8h",
-          .options = share_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_share },
-        { .name = "shard create",
-          .synopsis = "DIR|URI SHARD",
-          .summary = "pack files or objects into shards",
-          .details = "SHARD ends in .tar, .tgz, .tar.lz4 or .zip. With %06d in its name, a series "
-                     "is written, numbered from 0.\n"
-                     "Files are packed in order of names unless you give --shuffle. Those of one "
-                     "sample (a.jpg, a.json) stay in one shard.\n"
+          .options = share_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_share },
+        { .name = "shard create", .synopsis = "DIR|URI SHARD", .summary = "pack files or objects into shards",
+          .details = "SHARD ends in .tar, .tgz, .tar.lz4 or .zip. With %06d in its name, a series is written, numbered from 0.\n"
+                     "Files are packed in order of names unless you give --shuffle. Those of one sample (a.jpg, a.json) stay in one shard.\n"
                      "TMPDIR (default /var/tmp) needs space for one shard.",
           .examples = "  orlop shard create ./train ais://data/train-%06d.tar --size 1GiB\n"
                       "  orlop shard create ais://data/labels/ ais://data/labels.zip",
-          .options = shard_create_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_FILE,
-          .run = cli__run_shard_create },
-        { .name = "shard ls",
-          .synopsis = "SHARD",
-          .summary = "list the members of a shard",
+          .options = shard_create_options, .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_shard_create },
+        { .name = "shard ls", .synopsis = "SHARD", .summary = "list the members of a shard",
           .details = "\"orlop cat SHARD --archpath NAME\" reads a member.",
           .examples = "  orlop shard ls -l ais://data/train-000000.tar",
-          .options = shard_ls_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_shard_ls },
-        { .name = "shard sort",
-          .synopsis = "SOURCE DESTINATION",
-          .summary = "sort or shuffle the samples of shards into new shards",
-          .details = "SOURCE is a prefix or a template. DESTINATION is a template with enough "
-                     "names for the new shards;\n"
-                     "they replace objects of those names, and objects of unused names stay. The "
-                     "two must not overlap.\n"
+          .options = shard_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_shard_ls },
+        { .name = "shard sort", .synopsis = "SOURCE DESTINATION", .summary = "sort or shuffle the samples of shards into new shards",
+          .details = "SOURCE is a prefix or a template. DESTINATION is a template with enough names for the new shards;\n"
+                     "they replace objects of those names, and objects of unused names stay. The two must not overlap.\n"
                      "The targets do the work, and the command waits for it.",
-          .examples = "  orlop shard sort --by shuffle --seed 7 "
-                      "'ais://data/train-{000000..000127}.tar' 'ais://mixed/train-{000..999}.tar'",
-          .options = shard_sort_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_URI,
-          .run = cli__run_shard_sort },
-        { .name = "head",
-          .alias = "stat",
-          .synopsis = "URI...",
-          .summary = "show the size, checksum, version and metadata of objects",
-          .details = "\"copies\" counts the copies on all nodes or, with a mirror, those on the "
-                     "owner's disks.\n"
-                     "\"redundancy\" is the bucket's setting for copies or slices on different "
-                     "nodes;\n"
+          .examples = "  orlop shard sort --by shuffle --seed 7 'ais://data/train-{000000..000127}.tar' 'ais://mixed/train-{000..999}.tar'",
+          .options = shard_sort_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_shard_sort },
+        { .name = "head", .alias = "stat", .synopsis = "URI...", .summary = "show the size, checksum, version and metadata of objects",
+          .details = "\"copies\" counts the copies on all nodes or, with a mirror, those on the owner's disks.\n"
+                     "\"redundancy\" is the bucket's setting for copies or slices on different nodes;\n"
                      "\"orlop health\" reports whether they all exist.",
           .examples = "  orlop head ais://data/models/model.bin",
-          .min_args = 1,
-          .max_args = 100000,
-          .complete = CLI_URI,
-          .run = cli__run_head },
-        { .name = "append",
-          .synopsis = "FILE|- URI",
-          .summary = "append a file to an object, creating the object if needed",
+          .min_args = 1, .max_args = 100000, .complete = CLI_URI, .run = cli__run_head },
+        { .name = "append", .synopsis = "FILE|- URI", .summary = "append a file to an object, creating the object if needed",
           .examples = "  echo done | orlop append - ais://data/log.txt",
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_FILE,
-          .run = cli__run_append },
-        { .name = "promote",
-          .synopsis = "PATH URI",
-          .summary = "import files from a target's local file system",
-          .details = "PATH is an absolute path on the target. Only files under "
-                     "/var/lib/ais/promote are accepted.",
+          .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_append },
+        { .name = "promote", .synopsis = "PATH URI", .summary = "import files from a target's local file system",
+          .details = "PATH is an absolute path on the target. Only files under /var/lib/ais/promote are accepted.",
           .examples = "  orlop promote -r --wait /var/lib/ais/promote/train ais://data/train/",
-          .options = promote_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_FILE,
-          .run = cli__run_promote,
+          .options = promote_options, .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_promote,
           .preview = cli__preview_promote },
-        { .name = "fetch",
-          .synopsis = "LINK URI",
-          .summary = "have the cluster download URLs into a bucket",
-          .details = "LINK is an http or https URL and can contain ranges in braces. It must point "
-                     "to the public internet,\n"
-                     "or to a network allowed by orlopd --download-from. If the URI names a bucket "
-                     "or ends in \"/\", the\n"
-                     "last part of each link is appended. Objects that are already up to date are "
-                     "skipped.\n"
+        { .name = "fetch", .synopsis = "LINK URI", .summary = "have the cluster download URLs into a bucket",
+          .details = "LINK is an http or https URL and can contain ranges in braces. It must point to the public internet,\n"
+                     "or to a network allowed by orlopd --download-from. If the URI names a bucket or ends in \"/\", the\n"
+                     "last part of each link is appended. Objects that are already up to date are skipped.\n"
                      "A dry run does not contact the links, so it lists those objects too.",
           .examples = "  orlop fetch https://example.org/model.bin ais://models/\n"
-                      "  orlop fetch --wait 'https://example.org/train-{000..146}.tar' "
-                      "ais://train/shards/",
-          .options = wait_dry_run_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_URI,
-          .run = cli__run_fetch,
+                      "  orlop fetch --wait 'https://example.org/train-{000..146}.tar' ais://train/shards/",
+          .options = wait_dry_run_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_fetch,
           .preview = cli__preview_fetch },
-        { .name = "mount",
-          .synopsis = "URI DIR",
-          .summary = "mount a bucket as a directory",
-          .details = "Requires the orlop-mount package. A \"/\" in an object name separates "
-                     "directories. A written file is\n"
-                     "stored when it is closed, and close() reports a failed upload. Unmount with "
-                     "\"fusermount3 -u DIR\".",
+        { .name = "mount", .synopsis = "URI DIR", .summary = "mount a bucket as a directory",
+          .details = "Requires the orlop-mount package. A \"/\" in an object name separates directories. A written file is\n"
+                     "stored when it is closed, and close() reports a failed upload. Unmount with \"fusermount3 -u DIR\".",
           .examples = "  orlop mount ais://train /mnt/train --read-only\n"
                       "  orlop mount ais://runs/2026 ~/runs -o allow_other",
-          .options = mount_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_URI,
-          .offline = true,
-          .run = cli__run_mount },
-        { .name = "run",
-          .synopsis = "-- PROGRAM [ARG...]",
-          .summary = "run a program with its own gateway, cache and mounts",
-          .details = "Sets ORLOP_ENDPOINT, AIS_ENDPOINT, AWS_ENDPOINT_URL and HF_ENDPOINT to the "
-                     "gateway, extends no_proxy, and\n"
-                     "passes on your login. The program gets all signals, and the gateway and the "
-                     "mounts stay until it has exited.\n"
-                     "The tasks of a Slurm step share them on each host. The exit status is the "
-                     "program's.\n"
+          .options = mount_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .offline = true, .run = cli__run_mount },
+        { .name = "run", .synopsis = "-- PROGRAM [ARG...]", .summary = "run a program with its own gateway, cache and mounts",
+          .details = "Sets ORLOP_ENDPOINT, AIS_ENDPOINT, AWS_ENDPOINT_URL and HF_ENDPOINT to the gateway, extends no_proxy, and\n"
+                     "passes on your login. The program gets all signals, and the gateway and the mounts stay until it has exited.\n"
+                     "The tasks of a Slurm step share them on each host. The exit status is the program's.\n"
                      "With --json, the gateway's URL is printed before the program starts.",
           .examples = "  orlop run --cache /scratch -- python train.py\n"
                       "  orlop run --mount ais://runs=runs -- python train.py --output runs",
-          .options = run_options,
-          .min_args = 1,
-          .max_args = UINT32_MAX,
-          .complete = CLI_FILE,
-          .offline = true,
-          .run = cli__run_run },
-        { .name = "gateway ls",
-          .synopsis = "",
-          .summary = "list the gateways with their releases, hit rates and cache errors",
-          .details = "Gateways report every 10 seconds, with counts since their start. Anybody who "
-                     "reaches a node can send\n"
+          .options = run_options, .min_args = 1, .max_args = UINT32_MAX, .complete = CLI_FILE, .offline = true, .run = cli__run_run },
+        { .name = "gateway ls", .synopsis = "", .summary = "list the gateways with their releases, hit rates and cache errors",
+          .details = "Gateways report every 10 seconds, with counts since their start. Anybody who reaches a node can send\n"
                      "such a report, so only ADDRESS and TRUSTED are verified.",
           .examples = "  orlop gateway ls",
           .run = cli__run_gateway_ls },
-        { .name = "gateway warm",
-          .synopsis = "URI",
-          .summary = "load a prefix or a hub's model into this host's cache",
-          .details = "The endpoint must be a gateway with --cache. Reads all objects whose names "
-                     "begin with the URI, and prints\n"
-                     "how much of them is cached. The exit code is 4 if that is not all. A gated "
-                     "model requires HF_TOKEN.",
+        { .name = "gateway warm", .synopsis = "URI", .summary = "load a prefix or a hub's model into this host's cache",
+          .details = "The endpoint must be a gateway with --cache. Reads all objects whose names begin with the URI, and prints\n"
+                     "how much of them is cached. The exit code is 4 if that is not all. A gated model requires HF_TOKEN.",
           .examples = "  orlop gateway warm ais://data/train/\n"
                       "  orlop gateway warm --check hf://models/openai-community/gpt2",
-          .options = warm_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_gateway_warm },
-        { .name = "prefetch",
-          .synopsis = "URI",
-          .summary = "cache objects of a cloud bucket in the cluster",
-          .details = "Fetches all objects whose names begin with the URI, except those that are "
-                     "already cached.",
+          .options = warm_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_gateway_warm },
+        { .name = "prefetch", .synopsis = "URI", .summary = "cache objects of a cloud bucket in the cluster",
+          .details = "Fetches all objects whose names begin with the URI, except those that are already cached.",
           .examples = "  orlop prefetch s3://data/train/ --wait",
-          .options = wait_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_prefetch },
-        { .name = "evict",
-          .synopsis = "URI",
-          .summary = "drop cached objects of a cloud bucket",
-          .details = "Evicts all objects whose names begin with the URI. They remain in the cloud, "
-                     "and the next read\n"
+          .options = wait_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_prefetch },
+        { .name = "evict", .synopsis = "URI", .summary = "drop cached objects of a cloud bucket",
+          .details = "Evicts all objects whose names begin with the URI. They remain in the cloud, and the next read\n"
                      "fetches them again.",
           .examples = "  orlop evict s3://data/train/ --wait",
-          .options = wait_dry_run_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_evict,
+          .options = wait_dry_run_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_evict,
           .preview = cli__preview_evict },
-        { .name = "versions ls",
-          .synopsis = "BUCKET[/PREFIX]",
-          .summary = "list the versions and delete markers of objects",
+        { .name = "versions ls", .synopsis = "BUCKET[/PREFIX]", .summary = "list the versions and delete markers of objects",
           .section = "Versions, tags and locks",
-          .details = "The columns are the version ID, the time, the size, whether it is current, "
-                     "its locks, and the name.\n"
+          .details = "The columns are the version ID, the time, the size, whether it is current, its locks, and the name.\n"
                      "The newest version of each name comes first.",
           .examples = "  orlop versions ls ais://models/llm/",
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_versions_ls },
-        { .name = "versions cat",
-          .synopsis = "OBJECT VERSION",
-          .summary = "write one version of an object to stdout",
+          .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_versions_ls },
+        { .name = "versions cat", .synopsis = "OBJECT VERSION", .summary = "write one version of an object to stdout",
           .examples = "  orlop versions cat ais://models/config.json 18f2a4c09b3e7d00 > old.json",
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_URI,
-          .run = cli__run_versions_cat },
-        { .name = "versions restore",
-          .synopsis = "OBJECT VERSION",
-          .summary = "copy a version to a new current version",
-          .details = "The copy has the version's data, metadata and tags. It is private, and has "
-                     "only the bucket's default retention.",
+          .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_versions_cat },
+        { .name = "versions restore", .synopsis = "OBJECT VERSION", .summary = "copy a version to a new current version",
+          .details = "The copy has the version's data, metadata and tags. It is private, and has only the bucket's default retention.",
           .examples = "  orlop versions restore ais://models/config.json 18f2a4c09b3e7d00",
-          .options = dry_run_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_URI,
-          .run = cli__run_versions_restore },
-        { .name = "versions rm",
-          .synopsis = "OBJECT VERSION...",
-          .summary = "delete versions or delete markers permanently",
+          .options = dry_run_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_versions_restore },
+        { .name = "versions rm", .synopsis = "OBJECT VERSION...", .summary = "delete versions or delete markers permanently",
           .details = "If the current version is deleted, the next older one becomes current.",
           .examples = "  orlop versions rm ais://models/config.json 18f2a4c09b3e7d00",
-          .options = versions_rm_options,
-          .min_args = 2,
-          .max_args = 10000,
-          .complete = CLI_URI,
-          .run = cli__run_versions_rm },
-        { .name = "tags show",
-          .synopsis = "OBJECT|BUCKET",
-          .summary = "show the tags of an object or a bucket",
+          .options = versions_rm_options, .min_args = 2, .max_args = 10000, .complete = CLI_URI, .run = cli__run_versions_rm },
+        { .name = "tags show", .synopsis = "OBJECT|BUCKET", .summary = "show the tags of an object or a bucket",
           .examples = "  orlop tags show ais://data/a.jpg",
-          .options = version_id_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_tags_show },
-        { .name = "tags set",
-          .synopsis = "OBJECT|BUCKET KEY=VALUE...",
-          .summary = "replace all tags of an object or a bucket",
+          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_tags_show },
+        { .name = "tags set", .synopsis = "OBJECT|BUCKET KEY=VALUE...", .summary = "replace all tags of an object or a bucket",
           .examples = "  orlop tags set ais://data/a.jpg split=train source=web",
-          .options = version_change_options,
-          .min_args = 2,
-          .max_args = 100,
-          .complete = CLI_URI,
-          .run = cli__run_tags_set },
-        { .name = "tags rm",
-          .synopsis = "OBJECT|BUCKET",
-          .summary = "remove all tags of an object or a bucket",
+          .options = version_change_options, .min_args = 2, .max_args = 100, .complete = CLI_URI, .run = cli__run_tags_set },
+        { .name = "tags rm", .synopsis = "OBJECT|BUCKET", .summary = "remove all tags of an object or a bucket",
           .examples = "  orlop tags rm ais://data/a.jpg",
-          .options = version_change_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_tags_rm },
-        { .name = "acl show",
-          .synopsis = "OBJECT",
-          .summary = "show the access control list of an object",
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_tags_rm },
+        { .name = "acl show", .synopsis = "OBJECT", .summary = "show the access control list of an object",
           .examples = "  orlop acl show ais://data/logo.png",
-          .options = version_id_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_acl_show },
-        { .name = "acl set",
-          .synopsis = "OBJECT ACL|GRANT...",
-          .summary = "replace the access control list of an object",
-          .details = "ACL is one of S3's canned ACLs, such as private, public-read or "
-                     "authenticated-read.\n"
-                     "A GRANT is PERMISSION=USER. The permissions are read, write, read-acl, "
-                     "write-acl and full-control.\n"
-                     "The user @all is everybody, even without credentials; @authenticated is "
-                     "everybody who has some.",
+          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_acl_show },
+        { .name = "acl set", .synopsis = "OBJECT ACL|GRANT...", .summary = "replace the access control list of an object",
+          .details = "ACL is one of S3's canned ACLs, such as private, public-read or authenticated-read.\n"
+                     "A GRANT is PERMISSION=USER. The permissions are read, write, read-acl, write-acl and full-control.\n"
+                     "The user @all is everybody, even without credentials; @authenticated is everybody who has some.",
           .examples = "  orlop acl set ais://data/logo.png public-read\n"
                       "  orlop acl set ais://data/report.pdf read=ann full-control=bob",
-          .options = version_change_options,
-          .min_args = 2,
-          .max_args = 101,
-          .complete = CLI_URI,
-          .run = cli__run_acl_set },
-        { .name = "acl rm",
-          .synopsis = "OBJECT",
-          .summary = "remove all grants of an object, which makes it private",
+          .options = version_change_options, .min_args = 2, .max_args = 101, .complete = CLI_URI, .run = cli__run_acl_set },
+        { .name = "acl rm", .synopsis = "OBJECT", .summary = "remove all grants of an object, which makes it private",
           .examples = "  orlop acl rm ais://data/logo.png",
-          .options = version_change_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_acl_rm },
-        { .name = "retention show",
-          .synopsis = "OBJECT",
-          .summary = "show the retention of an object",
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_acl_rm },
+        { .name = "retention show", .synopsis = "OBJECT", .summary = "show the retention of an object",
           .examples = "  orlop retention show ais://audit/2026.log",
-          .options = version_id_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_retention_show },
-        { .name = "retention set",
-          .synopsis = "OBJECT governance|compliance UNTIL",
-          .summary = "protect a version from deletion until a date",
-          .details = "Nobody can shorten or remove retention in compliance mode. UNTIL is a date, "
-                     "or a period from now such as\n"
+          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_retention_show },
+        { .name = "retention set", .synopsis = "OBJECT governance|compliance UNTIL", .summary = "protect a version from deletion until a date",
+          .details = "Nobody can shorten or remove retention in compliance mode. UNTIL is a date, or a period from now such as\n"
                      "30d or 1y (365 days). The bucket requires object lock.",
           .examples = "  orlop retention set ais://audit/2026.log governance 90d\n"
                       "  orlop retention set ais://audit/2026.log compliance 2036-01-01",
-          .options = retention_options,
-          .min_args = 3,
-          .max_args = 3,
-          .complete = CLI_URI,
-          .run = cli__run_retention_set },
-        { .name = "retention rm",
-          .synopsis = "OBJECT",
-          .summary = "remove the retention of an object",
+          .options = retention_options, .min_args = 3, .max_args = 3, .complete = CLI_URI, .run = cli__run_retention_set },
+        { .name = "retention rm", .synopsis = "OBJECT", .summary = "remove the retention of an object",
           .examples = "  orlop retention rm ais://audit/2026.log --bypass-governance",
-          .options = retention_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_retention_rm },
-        { .name = "hold show",
-          .synopsis = "OBJECT",
-          .summary = "show whether an object has a legal hold",
+          .options = retention_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_retention_rm },
+        { .name = "hold show", .synopsis = "OBJECT", .summary = "show whether an object has a legal hold",
           .examples = "  orlop hold show ais://audit/2026.log",
-          .options = version_id_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_hold_show },
-        { .name = "hold set",
-          .synopsis = "OBJECT",
-          .summary = "protect a version from deletion until the legal hold is removed",
+          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_show },
+        { .name = "hold set", .synopsis = "OBJECT", .summary = "protect a version from deletion until the legal hold is removed",
           .examples = "  orlop hold set ais://audit/2026.log",
-          .options = version_change_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_hold_set },
-        { .name = "hold rm",
-          .synopsis = "OBJECT",
-          .summary = "remove the legal hold of an object",
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_set },
+        { .name = "hold rm", .synopsis = "OBJECT", .summary = "remove the legal hold of an object",
           .examples = "  orlop hold rm ais://audit/2026.log",
-          .options = version_change_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_URI,
-          .run = cli__run_hold_rm },
-        { .name = "bucket create",
-          .alias = "mb",
-          .synopsis = "BUCKET...",
-          .summary = "create buckets",
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_rm },
+        { .name = "bucket create", .alias = "mb", .synopsis = "BUCKET...", .summary = "create buckets",
           .section = "Buckets",
           .details = "\"orlop bucket props keys\" lists the properties.",
           .examples = "  orlop bucket create ais://data\n"
                       "  orlop bucket create ais://scratch -p durability=fast",
-          .options = create_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .complete = CLI_BUCKET,
-          .run = cli__run_bucket_create },
-        { .name = "bucket rm",
-          .alias = "rb",
-          .synopsis = "BUCKET...",
-          .summary = "delete buckets",
-          .details = "Deletion is permanent unless space.keep_removed is set (see \"orlop bucket "
-                     "removed\").",
+          .options = create_options, .min_args = 1, .max_args = 1000, .complete = CLI_BUCKET, .run = cli__run_bucket_create },
+        { .name = "bucket rm", .alias = "rb", .synopsis = "BUCKET...", .summary = "delete buckets",
+          .details = "Deletion is permanent unless space.keep_removed is set (see \"orlop bucket removed\").",
           .examples = "  orlop bucket rm ais://scratch --force",
-          .options = bucket_rm_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .complete = CLI_BUCKET,
-          .run = cli__run_bucket_rm },
-        { .name = "bucket removed",
-          .synopsis = "",
-          .summary = "list deleted buckets that can still be restored",
-          .details = "Deleted buckets are retained for space.keep_removed (default 0s: not "
-                     "retained), or until a disk is\n"
+          .options = bucket_rm_options, .min_args = 1, .max_args = 1000, .complete = CLI_BUCKET, .run = cli__run_bucket_rm },
+        { .name = "bucket removed", .synopsis = "", .summary = "list deleted buckets that can still be restored",
+          .details = "Deleted buckets are retained for space.keep_removed (default 0s: not retained), or until a disk is\n"
                      "nearly full.",
           .examples = "  orlop config set space.keep_removed=72h\n"
                       "  orlop bucket removed",
           .run = cli__run_bucket_removed },
-        { .name = "bucket restore",
-          .synopsis = "BUCKET",
-          .summary = "restore a deleted bucket with its objects",
+        { .name = "bucket restore", .synopsis = "BUCKET", .summary = "restore a deleted bucket with its objects",
           .examples = "  orlop bucket restore ais://data --as ais://data-old",
-          .options = restore_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_bucket_restore },
-        { .name = "bucket purge",
-          .synopsis = "[BUCKET...]",
-          .summary = "permanently delete retained buckets",
+          .options = restore_options, .min_args = 1, .max_args = 1, .run = cli__run_bucket_restore },
+        { .name = "bucket purge", .synopsis = "[BUCKET...]", .summary = "permanently delete retained buckets",
           .examples = "  orlop bucket purge ais://data",
-          .options = purge_options,
-          .max_args = 1000,
-          .run = cli__run_bucket_purge },
-        { .name = "bucket mv",
-          .synopsis = "BUCKET NEW-NAME",
-          .summary = "rename a bucket",
+          .options = purge_options, .max_args = 1000, .run = cli__run_bucket_purge },
+        { .name = "bucket mv", .synopsis = "BUCKET NEW-NAME", .summary = "rename a bucket",
           .examples = "  orlop bucket mv ais://data ais://data-2026 --wait",
-          .options = bucket_mv_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_BUCKET,
-          .run = cli__run_bucket_mv },
-        { .name = "bucket cp",
-          .synopsis = "BUCKET DESTINATION",
-          .summary = "copy a bucket inside the cluster",
-          .details = "Either side can be a cloud bucket. The destination is created if it does not "
-                     "exist.",
+          .options = bucket_mv_options, .min_args = 2, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_bucket_mv },
+        { .name = "bucket cp", .synopsis = "BUCKET DESTINATION", .summary = "copy a bucket inside the cluster",
+          .details = "Either side can be a cloud bucket. The destination is created if it does not exist.",
           .examples = "  orlop bucket cp ais://data ais://copy --prefix train/ --wait",
-          .options = bucket_cp_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_BUCKET,
-          .run = cli__run_bucket_cp },
-        { .name = "bucket ls",
-          .synopsis = "[PROVIDER://]",
-          .summary = "list buckets",
+          .options = bucket_cp_options, .min_args = 2, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_bucket_cp },
+        { .name = "bucket ls", .synopsis = "[PROVIDER://]", .summary = "list buckets",
           .examples = "  orlop bucket ls --summary\n"
                       "  orlop bucket ls --all s3://",
-          .options = bucket_ls_options,
-          .max_args = 1,
-          .run = cli__run_bucket_ls },
-        { .name = "bucket head",
-          .synopsis = "BUCKET",
-          .summary = "count the objects and bytes in a bucket",
+          .options = bucket_ls_options, .max_args = 1, .run = cli__run_bucket_ls },
+        { .name = "bucket head", .synopsis = "BUCKET", .summary = "count the objects and bytes in a bucket",
           .examples = "  orlop bucket head ais://data",
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_bucket_head },
-        { .name = "bucket props show",
-          .synopsis = "BUCKET [SECTION]",
-          .summary = "show a bucket's properties",
+          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_bucket_head },
+        { .name = "bucket props show", .synopsis = "BUCKET [SECTION]", .summary = "show a bucket's properties",
           .examples = "  orlop bucket props show ais://data\n"
                       "  orlop bucket props show ais://data mirror",
-          .options = all_keys_options,
-          .min_args = 1,
-          .max_args = 2,
-          .complete = CLI_BUCKET,
-          .run = cli__run_props_show },
-        { .name = "bucket props set",
-          .synopsis = "BUCKET KEY=VALUE...",
-          .summary = "change a bucket's properties",
+          .options = all_keys_options, .min_args = 1, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_props_show },
+        { .name = "bucket props set", .synopsis = "BUCKET KEY=VALUE...", .summary = "change a bucket's properties",
           .details = "\"orlop bucket props keys\" lists the properties and their values.",
-          .examples =
-                  "  orlop bucket props set ais://data checksum.type=sha256\n"
-                  "  orlop bucket props set ais://data mirror.enabled=true mirror.copies=2 --wait",
-          .options = props_set_options,
-          .min_args = 2,
-          .max_args = 100,
-          .complete = CLI_BUCKET,
-          .run = cli__run_props_set,
+          .examples = "  orlop bucket props set ais://data checksum.type=sha256\n"
+                      "  orlop bucket props set ais://data mirror.enabled=true mirror.copies=2 --wait",
+          .options = props_set_options, .min_args = 2, .max_args = 100, .complete = CLI_BUCKET, .run = cli__run_props_set,
           .preview = cli__preview_props },
-        { .name = "bucket props keys",
-          .synopsis = "[PREFIX]",
-          .summary = "describe the bucket properties",
+        { .name = "bucket props keys", .synopsis = "[PREFIX]", .summary = "describe the bucket properties",
           .examples = "  orlop bucket props keys\n  orlop bucket props keys ec.",
-          .options = all_keys_options,
-          .max_args = 1,
-          .offline = true,
-          .run = cli__run_keys },
-        { .name = "bucket props reset",
-          .synopsis = "BUCKET",
-          .summary = "reset a bucket's properties to the cluster's defaults",
+          .options = all_keys_options, .max_args = 1, .offline = true, .run = cli__run_keys },
+        { .name = "bucket props reset", .synopsis = "BUCKET", .summary = "reset a bucket's properties to the cluster's defaults",
           .examples = "  orlop bucket props reset ais://data",
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_props_reset,
-          .options = dry_run_options,
-          .preview = cli__preview_props },
-        { .name = "bucket settings show",
-          .synopsis = "BUCKET [NAME]",
-          .summary = "show a bucket's versioning, encryption, policy and other S3 settings",
-          .details = "The output is JSON. With NAME it is a value for \"bucket settings set\", and "
-                     "exit code 3 means that it is not set.",
+          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_props_reset,
+          .options = dry_run_options, .preview = cli__preview_props },
+        { .name = "bucket settings show", .synopsis = "BUCKET [NAME]", .summary = "show a bucket's versioning, encryption, policy and other S3 settings",
+          .details = "The output is JSON. With NAME it is a value for \"bucket settings set\", and exit code 3 means that it is not set.",
           .examples = "  orlop bucket settings show ais://data\n"
                       "  orlop bucket settings show ais://data lifecycle > lifecycle.json",
-          .min_args = 1,
-          .max_args = 2,
-          .complete = CLI_BUCKET,
-          .run = cli__run_settings_show },
-        { .name = "bucket settings set",
-          .synopsis = "BUCKET NAME VALUE",
-          .summary = "replace one of a bucket's S3 settings",
-          .details = "VALUE is a JSON object as \"aws s3api\" takes it, or @FILE, or a short form. "
-                     "NAME is one of:\n"
+          .min_args = 1, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_settings_show },
+        { .name = "bucket settings set", .synopsis = "BUCKET NAME VALUE", .summary = "replace one of a bucket's S3 settings",
+          .details = "VALUE is a JSON object as \"aws s3api\" takes it, or @FILE, or a short form. NAME is one of:\n"
                      "  versioning           short forms: on, suspended\n"
-                     "  object-lock          short forms: on, governance:30d, compliance:1y; it "
-                     "cannot be turned off\n"
+                     "  object-lock          short forms: on, governance:30d, compliance:1y; it cannot be turned off\n"
                      "  encryption           short forms: on, kms:KEY\n"
-                     "NAME can also be lifecycle, notifications, cors, policy, public-access-block "
-                     "or tags.",
+                     "NAME can also be lifecycle, notifications, cors, policy, public-access-block or tags.",
           .examples = "  orlop bucket settings set ais://data encryption on\n"
                       "  orlop bucket settings set ais://data lifecycle @lifecycle.json",
-          .options = dry_run_options,
-          .min_args = 3,
-          .max_args = 3,
-          .complete = CLI_BUCKET,
-          .run = cli__run_settings_set },
-        { .name = "bucket settings rm",
-          .synopsis = "BUCKET NAME",
-          .summary = "remove one of a bucket's S3 settings",
+          .options = dry_run_options, .min_args = 3, .max_args = 3, .complete = CLI_BUCKET, .run = cli__run_settings_set },
+        { .name = "bucket settings rm", .synopsis = "BUCKET NAME", .summary = "remove one of a bucket's S3 settings",
           .examples = "  orlop bucket settings rm ais://data cors",
-          .options = dry_run_options,
-          .min_args = 2,
-          .max_args = 2,
-          .complete = CLI_BUCKET,
-          .run = cli__run_settings_rm },
-        { .name = "quota ls",
-          .synopsis = "",
-          .summary = "show the quotas and usage of buckets and users",
+          .options = dry_run_options, .min_args = 2, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_settings_rm },
+        { .name = "quota ls", .synopsis = "", .summary = "show the quotas and usage of buckets and users",
           .examples = "  orlop quota ls",
           .run = cli__run_quota_ls },
-        { .name = "quota set",
-          .synopsis = "BUCKET|user:NAME|role:NAME|group:NAME",
-          .summary = "limit the space or request rate of a bucket, user or team",
-          .details = "Limits that you do not name are unchanged; 0 removes a limit. A user's usage "
-                     "is the total of the\n"
-                     "buckets that they created. A role or group has only limits of space, which "
-                     "cover the buckets that\n"
+        { .name = "quota set", .synopsis = "BUCKET|user:NAME|role:NAME|group:NAME", .summary = "limit the space or request rate of a bucket, user or team",
+          .details = "Limits that you do not name are unchanged; 0 removes a limit. A user's usage is the total of the\n"
+                     "buckets that they created. A role or group has only limits of space, which cover the buckets that\n"
                      "its members created, and those that its roles name as writable.",
           .examples = "  orlop quota set ais://data --size 10TiB\n"
                       "  orlop quota set user:alice --size 100GiB --requests 500",
-          .options = quota_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_quota_set },
-        { .name = "quota rm",
-          .synopsis = "BUCKET|user:NAME|role:NAME|group:NAME...",
-          .summary = "remove all limits of buckets or users",
+          .options = quota_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_quota_set },
+        { .name = "quota rm", .synopsis = "BUCKET|user:NAME|role:NAME|group:NAME...", .summary = "remove all limits of buckets or users",
           .examples = "  orlop quota rm ais://data user:alice",
-          .min_args = 1,
-          .max_args = 1000,
-          .complete = CLI_BUCKET,
-          .run = cli__run_quota_rm,
-          .options = dry_run_options,
-          .preview = cli__preview_quota_rm },
-        { .name = "status",
-          .synopsis = "",
-          .summary = "show the cluster's health, nodes, capacity and uptime",
+          .min_args = 1, .max_args = 1000, .complete = CLI_BUCKET, .run = cli__run_quota_rm,
+          .options = dry_run_options, .preview = cli__preview_quota_rm },
+        { .name = "status", .synopsis = "", .summary = "show the cluster's health, nodes, capacity and uptime",
           .section = "Monitoring",
           .examples = "  orlop status",
           .run = cli__run_status },
-        { .name = "health",
-          .synopsis = "",
-          .summary = "show failed nodes and disks, and the redundancy of each bucket's objects",
-          .details = "Exits with code 1 if a node or a disk is down, a node is out of space, or "
-                     "objects are degraded, at\n"
-                     "risk or unavailable. It requires the ADMIN permission; other users see "
-                     "failed nodes with \"orlop status\".",
-          .examples = "  orlop health\n  orlop health --without NODE",
-          .options = health_options,
-          .run = cli__run_health },
-        { .name = "doctor",
-          .synopsis = "[DIR...]",
-          .summary = "check the cluster, or this machine, for common mistakes",
-          .details = "Checks file systems, limits, clocks, certificates, open ports, redundancy, "
-                     "keys and releases, and says what to do.\n"
+        { .name = "health", .synopsis = "", .summary = "show failed nodes and disks, and the redundancy of each bucket's objects",
+          .details = "Exits with code 1 if a node or a disk is down, a node is out of space, or objects are degraded, at\n"
+                     "risk or unavailable. It requires the ADMIN permission; other users see failed nodes with \"orlop status\".",
+          .examples = "  orlop health\n  orlop health --without NODE", .options = health_options, .run = cli__run_health },
+        { .name = "doctor", .synopsis = "[DIR...]", .summary = "check the cluster, or this machine, for common mistakes",
+          .details = "Checks file systems, limits, clocks, certificates, open ports, redundancy, keys and releases, and says what to do.\n"
                      "With directories, it checks only this machine and needs no node.\n"
-                     "Exits with code 1 if it finds an error, and with code 4 if something could "
-                     "not be checked.",
-          .examples = "  orlop doctor\n  orlop doctor --bundle support.tar.gz\n  orlop doctor "
-                      "/data/1 /data/2",
-          .options = doctor_options,
-          .max_args = 256,
-          .complete = CLI_DIR,
-          .run = cli__run_doctor },
-        { .name = "top",
-          .synopsis = "",
-          .summary = "show live request rates, throughput, latency and disk usage",
+                     "Exits with code 1 if it finds an error, and with code 4 if something could not be checked.",
+          .examples = "  orlop doctor\n  orlop doctor --bundle support.tar.gz\n  orlop doctor /data/1 /data/2",
+          .options = doctor_options, .max_args = 256, .complete = CLI_DIR, .run = cli__run_doctor },
+        { .name = "top", .synopsis = "", .summary = "show live request rates, throughput, latency and disk usage",
           .examples = "  orlop top\n"
                       "  orlop top --by user --count 1 --json",
-          .options = top_options,
-          .run = cli__run_top },
-        { .name = "log",
-          .synopsis = "[NODE]",
-          .summary = "show a node's log",
+          .options = top_options, .run = cli__run_top },
+        { .name = "log", .synopsis = "[NODE]", .summary = "show a node's log",
           .examples = "  orlop log --severity warning --follow",
-          .options = log_options,
-          .max_args = 1,
-          .run = cli__run_log },
-        { .name = "cluster show",
-          .synopsis = "",
-          .summary = "show the nodes, the primary and the rebalance state",
+          .options = log_options, .max_args = 1, .run = cli__run_log },
+        { .name = "cluster show", .synopsis = "", .summary = "show the nodes, the primary and the rebalance state",
           .section = "Cluster",
           .examples = "  orlop cluster show",
           .run = cli__run_cluster_show },
-        { .name = "cluster nodes",
-          .synopsis = "",
-          .summary = "list all nodes, including those that are down",
-          .details = "Each role of a node has a line: its ID, role, state and URL, then the ID of "
-                     "the node and its label.\n"
+        { .name = "cluster nodes", .synopsis = "", .summary = "list all nodes, including those that are down",
+          .details = "Each role of a node has a line: its ID, role, state and URL, then the ID of the node and its label.\n"
                      "Where a command takes NODE, give the ID of the node or of its target.",
           .examples = "  orlop cluster nodes",
           .run = cli__run_cluster_nodes },
-        { .name = "cluster token",
-          .synopsis = "",
-          .summary = "create a join token for new nodes or trusted gateways",
-          .details = "Anyone who has the token can join the cluster and read all its data. Treat "
-                     "it as a password.",
-          .examples =
-                  "  orlopd --cluster-listen 10.0.0.2:9080 --join $(orlop cluster token) /data\n"
-                  "  orlop cluster token --role gateway > gateway.token",
-          .options = token_options,
-          .run = cli__run_token },
-        { .name = "cluster join-help",
-          .synopsis = "",
-          .summary = "create a join token and print the command for a new node",
+        { .name = "cluster token", .synopsis = "", .summary = "create a join token for new nodes or trusted gateways",
+          .details = "Anyone who has the token can join the cluster and read all its data. Treat it as a password.",
+          .examples = "  orlopd --cluster-listen 10.0.0.2:9080 --join $(orlop cluster token) /data\n"
+                      "  orlop cluster token --role gateway > gateway.token",
+          .options = token_options, .run = cli__run_token },
+        { .name = "cluster join-help", .synopsis = "", .summary = "create a join token and print the command for a new node",
           .examples = "  orlop cluster join-help --uses 2",
-          .options = join_help_options,
-          .run = cli__run_join_help },
-        { .name = "cluster maintenance start",
-          .synopsis = "NODE...",
-          .summary = "drain nodes but keep them in the cluster",
-          .details = "A target in maintenance serves no object requests, and its objects move to "
-                     "the other targets. Stop\n"
+          .options = join_help_options, .run = cli__run_join_help },
+        { .name = "cluster maintenance start", .synopsis = "NODE...", .summary = "drain nodes but keep them in the cluster",
+          .details = "A target in maintenance serves no object requests, and its objects move to the other targets. Stop\n"
                      "it only after it is empty (--wait).",
           .examples = "  orlop cluster maintenance start NODE --wait",
-          .options = maintenance_options,
-          .min_args = 1,
-          .max_args = 100,
-          .run = cli__run_maintenance },
-        { .name = "cluster maintenance stop",
-          .synopsis = "NODE...",
-          .summary = "return nodes to service",
+          .options = maintenance_options, .min_args = 1, .max_args = 100, .run = cli__run_maintenance },
+        { .name = "cluster maintenance stop", .synopsis = "NODE...", .summary = "return nodes to service",
           .examples = "  orlop cluster maintenance stop NODE --wait",
-          .options = maintenance_options,
-          .min_args = 1,
-          .max_args = 100,
-          .run = cli__run_maintenance },
-        { .name = "cluster decommission",
-          .synopsis = "NODE...",
-          .summary = "drain nodes and remove them permanently",
+          .options = maintenance_options, .min_args = 1, .max_args = 100, .run = cli__run_maintenance },
+        { .name = "cluster decommission", .synopsis = "NODE...", .summary = "drain nodes and remove them permanently",
           .examples = "  orlop cluster decommission NODE --wait",
-          .options = decommission_options,
-          .min_args = 1,
-          .max_args = 100,
-          .run = cli__run_decommission,
+          .options = decommission_options, .min_args = 1, .max_args = 100, .run = cli__run_decommission,
           .preview = cli__preview_node_rm },
-        { .name = "cluster remove",
-          .synopsis = "NODE",
-          .summary = "remove a node that will not come back",
-          .details = "Refused if the node may hold the only copy of some objects. With --lost, "
-                     "those objects are declared\n"
+        { .name = "cluster remove", .synopsis = "NODE", .summary = "remove a node that will not come back",
+          .details = "Refused if the node may hold the only copy of some objects. With --lost, those objects are declared\n"
                      "lost.",
           .examples = "  orlop cluster remove NODE --lost",
-          .options = cluster_remove_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_cluster_remove,
+          .options = cluster_remove_options, .min_args = 1, .max_args = 1, .run = cli__run_cluster_remove,
           .preview = cli__preview_node_rm },
-        { .name = "cluster shutdown",
-          .synopsis = "[NODE...]",
-          .summary = "stop the whole cluster, or drain and stop some nodes",
+        { .name = "cluster shutdown", .synopsis = "[NODE...]", .summary = "stop the whole cluster, or drain and stop some nodes",
           .examples = "  orlop cluster shutdown\n"
                       "  orlop cluster shutdown NODE --wait",
-          .options = shutdown_options,
-          .max_args = 100,
-          .run = cli__run_cluster_shutdown },
-        { .name = "cluster primary",
-          .synopsis = "",
-          .summary = "show the primary (the Raft leader)",
+          .options = shutdown_options, .max_args = 100, .run = cli__run_cluster_shutdown },
+        { .name = "cluster primary", .synopsis = "", .summary = "show the primary (the Raft leader)",
           .examples = "  orlop cluster primary",
           .run = cli__run_primary },
-        { .name = "cluster primary set",
-          .synopsis = "NODE",
-          .summary = "make another proxy the primary",
+        { .name = "cluster primary set", .synopsis = "NODE", .summary = "make another proxy the primary",
           .examples = "  orlop cluster primary set NODE",
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_primary_set },
-        { .name = "cluster rotate-ca",
-          .synopsis = "",
-          .summary = "replace the certificate authority (CA) used between nodes",
-          .details = "The cluster keeps serving. The rotation completes when every node has a new "
-                     "certificate, so it waits\n"
-                     "for nodes that are down until they return or are removed. Existing join "
-                     "tokens become invalid.",
+          .min_args = 1, .max_args = 1, .run = cli__run_primary_set },
+        { .name = "cluster rotate-ca", .synopsis = "", .summary = "replace the certificate authority (CA) used between nodes",
+          .details = "The cluster keeps serving. The rotation completes when every node has a new certificate, so it waits\n"
+                     "for nodes that are down until they return or are removed. Existing join tokens become invalid.",
           .examples = "  orlop cluster rotate-ca",
-          .options = rotate_options,
-          .run = cli__run_rotate_ca },
-        { .name = "cluster placement",
-          .synopsis = "",
-          .summary = "show the weight of each target, and the share of the objects that it owns",
+          .options = rotate_options, .run = cli__run_rotate_ca },
+        { .name = "cluster placement", .synopsis = "", .summary = "show the weight of each target, and the share of the objects that it owns",
           .examples = "  orlop cluster placement",
           .run = cli__run_placement },
-        { .name = "cluster placement set",
-          .synopsis = "size|equal|NODE=WEIGHT...",
-          .summary = "change how much data each target gets",
-          .details = "\"size\" measures all targets and their disks. \"equal\" gives all targets "
-                     "the same share.\n"
-                     "A rebalance moves data between targets, and resilver jobs move it between "
-                     "disks.\n"
+        { .name = "cluster placement set", .synopsis = "size|equal|NODE=WEIGHT...", .summary = "change how much data each target gets",
+          .details = "\"size\" measures all targets and their disks. \"equal\" gives all targets the same share.\n"
+                     "A rebalance moves data between targets, and resilver jobs move it between disks.\n"
                      "--wait waits only for the rebalance.",
           .examples = "  orlop cluster placement set size --wait\n"
                       "  orlop cluster placement set NODE=4TiB",
-          .options = moving_options,
-          .min_args = 1,
-          .max_args = 1024,
-          .run = cli__run_placement_set },
-        { .name = "cluster rebalance status",
-          .synopsis = "",
-          .summary = "show the progress of the rebalance",
+          .options = moving_options, .min_args = 1, .max_args = 1024, .run = cli__run_placement_set },
+        { .name = "cluster rebalance status", .synopsis = "", .summary = "show the progress of the rebalance",
           .examples = "  orlop cluster rebalance status --wait",
-          .options = moving_options,
-          .run = cli__run_rebalance_status },
-        { .name = "cluster rebalance start",
-          .synopsis = "",
-          .summary = "move objects to the targets that own them",
+          .options = moving_options, .run = cli__run_rebalance_status },
+        { .name = "cluster rebalance start", .synopsis = "", .summary = "move objects to the targets that own them",
           .examples = "  orlop cluster rebalance start --wait",
-          .options = moving_options,
-          .run = cli__run_rebalance_start },
-        { .name = "cluster rebalance stop",
-          .synopsis = "",
-          .summary = "stop the rebalance; all objects stay readable",
+          .options = moving_options, .run = cli__run_rebalance_start },
+        { .name = "cluster rebalance stop", .synopsis = "", .summary = "stop the rebalance; all objects stay readable",
           .examples = "  orlop cluster rebalance stop",
           .run = cli__run_rebalance_stop },
-        { .name = "cluster upgrade status",
-          .synopsis = "",
-          .summary = "show the feature level of the cluster and of each node",
+        { .name = "cluster upgrade status", .synopsis = "", .summary = "show the feature level of the cluster and of each node",
           .examples = "  orlop cluster upgrade status",
           .run = cli__run_upgrade_status },
-        { .name = "cluster upgrade finish",
-          .synopsis = "",
-          .summary = "enable the features of the installed release; rollback is then impossible",
-          .details = "Raises the cluster's feature level. Afterwards, earlier releases can neither "
-                     "start on a node's disks nor join the cluster.\n"
-                     "Requires that all nodes are upgraded and up, and that no rebalance is in "
-                     "progress.",
+        { .name = "cluster upgrade finish", .synopsis = "", .summary = "enable the features of the installed release; rollback is then impossible",
+          .details = "Raises the cluster's feature level. Afterwards, earlier releases can neither start on a node's disks nor join the cluster.\n"
+                     "Requires that all nodes are upgraded and up, and that no rebalance is in progress.",
           .examples = "  orlop cluster upgrade finish",
           .run = cli__run_upgrade_finish },
-        { .name = "config show",
-          .synopsis = "[SECTION]",
-          .summary = "show the cluster's configuration",
+        { .name = "config show", .synopsis = "[SECTION]", .summary = "show the cluster's configuration",
           .section = "Configuration",
           .examples = "  orlop config show\n"
                       "  orlop config show space",
-          .options = config_show_options,
-          .max_args = 1,
-          .run = cli__run_config_show },
-        { .name = "config set",
-          .synopsis = "KEY=VALUE...",
-          .summary = "change the cluster's configuration",
-          .details = "\"orlop config keys\" lists the keys and their values. Changes apply "
-                     "immediately.",
+          .options = config_show_options, .max_args = 1, .run = cli__run_config_show },
+        { .name = "config set", .synopsis = "KEY=VALUE...", .summary = "change the cluster's configuration",
+          .details = "\"orlop config keys\" lists the keys and their values. Changes apply immediately.",
           .examples = "  orlop config set space.keep_removed=72h log.requests=errors\n"
                       "  orlop config set --node NODE log.level=debug",
-          .options = config_set_options,
-          .min_args = 1,
-          .max_args = 100,
-          .run = cli__run_config_set,
+          .options = config_set_options, .min_args = 1, .max_args = 100, .run = cli__run_config_set,
           .preview = cli__preview_config },
-        { .name = "config keys",
-          .synopsis = "[PREFIX]",
-          .summary = "describe the configuration keys",
+        { .name = "config keys", .synopsis = "[PREFIX]", .summary = "describe the configuration keys",
           .examples = "  orlop config keys\n  orlop config keys space.",
-          .options = all_keys_options,
-          .max_args = 1,
-          .offline = true,
-          .run = cli__run_keys },
-        { .name = "config reset",
-          .synopsis = "",
-          .summary = "restore the configuration that the cluster started with",
-          .details = "The auth.* keys are not reset. With --node, removes that node's overrides "
-                     "instead.",
+          .options = all_keys_options, .max_args = 1, .offline = true, .run = cli__run_keys },
+        { .name = "config reset", .synopsis = "", .summary = "restore the configuration that the cluster started with",
+          .details = "The auth.* keys are not reset. With --node, removes that node's overrides instead.",
           .examples = "  orlop config reset --node NODE",
-          .options = config_reset_options,
-          .run = cli__run_config_reset,
+          .options = config_reset_options, .run = cli__run_config_reset,
           .preview = cli__preview_config },
-        { .name = "tls show",
-          .synopsis = "",
-          .summary = "show the TLS certificates that nodes present to clients",
-          .details = "Exit code 1: a certificate has expired, or new certificate files cannot be "
-                     "used.",
+        { .name = "tls show", .synopsis = "", .summary = "show the TLS certificates that nodes present to clients",
+          .details = "Exit code 1: a certificate has expired, or new certificate files cannot be used.",
           .examples = "  orlop tls show",
-          .options = node_options,
-          .run = cli__run_tls_show },
-        { .name = "tls load",
-          .synopsis = "",
-          .summary = "reload the TLS certificate and key files",
-          .details = "Open connections are not interrupted. If the files are invalid or do not "
-                     "match, the node reports\n"
+          .options = node_options, .run = cli__run_tls_show },
+        { .name = "tls load", .synopsis = "", .summary = "reload the TLS certificate and key files",
+          .details = "Open connections are not interrupted. If the files are invalid or do not match, the node reports\n"
                      "that and keeps its current certificate.",
           .examples = "  orlop tls load",
-          .options = node_options,
-          .run = cli__run_tls_load },
-        { .name = "mountpath ls",
-          .synopsis = "",
-          .summary = "list the disks of all targets",
+          .options = node_options, .run = cli__run_tls_load },
+        { .name = "mountpath ls", .synopsis = "", .summary = "list the disks of all targets",
           .section = "Disks",
           .details = "The columns are the target's ID, the state of the disk and its path.",
           .examples = "  orlop mountpath ls",
-          .options = node_options,
-          .run = cli__run_mountpath_ls },
-        { .name = "mountpath attach",
-          .synopsis = "PATH",
-          .summary = "add a disk",
-          .details = "PATH is an existing directory on the target. In a cluster with several "
-                     "targets, name one with\n"
+          .options = node_options, .run = cli__run_mountpath_ls },
+        { .name = "mountpath attach", .synopsis = "PATH", .summary = "add a disk",
+          .details = "PATH is an existing directory on the target. In a cluster with several targets, name one with\n"
                      "--node.",
           .examples = "  orlop mountpath attach /data/disk3 --node NODE",
-          .options = attach_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .run = cli__run_mountpath_change },
-        { .name = "mountpath detach",
-          .synopsis = "PATH",
-          .summary = "move a disk's objects to the other disks and remove it",
+          .options = attach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
+        { .name = "mountpath detach", .synopsis = "PATH", .summary = "move a disk's objects to the other disks and remove it",
           .examples = "  orlop mountpath detach /data/disk3 --node NODE",
-          .options = detach_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .run = cli__run_mountpath_change,
+          .options = detach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change,
           .preview = cli__preview_detach },
-        { .name = "mountpath enable",
-          .synopsis = "PATH",
-          .summary = "return a disabled disk to service",
+        { .name = "mountpath enable", .synopsis = "PATH", .summary = "return a disabled disk to service",
           .examples = "  orlop mountpath enable /data/disk3 --node NODE",
-          .options = enable_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .run = cli__run_mountpath_change },
-        { .name = "mountpath disable",
-          .synopsis = "PATH",
-          .summary = "move a disk's objects to the other disks and stop using it",
+          .options = enable_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
+        { .name = "mountpath disable", .synopsis = "PATH", .summary = "move a disk's objects to the other disks and stop using it",
           .examples = "  orlop mountpath disable /data/disk3 --node NODE",
-          .options = node_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .run = cli__run_mountpath_change },
-        { .name = "mountpath adopt",
-          .synopsis = "DIR...",
-          .summary = "turn disks without a node identity into a standalone node",
-          .details = "Their buckets are named adopted-N. Afterwards, start orlopd with the same "
-                     "directories.",
+          .options = node_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
+        { .name = "mountpath adopt", .synopsis = "DIR...", .summary = "turn disks without a node identity into a standalone node",
+          .details = "Their buckets are named adopted-N. Afterwards, start orlopd with the same directories.",
           .examples = "  orlop mountpath adopt /data/disk1 /data/disk2",
-          .min_args = 1,
-          .max_args = 60,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_adopt },
-        { .name = "mountpath recover",
-          .synopsis = "DIR [URI]",
-          .summary = "restore objects from an old copy of a disk",
-          .details = "DIR is a directory that \"mountpath attach --anew\" set aside, or any copy "
-                     "of a disk that no node is\n"
-                     "using. Run the command on the machine that has DIR. Objects that the cluster "
-                     "already has are not\n"
-                     "changed. Missing versions and delete markers are restored with their IDs and "
-                     "dates.\n"
-                     "Objects that were deleted after the copy was taken are restored too. Check "
-                     "with --dry-run first, and\n"
+          .min_args = 1, .max_args = 60, .complete = CLI_DIR, .offline = true, .run = cli__run_adopt },
+        { .name = "mountpath recover", .synopsis = "DIR [URI]", .summary = "restore objects from an old copy of a disk",
+          .details = "DIR is a directory that \"mountpath attach --anew\" set aside, or any copy of a disk that no node is\n"
+                     "using. Run the command on the machine that has DIR. Objects that the cluster already has are not\n"
+                     "changed. Missing versions and delete markers are restored with their IDs and dates.\n"
+                     "Objects that were deleted after the copy was taken are restored too. Check with --dry-run first, and\n"
                      "narrow the selection with a URI.",
           .examples = "  orlop mountpath recover --dry-run /data/orlop/old-1766570000\n"
                       "  orlop mountpath recover /data/orlop/old-1766570000 ais://photos/2026/",
-          .options = recover_options,
-          .min_args = 1,
-          .max_args = 2,
-          .complete = CLI_DIR,
-          .run = cli__run_recover },
-        { .name = "job ls",
-          .synopsis = "",
-          .summary = "list jobs and their progress",
+          .options = recover_options, .min_args = 1, .max_args = 2, .complete = CLI_DIR, .run = cli__run_recover },
+        { .name = "job ls", .synopsis = "", .summary = "list jobs and their progress",
           .section = "Jobs",
-          .details = "The columns are the job's ID, kind, state, start time, progress, buckets and "
-                     "user.",
+          .details = "The columns are the job's ID, kind, state, start time, progress, buckets and user.",
           .examples = "  orlop job ls --running",
-          .options = job_ls_options,
-          .run = cli__run_job_ls },
-        { .name = "job show",
-          .synopsis = "ID",
-          .summary = "show one job",
+          .options = job_ls_options, .run = cli__run_job_ls },
+        { .name = "job show", .synopsis = "ID", .summary = "show one job",
           .examples = "  orlop job show ID",
-          .options = job_ls_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_job_show },
-        { .name = "job wait",
-          .synopsis = "ID",
-          .summary = "wait for a job to finish, at most for --timeout if given",
+          .options = job_ls_options, .min_args = 1, .max_args = 1, .run = cli__run_job_show },
+        { .name = "job wait", .synopsis = "ID", .summary = "wait for a job to finish, at most for --timeout if given",
           .examples = "  orlop job wait ID",
-          .options = job_wait_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_job_wait },
-        { .name = "job stop",
-          .synopsis = "ID | --kind KIND",
-          .summary = "stop a job",
-          .details = "Users can stop the jobs that they have started. Administrators can stop any "
-                     "job.\n"
+          .options = job_wait_options, .min_args = 1, .max_args = 1, .run = cli__run_job_wait },
+        { .name = "job stop", .synopsis = "ID | --kind KIND", .summary = "stop a job",
+          .details = "Users can stop the jobs that they have started. Administrators can stop any job.\n"
                      "With an ID, the command waits up to 10 seconds for the job to end.",
           .examples = "  orlop job stop ID\n"
                       "  orlop job stop --kind copy-bck",
-          .options = job_stop_options,
-          .max_args = 1,
-          .run = cli__run_job_stop },
-        { .name = "job start",
-          .synopsis = "KIND [BUCKET]",
-          .summary = "start a maintenance job",
-          .details =
-                  "KIND is one of:\n"
-                  "  scrub               verify checksums, and repair from copies or slices\n"
-                  "  cleanup-store       delete orphaned files left by a crash\n"
-                  "  lru                 evict least recently used objects from buckets with "
-                  "lru.enabled\n"
-                  "  lifecycle           apply S3 lifecycle rules\n"
-                  "  rebalance           move objects to the targets that own them\n"
-                  "  resilver            move objects to the right disks of one target (requires "
-                  "--node)\n"
-                  "  ec-encode           create missing erasure-code slices in BUCKET\n"
-                  "  prefetch-listrange  cache the objects of a cloud BUCKET\n"
-                  "  rechunk             apply the chunks.* properties to the objects of BUCKET\n"
-                  "  encrypt             apply the default encryption of BUCKET to the objects "
-                  "that it holds\n"
-                  "  rewrap-keys         wrap all keys by the first master key, after a rotation\n"
-                  "  load-lom-cache      read the metadata of BUCKET into memory\n"
-                  "--dry-run lists the objects of lifecycle, lru and encrypt. The other kinds "
-                  "delete no objects.",
+          .options = job_stop_options, .max_args = 1, .run = cli__run_job_stop },
+        { .name = "job start", .synopsis = "KIND [BUCKET]", .summary = "start a maintenance job",
+          .details = "KIND is one of:\n"
+                     "  scrub               verify checksums, and repair from copies or slices\n"
+                     "  cleanup-store       delete orphaned files left by a crash\n"
+                     "  lru                 evict least recently used objects from buckets with lru.enabled\n"
+                     "  lifecycle           apply S3 lifecycle rules\n"
+                     "  rebalance           move objects to the targets that own them\n"
+                     "  resilver            move objects to the right disks of one target (requires --node)\n"
+                     "  ec-encode           create missing erasure-code slices in BUCKET\n"
+                     "  prefetch-listrange  cache the objects of a cloud BUCKET\n"
+                     "  rechunk             apply the chunks.* properties to the objects of BUCKET\n"
+                     "  encrypt             apply the default encryption of BUCKET to the objects that it holds\n"
+                     "  rewrap-keys         wrap all keys by the first master key, after a rotation\n"
+                     "  load-lom-cache      read the metadata of BUCKET into memory\n"
+                     "--dry-run lists the objects of lifecycle, lru and encrypt. The other kinds delete no objects.",
           .examples = "  orlop job start scrub --wait\n"
                       "  orlop job start lifecycle ais://data --dry-run\n"
                       "  orlop job start rebalance ais://data --prefix train/",
-          .options = job_start_options,
-          .min_args = 1,
-          .max_args = 2,
-          .run = cli__run_job_start,
+          .options = job_start_options, .min_args = 1, .max_args = 2, .run = cli__run_job_start,
           .preview = cli__preview_job_start },
-        { .name = "backup",
-          .synopsis = "BUCKET... DIR|s3://BUCKET/PREFIX",
-          .summary = "back up buckets and the cluster's configuration, users and keys",
+        { .name = "backup", .synopsis = "BUCKET... DIR|s3://BUCKET/PREFIX", .summary = "back up buckets and the cluster's configuration, users and keys",
           .section = "Backup",
-          .details =
-                  "The first backup reads everything. Later backups to the same destination read "
-                  "only what has changed.\n"
-                  "Clients can write meanwhile. An interrupted run creates no backup; the same "
-                  "command resumes it.\n"
-                  "Exit code 4: some objects could not be read and are missing from the backup.\n"
-                  "See also: backup list, backup check, backup forget, restore.",
-          .examples =
-                  "  orlop backup ais://train ais://models /backups/orlop\n"
-                  "  orlop backup --all s3://backups/orlop --s3-endpoint https://s3.example.org",
-          .options = backup_options,
-          .min_args = 1,
-          .max_args = 10000,
-          .complete = CLI_BUCKET,
-          .run = cli__run_backup },
-        { .name = "backup list",
-          .alias = "backup ls",
-          .synopsis = "DIR|s3://BUCKET/PREFIX",
-          .summary = "list backups, one line per bucket",
-          .details = "The columns are the backup's ID, its start time, the number and size of the "
-                     "objects, and the bucket.",
+          .details = "The first backup reads everything. Later backups to the same destination read only what has changed.\n"
+                     "Clients can write meanwhile. An interrupted run creates no backup; the same command resumes it.\n"
+                     "Exit code 4: some objects could not be read and are missing from the backup.\n"
+                     "See also: backup list, backup check, backup forget, restore.",
+          .examples = "  orlop backup ais://train ais://models /backups/orlop\n"
+                      "  orlop backup --all s3://backups/orlop --s3-endpoint https://s3.example.org",
+          .options = backup_options, .min_args = 1, .max_args = 10000, .complete = CLI_BUCKET, .run = cli__run_backup },
+        { .name = "backup list", .alias = "backup ls", .synopsis = "DIR|s3://BUCKET/PREFIX", .summary = "list backups, one line per bucket",
+          .details = "The columns are the backup's ID, its start time, the number and size of the objects, and the bucket.",
           .examples = "  orlop backup list /backups/orlop",
-          .options = backup_ls_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_backup_ls },
-        { .name = "backup check",
-          .synopsis = "DIR|s3://BUCKET/PREFIX [ID...]",
-          .summary = "read backups and verify all checksums",
-          .details = "Prints each damaged object. The next backup stores it again if the cluster "
-                     "still has it.\n"
+          .options = backup_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .offline = true, .run = cli__run_backup_ls },
+        { .name = "backup check", .synopsis = "DIR|s3://BUCKET/PREFIX [ID...]", .summary = "read backups and verify all checksums",
+          .details = "Prints each damaged object. The next backup stores it again if the cluster still has it.\n"
                      "Exit code 4: something is damaged.",
           .examples = "  orlop backup check /backups/orlop",
-          .options = backup_check_options,
-          .min_args = 1,
-          .max_args = 10000,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_backup_check },
-        { .name = "backup forget",
-          .synopsis = "DIR|s3://BUCKET/PREFIX [ID...]",
-          .summary = "delete old backups and the data that only they use",
+          .options = backup_check_options, .min_args = 1, .max_args = 10000, .complete = CLI_DIR, .offline = true, .run = cli__run_backup_check },
+        { .name = "backup forget", .synopsis = "DIR|s3://BUCKET/PREFIX [ID...]", .summary = "delete old backups and the data that only they use",
           .examples = "  orlop backup forget /backups/orlop --older-than 90d --keep 3",
-          .options = backup_forget_options,
-          .min_args = 1,
-          .max_args = 10000,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_backup_forget },
-        { .name = "restore",
-          .synopsis = "DIR|s3://BUCKET/PREFIX [BUCKET[=NEWNAME]...]",
-          .summary = "restore buckets from a backup",
-          .details = "Restores the named buckets, or all buckets of the newest backup, into this "
-                     "or another cluster.\n"
-                     "Missing buckets are created with their saved properties. An object that has "
-                     "changed since the backup\n"
+          .options = backup_forget_options, .min_args = 1, .max_args = 10000, .complete = CLI_DIR, .offline = true, .run = cli__run_backup_forget },
+        { .name = "restore", .synopsis = "DIR|s3://BUCKET/PREFIX [BUCKET[=NEWNAME]...]", .summary = "restore buckets from a backup",
+          .details = "Restores the named buckets, or all buckets of the newest backup, into this or another cluster.\n"
+                     "Missing buckets are created with their saved properties. An object that has changed since the backup\n"
                      "is kept unless you give --overwrite.\n"
                      "Exit code 4: the result differs from the backup, as the output says.",
-          .examples = "  orlop restore /backups/orlop ais://train=ais://train-old --at "
-                      "2026-12-24T00:00:00Z\n"
+          .examples = "  orlop restore /backups/orlop ais://train=ais://train-old --at 2026-12-24T00:00:00Z\n"
                       "  orlop --endpoint http://other:8080 restore /backups/orlop --state",
-          .options = backup_restore_options,
-          .min_args = 1,
-          .max_args = 10000,
-          .complete = CLI_DIR,
-          .run = cli__run_restore },
-        { .name = "import",
-          .synopsis = "URL [BUCKET[=NEWNAME]...]",
-          .summary = "copy buckets and users from MinIO or another S3 service",
-          .details = "Copies the named buckets, or all, with their versions, version IDs, dates, "
-                     "ETags, tags, locks and settings.\n"
-                     "The source's key comes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-                     "from the files of AWS's tools.\n"
-                     "Clients can keep writing to the source. Run the command again to continue or "
-                     "to catch up.\n"
+          .options = backup_restore_options, .min_args = 1, .max_args = 10000, .complete = CLI_DIR, .run = cli__run_restore },
+        { .name = "import", .synopsis = "URL [BUCKET[=NEWNAME]...]", .summary = "copy buckets and users from MinIO or another S3 service",
+          .details = "Copies the named buckets, or all, with their versions, version IDs, dates, ETags, tags, locks and settings.\n"
+                     "The source's key comes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the files of AWS's tools.\n"
+                     "Clients can keep writing to the source. Run the command again to continue or to catch up.\n"
                      "It never changes the source, or objects that were written in Orlop.\n"
                      "Exit code 4: the final list names something that was not carried.",
           .examples = "  orlop import http://minio:9000 --iam --dry-run\n"
                       "  orlop import https://s3.eu-west-1.amazonaws.com photos logs=old-logs",
-          .options = import_options,
-          .min_args = 1,
-          .max_args = 10000,
-          .run = cli__run_import },
-        { .name = "replication set",
-          .synopsis = "BUCKET s3://DESTINATION | --all",
-          .summary = "replicate a bucket continuously to another Orlop cluster or S3 service",
+          .options = import_options, .min_args = 1, .max_args = 10000, .run = cli__run_import },
+        { .name = "replication set", .synopsis = "BUCKET s3://DESTINATION | --all", .summary = "replicate a bucket continuously to another Orlop cluster or S3 service",
           .section = "Replication to another site",
-          .details = "The destination's endpoint and keys are an AWS profile on every node. The "
-                     "destination is created if it\n"
-                     "does not exist. In an Orlop cluster it must be empty or demoted, and becomes "
-                     "a read-only replica.\n"
-                     "This replaces the bucket's earlier rules and limits, and starts a comparison "
-                     "of the whole bucket.",
+          .details = "The destination's endpoint and keys are an AWS profile on every node. The destination is created if it\n"
+                     "does not exist. In an Orlop cluster it must be empty or demoted, and becomes a read-only replica.\n"
+                     "This replaces the bucket's earlier rules and limits, and starts a comparison of the whole bucket.",
           .examples = "  orlop replication set ais://data s3://data --aws-profile site-b\n"
-                      "  orlop replication set ais://data s3://archive --aws-profile aws --prefix "
-                      "logs/ --no-deletes --bandwidth 50MiB",
-          .options = cli__replication_set_options,
-          .max_args = 2,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_set },
-        { .name = "replication show",
-          .synopsis = "[BUCKET]",
-          .summary = "show the state, backlog and lag of replicated buckets",
+                      "  orlop replication set ais://data s3://archive --aws-profile aws --prefix logs/ --no-deletes --bandwidth 50MiB",
+          .options = cli__replication_set_options, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_replication_set },
+        { .name = "replication show", .synopsis = "[BUCKET]", .summary = "show the state, backlog and lag of replicated buckets",
           .details = "Exits with code 1 if a replication is failing.",
           .examples = "  orlop replication show\n"
                       "  orlop replication show ais://data",
-          .min_args = 0,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_show },
-        { .name = "replication wait",
-          .synopsis = "BUCKET[/PREFIX]",
-          .summary = "wait until all changes have reached the destination",
-          .details = "With --until-now, the permission to list the prefix is enough. Without it, "
-                     "the command requires an\n"
+          .min_args = 0, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_show },
+        { .name = "replication wait", .synopsis = "BUCKET[/PREFIX]", .summary = "wait until all changes have reached the destination",
+          .details = "With --until-now, the permission to list the prefix is enough. Without it, the command requires an\n"
                      "administrator, and may never finish while clients keep writing.\n"
-                     "Exit code 4: the objects have arrived, but the destination has refused the "
-                     "listed settings or accounts.",
+                     "Exit code 4: the objects have arrived, but the destination has refused the listed settings or accounts.",
           .examples = "  orlop replication wait ais://data --max-wait 10m\n"
                       "  orlop replication wait ais://runs/llm/ --until-now",
-          .options = replication_wait_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_wait },
-        { .name = "replication verify",
-          .synopsis = "BUCKET",
-          .summary = "compare a bucket with its destination, and list the differences",
-          .details = "It compares versions and their metadata, reads no object data and changes "
-                     "nothing. Changes in the\n"
+          .options = replication_wait_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_wait },
+        { .name = "replication verify", .synopsis = "BUCKET", .summary = "compare a bucket with its destination, and list the differences",
+          .details = "It compares versions and their metadata, reads no object data and changes nothing. Changes in the\n"
                      "backlog count as differences. Exits with code 1 if there are any.",
           .examples = "  orlop replication verify ais://data",
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_verify },
-        { .name = "replication resync",
-          .synopsis = "BUCKET",
-          .summary = "compare a bucket with its destination in the background, and repair the "
-                     "differences",
+          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_verify },
+        { .name = "replication resync", .synopsis = "BUCKET", .summary = "compare a bucket with its destination in the background, and repair the differences",
           .examples = "  orlop replication resync ais://data",
-          .options = cli__replication_resync_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_resync },
-        { .name = "replication rm",
-          .synopsis = "BUCKET",
-          .summary = "stop replicating a bucket",
-          .details = "Changes in the backlog are not sent. The destination keeps its objects, and "
-                     "stays read-only until it is\n"
+          .options = cli__replication_resync_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_resync },
+        { .name = "replication rm", .synopsis = "BUCKET", .summary = "stop replicating a bucket",
+          .details = "Changes in the backlog are not sent. The destination keeps its objects, and stays read-only until it is\n"
                      "promoted.",
           .examples = "  orlop replication rm ais://data",
-          .options = dry_run_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_rm },
-        { .name = "replication promote",
-          .synopsis = "BUCKET | --all",
-          .summary = "make a replica writable, and refuse further changes from its source",
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_rm },
+        { .name = "replication promote", .synopsis = "BUCKET | --all", .summary = "make a replica writable, and refuse further changes from its source",
           .details = "Run it at the destination. The source need not be reachable.",
           .examples = "  orlop replication promote ais://data",
-          .options = cli__replication_promote_options,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_promote },
-        { .name = "replication demote",
-          .synopsis = "BUCKET",
-          .summary = "make a bucket read-only, so that it can become a replica",
-          .details = "The next source that is set up for it may delete the versions which that "
-                     "source lacks. The bucket's own\n"
+          .options = cli__replication_promote_options, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_promote },
+        { .name = "replication demote", .synopsis = "BUCKET", .summary = "make a bucket read-only, so that it can become a replica",
+          .details = "The next source that is set up for it may delete the versions which that source lacks. The bucket's own\n"
                      "replication goes on until you remove it.",
           .examples = "  orlop replication demote ais://data --force",
-          .options = demote_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_BUCKET,
-          .run = cli__run_replication_demote },
-        { .name = "replication failback",
-          .synopsis = "BUCKET s3://BUCKET | --all",
-          .summary = "return a promoted bucket to its former source",
-          .details = "Run it at the promoted site. It merges the writes and deletes of both sites, "
-                     "lists conflicts, makes the\n"
-                     "former source writable, and restores the original replication. Both buckets "
-                     "are read-only meanwhile.",
-          .examples = "  orlop replication failback ais://data s3://data --aws-profile site-a "
-                      "--dry-run",
-          .options = cli__replication_failback_options,
-          .max_args = 2,
-          .complete = CLI_BUCKET,
+          .options = demote_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_demote },
+        { .name = "replication failback", .synopsis = "BUCKET s3://BUCKET | --all", .summary = "return a promoted bucket to its former source",
+          .details = "Run it at the promoted site. It merges the writes and deletes of both sites, lists conflicts, makes the\n"
+                     "former source writable, and restores the original replication. Both buckets are read-only meanwhile.",
+          .examples = "  orlop replication failback ais://data s3://data --aws-profile site-a --dry-run",
+          .options = cli__replication_failback_options, .max_args = 2, .complete = CLI_BUCKET,
           .run = cli__run_replication_failback },
-        { .name = "login",
-          .synopsis = "[USER]",
-          .summary = "get a bearer token with a password or through OpenID Connect",
+        { .name = "login", .synopsis = "[USER]", .summary = "get a bearer token with a password or through OpenID Connect",
           .section = "Users and credentials",
           .details = "Without USER, you sign in with a browser at the cluster's issuer.\n"
-                     "Prints the token. Its permissions follow the user's roles. Treat it as a "
-                     "password.\n"
-                     "With --save, or if the output is a terminal, later commands for the same "
-                     "profile or endpoint use it.",
+                     "Prints the token. Its permissions follow the user's roles. Treat it as a password.\n"
+                     "With --save, or if the output is a terminal, later commands for the same profile or endpoint use it.",
           .examples = "  orlop login alice --save\n"
                       "  (umask 077; orlop login alice > alice.token)\n"
                       "  orlop --token-file alice.token ls\n"
-                      "  (umask 077; orlop login --issuer https://id.example --client orlop > "
-                      "me.token)",
-          .options = login_options,
-          .max_args = 1,
-          .run = cli__run_login },
-        { .name = "logout",
-          .synopsis = "[FILE]",
-          .summary = "revoke your own token on all nodes",
-          .details = "Without FILE, ends the saved login. FILE contains a token, as printed by "
-                     "\"orlop login\".",
+                      "  (umask 077; orlop login --issuer https://id.example --client orlop > me.token)",
+          .options = login_options, .max_args = 1, .run = cli__run_login },
+        { .name = "logout", .synopsis = "[FILE]", .summary = "revoke your own token on all nodes",
+          .details = "Without FILE, ends the saved login. FILE contains a token, as printed by \"orlop login\".",
           .examples = "  orlop logout alice.token",
-          .max_args = 1,
-          .complete = CLI_FILE,
-          .run = cli__run_logout },
-        { .name = "profile set",
-          .synopsis = "NAME URL",
-          .summary = "save a cluster's address under a name",
-          .details = "Also saves the paths of --ca-file, --token-file, --cert and --key. A new URL "
-                     "discards them, and the saved login.\n"
+          .max_args = 1, .complete = CLI_FILE, .run = cli__run_logout },
+        { .name = "profile set", .synopsis = "NAME URL", .summary = "save a cluster's address under a name",
+          .details = "Also saves the paths of --ca-file, --token-file, --cert and --key. A new URL discards them, and the saved login.\n"
                      "Select the profile with --profile, ORLOP_PROFILE or \"orlop profile use\".",
-          .examples =
-                  "  orlop profile set prod https://node1:8080 --ca-file ca.pem\n"
-                  "  orlop profile set prod https://node1:8080 --cert alice.pem --key alice.key",
-          .options = profile_set_options,
-          .min_args = 2,
-          .max_args = 2,
-          .offline = true,
-          .run = cli__run_profile_set },
-        { .name = "profile use",
-          .synopsis = "NAME",
-          .summary = "make a profile the default",
-          .details = "The default applies unless an option or the environment names an endpoint or "
-                     "a profile.",
+          .examples = "  orlop profile set prod https://node1:8080 --ca-file ca.pem\n"
+                      "  orlop profile set prod https://node1:8080 --cert alice.pem --key alice.key",
+          .options = profile_set_options, .min_args = 2, .max_args = 2, .offline = true, .run = cli__run_profile_set },
+        { .name = "profile use", .synopsis = "NAME", .summary = "make a profile the default",
+          .details = "The default applies unless an option or the environment names an endpoint or a profile.",
           .examples = "  orlop profile use prod",
-          .min_args = 1,
-          .max_args = 1,
-          .offline = true,
-          .run = cli__run_profile_use },
-        { .name = "profile ls",
-          .synopsis = "",
-          .summary = "list the profiles; * marks the default",
+          .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_profile_use },
+        { .name = "profile ls", .synopsis = "", .summary = "list the profiles; * marks the default",
           .examples = "  orlop profile ls",
-          .offline = true,
-          .run = cli__run_profile_ls },
-        { .name = "profile rm",
-          .synopsis = "NAME",
-          .summary = "delete a profile and its saved login",
+          .offline = true, .run = cli__run_profile_ls },
+        { .name = "profile rm", .synopsis = "NAME", .summary = "delete a profile and its saved login",
           .examples = "  orlop profile rm prod",
-          .options = dry_run_options,
-          .min_args = 1,
-          .max_args = 1,
-          .offline = true,
-          .run = cli__run_profile_rm },
-        { .name = "whoami",
-          .synopsis = "",
-          .summary = "show the user and permissions of the current token",
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_profile_rm },
+        { .name = "whoami", .synopsis = "", .summary = "show the user and permissions of the current token",
           .examples = "  orlop --token-file alice.token whoami",
           .run = cli__run_whoami },
-        { .name = "can",
-          .synopsis = "[USER] ACCESS BUCKET[/OBJECT]",
-          .summary = "check whether a user has a permission on a bucket or object, and why",
+        { .name = "can", .synopsis = "[USER] ACCESS BUCKET[/OBJECT]", .summary = "check whether a user has a permission on a bucket or object, and why",
           .details = "Without USER, it lists everybody who has the permission.\n"
-                     "USER may also be an access key. ACCESS is a permission such as GET, PUT, "
-                     "DELETE-OBJECT or\n"
-                     "LIST-OBJECTS, or an action of S3 such as s3:PutObjectTagging. Without OBJECT "
-                     "the question is about\n"
-                     "all objects; for a listing it is the prefix. Condition keys that depend on "
-                     "the request have no\n"
-                     "value, except with --from and --tls; the output names those that a policy "
-                     "asked for.\n"
+                     "USER may also be an access key. ACCESS is a permission such as GET, PUT, DELETE-OBJECT or\n"
+                     "LIST-OBJECTS, or an action of S3 such as s3:PutObjectTagging. Without OBJECT the question is about\n"
+                     "all objects; for a listing it is the prefix. Condition keys that depend on the request have no\n"
+                     "value, except with --from and --tls; the output names those that a policy asked for.\n"
                      "Exit code 1: at least one of the two APIs denies it.",
           .examples = "  orlop can alice PUT ais://data\n"
                       "  orlop can alice GET ais://data/team-a/train.tar",
-          .options = can_options,
-          .min_args = 2,
-          .max_args = 3,
-          .run = cli__run_can },
-        { .name = "user add",
-          .synopsis = "NAME",
-          .summary = "create a user",
-          .details = "Without --password-file, a password is generated and printed once. Existing "
-                     "S3 keys of that name are\n"
+          .options = can_options, .min_args = 2, .max_args = 3, .run = cli__run_can },
+        { .name = "user add", .synopsis = "NAME", .summary = "create a user",
+          .details = "Without --password-file, a password is generated and printed once. Existing S3 keys of that name are\n"
                      "from then on limited to the user's roles.",
           .examples = "  orlop user add root --admin\n"
                       "  orlop user add alice --role readers --role writers",
-          .options = user_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_user_add },
-        { .name = "user set",
-          .synopsis = "NAME",
-          .summary = "change a user's password, roles or policy",
-          .details = "--role and --admin replace all of the user's roles. Without them the roles "
-                     "are unchanged.\n"
+          .options = user_options, .min_args = 1, .max_args = 1, .run = cli__run_user_add },
+        { .name = "user set", .synopsis = "NAME", .summary = "change a user's password, roles or policy",
+          .details = "--role and --admin replace all of the user's roles. Without them the roles are unchanged.\n"
                      "A new password invalidates the user's tokens and temporary keys.",
           .examples = "  orlop user set alice --role readers\n"
                       "  orlop user set alice --password-file ./password",
-          .options = user_set_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_user_set },
-        { .name = "user ls",
-          .synopsis = "",
-          .summary = "list users, people who have signed in, and their roles",
+          .options = user_set_options, .min_args = 1, .max_args = 1, .run = cli__run_user_set },
+        { .name = "user ls", .synopsis = "", .summary = "list users, people who have signed in, and their roles",
           .examples = "  orlop user ls",
           .run = cli__run_user_ls },
-        { .name = "user disable",
-          .synopsis = "NAME...",
-          .summary = "refuse all credentials of users without deleting them",
-          .details = "NAME is a user of the cluster, or ISSUER:NAME with a person's login name, "
-                     "email address or ID.\n"
-                     "Their running jobs are stopped. If nobody of that name has signed in, the "
-                     "command blocks the name but fails.",
+        { .name = "user disable", .synopsis = "NAME...", .summary = "refuse all credentials of users without deleting them",
+          .details = "NAME is a user of the cluster, or ISSUER:NAME with a person's login name, email address or ID.\n"
+                     "Their running jobs are stopped. If nobody of that name has signed in, the command blocks the name but fails.",
           .examples = "  orlop user disable alice corp:leo",
-          .options = user_disable_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_user_switch },
-        { .name = "user enable",
-          .synopsis = "NAME...",
-          .summary = "accept the credentials of disabled users again",
+          .options = user_disable_options, .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
+        { .name = "user enable", .synopsis = "NAME...", .summary = "accept the credentials of disabled users again",
           .examples = "  orlop user enable alice",
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_user_switch },
-        { .name = "user rm",
-          .synopsis = "NAME...",
-          .summary = "delete users and their S3 keys",
-          .details = "Their tokens and temporary keys stop working at once. A person of an issuer "
-                     "also stays disabled.",
+          .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
+        { .name = "user rm", .synopsis = "NAME...", .summary = "delete users and their S3 keys",
+          .details = "Their tokens and temporary keys stop working at once. A person of an issuer also stays disabled.",
           .examples = "  orlop user rm alice",
-          .options = dry_run_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_user_rm,
+          .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_user_rm,
           .preview = cli__preview_user_rm },
-        { .name = "user release",
-          .synopsis = "NAME",
-          .summary = "let somebody else have a name, with the rights that it was given",
-          .details =
-                  "A name in an ACL, a bucket policy or a bucket's owner stays reserved for the "
-                  "local user or the provider\n"
-                  "that it meant. After this command, whoever has the name next gets those rights. "
-                  "NAME is a user, ISSUER:\n"
-                  "for an issuer's name, a provider's URL for all of its names, or * for names "
-                  "without a prefix in general.\n"
-                  "*: ends the search for the names of removed providers that follows an upgrade.",
+        { .name = "user release", .synopsis = "NAME", .summary = "let somebody else have a name, with the rights that it was given",
+          .details = "A name in an ACL, a bucket policy or a bucket's owner stays reserved for the local user or the provider\n"
+                     "that it meant. After this command, whoever has the name next gets those rights. NAME is a user, ISSUER:\n"
+                     "for an issuer's name, a provider's URL for all of its names, or * for names without a prefix in general.\n"
+                     "*: ends the search for the names of removed providers that follows an upgrade.",
           .examples = "  orlop user release carol\n"
                       "  orlop user release corp:",
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_user_release },
-        { .name = "role add",
-          .synopsis = "NAME",
-          .summary = "create a role: a named set of permissions",
-          .details = "Every role also allows viewing the cluster and listing bucket names. A "
-                     "change to a role applies to\n"
+          .min_args = 1, .max_args = 1, .run = cli__run_user_release },
+        { .name = "role add", .synopsis = "NAME", .summary = "create a role: a named set of permissions",
+          .details = "Every role also allows viewing the cluster and listing bucket names. A change to a role applies to\n"
                      "tokens and keys immediately.",
           .examples = "  orlop role add readers --bucket data=ro\n"
                       "  orlop role add owners --all rw,CREATE-BUCKET,DESTROY-BUCKET",
-          .options = role_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_role_add },
-        { .name = "role set",
-          .synopsis = "NAME",
-          .summary = "replace a role's permissions",
-          .details = "The options replace all of the role's bucket rules, cluster rules, groups "
-                     "and --etl. The role keeps its policy\n"
+          .options = role_options, .min_args = 1, .max_args = 1, .run = cli__run_role_add },
+        { .name = "role set", .synopsis = "NAME", .summary = "replace a role's permissions",
+          .details = "The options replace all of the role's bucket rules, cluster rules, groups and --etl. The role keeps its policy\n"
                      "unless you give --policy, --prefix or --no-policy.",
           .examples = "  orlop role set readers --bucket data,models=ro",
-          .options = role_set_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_role_set,
+          .options = role_set_options, .min_args = 1, .max_args = 1, .run = cli__run_role_set,
           .preview = cli__preview_role_set },
-        { .name = "role ls",
-          .synopsis = "",
-          .summary = "list roles and their permissions",
+        { .name = "role ls", .synopsis = "", .summary = "list roles and their permissions",
           .examples = "  orlop role ls",
           .run = cli__run_role_ls },
-        { .name = "role rm",
-          .synopsis = "NAME...",
-          .summary = "delete roles and remove them from their users",
+        { .name = "role rm", .synopsis = "NAME...", .summary = "delete roles and remove them from their users",
           .examples = "  orlop role rm readers",
-          .options = dry_run_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_role_rm,
+          .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_role_rm,
           .preview = cli__preview_role_rm },
-        { .name = "issuer add",
-          .synopsis = "NAME URL",
-          .summary = "accept the tokens of an OpenID Connect issuer",
-          .details = "URL is the claim iss of its tokens. --audience is required. The issuer's "
-                     "users and groups are called\n"
-                     "NAME:USER and NAME:GROUP. The command fails if the primary cannot fetch the "
-                     "issuer's keys.",
-          .examples = "  orlop issuer add corp https://id.example/realms/corp --audience orlop "
-                      "--admin-group storage",
-          .options = issuer_options,
-          .min_args = 2,
-          .max_args = 2,
-          .run = cli__run_issuer_add },
-        { .name = "issuer set",
-          .synopsis = "NAME",
-          .summary = "change the settings of an issuer",
-          .details = "Settings that you do not give are unchanged. An empty value removes a claim, "
-                     "group or CA.",
+        { .name = "issuer add", .synopsis = "NAME URL", .summary = "accept the tokens of an OpenID Connect issuer",
+          .details = "URL is the claim iss of its tokens. --audience is required. The issuer's users and groups are called\n"
+                     "NAME:USER and NAME:GROUP. The command fails if the primary cannot fetch the issuer's keys.",
+          .examples = "  orlop issuer add corp https://id.example/realms/corp --audience orlop --admin-group storage",
+          .options = issuer_options, .min_args = 2, .max_args = 2, .run = cli__run_issuer_add },
+        { .name = "issuer set", .synopsis = "NAME", .summary = "change the settings of an issuer",
+          .details = "Settings that you do not give are unchanged. An empty value removes a claim, group or CA.",
           .examples = "  orlop issuer set corp --groups-claim resource_access.orlop.roles",
-          .options = issuer_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_issuer_set },
-        { .name = "issuer ls",
-          .synopsis = "",
-          .summary = "list the OpenID Connect issuers",
+          .options = issuer_options, .min_args = 1, .max_args = 1, .run = cli__run_issuer_set },
+        { .name = "issuer ls", .synopsis = "", .summary = "list the OpenID Connect issuers",
           .examples = "  orlop issuer ls",
           .run = cli__run_issuer_ls },
-        { .name = "issuer rm",
-          .synopsis = "NAME",
-          .summary = "remove an issuer and the access keys of its users",
-          .details = "Its tokens and temporary keys stop working at once, and its groups are "
-                     "removed from all roles.",
+        { .name = "issuer rm", .synopsis = "NAME", .summary = "remove an issuer and the access keys of its users",
+          .details = "Its tokens and temporary keys stop working at once, and its groups are removed from all roles.",
           .examples = "  orlop issuer rm corp",
-          .options = dry_run_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_issuer_rm,
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .run = cli__run_issuer_rm,
           .preview = cli__preview_issuer_rm },
-        { .name = "token explain",
-          .synopsis = "FILE",
-          .summary = "show why a token is refused, or its user, groups and roles",
-          .details = "FILE contains the token; - reads stdin. No other credentials are required. "
-                     "Exit code 1: it is refused.",
+        { .name = "token explain", .synopsis = "FILE", .summary = "show why a token is refused, or its user, groups and roles",
+          .details = "FILE contains the token; - reads stdin. No other credentials are required. Exit code 1: it is refused.",
           .examples = "  orlop token explain alice.token",
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_FILE,
-          .run = cli__run_token_explain },
-        { .name = "token make",
-          .synopsis = "",
-          .summary = "create and sign a bearer token",
-          .details = "The token is valid for anyone who has it, until it expires. Treat it as a "
-                     "password. Every token also\n"
+          .min_args = 1, .max_args = 1, .complete = CLI_FILE, .run = cli__run_token_explain },
+        { .name = "token make", .synopsis = "", .summary = "create and sign a bearer token",
+          .details = "The token is valid for anyone who has it, until it expires. Treat it as a password. Every token also\n"
                      "allows viewing the cluster and listing bucket names.",
-          .examples = "  orlop token make --key ./key --user ci --bucket data=rw --bucket "
-                      "models=ro > ci.token\n"
+          .examples = "  orlop token make --key ./key --user ci --bucket data=rw --bucket models=ro > ci.token\n"
                       "  orlop --token-file ci.token ls ais://data",
-          .options = token_make_options,
-          .run = cli__run_token_make },
-        { .name = "token show",
-          .synopsis = "FILE",
-          .summary = "decode a bearer token without verifying its signature",
+          .options = token_make_options, .run = cli__run_token_make },
+        { .name = "token show", .synopsis = "FILE", .summary = "decode a bearer token without verifying its signature",
           .examples = "  orlop token show ci.token",
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_FILE,
-          .offline = true,
-          .run = cli__run_token_show },
-        { .name = "token revoke",
-          .synopsis = "FILE...",
-          .summary = "revoke bearer tokens on all nodes",
+          .min_args = 1, .max_args = 1, .complete = CLI_FILE, .offline = true, .run = cli__run_token_show },
+        { .name = "token revoke", .synopsis = "FILE...", .summary = "revoke bearer tokens on all nodes",
           .examples = "  orlop token revoke ci.token",
-          .min_args = 1,
-          .max_args = 100,
-          .complete = CLI_FILE,
-          .run = cli__run_token_revoke },
-        { .name = "s3 key add",
-          .synopsis = "[USER]",
-          .summary = "create an S3 access key for a user, or for yourself",
-          .details = "The secret key is shown only once. The key works on all nodes when the "
-                     "command returns. Once a\n"
+          .min_args = 1, .max_args = 100, .complete = CLI_FILE, .run = cli__run_token_revoke },
+        { .name = "s3 key add", .synopsis = "[USER]", .summary = "create an S3 access key for a user, or for yourself",
+          .details = "The secret key is shown only once. The key works on all nodes when the command returns. Once a\n"
                      "cluster has a key, S3 requests require authentication.\n"
-                     "A policy narrows what the user may do. If there is no such user, the key may "
-                     "do what its policy\n"
-                     "allows; without a policy it has full control of all buckets that have no "
-                     "other owner.",
+                     "A policy narrows what the user may do. If there is no such user, the key may do what its policy\n"
+                     "allows; without a policy it has full control of all buckets that have no other owner.",
           .examples = "  orlop s3 key add training\n"
                       "  orlop s3 key add team-a --prefix data/team-a/=rw --expires 720h\n"
                       "  orlop s3 key add ci --access-key CI --secret-file ./secret",
-          .options = s3_key_options,
-          .max_args = 1,
-          .run = cli__run_s3_key_add },
-        { .name = "s3 key rotate",
-          .synopsis = "ACCESS-KEY",
-          .summary = "replace an S3 access key with a new one",
-          .details = "The new key has the same user, policy and lifetime. Its secret is shown only "
-                     "once.",
+          .options = s3_key_options, .max_args = 1, .run = cli__run_s3_key_add },
+        { .name = "s3 key rotate", .synopsis = "ACCESS-KEY", .summary = "replace an S3 access key with a new one",
+          .details = "The new key has the same user, policy and lifetime. Its secret is shown only once.",
           .examples = "  orlop s3 key rotate ACCESS-KEY --grace 24h",
-          .options = rotate_key_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_s3_key_rotate },
-        { .name = "s3 key disable",
-          .synopsis = "ACCESS-KEY...",
-          .summary = "refuse S3 access keys without deleting them",
+          .options = rotate_key_options, .min_args = 1, .max_args = 1, .run = cli__run_s3_key_rotate },
+        { .name = "s3 key disable", .synopsis = "ACCESS-KEY...", .summary = "refuse S3 access keys without deleting them",
           .examples = "  orlop s3 key disable ACCESS-KEY",
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_s3_key_switch },
-        { .name = "s3 key enable",
-          .synopsis = "ACCESS-KEY...",
-          .summary = "accept disabled S3 access keys again",
+          .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_switch },
+        { .name = "s3 key enable", .synopsis = "ACCESS-KEY...", .summary = "accept disabled S3 access keys again",
           .examples = "  orlop s3 key enable ACCESS-KEY",
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_s3_key_switch },
-        { .name = "s3 key ls",
-          .synopsis = "[USER]",
-          .summary = "list the S3 access keys of the cluster or of one user",
+          .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_switch },
+        { .name = "s3 key ls", .synopsis = "[USER]", .summary = "list the S3 access keys of the cluster or of one user",
           .details = "The columns are the access key, its user and its creation time.\n"
-                     "Keys from a node's environment or --s3-keys file are local to that node and "
-                     "are not listed.",
+                     "Keys from a node's environment or --s3-keys file are local to that node and are not listed.",
           .examples = "  orlop s3 key ls training",
-          .max_args = 1,
-          .run = cli__run_s3_key_ls },
-        { .name = "s3 key rm",
-          .synopsis = "ACCESS-KEY...",
-          .summary = "delete S3 access keys on all nodes",
+          .max_args = 1, .run = cli__run_s3_key_ls },
+        { .name = "s3 key rm", .synopsis = "ACCESS-KEY...", .summary = "delete S3 access keys on all nodes",
           .details = "Temporary keys that were obtained with a deleted key end with it.",
           .examples = "  orlop s3 key rm ACCESS-KEY",
-          .options = dry_run_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_s3_key_rm,
+          .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_rm,
           .preview = cli__preview_key_rm },
-        { .name = "s3 kms add",
-          .synopsis = "NAME...",
-          .summary = "create named encryption keys for SSE-KMS",
-          .details = "Clients select a key with x-amz-server-side-encryption-aws-kms-key-id. Keys "
-                     "cannot be deleted,\n"
+        { .name = "s3 kms add", .synopsis = "NAME...", .summary = "create named encryption keys for SSE-KMS",
+          .details = "Clients select a key with x-amz-server-side-encryption-aws-kms-key-id. Keys cannot be deleted,\n"
                      "because objects may still depend on them.",
           .examples = "  orlop s3 kms add training",
-          .min_args = 1,
-          .max_args = 1000,
-          .run = cli__run_s3_kms_add },
-        { .name = "s3 kms ls",
-          .synopsis = "",
-          .summary = "list the named encryption keys",
+          .min_args = 1, .max_args = 1000, .run = cli__run_s3_kms_add },
+        { .name = "s3 kms ls", .synopsis = "", .summary = "list the named encryption keys",
           .examples = "  orlop s3 kms ls",
           .run = cli__run_s3_kms_ls },
-        { .name = "etl add",
-          .synopsis = "NAME -- COMMAND [ARGUMENT...]",
-          .summary = "define a program that transforms objects as they are read",
+        { .name = "etl add", .synopsis = "NAME -- COMMAND [ARGUMENT...]", .summary = "define a program that transforms objects as they are read",
           .section = "Transformations (ETL)",
-          .details = "The program reads an object from standard input and writes the result to "
-                     "standard output. The file\n"
-                     "given to orlopd --etl must allow it. The built-in transformers are @archive, "
-                     "@audio, @image and\n"
+          .details = "The program reads an object from standard input and writes the result to standard output. The file\n"
+                     "given to orlopd --etl must allow it. The built-in transformers are @archive, @audio, @image and\n"
                      "@tokens. A path that ends in .so is a shared library with a C function.\n"
-                     "Apply it with \"orlop etl run\", or with --etl of get, cat and get-batch. "
-                     "\"{}\" in an argument is\n"
-                     "replaced by their --args or --etl-args. A command drops an object by exiting "
-                     "with 99 and no output.",
+                     "Apply it with \"orlop etl run\", or with --etl of get, cat and get-batch. \"{}\" in an argument is\n"
+                     "replaced by their --args or --etl-args. A command drops an object by exiting with 99 and no output.",
           .examples = "  orlop etl add thumb @image 224x224\n"
                       "  orlop etl add grey -- convert - -colorspace gray jpg:-",
-          .options = etl_add_options,
-          .min_args = 1,
-          .max_args = 200,
-          .run = cli__run_etl_add },
-        { .name = "etl run",
-          .synopsis = "NAME SOURCE DESTINATION",
-          .summary = "transform the objects of a bucket or prefix, and store the results",
+          .options = etl_add_options, .min_args = 1, .max_args = 200, .run = cli__run_etl_add },
+        { .name = "etl run", .synopsis = "NAME SOURCE DESTINATION", .summary = "transform the objects of a bucket or prefix, and store the results",
           .details = etl_run_details,
           .examples = "  orlop etl run thumb ais://photos ais://thumbs --ext png=jpg\n"
                       "  orlop etl run thumb ais://data/shards/ ais://data/small/ --members jpg",
-          .options = etl_run_options,
-          .min_args = 3,
-          .max_args = 3,
-          .complete = CLI_URI,
-          .run = cli__run_etl_run },
-        { .name = "etl failures",
-          .synopsis = "JOB",
-          .summary = "list every object that an ETL job could not transform, with the reason",
-          .details = "A target forgets its part of the list when it restarts. The exit status is "
-                     "then 4.",
+          .options = etl_run_options, .min_args = 3, .max_args = 3, .complete = CLI_URI, .run = cli__run_etl_run },
+        { .name = "etl failures", .synopsis = "JOB", .summary = "list every object that an ETL job could not transform, with the reason",
+          .details = "A target forgets its part of the list when it restarts. The exit status is then 4.",
           .examples = "  orlop etl failures Jz68b7il0",
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_etl_failures },
-        { .name = "etl list",
-          .alias = "etl ls",
-          .synopsis = "",
-          .summary = "list ETLs",
+          .min_args = 1, .max_args = 1, .run = cli__run_etl_failures },
+        { .name = "etl list", .alias = "etl ls", .synopsis = "", .summary = "list ETLs",
           .examples = "  orlop etl list",
           .run = cli__run_etl_list },
-        { .name = "etl show",
-          .synopsis = "NAME",
-          .summary = "show an ETL's command, its state on each target, and recent failed objects",
+        { .name = "etl show", .synopsis = "NAME", .summary = "show an ETL's command, its state on each target, and recent failed objects",
           .examples = "  orlop etl show thumb",
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_etl_show },
-        { .name = "etl logs",
-          .synopsis = "NAME",
-          .summary = "show the output of an ETL's programs",
+          .min_args = 1, .max_args = 1, .run = cli__run_etl_show },
+        { .name = "etl logs", .synopsis = "NAME", .summary = "show the output of an ETL's programs",
           .examples = "  orlop etl logs thumb",
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_etl_logs },
-        { .name = "etl stop",
-          .synopsis = "NAME",
-          .summary = "stop an ETL on all targets",
+          .min_args = 1, .max_args = 1, .run = cli__run_etl_logs },
+        { .name = "etl stop", .synopsis = "NAME", .summary = "stop an ETL on all targets",
           .examples = "  orlop etl stop thumb",
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_etl_stop },
-        { .name = "etl start",
-          .synopsis = "NAME",
-          .summary = "start an ETL that was stopped or has failed",
+          .min_args = 1, .max_args = 1, .run = cli__run_etl_stop },
+        { .name = "etl start", .synopsis = "NAME", .summary = "start an ETL that was stopped or has failed",
           .examples = "  orlop etl start thumb",
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_etl_start },
-        { .name = "etl remove",
-          .alias = "etl rm",
-          .synopsis = "NAME",
-          .summary = "stop and delete an ETL",
+          .min_args = 1, .max_args = 1, .run = cli__run_etl_start },
+        { .name = "etl remove", .alias = "etl rm", .synopsis = "NAME", .summary = "stop and delete an ETL",
           .examples = "  orlop etl remove thumb",
-          .options = dry_run_options,
-          .min_args = 1,
-          .max_args = 1,
-          .run = cli__run_etl_remove,
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .run = cli__run_etl_remove,
           .preview = cli__preview_etl_rm },
-        { .name = "fsck",
-          .synopsis = "DIR...",
-          .summary = "check the disks of a stopped node",
+        { .name = "fsck", .synopsis = "DIR...", .summary = "check the disks of a stopped node",
           .section = "Offline repair",
-          .details = "Requires orlopd on this machine. Nothing is changed without --repair or "
-                     "--rebuild.\n"
-                     "Exit codes: 0 clean or fully repaired, 1 something is corrupt, missing or "
-                     "lost, 2 the check could not run or was refused.",
+          .details = "Requires orlopd on this machine. Nothing is changed without --repair or --rebuild.\n"
+                     "Exit codes: 0 clean or fully repaired, 1 something is corrupt, missing or lost, 2 the check could not run or was refused.",
           .examples = "  orlop fsck /data/disk1 /data/disk2",
-          .options = fsck_options,
-          .min_args = 1,
-          .max_args = 1000,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_fsck },
-        { .name = "control inspect",
-          .synopsis = "STATE-DIR",
-          .summary = "show a stopped node's Raft state",
+          .options = fsck_options, .min_args = 1, .max_args = 1000, .complete = CLI_DIR, .offline = true, .run = cli__run_fsck },
+        { .name = "control inspect", .synopsis = "STATE-DIR", .summary = "show a stopped node's Raft state",
           .examples = "  orlop control inspect /var/lib/orlop",
-          .options = inspect_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_control },
-        { .name = "control export",
-          .synopsis = "STATE-DIR",
-          .summary = "print a stopped node's cluster metadata as JSON lines",
+          .options = inspect_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .offline = true, .run = cli__run_control },
+        { .name = "control export", .synopsis = "STATE-DIR", .summary = "print a stopped node's cluster metadata as JSON lines",
           .examples = "  orlop control export /var/lib/orlop",
-          .options = inspect_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_control },
-        { .name = "control recover",
-          .synopsis = "STATE-DIR",
-          .summary = "make a stopped node the only voter after the majority is lost",
-          .details = "Copies the state directory first. Stop all other voters and never start them "
-                     "with their old\n"
-                     "directories; they must join as new nodes. Changes that only they knew about "
-                     "are lost. Without --yes,\n"
+          .options = inspect_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .offline = true, .run = cli__run_control },
+        { .name = "control recover", .synopsis = "STATE-DIR", .summary = "make a stopped node the only voter after the majority is lost",
+          .details = "Copies the state directory first. Stop all other voters and never start them with their old\n"
+                     "directories; they must join as new nodes. Changes that only they knew about are lost. Without --yes,\n"
                      "only prints what it would do.\n"
-                     "A node without a usable Raft log continues from its copy of the cluster "
-                     "metadata. Other such nodes\n"
+                     "A node without a usable Raft log continues from its copy of the cluster metadata. Other such nodes\n"
                      "can be started afterwards with their directories, and vote again.",
           .examples = "  orlop control recover /var/lib/orlop --yes",
-          .options = control_options,
-          .min_args = 1,
-          .max_args = 1,
-          .complete = CLI_DIR,
-          .offline = true,
-          .run = cli__run_control },
-        { .name = "completion",
-          .synopsis = "bash|zsh|fish",
-          .summary = "print a shell completion script",
+          .options = control_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .offline = true, .run = cli__run_control },
+        { .name = "completion", .synopsis = "bash|zsh|fish", .summary = "print a shell completion script",
           .section = "Other",
           .examples = "  source <(orlop completion bash)\n"
                       "  orlop completion fish > ~/.config/fish/completions/orlop.fish",
-          .min_args = 1,
-          .max_args = 1,
-          .offline = true,
-          .run = cli__run_completion },
-        { .name = "man",
-          .synopsis = "",
-          .summary = "print the manual page",
+          .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_completion },
+        { .name = "man", .synopsis = "", .summary = "print the manual page",
           .examples = "  orlop man | man -l -",
-          .offline = true,
-          .run = cli__run_man },
-        { .name = "version",
-          .synopsis = "",
-          .summary = "print the version",
+          .offline = true, .run = cli__run_man },
+        { .name = "version", .synopsis = "", .summary = "print the version",
           .examples = "  orlop version",
-          .offline = true,
-          .run = cli__run_version },
+          .offline = true, .run = cli__run_version },
 };
 
 void cli__table_use(void)
