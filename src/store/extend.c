@@ -9,7 +9,8 @@
 #include "store/put.h"
 #include "store/upload/upload.h"
 
-#define MERGE_MAX ((uint64_t)8 << 20)    /* old bytes that one append writes again in order to merge files */
+#define MERGE_MAX                                                                                  \
+        ((uint64_t)8 << 20) /* old bytes that one append writes again in order to merge files */
 #define MERGE_ALWAYS ((uint64_t)16 << 10) /* a smaller file costs more to link than to copy */
 #define BUFFER_MAX ((size_t)256 << 10)
 #define SPREAD_CHUNK ((uint64_t)8 << 20)
@@ -134,7 +135,8 @@ static struct err *write_until(struct building *b, uint64_t end, uint64_t chunk_
         uint64_t step = MAX(chunk_size, (end - b->put->size) / NEW_CHUNKS_MAX);
         while (b->put->size < end) {
                 uint64_t left = end - b->put->size;
-                const struct record_chunk file = { .size = chunk_size > 0 ? MIN(left, step) : left };
+                const struct record_chunk file = { .size = chunk_size > 0 ? MIN(left, step)
+                                                                          : left };
                 TRY(add_file(b, NULL, file));
         }
         return NULL;
@@ -159,9 +161,9 @@ static struct err *build(const struct store_extension *x, struct put *p)
         struct building b = { .of = x, .put = p };
         if (links > LINKS_MAX)
                 return err_static(ERR_UNSUPPORTED);
-        p->joined.spreads = (plan.spreads || x->added->joined.spreads ||
-                             (x->keep > 0 && x->old->spread)) &&
-                            chunk_policy_of(p->store, &p->key, (int64_t)size).may_spread;
+        p->joined.spreads =
+                (plan.spreads || x->added->joined.spreads || (x->keep > 0 && x->old->spread)) &&
+                chunk_policy_of(p->store, &p->key, (int64_t)size).may_spread;
         TRY(link_old(&b, links));
         if (x->keep - p->size > x->copy_max - b.copied)
                 return err_static(ERR_UNSUPPORTED);

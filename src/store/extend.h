@@ -12,8 +12,8 @@ struct store_extension {
         struct content *old; /* may be null if `keep` is 0 */
         uint64_t keep;       /* the first bytes of `old` */
         struct put *added;   /* from store_put_begin_addition() */
-        uint64_t zeros;      /* they get a file of their own, so that the next version can drop them */
-        uint64_t copy_max;   /* the most bytes of `old` that may be written again */
+        uint64_t zeros; /* they get a file of their own, so that the next version can drop them */
+        uint64_t copy_max; /* the most bytes of `old` that may be written again */
 };
 
 /* Begins a put for the bytes that will follow `keep` old ones. `size` is -1 if it is unknown. The put can be

@@ -39,8 +39,8 @@ COUNTED(SYNCS, int, fsync, (int fd), fd)
 COUNTED(SYNCS, int, fdatasync, (int fd), fd)
 COUNTED(RECORDS, void, rocksdb_iter_next, (rocksdb_iterator_t * it), it)
 COUNTED(RECORDS, rocksdb_pinnableslice_t *, rocksdb_get_pinned_cf,
-        (rocksdb_t * db, const rocksdb_readoptions_t *options, rocksdb_column_family_handle_t *family,
-         const char *key, size_t n, char **error),
+        (rocksdb_t * db, const rocksdb_readoptions_t *options,
+         rocksdb_column_family_handle_t *family, const char *key, size_t n, char **error),
         db, options, family, key, n, error)
 COUNTED(RECORDS, void, rocksdb_iter_seek, (rocksdb_iterator_t * it, const char *key, size_t n), it,
         key, n)
@@ -50,8 +50,10 @@ void rocksdb_iter_seek_to_first(rocksdb_iterator_t *it)
 {
         void (*real)(rocksdb_iterator_t *) = dlsym(RTLD_NEXT, "rocksdb_iter_seek_to_first");
         rocksdb_perfcontext_t *context = rocksdb_perfcontext_create();
-        uint64_t before = rocksdb_perfcontext_metric(context, rocksdb_internal_delete_skipped_count);
+        uint64_t before =
+                rocksdb_perfcontext_metric(context, rocksdb_internal_delete_skipped_count);
         real(it);
-        counts[TOMBSTONES] += rocksdb_perfcontext_metric(context, rocksdb_internal_delete_skipped_count) - before;
+        counts[TOMBSTONES] +=
+                rocksdb_perfcontext_metric(context, rocksdb_internal_delete_skipped_count) - before;
         rocksdb_perfcontext_destroy(context);
 }

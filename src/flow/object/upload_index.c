@@ -104,9 +104,10 @@ static void put_locked(struct upload_index *x, const struct place *p, bool is_co
                 empty_locked(x);
                 return;
         }
-        *it = (struct item){
-                .refs = 1, .is_complete = is_complete, .bid = p->bid, .name = { it->text, p->name.n }
-        };
+        *it = (struct item){ .refs = 1,
+                             .is_complete = is_complete,
+                             .bid = p->bid,
+                             .name = { it->text, p->name.n } };
         memcpy(it->text, p->name.p, p->name.n);
         ASSERT(str_copy(it->id, sizeof(it->id), p->id));
         size_t before = tree_count(x->items);
@@ -162,8 +163,8 @@ static struct err *check_unchanged(const struct search *s)
         AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(s->node->cluster);
         char away[STORE_PATH_MAX];
         if (now->placement.epoch != s->epoch || !flow_uploads_can_be_found(now) ||
-            !cluster_has_lease(s->node->cluster, clock_mono_ns()) ||
-            flow__is_doubtful(s->node) || store_away(s->node->store, away) ||
+            !cluster_has_lease(s->node->cluster, clock_mono_ns()) || flow__is_doubtful(s->node) ||
+            store_away(s->node->store, away) ||
             store_disks_joined(s->node->store) != s->disks_joined)
                 return err_new(ERR_CONFLICT, "the targets or disks are changing");
         return NULL;
