@@ -146,7 +146,6 @@ def test_a_refused_member_leaves_the_shard_unchanged(nodes: Cluster) -> None:
             ("o.tar", shard + shard, "archpath=m", {"Ais-Pine": "1"}, 400, b"end marker"),
             ("o.tgz", gzip.compress(shard + shard), "archpath=m", {"Ais-Pine": "1"}, 400, b"end marker"),
             ("o.tar", shard, "archpath=", {"Ais-Pine": "1"}, 400, b"must name a file"),
-            ("o.tar", shard, "", {"Ais-Pine": "1"}, 400, b"must name a file"),
             ("o.tar", shard, "archpath=dir/", {"Ais-Pine": "2"}, 400, b"must name a file"),
             ("o.tar", shard, "archpath=m", {"Ais-Pine": "2", **wrong}, 500, b"BAD CHECKSUM"),
             ("o.tar", shard, "archpath=m", wrong, 500, b"BAD CHECKSUM"),

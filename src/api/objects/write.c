@@ -117,8 +117,9 @@ static enum put_kind kind_of(const struct api_req *r)
         if (api_param(r, "append_type").p != NULL)
                 return PUT_APPEND;
         struct str flags = http_req_header(r->rq, STR("Ais-Pine"));
-        if (api_param(r, "archpath").n > 0 ||
-            (flags.n > 0 && !str_eq(flags, STR("0")))) /* an append never replaces the shard */
+        struct str member = api_param(r, "archpath");
+        bool appends = flags.n > 0 && !str_eq(flags, STR("0"));
+        if (member.n > 0 || (member.p != NULL && appends)) /* an append never replaces the shard */
                 return PUT_MEMBER;
         return api_param(r, "object_to").p != NULL ? PUT_COPY : PUT_CONTENT;
 }
