@@ -109,6 +109,14 @@ static int open_file(void)
         return fd;
 }
 
+static bool has_cached_pages(int fd)
+{
+        for (int64_t at = 0; at < (int64_t)SIZE; at += (int64_t)FILE_ALIGN)
+                if (file_is_cached(fd, at, 1))
+                        return true;
+        return false;
+}
+
 static void evict(int fd)
 {
         cache_drop_all(t.s->cache);
@@ -116,7 +124,14 @@ static void evict(int fd)
         assert_non_null(t.s->recent = recent_new(t.o.page_cache));
         background_stop(t.s->background); /* this closes the files, which may be mapped */
         assert_ok(file_sync(fd));
-        assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+        /* The kernel retains the pages that it is still reading ahead. */
+        for (unsigned tries = 0;; tries++) {
+                assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+                if (!has_cached_pages(fd))
+                        break;
+                assert_in_range(tries, 0, 6000);
+                clock_sleep_ns(10 * NS_PER_MS);
+        }
 }
 
 static void flip(int fd, int64_t at)
