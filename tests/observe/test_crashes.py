@@ -33,12 +33,13 @@ def unpack(path: Path) -> dict[str, str]:
 
 
 def test_a_fault_in_a_worker_resolves_to_its_line(tmp_path: Path) -> None:
-    with Node(env={"ORLOP_FAULT": "pwrite:40:segv"}, args=["--sandbox", "strict"]) as node:
+    with Node(env={"ORLOP_FAULT": "link:1:segv"}, args=["--sandbox", "strict"]) as node:
         node.allowed_exits.add(-signal.SIGSEGV)
         with node.wire() as wire, pytest.raises(DISCONNECTED):
             wire.expect(wire.create_bucket("b"))
-            for _ in range(40):
-                wire.put("b", SECRET.decode(), SECRET * 500_000)
+            wire.put("b", SECRET.decode(), SECRET * ((9 << 20) // len(SECRET)))
+            # Only a worker links files, as it does for the copy of a large object.
+            wire.request("PUT", "/s3/b/copy", b"", {"x-amz-copy-source": f"/b/{SECRET.decode()}"})
         assert node.proc.wait() == -signal.SIGSEGV
         node.kill()
         report = (node.dirs[0] / "orlop-crash.txt").read_text()

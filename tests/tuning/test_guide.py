@@ -98,7 +98,9 @@ def test_equal_losses_after_a_kill(shell, model, bucket, tmp_path, seed):
     def held_out(version):
         split = re.search(r"\.split\(.*\)", write)[0]
         (tmp_path / "ids.py").write_text(f"from orlop.corpus import load\nprint(*load('ais://{bucket}/alice/{version}.frozen'){split}[1].column('id'))")
-        ids = shell("python ids.py").split()
+        warnings = shell("python ids.py > ids.txt").splitlines()
+        assert all("this job uses a login" in line for line in warnings), warnings
+        ids = (tmp_path / "ids.txt").read_text().split()
         assert re.search(f"{version}: loss .* on {len(ids)} held-out", output)
         return ids
 
