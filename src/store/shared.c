@@ -5,6 +5,7 @@
 #include "store/chunk/sharing.h"
 #include "store/find.h"
 #include "store/put.h"
+#include "store/space.h"
 #include "store/upload/upload.h"
 
 /* Reads a record, and tells whether it shares files. */
@@ -87,7 +88,8 @@ struct err *store_put_shared(struct store *s, const struct obj_key *key, const s
                             .where = RECORD_CHUNKS,
                             .chunks = str_skip(from->files, 1) };
         str_copy(r.cksum, sizeof(r.cksum), m->cksum);
-        TRY(store_put_begin(s, key, 0, &p));
+        /* A link needs no space. If a full disk refused it, each damaged name would get its own copy. */
+        TRY((from->replaces ? store_put_begin_replacement : store_put_begin)(s, key, 0, &p));
         p->joined.spreads = chunk_links_anywhere(s, key, m->size);
         p->joined.moves = true;
         struct err *e = add_files(p, &r, from);

@@ -88,12 +88,13 @@ static struct err *link_file(const struct relink *r, struct joined *into, struct
         return joined_add(into, r->to, r->key, damage ? NULL : disk, file, NULL);
 }
 
-/* Nothing tells whether the files of an absent disk were shared. */
+/* Nothing tells whether the files of an absent disk were shared, or a damaged file whose other names
+ * have been repaired. */
 static bool may_be_shared(const struct relink *r)
 {
         if (r->uncommitted || r->record->size < STORE_SHARED_MIN || r->key->bid & BID_SLICES)
                 return false;
-        return chunks_are_lacking(r->from, r->record->chunks) ||
+        return r->verify || chunks_are_lacking(r->from, r->record->chunks) ||
                record_is_shared(r->from, r->key, r->record);
 }
 

@@ -1,6 +1,7 @@
 /* Files that several records share stay one file when the records move, and only equal bytes are ever shared. */
 #include "os/crew.h"
 #include "store/chunk/growth.h"
+#include "store/chunks.h"
 #include "store/shared.h"
 #include "store/test_store.h"
 
@@ -252,19 +253,75 @@ static void test_file_is_renamed_during_comparison(void **state)
         assert_int_equal(count_files(NULL, NULL), 1);
 }
 
+static void damage_the_file(void)
+{
+        char path[512];
+        assert_int_equal(count_files(path, NULL), 1);
+        AUTO_FD int fd = open(path, O_WRONLY | O_CLOEXEC);
+        assert_ok(file_pwrite_full(fd, "damage", 6, 100));
+}
+
+static bool is_spread(const char *name)
+{
+        struct obj_key key = test_key(name);
+        struct content *c;
+        assert_ok(store_open_object(t.s, &key, &c));
+        bool spread = c->spread;
+        content_unref(c);
+        return spread;
+}
+
 static void test_damaged_file_is_replaced_once(void **state)
 {
         (void)state;
-        char path[512];
         put_copies();
-        count_files(path, NULL);
-        AUTO_FD int fd = open(path, O_WRONLY | O_CLOEXEC);
-        assert_ok(file_pwrite_full(fd, "damage", 6, 100));
+        damage_the_file();
         for (unsigned i = 0; i < COPIES; i++)
                 assert_ok(receive(names[i], bytes, 1, true));
         for (unsigned i = 0; i < COPIES; i++)
                 assert_content(t.s, names[i], data);
         assert_in_range(fetched, SIZE, 2 * SIZE);
+}
+
+/* All other names have a new file, so the damaged one no longer looks shared. */
+static void test_last_name_of_a_damaged_file(void **state)
+{
+        (void)state;
+        char last[16] = "a";
+        assert_ok(test_put(t.s, "a", data));
+        for (unsigned i = 0; !is_spread(last); i++) {
+                if (i > 0)
+                        delete_object(last);
+                snprintf(last, sizeof(last), "copy%u", i);
+                copy("a", last);
+        }
+        damage_the_file();
+        assert_ok(receive("a", bytes, 1, true));
+        assert_int_equal(count_files(NULL, NULL), 2);
+        struct obj_key key = test_key(last);
+        assert_ok(store_repair_chunks(t.s, &key, true));
+        assert_content(t.s, last, data);
+        assert_int_equal(count_files(NULL, NULL), 1);
+}
+
+static void test_repair_links_on_a_full_disk(void **state)
+{
+        (void)state;
+        AUTO_BUF struct buf files = BUF_INIT;
+        struct obj_key key = test_key(names[1]);
+        const struct obj_meta meta = { .size = SIZE, .cksum = STR("") };
+        struct put *p;
+        assert_ok(receive(names[0], bytes, 1, true));
+        atomic_store(&t.s->starved, t.s->mp[0]);
+        buf_addc(&files, 1);
+        record_chunk_add(&files, &(struct record_chunk){ { .hi = 1, .lo = 1 }, SIZE });
+        struct shared_source source = { buf_str(&files), read_source, bytes, false };
+        assert_err(store_put_shared(t.s, &key, &meta, &source, &p), ERR_NO_SPACE);
+        source.replaces = true;
+        assert_ok(store_put_shared(t.s, &key, &meta, &source, &p));
+        atomic_store(&t.s->starved, NULL);
+        assert_int_equal(count_files(NULL, NULL), 1);
+        store_put_abort(p);
 }
 
 static void test_malformed_list(void **state)
@@ -326,6 +383,8 @@ int main(void)
                 CASE(test_oldest_copy_is_found),
                 CASE(test_file_is_renamed_during_comparison),
                 CASE(test_damaged_file_is_replaced_once),
+                CASE(test_last_name_of_a_damaged_file),
+                CASE(test_repair_links_on_a_full_disk),
                 CASE(test_malformed_list),
                 CASE(test_growth_without_spreading),
         };
