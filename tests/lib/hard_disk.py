@@ -41,6 +41,9 @@ class HardDisk:
     def _run(self, *words: str) -> str:
         return subprocess.check_output(words, cwd=self.folder, text=True).strip()
 
+    def set_read_ahead(self, kib: int) -> None:
+        pathlib.Path("/sys/block", os.path.basename(self.device), "queue/read_ahead_kb").write_text(str(kib))
+
     def scatter_inodes(self) -> None:
         """Leaves every 32nd inode free, so that each new file's inode takes its own seek, as on an old file system."""
         for group in range(4):

@@ -88,3 +88,13 @@ def test_batches_in_order(bed):
         w.expect(w.request("GET", "/v1/ml/moss/data?provider=ais", json.dumps({"in": items, "strm": True})))
     bed.together(read)  # creates the indexes
     assert bed.seeks_of(read) < 20
+
+
+@pytest.mark.parametrize("read_ahead_kib", [16384, 128])
+def test_indexing(bed, read_ahead_kib):
+    """It reads the header of every member. The kernel's read-ahead starts again after each gap."""
+    def read_last(w, i):
+        w.expect(w.request("GET", f"/v1/objects/data/new{i}.tar?provider=ais&archpath=m{MEMBERS - 1}"))
+    bed.together(lambda w, i: w.expect(w.put("data", f"new{i}.tar", bed.shard)))
+    bed.disk.set_read_ahead(read_ahead_kib)
+    assert bed.seeks_of(read_last) < 30

@@ -7,9 +7,28 @@
 #include "flow/work.h"
 
 enum { BLOCK = 64 * 1024 };
+#define RUN_AFTER ((uint64_t)512 << 10) /* bytes in order */
+#define RUN_GROWTH 32u                  /* so many times more are expected to follow */
+#define GAP_MAX ((uint64_t)256 << 10)   /* reading so much costs less than a seek */
+
+/* A hard disk reads a shard in long runs while it is indexed or unpacked from start to end. */
+static void request_run(struct flow_shard *s, uint64_t offset, size_t n)
+{
+        if (offset < s->run_to || offset - s->run_to > GAP_MAX) {
+                s->run_from = offset;
+                s->ahead = (struct read_ahead){ .end = 0 };
+        }
+        s->run_to = offset + n;
+        if (offset - s->run_from < RUN_AFTER)
+                return;
+        s->ahead.end = offset + (offset - s->run_from) * RUN_GROWTH;
+        content_read_ahead_at_once(s->object.content, &s->ahead, offset);
+}
 
 static struct err *read_object(struct flow_shard *s, uint64_t offset, void *p, size_t n)
 {
+        if (s->object.content != NULL && content_reads_in_runs(s->object.content))
+                request_run(s, offset, n);
         struct err *e = flow_object_read(&s->object, offset, p, n);
         s->unreadable = s->unreadable || e != NULL;
         return e;

@@ -9,6 +9,7 @@
 
 #include "archive/index.h"
 #include "flow/flow.h"
+#include "store/read_ahead.h"
 
 struct flow_shard {
         struct flow_object object;     /* may be taken (api__object_send does); then only `index` is of use */
@@ -19,6 +20,8 @@ struct flow_shard {
         char *block;                   /* of the source: the last block that was read */
         uint64_t block_at;
         size_t block_n;
+        uint64_t run_from, run_to;     /* of the source: what was last read in order */
+        struct read_ahead ahead;
 };
 /* Opens an object that this node owns as an archive. mime: what the client says it is, or empty: then its name tells, or its first bytes. INVALID: no archive. Errors of
  * flow_open, and CORRUPT, TOO_LARGE, UNSUPPORTED of the archive. The strings of object.meta as there. */
