@@ -5,6 +5,7 @@ Run it with tests/service/ansible. The cluster begins with the previous release.
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -193,6 +194,15 @@ def test_an_interrupted_run_is_completed(site: Site) -> None:
     assert site.pids()[0] == halfway[0]
     for host in site.nodes:
         assert host.sh(f"grep -zc ^ORLOP_LOG_LEVEL=info,store=debug /proc/{host.pid()}/environ") == "1"
+
+
+def test_an_operators_task_restarts_the_nodes_in_turn(site: Site) -> None:
+    task = {"ansible.builtin.command": "true", "notify": "Restart Orlop", "when": "inventory_hostname != 'node2'"}
+    (site.book.folder / "own.yml").write_text(json.dumps([{"hosts": "orlop", "roles": ["orlop"], "tasks": [task]}]))
+    before = site.pids()
+    output = site.book.play(book="own.yml")
+    assert [old != new for old, new in zip(before, site.pids(), strict=True)] == [True, False, True]
+    assert re.findall(r"Restart the service\] \*+\nchanged: \[(\w+)\]\n\n", output) == ["node1", "node3"], output[-5000:]
 
 
 def test_a_restart_waits_while_another_node_is_down(site: Site) -> None:
