@@ -53,8 +53,9 @@ def assert_not_copied(work):
 
 
 def assert_stored_directly(work):
+    """A write has 2 MiB. If the kernel calls the disk rotational, it has all that is queued, up to 16 MiB."""
     assert_not_copied(work)
-    assert work.cached < 0.05 and 0.4 < work.file_calls < 1
+    assert work.cached < 0.05 and 1 / 16 < work.file_calls < 1
 
 
 def test_a_put_is_not_copied(folder):
