@@ -34,15 +34,15 @@ def render(table: Table, rows: tuple[str, ...], columns: tuple[str, ...]) -> str
     return markdown(["CPU ms per object", *columns], [[row, *(table[row].get(column, "–") for column in columns)] for row in rows])
 
 
-def split(page: pathlib.Path, mark: str = "cpu") -> tuple[str, str, str]:
+def split(page: pathlib.Path) -> tuple[str, str, str]:
     """The text before, between and after the marks."""
-    text, begin = page.read_text(), f"<!-- {mark}: begin -->\n"
-    start, end = text.index(begin) + len(begin), text.index(f"<!-- {mark}: end -->")
+    text, begin = page.read_text(), "<!-- cpu: begin -->\n"
+    start, end = text.index(begin) + len(begin), text.index("<!-- cpu: end -->")
     return text[:start], text[start:end], text[end:]
 
 
-def replace(page: pathlib.Path, text: str, mark: str = "cpu") -> None:
-    before, _, after = split(page, mark)
+def replace(page: pathlib.Path, text: str) -> None:
+    before, _, after = split(page)
     page.write_text(before + text + after)
 
 
