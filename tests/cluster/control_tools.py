@@ -3,6 +3,7 @@
 Python's standard library only; certificates are made with openssl(1)."""
 
 import collections
+import contextlib
 import http.client
 import json
 import pathlib
@@ -10,6 +11,7 @@ import ssl
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.orlop import BINARY, StartFailed, Wire, until
 from lib.wire import DISCONNECTED, Unavailable
@@ -87,23 +89,33 @@ def watch(p, generation=0, index=0):
     return p.json("GET", f"/cluster/watch?generation={generation}&from={index}")
 
 
+def published(p):
+    w = watch(p)
+    assert w["whole"], "asked for all, got a part"
+    return int(w["index"]), {k: body for k, _, body in w["documents"]}
+
+
 def state(cluster, member, by=None):
     """(index, {key: body text}) as the member has published it."""
-    p = peer(cluster, member, by)
-    try:
-        w = watch(p)
-        assert w["whole"], "asked for all, got a part"
-        return int(w["index"]), {k: body for k, _, body in w["documents"]}
-    finally:
-        p.close()
+    with contextlib.closing(peer(cluster, member, by)) as p:
+        return published(p)
+
+
+def states(cluster):
+    """Those of all live members. They are requested at the same moment, because the index may advance all the time."""
+    with contextlib.ExitStack() as stack:
+        peers = [stack.enter_context(contextlib.closing(peer(cluster, m))) for m in cluster.up()]
+        for p in peers:
+            p.conn.connect()
+        return list(stack.enter_context(ThreadPoolExecutor(len(peers))).map(published, peers))
 
 
 def same_state(cluster, timeout=None):
     """Waits until all live members have the same documents at the same index; returns them."""
     def same():
-        views = [state(cluster, m) for m in cluster.up()]
+        views = states(cluster)
         if len({v[0] for v in views}) != 1:
-            return None
+            raise Unavailable(f"the indexes are {[v[0] for v in views]}")
         for m, v in zip(cluster.up(), views):
             different = sorted(k for k in set(v[1]) | set(views[0][1]) if v[1].get(k) != views[0][1].get(k))
             if different:
