@@ -12,6 +12,7 @@ from control_tools import (
     raft_dir,
     same_state,
     state,
+    states,
     vote,
 )
 from lib import loopfs
@@ -97,7 +98,7 @@ def full_disks(seed):
                 assert all(x.alive() for x in c.members), "a daemon has ended"
                 path.unlink()
                 t = time.monotonic()
-                until("all members at one index", lambda: len({state(c, x)[0] for x in c.members}) == 1 and load.ack_at > t, 30, 0.05)
+                until("all members at one index", lambda: len({index for index, _ in states(c, c.members)}) == 1 and load.ack_at > t, 30, 0.05)
                 out.append(f"{who}: one state {time.monotonic() - t:.1f} s after room")
             load.end()
             n = load.judge(same_state(c))

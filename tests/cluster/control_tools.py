@@ -101,10 +101,10 @@ def state(cluster, member, by=None):
         return published(p)
 
 
-def states(cluster):
-    """Those of all live members. They are requested at the same moment, because the index may advance all the time."""
+def states(cluster, members):
+    """The members are asked at the same moment, because the index may advance all the time."""
     with contextlib.ExitStack() as stack:
-        peers = [stack.enter_context(contextlib.closing(peer(cluster, m))) for m in cluster.up()]
+        peers = [stack.enter_context(contextlib.closing(peer(cluster, m))) for m in members]
         for p in peers:
             p.conn.connect()
         return list(stack.enter_context(ThreadPoolExecutor(len(peers))).map(published, peers))
@@ -113,7 +113,7 @@ def states(cluster):
 def same_state(cluster, timeout=None):
     """Waits until all live members have the same documents at the same index; returns them."""
     def same():
-        views = states(cluster)
+        views = states(cluster, cluster.up())
         if len({v[0] for v in views}) != 1:
             raise Unavailable(f"the indexes are {[v[0] for v in views]}")
         for m, v in zip(cluster.up(), views):
