@@ -158,7 +158,7 @@ static bool holds(struct str condition, const struct object *o)
 /* Replaces an edit's body with its result. Each change is an offset, a length and the bytes. */
 static bool apply_edit(struct http_req *rq, const struct object *o, struct str *body)
 {
-        uint64_t keep, size, frame[2];
+        uint64_t keep = 0, size = 0, frame[2];
         assert_true(str_u64(parameter(rq, "edit-keep"), &keep) && str_u64(parameter(rq, "edit-size"), &size));
         if (keep > size)
                 return false;

@@ -302,7 +302,7 @@ static void test_read_directly(void **state)
 
 static void test_second_read_is_cached(void **state)
 {
-        AUTO_FD int fd = store_cold();
+        AUTO_FD int fd __attribute__((unused)) = store_cold();
         struct content *c = open_object();
         (void)state;
         assert_int_equal(read_range(c, 0, SIZE, true), SIZE);
@@ -317,7 +317,7 @@ static void test_second_read_is_cached(void **state)
 
 static void test_reader_that_copies_loads_the_page_cache_later(void **state)
 {
-        AUTO_FD int fd = store_cold();
+        AUTO_FD int fd __attribute__((unused)) = store_cold();
         struct content *c = open_object();
         (void)state;
         for (unsigned i = 0; i <= RECENT_COPIED_READS; i++) {
@@ -433,7 +433,7 @@ static void test_download_is_shared_after_its_read(void **state)
         (void)state;
         for (unsigned i = 0; i < ARRAY_LEN(faults); i++) {
                 struct obj_key key;
-                AUTO_FD int fd = store_short(&key);
+                AUTO_FD int fd __attribute__((unused)) = store_short(&key);
                 struct content *c = NULL;
                 bool direct;
                 assert_ok(store_open_download(t.s, &key, &c));
@@ -468,7 +468,7 @@ static void test_download_of_a_damaged_file(void **state)
 static void test_download_of_a_replaced_version(void **state)
 {
         struct obj_key key;
-        AUTO_FD int fd = store_short(&key);
+        AUTO_FD int fd __attribute__((unused)) = store_short(&key);
         struct content *c = NULL;
         struct put *p = NULL;
         bool direct;
@@ -497,7 +497,7 @@ static void test_old_reads_are_forgotten(void **state)
 /* A stalled client must not keep a disk from being detached. */
 static void test_stalled_reader_releases_its_disk(void **state)
 {
-        AUTO_FD int fd = store_cold();
+        AUTO_FD int fd __attribute__((unused)) = store_cold();
         struct content *c = open_bypassing();
         struct large_read *r = large_read_new(c, 0, SIZE, LARGE_TAKES_FILES);
         struct large_piece x;
@@ -518,7 +518,7 @@ static void test_slow_readers_share_the_buffers(void **state)
         (void)state;
         t.o.page_cache = LARGE_IO_SIZE * 32 * 96;
         reopen();
-        AUTO_FD int fd = store_cold();
+        AUTO_FD int fd __attribute__((unused)) = store_cold();
         struct content *c = open_object();
         for (unsigned i = 0; i < ARRAY_LEN(readers); i++) {
                 c->mp->speed_score = 64; /* an SSD, whatever this machine has */

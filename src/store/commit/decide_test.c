@@ -267,7 +267,7 @@ static void test_exchange(void **state)
         older.name = object_version_key(key.name, 2000, name);
         for (unsigned i = 0; i < ARRAY_LEN(rows); i++) {
                 const struct obj_cond here = { .kind = COND_STAMP, .stamp = { rows[i].current, 1 } };
-                const struct record r = { .stamp = { 4000, 1 }, .born = rows[i].born, .size = 5, .where = RECORD_SMALL, .id = { rows[i].born ? 2000 : 4000, 1 } };
+                const struct record r = { .stamp = { 4000, 1 }, .born = rows[i].born, .size = 5, .where = RECORD_SMALL, .id = { .hi = rows[i].born ? 2000 : 4000, .lo = 1 } };
                 struct commit_op ops[] = {
                         { .kind = rows[i].forget ? COMMIT_FORGET : COMMIT_ROWS, .key = key, .cond = &here },
                         { .kind = COMMIT_PLACE, .key = key, .to = older, .record = &r, .small = rows[i].born ? STR_NONE : STR("bytes") },
@@ -608,7 +608,7 @@ static void test_placed(void **state)
                 char name[16];
                 snprintf(name, sizeof name, "k%u", i);
                 struct obj_key key = test_key(name);
-                const struct record r = { .stamp = { rows[i].placed, 1 }, .size = 3, .where = RECORD_SMALL, .id = { rows[i].placed, 1 } };
+                const struct record r = { .stamp = { rows[i].placed, 1 }, .size = 3, .where = RECORD_SMALL, .id = { .hi = rows[i].placed, .lo = 1 } };
                 struct commit_op op = { .kind = COMMIT_PLACE, .key = key, .record = &r, .small = STR("new"), .again = rows[i].again };
                 if (rows[i].here)
                         place_at(t.s->mp[0], &key, rows[i].here, 1);

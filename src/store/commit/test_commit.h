@@ -11,7 +11,7 @@
 /* Places a small object with this stamp and version on one mountpath, as a resilver does. */
 static inline void place_at(struct mountpath *mp, const struct obj_key *key, uint64_t hlc, uint64_t version)
 {
-        struct record r = { .stamp = { hlc, 1 }, .version = version, .size = 5, .where = RECORD_SMALL, .id = { hlc, 1 } };
+        struct record r = { .stamp = { hlc, 1 }, .version = version, .size = 5, .where = RECORD_SMALL, .id = { .hi = hlc, .lo = 1 } };
         struct commit_op op = { .kind = COMMIT_PLACE, .key = *key, .record = &r, .small = STR("bytes") };
         assert_ok(store__commit(mp, &op));
 }

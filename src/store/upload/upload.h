@@ -144,6 +144,6 @@ static inline void cleanup_set(struct mp_set **set)
         if (*set)
                 store__set_leave(*set);
 }
-#define AUTO_SET __attribute__((cleanup(cleanup_set)))
+#define AUTO_SET __attribute__((cleanup(cleanup_set), unused))
 
 #endif
