@@ -1,5 +1,6 @@
 /* Tests of one store as its callers see it: objects, conditions, versions, ranges, scans, restarts. */
 #include "store/cache.h"
+#include "store/disks/background.h"
 #include "store/engine.h"
 #include "store/put.h"
 #include "store/test_store.h"
@@ -543,6 +544,7 @@ static void test_cache_and_epochs(void **state)
         }
         /* all of the hot ones, and a good part of the rest: the last that came would be gone by then */
         assert_true(after.cache_hits - before.cache_hits > SET + SET / 5);
+        background_stop(t.s->background); /* only one thread may resize the cache */
         cache_resize(t.s->cache, ROOM / 4); /* others need the memory */
         store_stats(t.s, &after);
         assert_true(after.cache_bytes <= ROOM / 4 && after.cache_entries > 0);

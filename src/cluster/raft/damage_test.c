@@ -74,13 +74,30 @@ static void a_flipped_closed_segment_is_refused(void **state)
         assert_err(node_try_open(1, false), ERR_CORRUPT);
 }
 
+/* The snapshot is written in the background, and closing the voter would cancel it. */
+static void one_with_a_snapshot(void)
+{
+        struct wanted w = { .prefix = "snapshot-" };
+        AUTO_FD int dir = -1;
+
+        node_open(1, true);
+        the_leader();
+        fill(1100);
+        assert_ok(file_open_dir(AT_FDCWD, nodes[1].dir, &dir));
+        for (int64_t deadline = soon(60); w.name[0] == 0 && clock_mono_ns() < deadline;) {
+                assert_ok(file_each(dir, ".", match, &w));
+                clock_sleep_ns(10 * NS_PER_MS);
+        }
+        node_close(1);
+}
+
 static void a_damaged_snapshot_is_refused(void **state)
 {
         AUTO_FD int fd = -1;
         struct stat st;
 
         (void)state;
-        one_with(1100);
+        one_with_a_snapshot();
         open_file(1, "snapshot-", &fd);
         assert_ok(file_stat(fd, &st));
         flip(1, "snapshot-", st.st_size / 2);
