@@ -73,7 +73,11 @@ def test_everything_has_openssl_3_5():
     assert [versions(b"".join(map(wheel.read, wheel.namelist()))) for wheel in wheels] == [{b"3.5"}] * 2
 
 
-@pytest.mark.parametrize("script", ["compat/run", "s3/run", "cluster/restart", "cluster/shards", "matrix/run node-lost"])
+# One of these files runs `cat` as an ETL, which the old system lacks. The other injects faults, which the archive cannot do.
+S3_TESTS = "s3/run --ignore=test_effects.py --ignore=test_former_names.py"
+
+
+@pytest.mark.parametrize("script", ["compat/run", S3_TESTS, "cluster/restart", "cluster/shards", "matrix/run node-lost"])
 def test_suite_on_old_system(old_system, script):
     env = {"PATH": os.environ["PATH"], "ORLOPD": str(old_system / "orlopd"), "TMPDIR": str(old_system / "tmp")}
     print(run(*f"tests/{script}".split(), cwd=ROOT, env=env).splitlines()[-1])
