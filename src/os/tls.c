@@ -70,6 +70,35 @@ static bool prefer_aes_128(SSL_CTX *s)
         return !allowed || SSL_CTX_set_ciphersuites(s, list) == 1;
 }
 
+static bool allows(SSL_CTX *s, const char *name)
+{
+        STACK_OF(SSL_CIPHER) *suites = SSL_CTX_get_ciphers(s);
+
+        for (int i = 0; i < sk_SSL_CIPHER_num(suites); i++)
+                if (strcmp(SSL_CIPHER_get_name(sk_SSL_CIPHER_value(suites, i)), name) == 0)
+                        return true;
+        return false;
+}
+
+/* Narrows what the machine's openssl.cnf allows to TLS 1.3, and TLS 1.2 with these suites. */
+static bool restrict_tls_1_2(SSL_CTX *s)
+{
+        static const char *const suites[] = {
+                "ECDHE-ECDSA-AES128-GCM-SHA256", "ECDHE-RSA-AES128-GCM-SHA256",
+                "ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-RSA-AES256-GCM-SHA384",
+                "ECDHE-ECDSA-CHACHA20-POLY1305", "ECDHE-RSA-CHACHA20-POLY1305",
+        };
+        char list[256] = "";
+
+        for (size_t i = 0, n = 0; i < ARRAY_LEN(suites); i++)
+                if (allows(s, suites[i]))
+                        n += (size_t)snprintf(list + n, sizeof(list) - n, "%s:", suites[i]);
+        if (list[0] == '\0' || SSL_CTX_get_min_proto_version(s) >= TLS1_3_VERSION)
+                return SSL_CTX_set_min_proto_version(s, TLS1_3_VERSION) == 1;
+        return SSL_CTX_set_min_proto_version(s, TLS1_2_VERSION) == 1 &&
+               SSL_CTX_set_cipher_list(s, list) == 1;
+}
+
 struct err *os__ssl_ctx_new(bool client, SSL_CTX **ret)
 {
         static const unsigned char alpn[] = "\x08http/1.1";
@@ -85,9 +114,7 @@ struct err *os__ssl_ctx_new(bool client, SSL_CTX **ret)
                                           SSL_MODE_RELEASE_BUFFERS);
         if (!client)
                 SSL_CTX_set_alpn_select_cb(s, choose_alpn, NULL);
-        if (!SSL_CTX_set_min_proto_version(s, TLS1_2_VERSION) ||
-            !SSL_CTX_set_cipher_list(s, "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20") ||
-            !prefer_aes_128(s) ||
+        if (!restrict_tls_1_2(s) || !prefer_aes_128(s) ||
             (client && SSL_CTX_set_alpn_protos(s, alpn, sizeof(alpn) - 1) != 0)) {
                 SSL_CTX_free(s);
                 return os__ssl_err(ERR_INTERNAL, "TLS parameters");
