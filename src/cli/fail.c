@@ -1,4 +1,6 @@
 /* cli/fail.c: what went wrong, and what to do about it. */
+#include "cli/fail.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +14,20 @@ static bool profile_in_use;
 void cli__hint_for_profile(bool in_use)
 {
         profile_in_use = in_use;
+}
+
+const char *cli__certificate_hint(const char *message)
+{
+        const char *cause = strstr(message, "certificate:");
+        if (cause == NULL)
+                return NULL;
+        if (strstr(cause, "hostname mismatch") || strstr(cause, "IP address mismatch"))
+                return "use a name that the server's certificate contains, or give the server a "
+                       "certificate with this name";
+        if (strstr(cause, "has expired") || strstr(cause, "is not yet valid"))
+                return "check this machine's clock, or renew the server's certificate";
+        return "give the server's certificate, or its CA certificate, with --ca-file or "
+               "ORLOP_CA_FILE";
 }
 
 int cli__exit_code(enum orlop_code code)
@@ -65,7 +81,7 @@ static const char *advice(const struct orlop_error *e)
         switch (e->code) {
         case ORLOP_CONNECTION:
                 if (strstr(e->message, "certificate:"))
-                        return "give the server's certificate, or its CA certificate, with --ca-file or ORLOP_CA_FILE";
+                        return cli__certificate_hint(e->message);
                 if (strstr(e->message, "speaks no TLS"))
                         return NULL;
                 if (strstr(e->message, "TLS: ")) /* a reset can overtake the alert that names the cause */

@@ -7,6 +7,7 @@ import http.client
 import os
 import pathlib
 import random
+import shutil
 import socket
 import ssl
 import struct
@@ -135,11 +136,42 @@ def test_the_client_library_gathers(folder: pathlib.Path, node: Node) -> None:
     assert ((folder / "received").read_bytes() == DATA) is True
 
 
-def test_the_machines_configuration_can_exclude_aes_128(folder: pathlib.Path) -> None:
-    (folder / "openssl.cnf").write_text("openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\nCiphersuites = TLS_AES_256_GCM_SHA384\n")
-    with daemon(folder, [folder / "strict"], OPENSSL_CONF=f"{folder}/openssl.cnf") as strict, wire(folder, strict.port) as w:
-        w.expect(w.request("GET", "/v1/health"))
-        assert w.conn.sock.cipher()[0] == "TLS_AES_256_GCM_SHA384"
+@pytest.mark.parametrize(("setting", "with_1_3", "with_1_2"), [
+    ("Ciphersuites = TLS_AES_256_GCM_SHA384", "TLS_AES_256_GCM_SHA384", "ECDHE-ECDSA-AES128-GCM-SHA256"),
+    ("CipherString = DEFAULT:!AES128", "TLS_AES_128_GCM_SHA256", "ECDHE-ECDSA-AES256-GCM-SHA384"),
+    ("CipherString = ECDHE-ECDSA-AES256-SHA384", "TLS_AES_128_GCM_SHA256", None),  # not an AEAD suite
+    ("MinProtocol = TLSv1.3", "TLS_AES_128_GCM_SHA256", None),
+])
+def test_the_machines_configuration_applies(folder: pathlib.Path, setting: str, with_1_3: str, with_1_2: str | None) -> None:
+    def suite(version: ssl.TLSVersion) -> str | None:
+        with socket.create_connection(("127.0.0.1", strict.port)) as s, contextlib.suppress(ssl.SSLError), \
+                context(folder, version).wrap_socket(s, server_hostname="localhost") as secured:
+            return secured.cipher()[0]
+        return None
+
+    (folder / "openssl.cnf").write_text(f"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n{setting}\n")
+    with daemon(folder, [folder / "strict"], OPENSSL_CONF=f"{folder}/openssl.cnf") as strict:
+        assert (suite(ssl.TLSVersion.TLSv1_3), suite(ssl.TLSVersion.TLSv1_2)) == (with_1_3, with_1_2)
+
+
+def test_a_certificate_without_the_nodes_address_is_reported(tmp_path: pathlib.Path) -> None:
+    def orlop(host: str, *words: object) -> str:
+        done = subprocess.run([ORLOP, "--endpoint", f"https://{host}:{renewed.port}", *words], capture_output=True, text=True, check=False)
+        return done.stdout + done.stderr
+
+    cert, key = make_cert(tmp_path)
+    with Node([tmp_path / "disk"], args=["--tls-cert", cert, "--tls-key", key]) as renewed:
+        assert "lacks" not in (report := orlop("localhost", "--ca-file", cert, "doctor")) and "expires" in report
+        assert "--ca-file" in orlop("localhost", "doctor")
+        shutil.copy(cert, tmp_path / "both.pem")
+        make_cert(tmp_path, ["127.0.0.2"])
+        with (tmp_path / "both.pem").open("a") as both:
+            both.write(cert.read_text())
+        trusting = "--ca-file", tmp_path / "both.pem"
+        assert "certificate loaded" in orlop("localhost", *trusting, "tls", "load")
+        assert "the certificate for clients lacks 127.0.0.1" in orlop("localhost", *trusting, "doctor")
+        for command in "ls", "doctor":
+            assert "a name that the server's certificate contains" in orlop("127.0.0.1", *trusting, command)
 
 
 def test_kernel_tls_is_used_or_reported(folder: pathlib.Path) -> None:

@@ -188,6 +188,16 @@ static void check_certificate(struct doctor *d, const json_t *machine, const cha
                            left <= 0 ? "expired" : "expires", cli__when(ends * NS_PER_SEC, when));
 }
 
+static void check_certificate_name(struct doctor *d, const json_t *machine)
+{
+        const char *name = cli__field(json_object_get(machine, "certificates"), "missing_name");
+        if (name[0] != '\0')
+                doctor_say(d, DOCTOR_WARNING, "certificate",
+                           "Issue a certificate with that name, or correct --public-url.",
+                           "the certificate for clients lacks %s, so a redirect to this node fails",
+                           name);
+}
+
 static void check_ports(struct doctor *d, const json_t *ports)
 {
         for (size_t i = 0; i < json_array_size(ports); i++) {
@@ -269,6 +279,7 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
         if (is_true(json_object_get(machine, "certificates"), "reload_failed"))
                 doctor_say(d, DOCTOR_ERROR, "certificate", "Repair the files of --tls-cert and --tls-key. The node loads them within 5 seconds.",
                            "the certificate files cannot be loaded, so the next start will fail");
+        check_certificate_name(d, machine);
         check_ports(d, json_object_get(machine, "ports"));
         check_encryption(d, machine);
         check_tasks(d, json_object_get(machine, "tasks"));

@@ -3,11 +3,13 @@
  * A part that cannot be fetched becomes a finding of the level "unchecked", and the other parts are still checked. */
 #include "cli/doctor/doctor.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <unistd.h>
 
 #include "cli/doctor/bundle.h"
 #include "cli/doctor/checks.h"
+#include "cli/fail.h"
 #include "cli/hosts.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -53,6 +55,16 @@ static void examine_machine(struct run *r, const struct cli_args *a)
         doctor_check_machine(&r->doctor, facts);
 }
 
+static void say_unreachable(struct doctor *d, const char *message)
+{
+        const char *hint = cli__certificate_hint(message);
+        char advice[256] = "Start the node, or name another with --endpoint. `orlop doctor DIR...` "
+                           "needs no node.";
+        if (hint != NULL)
+                (void)snprintf(advice, sizeof(advice), "%c%s.", toupper(hint[0]), hint + 1);
+        doctor_say(d, DOCTOR_ERROR, "connection", advice, "%s", message);
+}
+
 /* GET /v1/orlop/NAME; the result belongs to r->documents. Null if it fails. */
 static const json_t *fetch(struct run *r, const char *name, const char *query, const char *what)
 {
@@ -75,8 +87,7 @@ static const json_t *fetch(struct run *r, const char *name, const char *query, c
         json_decref(j);
         r->unreachable = cli__exit_code(code) == CLI_CONNECTION;
         if (r->unreachable)
-                doctor_say(&r->doctor, DOCTOR_ERROR, "connection", "Start the node, or name another with --endpoint. `orlop doctor DIR...` needs no node.",
-                           "%s", err_text(e, text, sizeof(text)));
+                say_unreachable(&r->doctor, err_text(e, text, sizeof(text)));
         else
                 doctor_say(&r->doctor, DOCTOR_UNCHECKED, name,
                            code == ORLOP_DENIED ? "Use an administrator's token." : "Name another node with --endpoint. It must run this release.",

@@ -92,6 +92,7 @@ static void test_machines(void **state)
                 { "{'certificates':{'nodes':1001200000}}", "warning certificate" },
                 { "{'certificates':{'clients':999999999}}", "error certificate" },
                 { "{'certificates':{'reload_failed':true}}", "error certificate" },
+                { "{'certificates':{'missing_name':'10.0.0.3'}}", "warning certificate" },
                 { "{'ports':[{'loopback':true},{'credentials':true,'tls':true}]}", "" },
                 { "{'ports':[{'credentials':true},{'tls':true}]}",
                   "warning tls, error credentials" },
