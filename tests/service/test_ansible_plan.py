@@ -1,8 +1,10 @@
-"""The Ansible role's decision on membership and keys, which needs no host."""
+"""The Ansible role's decision on membership and keys, and its reading of the log, which need no host."""
 
 from __future__ import annotations
 
 import runpy
+import sys
+import types
 from typing import Any
 
 import pytest
@@ -45,3 +47,15 @@ def test_the_key_of_a_run(hosts: list, options: dict[str, Any], key: str) -> Non
 ])
 def test_a_harmful_run_is_refused(hosts: list, options: dict[str, Any], said: str) -> None:
     assert said in decide(hosts, **options)["refusal"]
+
+
+@pytest.mark.parametrize("log, cause", [
+    ("INFO  memory\norlopd: address is in use\n", "orlopd: address is in use"),
+    ("WARN  slow\norlopd: address is in use\nINFO  sandbox\nINFO  memory\n", "orlopd: address is in use"),
+    ("INFO  sandbox\nINFO  stopping\n", "INFO  stopping"),
+    ("", ""),
+])
+def test_the_next_start_does_not_hide_the_cause_of_a_failure(log: str, cause: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "ansible.module_utils.basic", types.SimpleNamespace(AnsibleModule=object))
+    last_error = runpy.run_path(str(ROOT / "dist/ansible/roles/orlop/module_utils/orlop.py"))["last_error"]
+    assert last_error(types.SimpleNamespace(run_command=lambda _: (0, log, ""))) == cause

@@ -9,7 +9,7 @@ import time
 from typing import Dict, Tuple
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.orlop import cluster_id, environment, is_running, last_lines, unit
+from ansible.module_utils.orlop import cluster_id, environment, is_running, last_error, last_lines, unit
 
 ROUND_S = 30
 SILENCE_S = 60  # longer than an election
@@ -98,7 +98,7 @@ def main() -> None:
     os.environ.update(PATH=os.environ["PATH"] + ":/usr/local/bin", ORLOP_TOKEN_KEY="/etc/orlop/token.key")
     service = unit(module)
     if module.params["action"] != "may_stop" and not is_running(service):
-        module.fail_json(msg=f"orlopd does not run: {last_lines(module, 1)}")
+        module.fail_json(msg=f"orlopd does not run: {last_error(module)}")
     actions[module.params["action"]](module, environment(service) if is_running(service) else {})
 
 

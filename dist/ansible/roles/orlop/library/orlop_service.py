@@ -10,7 +10,7 @@ import time
 from typing import Dict, List, Optional
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.orlop import environment, is_running, last_lines, unit
+from ansible.module_utils.orlop import environment, is_running, last_error, last_lines, unit
 
 ROUND_S = 10
 START_S = 600
@@ -80,7 +80,7 @@ def wait(module: AnsibleModule) -> None:
         waited_s = time.monotonic() - int(service["StateChangeTimestampMonotonic"]) / 1e6
         # The daemon exits once on purpose if the cluster gives it new TLS settings.
         if int(service["NRestarts"]) > 1 or (service["ActiveState"] in ("failed", "inactive") and not has_job):
-            module.fail_json(msg=f"orlopd has failed: {last_lines(module, 1)}", log=last_lines(module, 20).splitlines())
+            module.fail_json(msg=f"orlopd has failed: {last_error(module)}", log=last_lines(module, 20).splitlines())
         if service["SubState"] == "start" and waited_s > START_S:
             module.fail_json(msg=f"orlopd is still starting after {START_S} seconds: {last_lines(module, 1)}")
         if time.monotonic() > deadline:

@@ -41,6 +41,12 @@ def last_lines(module: AnsibleModule, count: int) -> str:
     return module.run_command(["journalctl", "-q", "-o", "cat", "-n", str(count), "_SYSTEMD_UNIT=orlopd.service"])[1].strip()
 
 
+def last_error(module: AnsibleModule) -> str:
+    """Why the service has ended. If systemd has started it again, the log ends with the INFO lines of that start."""
+    lines = last_lines(module, 20).splitlines()
+    return "".join(([line for line in lines if not line.startswith("INFO ")] or lines)[-1:])
+
+
 def cluster_id() -> str:
     """Empty for a new node, and for a standalone one that never had a bucket, because both can join any cluster."""
     identity = read(CONTROL / "identity.json")
