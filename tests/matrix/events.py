@@ -123,6 +123,8 @@ def disk_hung(w: World) -> Steps:
     with sick.hung(w.fs):
         yield Stage("disk hung", DISK)
     sick.return_disks(w.cluster, w.victim, replace=False)
+    if w.victim.port not in w.ports:
+        w.ports.append(w.victim.port)
 
 
 def disk_emptied(w: World) -> Steps:
@@ -140,10 +142,14 @@ def metadata_damaged(w: World) -> Steps:
 
 
 def node_stale(w: World) -> Steps:
+    """A complete rebalance would purge the tombstones of the first stage. That stage can last for
+    minutes, and without allow_rollbacks() a node refuses to start from such an old snapshot."""
+    w.configure(rebalance={"enabled": False})
     snapshot = sick.Snapshot(w.victim)
     yield Stage("after the snapshot", brief=True)
     take_down(w, kill=True)
     snapshot.restore()
+    w.configure(rebalance={"enabled": True})
     bring_up(w)
     yield Stage("node stale")
 

@@ -27,6 +27,7 @@ class World:
         self.disk = victim.dirs[1]  # the disk that it happens to
         self.ports = [m.port for m in cluster.members]  # where clients send requests
         self.victim_id = victim.ids()["target"]
+        self.victim_member = victim.ask("/v1/orlop/cluster")["member"]
 
     def request(self, method: str, path: str, message: Any = None, node: str = "") -> Reply:
         """An administrator's request, at a node other than the victim."""
@@ -49,10 +50,22 @@ class World:
     def states(self) -> list[dict[str, Any]]:
         return [m.ask("/v1/orlop/cluster") for m in self.cluster.members if m.port in self.ports]
 
+    def in_service(self) -> list[dict[str, Any]]:
+        """The states of the nodes that have not been declared down. A node that stores a mirror
+        setting on a hung disk applies no further change, and leaves service."""
+        states = self.states()
+        members = max(states, key=lambda state: int(state["index"]))["members"]
+        return [state for state in states if any(m["up"] and m["id"] == state["member"] for m in members)]
+
+    def avoid_victim_if_down(self) -> None:
+        """As a load balancer does. Requests to that node would wait for the hung disk."""
+        if self.victim.port in self.ports and all(s["member"] != self.victim_member for s in self.in_service()):
+            self.ports.remove(self.victim.port)
+
     def wait_for_metadata(self) -> None:
-        """Until every node has the bucket settings that any node has now."""
+        """Until every node in service has the bucket settings that any node has now."""
         def indexes() -> list[int]:
-            return [int(state["index"]) for state in self.states()]
+            return [int(state["index"]) for state in self.in_service()]
         newest = max(until("the nodes' states", indexes))
         until("the same cluster metadata on all nodes", lambda: min(indexes()) >= newest)
 
