@@ -9,7 +9,14 @@ import time
 from typing import Dict, Tuple
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.orlop import cluster_id, environment, is_running, last_error, last_lines, unit
+from ansible.module_utils.orlop import (
+    cluster_id,
+    environment,
+    is_running,
+    last_error,
+    last_lines,
+    unit,
+)
 
 ROUND_S = 30
 SILENCE_S = 60  # longer than an election
