@@ -6,7 +6,7 @@ import pathlib
 import re
 import sys
 
-NEWER = "FEATURE_LEVEL_(9|10|11)"
+NEWER = "FEATURE_LEVEL_(9|10|11|12)"
 OLDER = re.compile(rf"\b(?!{NEWER}\b)FEATURE_LEVEL_\w+|\bfeature_level *[<>=!]=? *[1-9]")
 ALLOWED = {
     "cluster/control.h": "defines the levels",
