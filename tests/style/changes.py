@@ -38,7 +38,7 @@ ALLOWED = {
     "flow/layout/convert.c": "the same version in another shape, which no client sees",
     "flow/own/install.c": "changes that an earlier owner has decided",
     "flow/single/release.c": "copies that another target has taken over",
-    "flow/rebalance.c": "copies that another target has taken over",
+    "flow/repair/single.c": "copies that another target has taken over",
     "flow/answer.c": "objects that a rebalance brings",
     "flow/on_change.c": "tombstones and removed buckets",
     "flow/cloud/pieces.c": "cached ranges, which are no objects",

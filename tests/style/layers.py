@@ -42,7 +42,7 @@ ROOMS = {
     "store": ["records", "content", "chunk commit disks mirror upload .", "fsck"],
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
-    "flow": ["crypt", "own", "single", "replica layout", "migrate", "protocol", "list", "cloud", "read write object changes",
+    "flow": ["crypt", "own", "single", "replica layout", "migrate", "repair", "protocol", "list", "cloud", "read write object changes",
              "accounts", "site", "hub", "shard", "batch", "."],
 }
 

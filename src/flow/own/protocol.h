@@ -20,7 +20,6 @@ struct flow_write {
 };
 
 struct census_walk;
-struct roll_call;
 struct flow_protocol {
         /* Whether the owner can act without a takeover. `head` is its record, or null for any record. Loops call it. */
         bool (*is_current)(struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -36,10 +35,6 @@ struct flow_protocol {
         /* Replaces this target's damaged copy. */
         struct err *(*repair)(struct node *n, const struct snapshot *s, const struct bucket *b,
                               struct str key);
-        /* Restores the redundancy of a whole bucket, as flow_code_bucket(). */
-        struct err *(*rebalance)(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                 struct roll_call *roll, unsigned workers, flow_go_on_fn *go_on,
-                                 void *arg, struct flow_moved *ret);
 };
 
 #endif

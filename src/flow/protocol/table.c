@@ -12,7 +12,6 @@
 #include "flow/replica/health.h"
 #include "flow/replica/mend.h"
 #include "flow/replica/name_limit.h"
-#include "flow/replica/pass.h"
 #include "flow/replica/ranges.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/shared.h"
@@ -33,7 +32,6 @@ static const struct flow_protocol replicated = {
         .take_over = flow__replica_own,
         .count = flow__replica_census,
         .repair = flow__replica_mend,
-        .rebalance = flow__replica_pass,
 };
 
 const struct flow_protocol *flow__protocol(const struct snapshot *s, const struct bucket *b)

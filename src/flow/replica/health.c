@@ -5,7 +5,6 @@
 #include "flow/layout/calls.h"
 #include "flow/own/begin.h"
 #include "flow/replica/sync.h"
-#include "flow/replica/pass.h"
 #include "flow/replica/readable.h"
 #include "flow/replica/walk.h"
 #include "flow/work.h"
@@ -265,6 +264,14 @@ bool flow_awaits_replicas(struct node *n, const struct snapshot *s)
                 if (flow__is_replicated(s, snapshot_bucket_at(s, i)))
                         return true;
         return false;
+}
+
+void flow__repair_soon(struct node *n, const struct snapshot *s, const struct bucket *b)
+{
+        uint64_t due = 0;
+        if (snapshot_bucket_is_settled(s, b->bid) && !atomic_compare_exchange_strong(&n->work->repair_bid, &due, b->bid) &&
+            due != b->bid)
+                atomic_store(&n->work->repair_bid, SEVERAL_BUCKETS);
 }
 
 static void add_replicated(void *arg, struct str name, unsigned copies)

@@ -36,5 +36,8 @@ int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const st
 const struct bucket *flow_repair_stuck_in(struct node *n, const struct snapshot *s);
 /* Whether this target has lost a disk, and replicated buckets are not restored on it yet. */
 bool flow_awaits_replicas(struct node *n, const struct snapshot *s);
+/* Asks for a pass of flow_replica_repair(), because copies were seen to differ. */
+void flow__repair_soon(struct node *n, const struct snapshot *s, const struct bucket *b);
+#define SEVERAL_BUCKETS UINT64_MAX /* in flow_work.repair_bid */
 
 #endif

@@ -7,7 +7,7 @@
 #include "flow/own/install.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
-#include "flow/replica/pass.h"
+#include "flow/replica/health.h"
 #include "flow/replica/predecessor.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/sync.h"

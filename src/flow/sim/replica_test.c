@@ -28,7 +28,7 @@
 #include "flow/layout/convert.h"
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
-#include "flow/layout/sweep.h"
+#include "flow/repair/slices.h"
 #include "flow/read/reader.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -38,7 +38,7 @@
 #include "flow/replica/health.h"
 #include "flow/replica/local.h"
 #include "flow/replica/mend.h"
-#include "flow/replica/pass.h"
+#include "flow/repair/pass.h"
 #include "flow/sim/test_world.h"
 
 enum { NAMES = 3, STATES_MAX = 1024, STEPS = 70, DEPTH_MAX = 2, NO_PARENT = -1, SLICED_SIZE = 9 * SMALL_MAX, RELEASES_MAX = 16,

@@ -4,7 +4,7 @@
 #include "jobs/kinds/scrub.h"
 
 #include "base/log.h"
-#include "flow/replica/pass.h"
+#include "flow/repair/pass.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"

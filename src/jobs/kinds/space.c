@@ -1,7 +1,7 @@
 /* jobs/kinds/space.c: cleanup-store: removes left-over work, trash, contents without a record, indexes of archives that are
  * gone, and cached pieces that no bucket uses. These belong to no bucket. It never removes misplaced objects. */
 #include "base/log.h"
-#include "flow/layout/sweep.h"
+#include "flow/repair/slices.h"
 #include "flow/cloud/pieces.h"
 #include "flow/replica/lost_chunks.h"
 #include "flow/shard/shard.h"

@@ -1,20 +1,20 @@
-/* flow/replica/pass.c: see pass.h.
+/* flow/repair/copies.c: see copies.h.
  *
  * Revisions are compared in batches, so a name that is in order costs no write and no call of its own.
  * For any other name the owner does the work (sync.c), whichever holder noticed it. Small objects
  * are repaired in bulk, so that they share their calls. */
 #define LOG_FOLDER "flow"
-#include "flow/replica/pass.h"
+#include "flow/repair/copies.h"
 
 #include <stdatomic.h>
 
 #include "base/log.h"
 #include "flow/layout/calls.h"
-#include "flow/layout/sweep.h"
 #include "flow/own/bulk.h"
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
+#include "flow/repair/slices.h"
 #include "flow/replica/health.h"
 #include "flow/replica/install.h"
 #include "flow/replica/placeholder.h"
@@ -27,10 +27,8 @@
 
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define REPORT_NS (200 * NS_PER_MS)
-#define REPAIR_WORKERS 4u
 #define BULK_NAMES 64u
 #define BULK_NAMES_BESIDE_CLIENTS 8u
-#define SEVERAL_BUCKETS UINT64_MAX
 #define LOGGED_MAX 5u /* failures of one pass */
 
 enum action {
@@ -291,46 +289,4 @@ struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const s
                          b->bck.name, missing);
         }
         return NULL;
-}
-
-/* ---- outside a rebalance ---- */
-
-struct err *flow_replica_repair(struct node *n, uint64_t bid, flow_go_on_fn *go_on, void *arg)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_ROLL_CALL struct roll_call roll = { 0 };
-        struct err *left = NULL;
-        for (size_t i = 0; i < s->bucket_count; i++) {
-                const struct bucket *b = snapshot_bucket_at(s, i);
-                struct flow_moved moved = { 0, 0, 0 };
-                if ((bid != 0 && b->bid != bid) || !flow__is_replicated(s, b) || !snapshot_bucket_is_settled(s, b->bid))
-                        continue;
-                struct err *e = flow__replica_pass(n, s, b, &roll, REPAIR_WORKERS, go_on, arg, &moved);
-                if (err_code(e) == ERR_CONFLICT) { /* the next epoch's rebalance does it */
-                        err_free(err_first(e, left));
-                        return NULL;
-                }
-                if (e != NULL)
-                        return err_first(e, left);
-                if (moved.left > 0)
-                        flow__repair_soon(n, s, b);
-                if (moved.left > 0 && left == NULL)
-                        left = err_new(ERR_UNAVAILABLE, "copies of %lu objects in bucket %s could not be repaired: see the log",
-                                       (unsigned long)moved.left, b->bck.name);
-        }
-        return left;
-}
-
-void flow__repair_soon(struct node *n, const struct snapshot *s, const struct bucket *b)
-{
-        uint64_t due = 0;
-        if (snapshot_bucket_is_settled(s, b->bid) && !atomic_compare_exchange_strong(&n->work->repair_bid, &due, b->bid) &&
-            due != b->bid)
-                atomic_store(&n->work->repair_bid, SEVERAL_BUCKETS);
-}
-
-struct err *flow__repair_due(struct node *n, flow_go_on_fn *go_on, void *arg)
-{
-        uint64_t bid = atomic_exchange(&n->work->repair_bid, 0);
-        return bid != 0 ? flow_replica_repair(n, bid == SEVERAL_BUCKETS ? 0 : bid, go_on, arg) : NULL;
 }

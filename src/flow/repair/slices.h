@@ -1,8 +1,8 @@
-/* flow/layout/sweep.h (inside flow): walking the slices that this target stores of a bucket.
+/* flow/repair/slices.h (inside flow): walking the slices that this target stores of a bucket.
  *
  * `s` is the newest snapshot. Threads: workers. CONFLICT: another epoch has begun. */
-#ifndef ORLOP_FLOW_LAYOUT_SWEEP_H
-#define ORLOP_FLOW_LAYOUT_SWEEP_H
+#ifndef ORLOP_FLOW_REPAIR_SLICES_H
+#define ORLOP_FLOW_REPAIR_SLICES_H
 
 #include "flow/own/owner.h"
 

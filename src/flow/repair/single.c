@@ -1,10 +1,12 @@
-/* flow/rebalance.c: rule 4 of docs/design/cluster.md: what is not this target's is sent to its owner, acknowledged,
+/* flow/repair/single.c: rule 4 of docs/design/cluster.md: what is not this target's is sent to its owner, acknowledged,
  * and marked as moved.
  *
  * A pass walks all records; the walk fills batches by owner, up to `workers` threads send them. Small contents travel
  * many in a call, which its receiver commits with one sync; a large one travels alone. What fails stays, is counted, and
  * is met again by the next pass. A newer epoch ends the pass: its sends would be refused. */
 #define LOG_FOLDER "flow"
+#include "flow/repair/single.h"
+
 #include <stdatomic.h>
 
 #include "base/list.h"
@@ -13,14 +15,11 @@
 #include "flow/own/begin.h"
 #include "flow/own/owner.h"
 #include "flow/own/pace.h"
-#include "flow/protocol/table.h"
-#include "flow/replica/baseline.h"
+#include "flow/repair/copies.h"
 #include "flow/replica/holders.h"
-#include "flow/replica/pass.h"
 #include "flow/replica/shared.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/spare.h"
-#include "flow/single/lost_disks.h"
 #include "flow/work.h"
 #include "store/chunks.h"
 #include "store/names.h"
@@ -32,11 +31,9 @@
 #define BATCH_BYTES (1024u * 1024u)
 #define ALONE_BYTES (256u * 1024u) /* contents above it travel alone */
 #define OWNERS_MAX 1024u
-#define WORKERS_MAX 64u
 #define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
 #define LOOK_AGAIN_NS (50 * NS_PER_MS) /* whether clients are still active */
 #define WALK_STEP 4096u            /* records per scan: an open one holds old states */
-#define OPEN_WAIT_NS (10 * NS_PER_SEC)
 
 /* ---- sending some records to one owner ---- */
 
@@ -489,100 +486,9 @@ static struct err *run_pass(struct pass *p, flow_go_on_fn *go_on, void *arg)
         return p->failed;
 }
 
-struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
-                             unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
+struct err *flow__single_pass(struct node *n, const struct snapshot *s, unsigned workers, flow_go_on_fn *go_on, void *arg,
+                              struct flow_moved *ret)
 {
-        const struct flow_protocol *protocol = flow__protocol(s, b);
-        /* The conversion of the old erasure coding needs every placement in which that was not repaired. */
-        *ret = (struct flow_moved){ .left = bucket_is_coded(b) };
-        if (n->store == NULL || s->target == NULL || protocol->rebalance == NULL)
-                return NULL;
-        return protocol->rebalance(n, s, b, roll, workers, go_on, arg, ret);
-}
-
-/* What is told to be done includes the work on slices before. */
-struct coding {
-        const struct pass *pass;
-        flow_go_on_fn *go_on;
-        void *arg;
-};
-
-static bool go_on_coding(void *arg, const struct flow_moved *so_far)
-{
-        const struct coding *c = arg;
-        struct flow_moved all = c->pass->sum;
-        all.objects += so_far->objects;
-        all.bytes += so_far->bytes;
-        return c->go_on == NULL || c->go_on(c->arg, &all);
-}
-
-/* A target is clean when all names that it has of replicated buckets are on their holders. */
-static struct err *code_buckets(struct pass *p, flow_go_on_fn *go_on, void *arg)
-{
-        struct coding c = { p, go_on, arg };
-        AUTO_ROLL_CALL struct roll_call roll = { 0 };
-        if (p->node->work != NULL)
-                TRY(flow__baseline_begin(p->node, p->snap, &roll.baseline));
-        if (roll.baseline != 0)
-                log_info("the rebalance compares only the objects that changed after epoch %lu",
-                         (unsigned long)roll.baseline);
-        for (size_t i = 0; i < p->snap->bucket_count; i++) {
-                struct flow_moved sum;
-                const struct bucket *b = snapshot_bucket_at(p->snap, i);
-                TRY(flow_code_bucket(p->node, p->snap, b, &roll, p->workers, go_on_coding, &c, &sum));
-                p->sum.objects += sum.objects;
-                p->sum.bytes += sum.bytes;
-                p->sum.left += sum.left;
-        }
-        if (p->node->work == NULL || p->sum.left > 0)
-                return NULL;
-        return flow__baseline_end(p->node, p->snap, roll.baseline, go_on, arg, &p->sum);
-}
-
-/* What lost disks held of this node's own keys in replicated buckets is here again then. */
-static struct err *mend_buckets(struct pass *p, uint64_t losses, flow_go_on_fn *go_on, void *arg)
-{
-        uint64_t before = p->sum.left;
-        TRY(code_buckets(p, go_on, arg));
-        if (losses != 0 && p->sum.left == before)
-                store_losses_whole(p->node->store, losses);
-        return NULL;
-}
-
-/* What lies on a disk that is away belongs elsewhere now, and others keep tombstones until it has come back or was given up. */
-static struct err *account_for_disks(struct pass *p, uint64_t joined)
-{
-        char path[STORE_PATH_MAX];
-        const struct cluster_node *own = p->snap->target;
-        if (own == NULL || !snapshot_is_pending(p->snap, str_of(own->id)))
-                return NULL;
-        if (store_away(p->node->store, path)) {
-                if (p->sum.left == 0 && flow_repairs_a_disk(p->node, p->snap))
-                        return err_static(ERR_MOUNTPATH_NOT_FOUND);
-                p->sum.left++;
-                log_warn("the rebalance waits for the disk at %s: bring it back, or declare it lost (orlop mountpath detach %s)", path, path);
-        }
-        TRY(flow__note_new_owners(p->node, p->snap));
-        struct err *e = p->sum.left == 0 ? store_rebalanced(p->node->store, joined) : NULL;
-        if (err_code(e) != ERR_BUSY)
-                return e;
-        err_free(e);
-        p->sum.left++;
-        return NULL;
-}
-
-struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers, flow_go_on_fn *go_on, void *arg,
-                                struct flow_moved *ret)
-{
-        if (n->store == NULL) {
-                *ret = (struct flow_moved){ 0, 0, 0 };
-                return NULL;
-        }
-        /* Open: every gate of an older epoch is closed and empty, here too, so the walk meets all there is. */
-        TRY(cluster_wait_open(n->cluster, epoch, clock_mono_ns() + OPEN_WAIT_NS));
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        if (s->placement.epoch != epoch)
-                return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
         if (s->placement.n > OWNERS_MAX)
                 return err_new(ERR_UNSUPPORTED, "more than %u targets", OWNERS_MAX);
         AUTO_FREE struct pass *p = calloc(1, sizeof(*p));
@@ -590,19 +496,13 @@ struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers
                 return err_static(ERR_NO_MEMORY);
         p->node = n;
         p->snap = s;
-        p->workers = MAX(1u, MIN(workers, WORKERS_MAX));
+        p->workers = workers;
         p->beside_clients = flow__workers_beside_clients(n, BATCH_BYTES);
         mutex_init(&p->lock, "rebalance", RANK_FLOW);
         cond_init(&p->changed);
         list_init(&p->queue);
-        uint64_t losses = store_losses(n->store), joined = store_disks_joined(n->store);
         struct err *e = run_pass(p, go_on, arg);
-        if (e == NULL)
-                e = mend_buckets(p, losses, go_on, arg);
-        if (e == NULL)
-                e = account_for_disks(p, joined);
-        if (e == NULL)
-                *ret = p->sum;
+        *ret = p->sum;
         pass_fini(p);
         return e;
 }

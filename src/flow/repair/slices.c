@@ -1,7 +1,7 @@
-/* flow/layout/sweep.c: see sweep.h. Slices are compared in batches, so one that is in order costs no
+/* flow/repair/slices.c: see slices.h. Slices are compared in batches, so one that is in order costs no
  * call of its own. Each batch has its own scan, because an open scan keeps old records alive. */
 #define LOG_FOLDER "flow"
-#include "flow/layout/sweep.h"
+#include "flow/repair/slices.h"
 
 #include <stdatomic.h>
 

@@ -1,6 +1,6 @@
-/* flow/replica/pass.h: rebalance and repair of a replicated bucket. Workers. */
-#ifndef ORLOP_FLOW_REPLICA_PASS_H
-#define ORLOP_FLOW_REPLICA_PASS_H
+/* flow/repair/copies.h: rebalance and repair of a replicated bucket. Workers. */
+#ifndef ORLOP_FLOW_REPAIR_COPIES_H
+#define ORLOP_FLOW_REPAIR_COPIES_H
 
 #include "flow/own/owner.h"
 
@@ -13,13 +13,5 @@ MUST_CHECK struct err *flow__replica_pass(struct node *n, const struct snapshot 
 /* The same for one name. */
 MUST_CHECK struct err *flow__replica_place(struct node *n, const struct snapshot *s, const struct bucket *b,
                                            struct str name);
-
-/* A pass over one bucket, or all with the id 0, outside a rebalance. It skips the buckets that a rebalance
- * is going to visit. UNAVAILABLE: some names are still not on all of their holders. */
-MUST_CHECK struct err *flow_replica_repair(struct node *n, uint64_t bid, flow_go_on_fn *go_on, void *arg);
-/* Asks for such a pass, because copies were seen to differ. */
-void flow__repair_soon(struct node *n, const struct snapshot *s, const struct bucket *b);
-/* Runs the pass that was asked for, if there is one. */
-MUST_CHECK struct err *flow__repair_due(struct node *n, flow_go_on_fn *go_on, void *arg);
 
 #endif
