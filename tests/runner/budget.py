@@ -1,9 +1,11 @@
 """Keeps a whole run within the budgets of tests/steps.txt. It uses recorded times, and never the clock.
 
-A whole run has all scripts of the fixed groups, and the peripheral scripts for the changed files, as far as they fit."""
+A whole run has all scripts of the fixed groups, and the peripheral scripts for the changed files, as far as they fit.
+The check of a release (`--left-out`) has the other scripts for those files."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
 
 from runner import table, times
@@ -12,6 +14,7 @@ from runner.table import PERIPHERAL, Script
 WHOLE_RUN_MINUTES = 70
 OVERHEAD_MINUTES = 5  # for installing packages, and for idle cores
 SHORT_RUN_MINUTES = 10  # for `./dev test` after `./dev demo`
+LEFT_OUT_MINUTES = 150
 OWN_SCRIPTS_MAX = 30  # A file that calls for more scripts equally has none of its own.
 EVERYTHING = [[table.SHARED[0]]]  # a change that calls for every script
 
@@ -29,20 +32,30 @@ def _cost(peripheral: list[Script], chosen: list[Script]) -> float:
     return _minutes(table.with_needs(peripheral, chosen))
 
 
+def _depths(scripts: list[Script], file: str) -> dict[Script, int]:
+    return {s: depth for s in scripts if (depth := table.specificity(s, file))}
+
+
+def own_scripts(scripts: list[Script], file: str) -> list[Script]:
+    """The scripts that match the file most closely, unless they are too many."""
+    depths = _depths(scripts, file)
+    deepest = max(depths.values(), default=0)
+    closest = [s for s, depth in depths.items() if depth == deepest]
+    return closest if len(closest) <= OWN_SCRIPTS_MAX else []
+
+
 def _affected(scripts: list[Script], commits: list[list[str]]) -> list[Script]:
     """The peripheral scripts for the files of these commits, the most urgent first.
 
-    A file's own scripts are those that match it most closely. They precede all other scripts, so that one new
-    commit in a shared folder does not displace them. Then newer commits come first, then scripts with few rivals
-    for a file, and then cheap scripts."""
+    A file's own scripts precede all other scripts, so that one new commit in a shared folder does not displace
+    them. Then newer commits come first, then scripts with few rivals for a file, and then cheap scripts."""
     age = {file: number for number, files in reversed(list(enumerate(commits))) for file in files}
     ranks: dict[Script, list[tuple[bool, int, int]]] = {}
     for file, number in age.items():
-        depths = {s: depth for s in scripts if (depth := table.specificity(s, file))}
+        depths, own = _depths(scripts, file), own_scripts(scripts, file)
         rivals = {depth: sum(other >= depth for other in depths.values()) for depth in set(depths.values())}
         for script, depth in depths.items():
-            is_own = depth == max(rivals) and rivals[depth] <= OWN_SCRIPTS_MAX
-            ranks.setdefault(script, []).append((not is_own, number, rivals[depth]))
+            ranks.setdefault(script, []).append((script not in own, number, rivals[depth]))
     needed = {name for s in scripts for name in s.needs}  # A build runs only for a test.
     return sorted((s for s in _peripheral(scripts) if s in ranks and s.name not in needed),
                   key=lambda s: (min(ranks[s]), times.minutes(s)))
@@ -53,18 +66,37 @@ def whole_run(scripts: list[Script], commits: list[list[str]]) -> tuple[list[Scr
     `commits` has the files of each commit, the newest first."""
     peripheral = _peripheral(scripts)
     chosen: list[Script] = []
-    left_out: list[Script] = []
+    too_many: list[Script] = []
     for script in _affected(scripts, commits):
         fits = _cost(peripheral, [*chosen, script]) <= script.group.minutes
-        (chosen if fits else left_out).append(script)
-    return [s for s in scripts if s in chosen or not (s in peripheral or s.repeated)], left_out
+        (chosen if fits else too_many).append(script)
+    return [s for s in scripts if s in chosen or not (s in peripheral or s.repeated)], too_many
 
 
-def check(scripts: list[Script]) -> tuple[list[str], list[str]]:
+def left_out(everything: list[Script], commits: list[list[str]], release: int) -> list[Script]:
+    """The scripts for the changed files that a whole run lacks, and that are not left to the weekly run."""
+    files, needed = {file for files in commits for file in files}, {name for s in everything for name in s.needs}
+    too_many = whole_run(table.in_form(everything, long=False), commits)[1]
+
+    def is_due(script: Script) -> bool:
+        number, of = script.turn
+        return (script.long and not script.weekly and script.name not in needed and release % of == number - 1
+                and any(table.specificity(script, file) for file in files))
+
+    return [s for s in everything if s in too_many or is_due(s)]
+
+
+def left_out_minutes(everything: list[Script], chosen: list[Script]) -> float:
+    """With the builds that they need, and without the scripts that have not been measured."""
+    return sum(times.scheduled_minutes(s) for s in table.with_needs(everything, chosen) if not s.unmeasured)
+
+
+def check(everything: list[Script]) -> tuple[list[str], list[str]]:
     """A line for each group, and the ways in which the table breaks its budgets."""
+    scripts = table.in_form(everything, long=False)
     peripheral = _peripheral(scripts)
     faults = [f"{s.name} has no time in tests/times.txt; run ./dev test --record {s.name}"
-              for s in scripts if not s.seconds]
+              for s in everything if not (s.seconds or s.unmeasured)]
     faults += [f"{s.name} is in no group" for s in scripts if not s.group.name]
     always = table.with_needs(scripts, [s for s in scripts if s not in peripheral or s.smoke])
     faults += [f"{s.name} is peripheral, but is needed by every run" for s in always if s in peripheral]
@@ -76,9 +108,14 @@ def check(scripts: list[Script]) -> tuple[list[str], list[str]]:
     for name, commits in ("the fixed part", []), ("a whole run", EVERYTHING):
         run = table.with_needs(scripts, whole_run(scripts, commits)[0])
         parts.append((name, _minutes(run) + OVERHEAD_MINUTES, WHOLE_RUN_MINUTES))
+    releases = range(math.lcm(*(s.turn[1] for s in everything)))
+    parts.append(("--left-out", max(left_out_minutes(everything, left_out(everything, EVERYTHING, n)) for n in releases),
+                  LEFT_OUT_MINUTES))
     lines = [f"{name:14} {used:5.1f} of {limit:g} minutes" for name, used, limit in parts]
     faults += [f"{name}: {used:.1f} minutes exceed the budget of {limit:g}; pay for a new test with a saving"
                for name, used, limit in parts if used > limit]
     if peripheral:
         lines.append(f"{PERIPHERAL:14} {_minutes(peripheral):5.1f} minutes, of which a run has at most {peripheral[0].group.minutes:g}")
+    if unmeasured := [s.name for s in everything if s.unmeasured]:
+        lines.append(f"not measured yet, and not counted: {' '.join(unmeasured)}")
     return lines, faults

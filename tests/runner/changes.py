@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import pathlib
+import re
 import subprocess
 
 from runner.table import TableError
 
 PREVIOUS = pathlib.Path("tests/released/previous")
+VERSION = pathlib.Path("CMakeLists.txt")
 NAMES = ("--name-only", "--no-renames", "-z")
 
 
@@ -22,14 +24,28 @@ def _files(output: str) -> list[str]:
     return [name for part in output.split("\0") if (name := part.lstrip("\n"))]
 
 
-def previous_release() -> str:
-    """Its commit, or nothing if this tree lacks that history."""
+def head() -> str:
+    return _git("rev-parse", "HEAD").strip()
+
+
+def has_commit(commit: str) -> bool:
     try:
-        commit = PREVIOUS.read_text().strip()
         _git("cat-file", "-e", f"{commit}^{{commit}}")
     except (FileNotFoundError, TableError):
-        return ""
-    return commit
+        return False
+    return True
+
+
+def previous_release() -> str:
+    """Its commit, or nothing if this tree lacks that history."""
+    commit = PREVIOUS.read_text().strip() if PREVIOUS.exists() else ""
+    return commit if commit and has_commit(commit) else ""
+
+
+def release_number() -> int:
+    """The sum of the version's parts, so that consecutive minor releases have consecutive numbers."""
+    version = re.search(r"^project\(orlop VERSION ([\d.]+)", VERSION.read_text(), re.M) if VERSION.exists() else None
+    return sum(map(int, version[1].split("."))) if version else 0
 
 
 def since(commit: str) -> list[str]:

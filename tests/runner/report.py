@@ -43,11 +43,20 @@ def progress(result: Result) -> str:
     return "\n".join(lines + retries(result))
 
 
-def omissions(left_out: list[Script], only_long: list[Script]) -> list[str]:
-    """The commands that run the scripts which the change calls for, and which a whole run lacks."""
-    kinds = (left_out, "do not fit into the budget", ""), (only_long, "belong to the long form", " --long")
-    return [f"not run: the scripts for the changed files that {reason} ({len(scripts)}). Run them with:\n"
-            f"  ./dev test{option} {' '.join(s.name for s in scripts)}" for scripts, reason, option in kinds if scripts]
+def omissions(scripts: list[Script], reason: str, arguments: str) -> list[str]:
+    """The command that runs the scripts which the change calls for, and which this run lacks."""
+    if not scripts:
+        return []
+    return [f"not run: the scripts for the changed files that {reason} ({len(scripts)}). Run them with:\n  ./dev test {arguments}"]
+
+
+def remaining(scripts: list[Script], passed: int, minutes: float) -> str:
+    """How far the check of a release is."""
+    if not scripts:
+        return f"left out of CI: all {passed} scripts have passed"
+    unmeasured = sum(s.unmeasured for s in scripts)
+    return (f"left out of CI: {passed} scripts have passed, and {len(scripts)} remain; about {minutes:.0f} minutes with their builds"
+            + (f", without {unmeasured} that have not been measured" if unmeasured else ""))
 
 
 def summary(results: list[Result], omitted: list[str], seconds: float) -> str:

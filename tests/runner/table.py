@@ -11,8 +11,9 @@ from collections.abc import Iterable
 
 MAIN_BUILD = "build-gcc"
 PERIPHERAL = "peripheral"  # the only group whose scripts a whole run selects by the change
-FORMER_NAMES = {"cluster-days": "cluster-losses", "cluster-replicas/simulation-2": "cluster-replicas/simulation"}
-FLAGS = ("background", "cached", "smoke", "long", "short", "repeated")
+FORMER_NAMES = {"cluster-days": "cluster-losses", "cluster-replicas/simulation-2": "cluster-replicas/simulation",
+                "matrix/all": "matrix-all"}
+FLAGS = ("background", "cached", "smoke", "long", "short", "repeated", "weekly")
 # A change to one of these can affect every script.
 SHARED = ("dev", "cmake", "CMakeLists.txt", "CMakePresets.json", "src/base", "src/os", "tests/lib",
           "tests/run", "tests/runner", "tests/steps.txt", "tests/pytest.ini", "tests/s3/requirements.txt")
@@ -49,6 +50,9 @@ class Script:
     long: bool = False
     short: bool = False
     repeated: bool = False
+    weekly: bool = False
+    turn: tuple[int, int] = (1, 1)  # `turn=2/3`: the second of every three releases
+    unmeasured: bool = False  # tests/times.txt has dashes for it
     seconds: tuple[float, float] | None = None  # the wall time and the CPU time of tests/times.txt
 
     @property
@@ -63,7 +67,7 @@ class Script:
 
     def time_limit(self, long: bool) -> float:
         """The seconds after which the script counts as hung."""
-        return self.timeout or (70 if self.background else 40 if long else 15) * 60
+        return self.timeout or (70 if self.background else 40 if long or self.long else 15) * 60
 
 
 def _positive(value: str) -> float:
@@ -85,6 +89,8 @@ def _set_option(script: Script, option: str) -> None:
         script.needs = () if value == "nothing" else words
     elif key == "lock" and value:
         script.locks = words
+    elif key == "turn" and (m := re.fullmatch(r"([1-9])/([1-9])", value)) and m[1] <= m[2]:
+        script.turn = (int(m[1]), int(m[2]))
     elif key == "for" and value:
         script.covers = words
     else:
@@ -108,6 +114,8 @@ def _parse_line(line: str, group: Group, earlier: dict[str, Script]) -> Script:
         script.needs = ()
     for option in fields[1].split():
         _set_option(script, option)
+    if (script.weekly or script.turn != (1, 1)) and not script.long:
+        raise ValueError("the options 'weekly' and 'turn' require 'long'")
     for name in script.needs:  # Only earlier lines can be needed, so there are no cycles.
         if name not in earlier:
             raise ValueError(f"'{script.name}' needs '{name}', which is not on an earlier line")
