@@ -60,8 +60,9 @@ def test_delete_missing_ok(client, new_name):
     client.bucket(new_name()).delete(missing_ok=True)
 
 
-def test_bucket_of_an_alias_of_the_provider(client):
-    assert client.bucket("any", provider="ais").provider.value == "ais"
+def test_bucket_of_an_alias_of_the_provider(client, bucket):
+    bucket.object("o").get_writer().put_content(b"x")
+    assert client.bucket(bucket.name, provider="ais").object("o").get_reader().read_all() == b"x"
 
 
 def test_evict_of_a_local_bucket(bucket):

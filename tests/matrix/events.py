@@ -120,9 +120,11 @@ def disk_full(w: World) -> Steps:
 
 def disk_hung(w: World) -> Steps:
     assert w.fs
+    w.victim_may_leave_service = True
     with sick.hung(w.fs):
         yield Stage("disk hung", DISK)
     sick.return_disks(w.cluster, w.victim, replace=False)
+    w.victim_may_leave_service = False
     if w.victim.port not in w.ports:
         w.ports.append(w.victim.port)
 

@@ -196,8 +196,7 @@ def run(event: Event, kinds: list[Kind], seed: int, share: float) -> Result:
                 compare_all()
                 continue
             each(lambda s: s.enable_late_feature(required=False))
-            if event.name == "disk-hung":
-                w.avoid_victim_if_down()
+            w.avoid_victim_if_down()
             if not stage.brief:
                 compare_all()
             write(Script.during)

@@ -28,6 +28,7 @@ class World:
         self.ports = [m.port for m in cluster.members]  # where clients send requests
         self.victim_id = victim.ids()["target"]
         self.victim_member = victim.ask("/v1/orlop/cluster")["member"]
+        self.victim_may_leave_service = False
 
     def request(self, method: str, path: str, message: Any = None, node: str = "") -> Reply:
         """An administrator's request, at a node other than the victim."""
@@ -51,15 +52,19 @@ class World:
         return [m.ask("/v1/orlop/cluster") for m in self.cluster.members if m.port in self.ports]
 
     def in_service(self) -> list[dict[str, Any]]:
-        """The states of the nodes that have not been declared down. A node that stores a mirror
-        setting on a hung disk applies no further change, and leaves service."""
+        """The states of the nodes that must be in service. Only a victim with a hung disk may leave it."""
         states = self.states()
+        if not self.victim_may_leave_service:
+            return states
         members = max(states, key=lambda state: int(state["index"]))["members"]
-        return [state for state in states if any(m["up"] and m["id"] == state["member"] for m in members)]
+        is_up = any(m["up"] and m["id"] == self.victim_member for m in members)
+        return [state for state in states if is_up or state["member"] != self.victim_member]
 
     def avoid_victim_if_down(self) -> None:
         """As a load balancer does. Requests to that node would wait for the hung disk."""
-        if self.victim.port in self.ports and all(s["member"] != self.victim_member for s in self.in_service()):
+        if not self.victim_may_leave_service or self.victim.port not in self.ports:
+            return
+        if all(s["member"] != self.victim_member for s in self.in_service()):
             self.ports.remove(self.victim.port)
 
     def wait_for_metadata(self) -> None:
