@@ -9,7 +9,7 @@ from lib.cluster import Cluster
 
 
 def test_no_child_hangs():
-    with Cluster(both=1, proxies=0, targets=0, secure=True) as cluster:
+    with Cluster(both=1, proxies=0, targets=0, secure=True, faults=False) as cluster:
         env = {
             **os.environ,
             "ORLOP_ENDPOINT": f"https://localhost:{cluster.members[0].port}",

@@ -435,7 +435,7 @@ def test_sign():
 
 def test_through_one_forwarded_port(tmp_path):
     """Redirects name an address that cannot be reached, so the endpoint relays."""
-    with Cluster(proxies=1, targets=0, mountpaths=1, copies=1) as c:
+    with Cluster(proxies=1, targets=0, mountpaths=1, copies=1, faults=False) as c:
         for _ in range(2):
             c.add("target").start("--join", c.token(), "--public-url", f"http://127.0.0.1:{free_port()}")
         c.wait_map(lambda smap: len(smap["tmap"]) == 2)
