@@ -17,6 +17,10 @@
 #if defined(__x86_64__)
 #include <immintrin.h>
 #define HAVE_CLMUL 1
+#elif defined(__aarch64__) && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
+#include <arm_neon.h>
+#include <sys/auxv.h>
+#define HAVE_CLMUL 1
 #else
 #define HAVE_CLMUL 0
 #endif
@@ -112,9 +116,11 @@ static void nvme_make(void)
         nvme.fold512[1] = power(512 - 1, POLY_NVME, 64);
         nvme.fold128[0] = power(128 + 64 - 1, POLY_NVME, 64);
         nvme.fold128[1] = power(128 - 1, POLY_NVME, 64);
-#if HAVE_CLMUL
+#if HAVE_CLMUL && defined(__x86_64__)
         __builtin_cpu_init();
         nvme.clmul = __builtin_cpu_supports("pclmul") && __builtin_cpu_supports("sse2");
+#elif HAVE_CLMUL
+        nvme.clmul = (getauxval(AT_HWCAP) & HWCAP_PMULL) != 0;
 #endif
 }
 
@@ -135,29 +141,72 @@ static uint64_t nvme_table(uint64_t crc, const unsigned char *p, size_t n)
         return crc;
 }
 
-#if HAVE_CLMUL
+/* Each processor has four operations on vectors of 16 bytes. fold() returns x, moved forward by the distance that k
+ * stands for, plus the bytes that are there. */
+#if HAVE_CLMUL && defined(__x86_64__)
 #define CLMUL __attribute__((target("pclmul,sse2")))
+typedef __m128i vector;
 
-CLMUL static __m128i load(const unsigned char *p)
+CLMUL static vector load(const void *p)
 {
-        return _mm_loadu_si128((const __m128i *)(const void *)p);
+        return _mm_loadu_si128(p);
 }
 
-/* x, moved forward by the distance that k stands for, plus the bytes that are there. */
-CLMUL static __m128i fold(__m128i x, __m128i k, __m128i there)
+CLMUL static void store(void *p, vector x)
 {
-        __m128i low = _mm_clmulepi64_si128(x, k, 0x00), high = _mm_clmulepi64_si128(x, k, 0x11);
-        return _mm_xor_si128(_mm_xor_si128(low, high), there);
+        _mm_storeu_si128(p, x);
 }
 
+CLMUL static vector add(vector a, vector b)
+{
+        return _mm_xor_si128(a, b);
+}
+
+CLMUL static vector fold(vector x, vector k, vector there)
+{
+        return add(add(_mm_clmulepi64_si128(x, k, 0x00), _mm_clmulepi64_si128(x, k, 0x11)), there);
+}
+#elif HAVE_CLMUL
+#ifdef __clang__
+#define CLMUL __attribute__((target("aes")))
+#else
+#define CLMUL __attribute__((target("+crypto")))
+#endif
+typedef uint64x2_t vector;
+
+CLMUL static vector load(const void *p)
+{
+        return vreinterpretq_u64_u8(vld1q_u8(p));
+}
+
+CLMUL static void store(void *p, vector x)
+{
+        vst1q_u8(p, vreinterpretq_u8_u64(x));
+}
+
+CLMUL static vector add(vector a, vector b)
+{
+        return veorq_u64(a, b);
+}
+
+/* Clang 14 declares the intrinsics of PMULL only if the whole file may use that instruction. */
+CLMUL static vector fold(vector x, vector k, vector there)
+{
+        vector low, high;
+        __asm__("pmull %0.1q, %1.1d, %2.1d" : "=w"(low) : "w"(x), "w"(k));
+        __asm__("pmull2 %0.1q, %1.2d, %2.2d" : "=w"(high) : "w"(x), "w"(k));
+        return add(add(low, high), there);
+}
+#endif
+
+#if HAVE_CLMUL
 /* Takes whole blocks of 16 bytes of at least FOLD_MIN; returns how many bytes, and their CRC in *crc. */
 CLMUL static size_t nvme_fold(uint64_t *crc, const unsigned char *p, size_t n)
 {
         const unsigned char *start = p;
-        __m128i k512 = _mm_set_epi64x((long long)nvme.fold512[1], (long long)nvme.fold512[0]);
-        __m128i k128 = _mm_set_epi64x((long long)nvme.fold128[1], (long long)nvme.fold128[0]);
-        __m128i x0 = _mm_xor_si128(load(p), _mm_set_epi64x(0, (long long)*crc));
-        __m128i x1 = load(p + 16), x2 = load(p + 32), x3 = load(p + 48);
+        vector k512 = load(nvme.fold512), k128 = load(nvme.fold128);
+        vector x0 = add(load(p), load((const uint64_t[2]){ *crc, 0 }));
+        vector x1 = load(p + 16), x2 = load(p + 32), x3 = load(p + 48);
         unsigned char rest[16];
         for (p += 64, n -= 64; n >= 64; p += 64, n -= 64) {
                 x0 = fold(x0, k512, load(p));
@@ -168,7 +217,7 @@ CLMUL static size_t nvme_fold(uint64_t *crc, const unsigned char *p, size_t n)
         x0 = fold(fold(fold(x0, k128, x1), k128, x2), k128, x3);
         for (; n >= 16; p += 16, n -= 16)
                 x0 = fold(x0, k128, load(p));
-        _mm_storeu_si128((__m128i *)(void *)rest, x0);
+        store(rest, x0);
         *crc = nvme_table(0, rest, sizeof(rest));
         return (size_t)(p - start);
 }

@@ -84,6 +84,21 @@ static void test_every_length(void **state)
         }
 }
 
+/* Runs of 256 bytes and more take the vector code, and the pieces of 255 bytes take the table. */
+static void test_vectors_agree_with_the_table(void **state)
+{
+        static unsigned char p[70000];
+        (void)state;
+        fill(p, sizeof(p));
+        for (uint64_t i = 0; i < 300; i++) {
+                uint64_t drawn = hash_xxh64(&i, sizeof(i), 1), first = hash_xxh64(&i, sizeof(i), 2), want = first;
+                size_t at = drawn % 64, n = 256 + (drawn >> 8) % (i % 2 ? 1000 : 65536);
+                for (size_t done = 0; done < n; done += 255)
+                        want = hash_crc64nvme(want, p + at + done, MIN(n - done, 255u));
+                assert_true(hash_crc64nvme(first, p + at, n) == want);
+        }
+}
+
 static void test_continue_and_combine(void **state)
 {
         static unsigned char p[100000];
@@ -119,7 +134,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_digests),      cmocka_unit_test(test_check_values),
                 cmocka_unit_test(test_every_length), cmocka_unit_test(test_continue_and_combine),
-                cmocka_unit_test(test_combine_far),
+                cmocka_unit_test(test_combine_far),  cmocka_unit_test(test_vectors_agree_with_the_table),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
