@@ -1,12 +1,14 @@
 /* base/cksum.c: the wire's checksum types behind one context.
  *
  * A context is one allocation for the light types and one OpenSSL context more for the digests. The digests are fetched once
- * per process: an implicit fetch on each use costs more than hashing a small object. */
+ * per process: an implicit fetch on each use costs more than hashing a small object. MD5 is only a checksum here, and
+ * comes from base/digest.c, because OpenSSL's providers lack it in FIPS mode. */
 #include <endian.h>
 #include <openssl/evp.h>
 #include <pthread.h>
 #include <stdio.h>
 
+#include "base/digest.h"
 #include "base/fork_guard.h"
 #include "base/hash_copy.h"
 #include "base/hash_git.h"
@@ -23,7 +25,10 @@ struct cksum_ctx {
         enum cksum_type type;
         uint32_t crc;
         EVP_MD_CTX *md;
-        XXH64_state_t xxh;
+        union {
+                XXH64_state_t xxh;
+                struct digest md5;
+        };
 };
 
 static EVP_MD *cksum_md[CKSUM_TYPE_COUNT]; /* immutable once fetched */
@@ -31,7 +36,6 @@ static pthread_once_t cksum_once = PTHREAD_ONCE_INIT;
 
 static void cksum_fetch(void)
 {
-        cksum_md[CKSUM_MD5] = EVP_MD_fetch(NULL, "MD5", NULL);
         cksum_md[CKSUM_SHA256] = EVP_MD_fetch(NULL, "SHA256", NULL);
         cksum_md[CKSUM_SHA512] = EVP_MD_fetch(NULL, "SHA512", NULL);
 }
@@ -54,7 +58,7 @@ bool cksum_type_parse(struct str s, enum cksum_type *ret)
 
 static bool cksum_is_digest(enum cksum_type t)
 {
-        return t == CKSUM_MD5 || t == CKSUM_SHA256 || t == CKSUM_SHA512;
+        return t == CKSUM_SHA256 || t == CKSUM_SHA512;
 }
 
 struct cksum_ctx *cksum_new(enum cksum_type t)
@@ -66,13 +70,15 @@ struct cksum_ctx *cksum_new(enum cksum_type t)
         c->type = t;
         c->crc = 0;
         c->md = NULL;
-        XXH64_reset(&c->xxh, 0);
+        if (t == CKSUM_MD5)
+                digest_init(&c->md5, DIGEST_MD5);
+        else
+                XXH64_reset(&c->xxh, 0);
         if (!cksum_is_digest(t))
                 return c;
         NO_FORK_SCOPE();
         pthread_once(&cksum_once, cksum_fetch);
         c->md = EVP_MD_CTX_new();
-        /* A digest that the library lacks (MD5 under FIPS) reads as out of memory: there is no lesser lie at hand. */
         if (!c->md || !cksum_md[t] || EVP_DigestInit_ex2(c->md, cksum_md[t], NULL) != 1) {
                 cksum_free(c);
                 return NULL;
@@ -131,6 +137,8 @@ void cksum_update(struct cksum_ctx *c, const void *p, size_t n)
                 c->crc = hash_crc32c(c->crc, p, n);
                 break;
         case CKSUM_MD5:
+                digest_update(&c->md5, p, n);
+                break;
         case CKSUM_SHA256:
         case CKSUM_SHA512:
                 ASSERT(EVP_DigestUpdate(c->md, p, n) == 1);
@@ -158,6 +166,8 @@ void cksum_final(struct cksum_ctx *c, char hex[static CKSUM_HEX_MAX])
                 break;
         }
         case CKSUM_MD5:
+                n = (unsigned)digest_final(&c->md5, bin);
+                break;
         case CKSUM_SHA256:
         case CKSUM_SHA512:
                 ASSERT(EVP_DigestFinal_ex(c->md, bin, &n) == 1);
@@ -184,6 +194,12 @@ void cksum_of(enum cksum_type t, const void *p, size_t n, char hex[static CKSUM_
         if (t == CKSUM_XXHASH || t == CKSUM_XXHASH2) {
                 uint64_t v = htobe64(hash_xxh64(p, n, 0));
                 str_to_hex(&v, sizeof(v), hex);
+                return;
+        }
+        if (t == CKSUM_MD5) {
+                unsigned char md5[DIGEST_MAX];
+                digest_of(DIGEST_MD5, p, n, md5);
+                str_to_hex(md5, digest_size(DIGEST_MD5), hex);
                 return;
         }
         if (!cksum_is_digest(t)) {

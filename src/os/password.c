@@ -1,7 +1,9 @@
 /* os/password.c: see password.h. The parameters stand in the text: those of later texts may differ. */
 #include "os/password.h"
 
+#include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/kdf.h>
 
 #include "base/hash.h"
 #include "os/random.h"
@@ -40,11 +42,24 @@ void password_unusable(char ret[static PASSWORD_TEXT_MAX])
         format(&s, ret);
 }
 
+struct err *password_require_support(void)
+{
+        EVP_KDF *scrypt = EVP_KDF_fetch(NULL, "SCRYPT", NULL);
+        bool missing = scrypt == NULL && ERR_GET_REASON(ERR_peek_last_error()) == ERR_R_UNSUPPORTED;
+        EVP_KDF_free(scrypt);
+        ERR_clear_error();
+        if (!missing)
+                return NULL;
+        return err_new(ERR_UNSUPPORTED, "passwords require scrypt, which this node's OpenSSL does not offer, as in FIPS mode; "
+                                        "use access keys, tokens or an identity provider instead");
+}
+
 struct err *password_hash(struct str password, char ret[static PASSWORD_TEXT_MAX])
 {
         struct scrypt s = { .log_n = LOG_N, .r = R, .p = P };
         if (password.n == 0 || password.n > PASSWORD_MAX)
                 return err_new(ERR_INVALID, "a password has 1 to %d bytes", PASSWORD_MAX);
+        TRY(password_require_support());
         random_bytes(s.salt, SALT);
         if (!run(password, &s, s.hash))
                 return err_static(ERR_NO_MEMORY);

@@ -10,8 +10,10 @@
 #define PASSWORD_MAX 1024
 #define PASSWORD_TEXT_MAX 128
 
+/* UNSUPPORTED if OpenSSL is configured without scrypt. No password can then be stored or checked. */
+MUST_CHECK struct err *password_require_support(void);
 /* "$scrypt$ln=15,r=8,p=1$SALT$HASH", with a salt of its own each time. INVALID: empty or above
- * PASSWORD_MAX bytes. NO_MEMORY. */
+ * PASSWORD_MAX bytes. UNSUPPORTED, NO_MEMORY. */
 MUST_CHECK struct err *password_hash(struct str password, char ret[static PASSWORD_TEXT_MAX]);
 /* A random text of the same form, which no known password matches. It does not run scrypt. */
 void password_unusable(char ret[static PASSWORD_TEXT_MAX]);

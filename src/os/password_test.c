@@ -6,7 +6,9 @@
 #include <stdio.h>
 
 #include <cmocka.h>
+#include <openssl/evp.h>
 
+#include "base/hash.h"
 #include "base/test_assert.h"
 #include "os/password.h"
 
@@ -52,12 +54,34 @@ static void test_none(void **state)
                 assert_false(password_check(STR("secret"), str_of(bad[i])));
 }
 
+/* FIPS mode has neither scrypt nor MD5. Only passwords may depend on that. */
+static void test_fips_mode(void **state)
+{
+        (void)state;
+        char text[PASSWORD_TEXT_MAX], message[300], whole[CKSUM_HEX_MAX], streamed[CKSUM_HEX_MAX];
+        assert_int_equal(EVP_set_default_properties(NULL, "fips=yes"), 1);
+        AUTO_ERR struct err *e = password_hash(STR("secret"), text);
+        assert_int_equal(err_code(e), ERR_UNSUPPORTED);
+        assert_non_null(strstr(err_text(e, message, sizeof(message)), "FIPS"));
+
+        struct cksum_ctx *md5 = cksum_new(CKSUM_MD5);
+        assert_non_null(md5);
+        cksum_update(md5, "abc", 3);
+        cksum_final(md5, streamed);
+        cksum_free(md5);
+        cksum_of(CKSUM_MD5, "abc", 3, whole);
+        assert_string_equal(streamed, "900150983cd24fb0d6963f7d28e17f72");
+        assert_string_equal(whole, streamed);
+        assert_int_equal(EVP_set_default_properties(NULL, ""), 1);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_again),
                 cmocka_unit_test(test_elsewhere),
                 cmocka_unit_test(test_none),
+                cmocka_unit_test(test_fips_mode),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

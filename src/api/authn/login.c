@@ -126,6 +126,7 @@ static struct err *check_password(struct api_req *r, struct str name, struct str
 {
         struct authn *a = r->api->authn;
         uint64_t who = who_tries(r, name);
+        TRY(password_require_support());
         TRY(try_begin(a, who));
         bool right = password_check(password, json_str(json_object_get(user, "password")));
         TRY(try_end(a, who, right));
