@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -109,6 +110,33 @@ static NORETURN void die(int sig)
         _exit(128 + sig); /* the first process of a container ignores its own signals */
 }
 
+static int exit_later(void *sig)
+{
+        const struct timespec delay = { .tv_sec = REPORT_S };
+        (void)syscall(SYS_clock_nanosleep, CLOCK_MONOTONIC, 0, &delay, NULL);
+        _exit(128 + *(const int *)sig);
+}
+
+/* The first process of a container ignores SIGALRM, and a handler would not run while the reporter waits for a disk.
+ * So a thread ends that process. pthread_create() takes locks, and clone() does not. */
+static void limit_report_time(int sig)
+{
+        static _Alignas(16) char stack[HANDLER_STACK];
+        static int cause;
+        sigset_t all, before;
+        use_default_action(SIGALRM);
+        (void)alarm(REPORT_S);
+        if (getpid() != 1)
+                return;
+        cause = sig;
+        sigfillset(&all);
+        (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the thread inherits it */
+        int flags = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD | CLONE_SYSVSEM;
+        if (clone(exit_later, stack + sizeof(stack), flags, &cause) < 0)
+                die(sig);
+        (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
 /* Only the first thread reports. The others wait for the end. */
 static struct frames_text *begin_report(int sig)
 {
@@ -118,8 +146,7 @@ static struct frames_text *begin_report(int sig)
                         clock_sleep_ns(REPORT_S * NS_PER_SEC);
                 die(sig);
         }
-        use_default_action(SIGALRM);
-        (void)alarm(REPORT_S);
+        limit_report_time(sig);
         frames_add(&crash.report, crash.program);
         frames_add(&crash.report, CRASHED);
         return &crash.report;

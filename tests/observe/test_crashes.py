@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import os
 import re
+import select
 import signal
 import subprocess
 import tarfile
@@ -12,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.node import BINARY, ROOT, Node, until
+from lib.node import BINARY, PATIENCE, ROOT, Node, free_port, until
 from lib.wire import DISCONNECTED
 
 SECRET = b"data-of-a-user"
@@ -60,6 +62,29 @@ def test_a_fault_in_a_worker_resolves_to_its_line(tmp_path: Path) -> None:
         assert "crashed" not in orlop(node, "health")
         orlop(node, "doctor", "--bundle", tmp_path / "bundle.tgz")
         assert [text for name, text in unpack(tmp_path / "bundle.tgz").items() if name.endswith("/crash.txt")] == [report]
+
+
+def test_the_first_process_of_a_container_ends_although_its_log_is_blocked(tmp_path: Path) -> None:
+    log, writer = os.pipe()
+    command = ["unshare", "--map-current-user", "--pid", "--kill-child", BINARY, "--listen", f"127.0.0.1:{free_port()}", tmp_path]
+    container = subprocess.Popen(command, stdout=writer, stderr=writer)
+    try:
+        lines = b""
+        while b"ready http" not in lines:
+            assert container.poll() is None, lines
+            lines += os.read(log, 65536) if select.select([log], [], [], 1)[0] else b""
+        filler = os.open(f"/proc/self/fd/{writer}", os.O_WRONLY | os.O_NONBLOCK)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(filler, b"x")
+        os.close(filler)
+        os.kill(int(Path(f"/proc/{container.pid}/task/{container.pid}/children").read_text()), signal.SIGSEGV)
+        assert container.wait(PATIENCE) == 128 + signal.SIGSEGV
+    finally:
+        container.kill()
+        container.wait()
+        os.close(log)
+        os.close(writer)
 
 
 def test_a_signal_shows_where_a_request_hangs() -> None:
