@@ -195,8 +195,9 @@ static struct err *load_server(const struct tls_ctx *c, SSL_CTX **ret)
         return e;
 }
 
-/* OpenSSL knows only where the distribution that built it keeps its CA certificates. Returns 1 on success. */
-static int trust_system(SSL_CTX *s)
+/* OpenSSL knows only where the distribution that built it keeps its CA certificates. If they are not there,
+ * this returns the bundle of another distribution, and otherwise null. */
+static const char *other_system_bundle(void)
 {
         static const char *const bundles[] = {
                 "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch */
@@ -209,7 +210,17 @@ static int trust_system(SSL_CTX *s)
                      access(X509_get_default_cert_file(), R_OK) == 0 || access(X509_get_default_cert_dir(), X_OK) == 0;
 
         for (size_t i = 0; !found && i < ARRAY_LEN(bundles); i++)
-                found = SSL_CTX_load_verify_file(s, bundles[i]) == 1;
+                if (access(bundles[i], R_OK) == 0)
+                        return bundles[i];
+        return NULL;
+}
+
+/* Returns 1 on success. */
+static int trust_system(SSL_CTX *s)
+{
+        const char *bundle = other_system_bundle();
+        if (bundle != NULL)
+                (void)SSL_CTX_load_verify_file(s, bundle);
         ERR_clear_error();
         return SSL_CTX_set_default_verify_paths(s);
 }
@@ -373,6 +384,7 @@ struct err *tls_client_reload(struct tls_ctx *c, const char *ca_file, const char
 const char *tls_system_ca_file(void)
 {
         const char *file = getenv(X509_get_default_cert_file_env());
+        file = file ? file : other_system_bundle();
         return file ? file : X509_get_default_cert_file();
 }
 

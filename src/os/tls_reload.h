@@ -8,7 +8,7 @@
  * After an error, the previous certificates stay in use. */
 MUST_CHECK struct err *tls_client_reload(struct tls_ctx *c, const char *ca_file,
                                          const char *cert_file, const char *key_file);
-/* The file in which OpenSSL expects the system's CA certificates. */
+/* The file from which clients read the system's CA certificates. */
 const char *tls_system_ca_file(void);
 
 #endif

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import subprocess
+import sys
 
 import pytest
 
@@ -12,6 +13,23 @@ from lib.orlop import BINARY, ROOT, Node, make_cert, scratch
 
 OLD_KERNEL = str(ROOT / "tests/lib/old-kernel")
 ENV = {k: v for k, v in os.environ.items() if not k.startswith(("SSL_", "ORLOP_", "AIS_"))}
+CHANGES_THE_BUNDLE = """
+import shutil, sys
+from lib.liborlop import Liborlop
+from lib.node import until
+
+client = Liborlop(sys.argv[1], "ais://none")
+
+def error():
+    try:
+        client.get("o")
+    except AssertionError as e:
+        return str(e)
+
+assert "certificate" in error()
+shutil.copy(*sys.argv[2:])
+until("the new CA to be trusted", lambda: "certificate" not in error())
+"""
 
 
 def orlop(*words, prefix=()):
@@ -67,3 +85,14 @@ def test_ca_bundles(tmp_path, bundle, trusted):
     with Node(args=["--tls-cert", cert, "--tls-key", key]) as node:
         done = orlop("--endpoint", node.url, "ls", prefix=system)
     assert done.returncode == 0 if trusted else "certificate" in done.stderr, done
+
+
+def test_a_client_notices_a_changed_bundle_of_another_distribution(tmp_path):
+    (tmp_path / "other").mkdir()
+    (cert, key), (other, _) = make_cert(tmp_path), make_cert(tmp_path / "other")
+    bundle = "/etc/pki/tls/certs/ca-bundle.crt"
+    system = after(f"mount -t tmpfs none /usr/lib/ssl; mount -t tmpfs none /etc; install -D {other} {bundle}")
+    with Node(args=["--tls-cert", cert, "--tls-key", key]) as node:
+        done = subprocess.run([*system, sys.executable, "-c", CHANGES_THE_BUNDLE, node.url, cert, bundle], cwd=ROOT / "tests",
+                              env=ENV, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
