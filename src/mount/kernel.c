@@ -261,6 +261,13 @@ static void do_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const cha
 
 /* ---- files ---- */
 
+/* The page cache would split a write() at a page boundary, and another process's close() could store the first part
+ * alone. Another host's append would then come between the parts. */
+static bool only_appends(int flags)
+{
+        return (flags & O_APPEND) != 0 && (flags & O_ACCMODE) == O_WRONLY;
+}
+
 static void do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
         struct mount_handle *h = NULL;
@@ -268,6 +275,7 @@ static void do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         fi->fh = (uintptr_t)h;
         fi->keep_cache = !error && mount_keeps_cache(h);
         fi->noflush = served->read_only;
+        fi->direct_io = only_appends(fi->flags);
         if (!error && mount_is_bound(node_of(ino))) {
                 (void)fuse_lowlevel_notify_inval_inode(session, ino, -1, 0);
                 fi->direct_io = (fi->flags & O_APPEND) != 0; /* the kernel's offset may be wrong */
@@ -290,6 +298,7 @@ static void do_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_
         struct fuse_entry_param e = waits ? entry_of(req, node) : (struct fuse_entry_param){ 0 };
         fi->fh = (uintptr_t)h;
         fi->keep_cache = mount_keeps_cache(h);
+        fi->direct_io = only_appends(fi->flags);
         if (!waits || fuse_reply_create(req, &e, fi) != 0) {
                 mount_close(h);
                 mount_forget(served->m, node, 1);
