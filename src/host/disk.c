@@ -32,6 +32,7 @@
 #define PATIENCE_NS (3 * NS_PER_SEC)
 #define FULL_NS (60 * NS_PER_SEC) /* for so long a full disk lowers the limit */
 #define CHECK_NS (2 * NS_PER_SEC)
+#define FILLING_SEGMENTS 16u /* may be incomplete at once, and will take more than they do now */
 #define AVOID_NS (10 * NS_PER_SEC) /* after a failed write, other disks take the new segments */
 #define BACKLOG_MAX ((size_t)4 * HOST_SEGMENT) /* more would need fresh pages */
 #define MEASURE_PART 16u /* of the reserve is written between two measurements */
@@ -267,8 +268,11 @@ enum host_fitness host__disk_fitness(struct host_disk *d, const struct host_span
         if (!is_usable(d) || *ret_limit < host_segment_size(s) ||
             (d->failed_ns != 0 && clock_mono_ns() < d->failed_ns + AVOID_NS))
                 return HOST_UNFIT;
-        if (host__index_has_room(d->index, s, *ret_limit))
+        uint64_t margin = (uint64_t)FILLING_SEGMENTS * host_segment_size(s);
+        if (host__index_has_room(d->index, s, *ret_limit - MIN(*ret_limit, margin)))
                 return HOST_HAS_ROOM;
+        if (host__index_has_room(d->index, s, *ret_limit))
+                return HOST_NEARLY_FULL;
         return host__index_remembers(d->index, s->key) ? HOST_REMEMBERS : HOST_FULL;
 }
 

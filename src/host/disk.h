@@ -51,7 +51,7 @@ void host__disk_set_limit(struct host_disk *d, uint64_t limit, uint64_t of_all);
 
 /* How well a disk suits a new segment; the last is best. Only the disk that has evicted a segment
  * can judge whether it should return. */
-enum host_fitness { HOST_UNFIT, HOST_FULL, HOST_REMEMBERS, HOST_HAS_ROOM };
+enum host_fitness { HOST_UNFIT, HOST_FULL, HOST_REMEMBERS, HOST_NEARLY_FULL, HOST_HAS_ROOM };
 /* It also returns the disk's limit. */
 enum host_fitness host__disk_fitness(struct host_disk *d, const struct host_span *s,
                                      uint64_t *ret_limit);

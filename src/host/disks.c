@@ -97,6 +97,14 @@ struct host_disk *host__disks_choose(struct host_disks *all, const struct host_s
                 seeds[n] = all->seed[i];
                 weights[n++] = (uint32_t)MIN(limit / unit + 1, (uint64_t)PLACEMENT_WEIGHT_MAX);
         }
+        /* Segments that are still filling can overflow a nearly full disk, which then evicts. So the largest such
+         * disk fills first, as it would alone, and a further disk only adds to that. */
+        for (; most == HOST_NEARLY_FULL && n > 1; n--) {
+                if (weights[n - 1] > weights[0]) {
+                        best[0] = best[n - 1];
+                        weights[0] = weights[n - 1];
+                }
+        }
         return n > 0 ? best[placement_choose(seeds, weights, n, s->key.low)] : found;
 }
 

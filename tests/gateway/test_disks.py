@@ -107,6 +107,21 @@ def test_disks_of_different_sizes_add_up(node, tmpfs, size):
         assert epoch(g.start()) == 0
 
 
+def test_a_small_further_disk_never_makes_the_cache_hold_less(node, tmpfs):
+    """The model fits on the large disk alone. Its segments are filled side by side, and the small disk has room for one."""
+    large, small = tmpfs(128), tmpfs(16)
+    with node.wire() as w:
+        w.expect(w.create_bucket("models"))
+        for i in range(14):
+            w.expect(w.put("models", f"part-{i}", DATA * 4))
+    for attempt in range(6):  # The directories' names decide the placement.
+        dirs = large / str(attempt), small / str(attempt)
+        with gateway_at(node.url, "--memory", "32MiB", *(f"--cache={x}" for x in dirs)) as g:
+            orlop(g, "gateway", "warm", "ais://models/")
+        for folder in dirs:
+            shutil.rmtree(folder)
+
+
 def test_directories_of_one_file_system_share_its_space(node, tmpfs):
     disk = tmpfs(40)
     with caching(node, disk / "a", disk / "b") as g:
