@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pathlib
 import runpy
 import sys
 import types
@@ -9,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from lib.node import ROOT
+from lib.node import ROOT, Node, free_port, make_cert
 
 plan = runpy.run_path(str(ROOT / "dist/ansible/roles/orlop/filter_plugins/orlop.py"))["orlop_plan"]
 NEW, SILENT = ("", ""), None
@@ -59,3 +60,17 @@ def test_the_next_start_does_not_hide_the_cause_of_a_failure(log: str, cause: st
     monkeypatch.setitem(sys.modules, "ansible.module_utils.basic", types.SimpleNamespace(AnsibleModule=object))
     last_error = runpy.run_path(str(ROOT / "dist/ansible/roles/orlop/module_utils/orlop.py"))["last_error"]
     assert last_error(types.SimpleNamespace(run_command=lambda _: (0, log, ""))) == cause
+
+
+def test_a_gateway_gets_no_ca_with_which_it_would_refuse_the_nodes(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "ansible.module_utils.basic", types.SimpleNamespace(AnsibleModule=object))
+    refusal = runpy.run_path(str(ROOT / "dist/ansible/roles/orlop/library/orlop_gateway_ca.py"))["refusal"]
+    (tmp_path / "other").mkdir()
+    cert, key = make_cert(tmp_path, ["127.0.0.1"])
+    present, other = cert.read_text(), make_cert(tmp_path / "other", ["127.0.0.1"])[0].read_text()
+    with Node(args=["--tls-cert", cert, "--tls-key", key]) as node:
+        endpoints = [f"https://127.0.0.1:{free_port()}", f"https://127.0.0.1:{node.port}"]
+        assert f"would refuse the certificate of 127.0.0.1:{node.port}" in refusal(other, present, endpoints)
+        assert "would refuse" in refusal("", present, endpoints)
+        assert "no certificate" in refusal("a mistake", present, endpoints)
+        assert refusal(present + other, present, endpoints) == refusal(present, other, endpoints) == ""

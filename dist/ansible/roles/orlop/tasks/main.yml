@@ -17,6 +17,12 @@
       {{ [] if orlop_replace_ca | bool else orlop_survey.results | selectattr('cluster', 'defined') | selectattr('cluster')
          | selectattr('tls') | map(attribute='ca') | select | unique | list }}
 
+- name: Check the gateway's CA
+  when: orlop_is_gateway | bool and not orlop_replace_ca | bool
+  orlop_gateway_ca:
+    ca: "{{ orlop_pems['ca.pem'] | default('') }}"
+    endpoints: "{{ orlop_all_options.gateway_endpoint | default('') }}"
+
 - name: Prepare the host
   ansible.builtin.import_tasks: host.yml
 
