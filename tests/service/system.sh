@@ -49,7 +49,7 @@ make_root() { # SUITE
 boot() { # [-b | COMMAND...]
   timeout -k 10 600 systemd-nspawn -q --register=no --keep-unit --private-network \
     --console=pipe -D "$root" \
-    --system-call-filter="landlock_create_ruleset landlock_add_rule landlock_restrict_self" \
+    --system-call-filter="cachestat landlock_create_ruleset landlock_add_rule landlock_restrict_self" \
     "$@" </dev/null >"$root/console" 2>&1
 }
 
