@@ -220,12 +220,14 @@ static struct err *dial(void *arg, uint64_t id, const char *address, int *ret_fd
         uint64_t generation;
         TRY(cluster__log_generation(m, &generation));
         TRY(find_voter(m, id, address, &p, &told));
-        char target[400];
-        snprintf(target, sizeof(target), "/cluster/raft?voter=%llu&to=%llu&generation=%llu&address=%s",
-                 (unsigned long long)m->c->id.voter_id, (unsigned long long)id,
-                 (unsigned long long)generation, m->address);
+        AUTO_BUF struct buf target = BUF_INIT;
+        buf_printf(&target, "/cluster/raft?voter=%llu&to=%llu&generation=%llu&address=",
+                   (unsigned long long)m->c->id.voter_id, (unsigned long long)id,
+                   (unsigned long long)generation);
+        buf_add_percent(&target, str_of(m->address), false);
+        TRY(buf_err(&target));
         struct http_upgraded u = { .fd = -1 };
-        struct err *e = rpc_upgrade(m->client, &p, target, STREAM_PROTOCOL, clock_mono_ns() + 3 * NS_PER_SEC, &u);
+        struct err *e = rpc_upgrade(m->client, &p, buf_cstr(&target), STREAM_PROTOCOL, clock_mono_ns() + 3 * NS_PER_SEC, &u);
         if (e && told)
                 told_address(m, id, ""); /* not there any more: the next try asks the state */
         TRY(e);
