@@ -7,8 +7,7 @@
  *
  * Threads: the caller's, and while a round is under way (`busy`) the reader's, which alone then touches the round's
  * calls. A failed call is remembered with its part and comes out of next(), so that names before it are not lost. */
-#include "flow/list/merge.h"
-#include "net/rpc.h"
+#include "flow/list/query.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -65,22 +64,6 @@ struct list_remotes {
 
 /* ---- calls ---- */
 
-static struct err *write_line(struct list_remotes *r, const struct part *p, size_t rows, struct buf *b)
-{
-        AUTO_ARENA struct arena a;
-        arena_init(&a, 8192, 0);
-        struct str prefix = str_percent_encode(&a, r->part.prefix, false),
-                   from = str_percent_encode(&a, (struct str){ p->from, p->from_n }, false);
-        buf_clear(b);
-        buf_printf(b, "/data/list?bid=%lu&epoch=%lu&n=%zu&bytes=%zu", (unsigned long)r->part.bid,
-                   (unsigned long)r->part.epoch, rows, r->bytes);
-        buf_printf(b, "&full=%d&all=%d&dirs=%d&versions=%d", r->part.full, r->part.all, r->part.dirs, r->part.versions);
-        if (r->part.owned || r->part.revisions)
-                buf_printf(b, "&owned=%d&revisions=%d&strict=%d", r->part.owned, r->part.revisions, r->part.strict);
-        buf_printf(b, "&prefix=" STR_FMT "&from=" STR_FMT, STR_ARG(prefix), STR_ARG(from));
-        return buf_err(b);
-}
-
 /* How many rows of one target are about to be wanted. Targets have equal shares, give or take some. */
 static size_t expected(const struct list_remotes *r, size_t before)
 {
@@ -94,14 +77,12 @@ static void ask(struct list_remotes *r, struct part *p)
 {
         unsigned i = r->ncalls;
         p->rows = expected(r, p->rows);
-        p->failed = write_line(r, p, p->rows, &r->lines[i]);
+        const struct page_query q = { .part = r->part, .replicated = r->part.owned || r->part.revisions,
+                                      .from = { p->from, p->from_n }, .rows = p->rows, .bytes = r->bytes };
+        r->calls[i] = (struct rpc_fan){ .peer = p->peer, .rq.max = BODY_MAX };
+        p->failed = rpc_prepare(RPC_ARGS(&flow__list_spec, &q), &r->lines[i], &r->calls[i].rq);
         if (p->failed)
                 return;
-        r->calls[i] = (struct rpc_fan){
-                .peer = p->peer,
-                .rq = { .method = "GET", .target = buf_str(&r->lines[i]), .max = BODY_MAX, .body = STR_NONE },
-                .body = BUF_INIT,
-        };
         r->asked[i] = p;
         r->ncalls++;
 }

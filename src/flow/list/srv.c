@@ -1,48 +1,30 @@
 /* flow/list/srv.c: GET /data/list: a page of this target's part of a listing, for the node that merges (cli.c).
  *
- * Query: bid, epoch; prefix and from (names, percent-encoded; rows >= from); n and bytes bound the page; full, all,
- * dirs, versions, owned, revisions, strict as in struct list_part. CONFLICT: another epoch is in force here. UNAVAILABLE: no lease. The page itself:
- * docs/format/list.md. */
-#include "flow/list/merge.h"
-#include "net/rpc.h"
+ * CONFLICT: another epoch is in force here. UNAVAILABLE: no lease. The page itself: docs/format/list.md. */
+#include "flow/list/query.h"
 #include "os/clock.h"
 
 #define BYTES_MAX (1u << 20)
 
-struct page_query {
-        struct list_part part;
-        struct str from;
-        uint64_t rows, bytes;
+static const struct rpc_field fields[] = {
+        { RPC_FIELD(struct page_query, "bid", part.bid) },
+        { RPC_FIELD(struct page_query, "epoch", part.epoch) },
+        { RPC_FIELD(struct page_query, "n", rows), .absent = 1000 },
+        { RPC_FIELD(struct page_query, "bytes", bytes), .absent = BYTES_MAX },
+        { RPC_FIELD(struct page_query, "full", part.full) },
+        { RPC_FIELD(struct page_query, "all", part.all) },
+        { RPC_FIELD(struct page_query, "dirs", part.dirs) },
+        { RPC_FIELD(struct page_query, "versions", part.versions) },
+        { RPC_FIELD(struct page_query, "owned", part.owned), RPC_IF(struct page_query, replicated) },
+        { RPC_FIELD(struct page_query, "revisions", part.revisions), RPC_IF(struct page_query, replicated) },
+        { RPC_FIELD(struct page_query, "strict", part.strict), RPC_IF(struct page_query, replicated) },
+        { RPC_FIELD(struct page_query, "prefix", part.prefix) },
+        { RPC_FIELD(struct page_query, "from", from) },
+        { NULL },
 };
-
-static struct err *read_query(const struct rpc_req *rq, struct page_query *q)
-{
-        uint64_t full, all, dirs, versions, owned, revisions, strict;
-        struct list_part *p = &q->part;
-        TRY(rpc_query_u64(rq, "bid", 0, &p->bid));
-        TRY(rpc_query_u64(rq, "epoch", 0, &p->epoch));
-        TRY(rpc_query_u64(rq, "n", 1000, &q->rows));
-        TRY(rpc_query_u64(rq, "bytes", BYTES_MAX, &q->bytes));
-        TRY(rpc_query_u64(rq, "full", 0, &full));
-        TRY(rpc_query_u64(rq, "all", 0, &all));
-        TRY(rpc_query_u64(rq, "dirs", 0, &dirs));
-        TRY(rpc_query_u64(rq, "versions", 0, &versions));
-        TRY(rpc_query_u64(rq, "owned", 0, &owned));
-        TRY(rpc_query_u64(rq, "revisions", 0, &revisions));
-        TRY(rpc_query_u64(rq, "strict", 0, &strict));
-        p->owned = owned;
-        p->revisions = revisions;
-        p->strict = strict;
-        p->full = full;
-        p->all = all;
-        p->dirs = dirs;
-        p->versions = versions;
-        p->prefix = rpc_query(rq, "prefix");
-        q->from = rpc_query(rq, "from");
-        if (q->rows == 0 || q->from.n > LIST_FROM_MAX || p->prefix.n > OBJECT_KEY_MAX)
-                return err_new(ERR_INVALID, "rows %lu, from of %zu bytes", (unsigned long)q->rows, q->from.n);
-        return NULL;
-}
+const struct rpc_spec flow__list_spec = {
+        RPC_SPEC("GET", "/data/list", struct page_query, fields)
+};
 
 /* Rows until the page is full; one more is looked at, to know whether there are more. */
 static struct err *fill(const struct page_query *q, struct list_source *s, struct list_page_writer *w)
@@ -80,7 +62,9 @@ static struct err *get_list(struct rpc_req *rq)
         int64_t start = clock_mono_ns();
         if (!n->store)
                 return err_new(ERR_UNAVAILABLE, "this node is not a target");
-        TRY(read_query(rq, &q));
+        TRY(RPC_READ(rq, &flow__list_spec, &q));
+        if (q.rows == 0 || q.from.n > LIST_FROM_MAX || q.part.prefix.n > OBJECT_KEY_MAX)
+                return err_new(ERR_INVALID, "rows %lu, from of %zu bytes", (unsigned long)q.rows, q.from.n);
         struct err *e = make_page(n, &q, &b);
         flow__list_count(n, q.part.bid, e, start);
         TRY(e);
@@ -91,6 +75,6 @@ static struct err *get_list(struct rpc_req *rq)
 }
 
 const struct rpc_route flow__list_routes[] = {
-        { .method = "GET", .path = "/data/list", .cls = POOL_PEER, .handle = get_list },
+        { RPC_ROUTE(flow__list_spec), .cls = POOL_PEER, .handle = get_list },
         { .method = NULL },
 };

@@ -24,14 +24,18 @@
 #define READS_PER_HELPER 16u
 #define WRITE_HELPERS 63u /* their commits share a sync */
 
-struct err *flow__await_caller_epoch(struct rpc_req *rq, uint64_t *ret)
+struct err *flow__await_epoch(struct node *n, uint64_t epoch)
 {
-        struct node *n = rq->ctx;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "epoch", 0, ret));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return s->placement.epoch >= *ret ? NULL : cluster_wait_open(n->cluster, *ret, clock_mono_ns() + EPOCH_WAIT_NS);
+        return s->placement.epoch >= epoch ? NULL : cluster_wait_open(n->cluster, epoch, clock_mono_ns() + EPOCH_WAIT_NS);
+}
+
+struct err *flow__await_caller_epoch(struct rpc_req *rq, uint64_t *ret)
+{
+        TRY(rpc_query_u64(rq, "epoch", 0, ret));
+        return flow__await_epoch(rq->ctx, *ret);
 }
 
 struct err *flow__enter_caller_bucket(struct rpc_req *rq, uint64_t bid, const struct snapshot **ret_snapshot,

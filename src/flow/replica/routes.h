@@ -4,9 +4,12 @@
 #define ORLOP_FLOW_REPLICA_ROUTES_H
 
 #include "cluster/control.h"
+#include "flow/flow.h"
 #include "net/rpc.h"
 
 /* Waits a moment for the epoch that a call names. Until it is here, an older owner could still write here. */
+MUST_CHECK struct err *flow__await_epoch(struct node *n, uint64_t epoch);
+/* The same for the parameter `epoch` of a call that is not declared. */
 MUST_CHECK struct err *flow__await_caller_epoch(struct rpc_req *rq, uint64_t *ret);
 /* Finds a replicated bucket under exactly that epoch. The caller unpins *ret_snapshot, also after an error. */
 MUST_CHECK struct err *flow__enter_caller_bucket(struct rpc_req *rq, uint64_t bid, const struct snapshot **ret_snapshot,

@@ -1,26 +1,37 @@
 /* flow/single/release.c: see release.h. */
 #include "flow/single/release.h"
 
+#include "flow/own/call.h"
 #include "os/clock.h"
 
 #define RELEASE_WAIT_NS (2 * NS_PER_SEC)
 
-struct err *flow__release(struct node *n, const struct cluster_member *m, const struct obj_key *key, struct stamp stamp,
-                          uint64_t epoch, int64_t deadline_mono_ns)
+struct release {
+        struct obj_key key;
+        struct stamp stamp;
+        uint64_t epoch;
+};
+static const struct rpc_field fields[] = {
+        { RPC_FIELD(struct release, "bid", key.bid) },
+        { RPC_FIELDS(struct release, flow__stamp_fields, stamp) },
+        { RPC_FIELD(struct release, "epoch", epoch) },
+        { RPC_FIELD(struct release, "name", key.name) },
+        { NULL },
+};
+static const struct rpc_spec release_spec = { RPC_SPEC("POST", "/data/release", struct release,
+                                                       fields) };
+
+struct err *flow__release(struct node *n, const struct cluster_member *m, const struct obj_key *key,
+                          struct stamp stamp, uint64_t epoch, int64_t deadline_mono_ns)
 {
-        AUTO_ARENA struct arena a;
-        const struct rpc_peer peer = cluster_peer_of(m);
-        arena_init(&a, 1024, 0);
-        struct str name = str_percent_encode(&a, key->name, false);
-        struct str target = str_printf(&a, "/data/release?bid=%lu&hlc=%lu&node=%lu&epoch=%lu&name=" STR_FMT, (unsigned long)key->bid,
-                                       (unsigned long)stamp.hlc, (unsigned long)stamp.node, (unsigned long)epoch, STR_ARG(name));
-        if (name.p == NULL || target.p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        return rpc_call(cluster_rpc(n->cluster), &peer, "POST", target.p, STR_NONE,
-                        MIN(deadline_mono_ns, clock_mono_ns() + RELEASE_WAIT_NS), 0, NULL);
+        const struct release r = { *key, stamp, epoch };
+        const struct rpc_request rq = { .deadline_ns = MIN(deadline_mono_ns,
+                                                           clock_mono_ns() + RELEASE_WAIT_NS) };
+        return flow__call(n, m, RPC_ARGS(&release_spec, &r), rq, NULL);
 }
 
-static struct err *mark_moved(struct node *n, const struct obj_key *key, struct stamp newest, struct arena *a)
+static struct err *mark_moved(struct node *n, const struct obj_key *key, struct stamp newest,
+                              struct arena *a)
 {
         struct obj_meta here;
         struct err *e = store_head(n->store, key, a, &here);
@@ -35,26 +46,23 @@ static struct err *mark_moved(struct node *n, const struct obj_key *key, struct 
 static struct err *serve(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
         struct gate_pass pass;
-        uint64_t hlc, node, epoch;
+        struct release r;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(object_stored_name_check(object_name_of(key.name)));
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "hlc", 0, &hlc));
-        TRY(rpc_query_u64(rq, "node", 0, &node));
-        TRY(rpc_query_u64(rq, "epoch", 0, &epoch));
+        TRY(RPC_READ(rq, &release_spec, &r));
+        TRY(object_stored_name_check(object_name_of(r.key.name)));
         /* In a later epoch the key may be this target's again, and its copy the only one. */
-        if (!cluster_gate_enter(n->cluster, epoch, &pass))
-                return err_new(ERR_CONFLICT, "epoch %lu is not the current one here", (unsigned long)epoch);
-        struct err *e = mark_moved(n, &key, (struct stamp){ .hlc = hlc, .node = (uint32_t)node }, rq->http->arena);
+        if (!cluster_gate_enter(n->cluster, r.epoch, &pass))
+                return err_new(ERR_CONFLICT, "epoch %lu is not the current one here",
+                               (unsigned long)r.epoch);
+        struct err *e = mark_moved(n, &r.key, r.stamp, rq->http->arena);
         cluster_gate_leave(n->cluster, pass);
         TRY(e);
         return rpc_reply_bytes(rq, STR(""));
 }
 
 const struct rpc_route flow__release_routes[] = {
-        { .method = "POST", .path = "/data/release", .cls = POOL_PEER, .handle = serve },
+        { RPC_ROUTE(release_spec), .cls = POOL_PEER, .handle = serve },
         { .method = NULL },
 };

@@ -14,7 +14,7 @@
 MUST_CHECK struct err *flow__release(struct node *n, const struct cluster_member *m, const struct obj_key *key, struct stamp stamp,
                                      uint64_t epoch, int64_t deadline_mono_ns);
 
-/* POST /data/release?bid&name&hlc&node&epoch. */
+/* The other end. */
 extern const struct rpc_route flow__release_routes[];
 
 #endif
