@@ -82,6 +82,7 @@ static struct err *call_next(struct chain *c, const struct obj_key *key, struct 
 
 void flow__chain_connect(struct chain *c, const struct obj_key *key, struct str targets)
 {
+        ASSERT(c->call == NULL && c->broken == NULL && c->crc == 0); /* no byte has passed yet */
         c->broken = targets.n > 0 ? call_next(c, key, targets) : NULL;
 }
 
@@ -89,6 +90,7 @@ static void push(struct chain *c, const void *p, size_t n)
 {
         if (c->call == NULL)
                 return;
+        ASSERT(c->broken == NULL); /* a holder that has missed bytes gets no further ones */
         c->broken = flow__write_step(c->node, http_client_push(c->call, p, n), c->next);
         if (c->broken == NULL)
                 return;
@@ -124,6 +126,7 @@ unsigned flow__chain_end(struct chain *c)
 struct err *flow__chain_keep(struct chain *c)
 {
         struct put *put = c->put;
+        ASSERT(c->call == NULL); /* the chain has ended */
         c->put = NULL;
         return put != NULL ? flow__staged_keep(c->node, c->ticket, put) : NULL;
 }
@@ -151,6 +154,8 @@ static struct err *write_copy(struct data_receiver *r, const void *p, size_t n)
 
 static struct err *stage_copy(struct holder *h)
 {
+        ASSERT(h->chain.put != NULL && h->chain.put == h->in.put);
+        ASSERT(h->has_slot || h->chain.call == NULL);
         h->chain.crc = h->in.sent_crc; /* every holder compares the first sender's checksum */
         char further = (char)flow__chain_end(&h->chain);
         TRY(flow__chain_keep(&h->chain));

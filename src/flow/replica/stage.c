@@ -36,6 +36,12 @@ static bool has_it(const struct staging *staging, const char *target)
         return false;
 }
 
+static void add_target(struct staging *staging, const char *target)
+{
+        ASSERT(staging->ticket != 0 && staging->n < ARRAY_LEN(staging->at) && !has_it(staging, target));
+        str_copy(staging->at[staging->n++], sizeof(staging->at[0]), str_of(target));
+}
+
 static struct err *push(struct node *n, struct outlet *out, unsigned count, const void *p, size_t len)
 {
         for (unsigned i = 0; i < count; i++)
@@ -52,6 +58,7 @@ struct range {
 static struct err *send_data(struct node *n, const struct range *body, struct outlet *out, unsigned count, char *step)
 {
         uint32_t crc = 0;
+        ASSERT(body->offset <= body->source->size && body->size <= body->source->size - body->offset);
         for (uint64_t at = 0; at < body->size;) {
                 size_t len = (size_t)MIN(body->size - at, (uint64_t)STEP);
                 TRY(flow__source_read(body->source, body->offset + at, step, len));
@@ -79,7 +86,7 @@ static struct err *send_to(struct node *n, struct str target, const struct range
                 struct err *refused = rpc_finish(&out[i].peer, out[i].call, 64, &response);
                 out[i].call = NULL;
                 if (refused == NULL && staging->n < ARRAY_LEN(staging->at))
-                        str_copy(staging->at[staging->n++], sizeof(staging->at[0]), str_of(out[i].to->target));
+                        add_target(staging, out[i].to->target);
                 if (refused == NULL)
                         stat_sent(&n->stats, body->size);
                 e = err_first(e, flow__write_step(n, refused, out[i].to->target));
@@ -93,6 +100,7 @@ static struct err *send_to_lacking(struct node *n, const struct buf *target, con
 {
         struct outlet out[BUCKET_COPIES_MAX];
         unsigned count = 0;
+        ASSERT(nholders <= ARRAY_LEN(out));
         TRY(buf_err(target));
         for (unsigned i = 0; i < nholders; i++)
                 if (!has_it(staging, holders[i]->target))
@@ -132,7 +140,7 @@ static bool joins(struct node *n, const struct cluster_member *holder, const cha
                 return false;
         AUTO_ERR struct err *e = source->parts != NULL ? flow__parts_send(n, holder, target, source->parts) : flow__origin_send(n, holder, target);
         if (e == NULL)
-                str_copy(staging->at[staging->n++], sizeof(staging->at[0]), str_of(holder->target));
+                add_target(staging, holder->target);
         return e == NULL;
 }
 
@@ -240,6 +248,7 @@ static bool drop(struct kept kept)
 /* The data is dropped on an error. */
 static struct err *keep(struct node *n, uint64_t ticket, struct kept kept)
 {
+        ASSERT((kept.put != NULL) != (kept.prefetch != NULL));
         struct staged_put *entry = malloc(sizeof(*entry));
         if (entry == NULL) {
                 drop(kept);

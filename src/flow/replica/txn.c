@@ -71,6 +71,7 @@ static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str 
 static struct err *check_staged(const struct flow_txn *t, const struct bucket *b, const struct flow_source *data)
 {
         uint64_t layout = flow__txn_layout(t);
+        ASSERT(layout == 0 || t->adds_data);
         if (shape_of(t, t->own.snap, b, data) == (layout & LAYOUT_SHAPE_MASK) &&
             (layout == 0 || t->listed->epoch == t->own.snap->placement.epoch))
                 return NULL;
@@ -116,6 +117,7 @@ static struct err *enter_locked(struct flow_txn *t, bool keeps_data, bool was_do
         AUTO_ARENA struct arena a;
         struct obj_meta head;
         arena_init(&a, 512, 0);
+        ASSERT(t->replicated->bid == t->change.key.bid);
         TRY(prepare(t, keeps_data, &head, &a));
         if (!was_doubtful && flow__is_doubtful(t->node))
                 return err_new(ERR_CONFLICT, "a disk has just failed");
@@ -147,6 +149,7 @@ static struct err *try_begin(struct flow_txn *t, const struct bucket *b, struct 
                              const struct flow_source *data)
 {
         struct node *n = t->node;
+        ASSERT(!t->change.revised); /* only an attempt that has changed nothing is repeated */
         TRY(flow__await_disk(n, stage(t, b, t->change.key.name, data)));
         bool was_doubtful = flow__is_doubtful(n);
         TRY(flow__own_for(n, b, key, use == FLOW_DELETES ? FLOW_CHANGES : use, &t->own));
@@ -203,6 +206,7 @@ static struct err *send_change(struct flow_txn *t, struct revision *ret)
         AUTO_ARENA struct arena a;
         struct name_state state;
         arena_init(&a, 2048, 0);
+        ASSERT(t->change.revised && t->change.epoch == s->placement.epoch);
         TRY(flow__local_delta(t->node, &t->change, &a, &state));
         const struct obj_meta *head = &state.rows[0].meta;
         if (!head->unconfirmed)
@@ -218,6 +222,7 @@ static struct err *send_change(struct flow_txn *t, struct revision *ret)
         for (unsigned i = 0; i < all; i++)
                 if (!(t->left_out & 1u << i))
                         holders[count++] = holders[i];
+        ASSERT(t->left_out >> all == 0 && (count > 0 || all == 0)); /* the change is never on this target alone */
         TRY(flow__send_state(t->node, s, &state, (struct data_policy){ .fetch = false }, holders, count));
         /* If this fails, the next request confirms the revision again. */
         err_free(store_name_confirm(t->node->store, &t->change.key, *ret, t->change.epoch));
@@ -230,6 +235,7 @@ static struct err *resend(struct flow_txn *t, struct revision made, bool *locked
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(t->node->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, t->change.key.bid);
         struct str name = t->change.key.name;
+        ASSERT(made.stamp.hlc != 0);
         if (b == NULL)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
         bool owner = snapshot_owns(s, snapshot_digest(b, name));
@@ -281,6 +287,8 @@ static struct err *disk_error(const struct flow_txn *t, struct err *e)
 
 struct err *flow__txn_end(struct flow_txn *t, struct err *e)
 {
+        ASSERT(t->replicated != NULL || !t->change.revised);
+        ASSERT(t->change.nreleased <= NAME_TOUCHED_MAX);
         e = flow__end(t->node, t->pass, e);
         if (t->replicated != NULL) {
                 bool locked = true;
