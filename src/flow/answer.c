@@ -1,4 +1,4 @@
-/* flow/answer.c: what other members may ask about keys; own/ask.c asks. Table of routes and values there.
+/* flow/answer.c: what other members may ask about keys; own/ask.c asks, and own/specs.c declares the calls.
  *
  * Copies are installed under the rules of rebalance: the sender's epoch must be the newest here, and open; this node must
  * own the key; and the sender must still be pending, so that a copy that was delayed on its way can not arrive after
@@ -44,19 +44,9 @@
 
 /* ---- what is asked about ---- */
 
-struct question {
-        uint64_t bid;
-        struct str name;
-};
-
-static struct err *read_question(struct rpc_req *rq, struct question *ret)
+static struct err *check_key(const struct node *n, const struct obj_key *key)
 {
-        struct node *n = rq->ctx;
-        if (n->store == NULL)
-                return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &ret->bid));
-        ret->name = rpc_query(rq, "name");
-        return object_stored_name_check(object_name_of(ret->name));
+        return n->store != NULL ? object_stored_name_check(object_name_of(key->name)) : err_static(ERR_NOT_OWNER);
 }
 
 static struct err *reply_parcel(struct rpc_req *rq, const struct parcel *p)
@@ -72,16 +62,14 @@ static struct err *reply_parcel(struct rpc_req *rq, const struct parcel *p)
 static struct err *do_record(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
-        struct question q;
-        uint64_t epoch;
-        TRY(read_question(rq, &q));
-        TRY(rpc_query_u64(rq, "epoch", 0, &epoch));
+        struct epoch_key q;
+        TRY(RPC_READ(rq, &flow__record_spec, &q));
+        TRY(check_key(n, &q.key));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        if (s->placement.epoch < epoch) /* until it is here, an older one might still act */
-                return err_new(ERR_UNAVAILABLE, "epoch %lu has not reached this target yet", (unsigned long)epoch);
-        struct obj_key key = { q.bid, q.name };
-        struct parcel p = { .bid = q.bid, .name = q.name, .no_content = true };
-        struct err *e = store_record_to_compare(n->store, &key, rq->http->arena, &p.meta);
+        if (s->placement.epoch < q.epoch) /* until it is here, an older one might still act */
+                return err_new(ERR_UNAVAILABLE, "epoch %lu has not reached this target yet", (unsigned long)q.epoch);
+        struct parcel p = { .bid = q.key.bid, .name = q.key.name, .no_content = true };
+        struct err *e = store_record_to_compare(n->store, &q.key, rq->http->arena, &p.meta);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 e = NULL;
@@ -91,9 +79,10 @@ static struct err *do_record(struct rpc_req *rq)
         return reply_parcel(rq, &p);
 }
 
-static struct err *read_about(struct rpc_req *rq, struct question *ret, const struct snapshot **ret_snapshot, const struct bucket **ret_bucket)
+static struct err *read_about(struct rpc_req *rq, const struct rpc_spec *spec, struct obj_key *ret, const struct snapshot **ret_snapshot, const struct bucket **ret_bucket)
 {
-        TRY(read_question(rq, ret));
+        TRY(RPC_READ(rq, spec, ret));
+        TRY(check_key(rq->ctx, ret));
         return flow__peer_bucket(rq->ctx, ret->bid, ret_snapshot, ret_bucket);
 }
 
@@ -101,8 +90,8 @@ static struct err *do_head(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct question q;
-        TRY(read_about(rq, &q, &s, &b));
+        struct obj_key q;
+        TRY(read_about(rq, &flow__head_spec, &q, &s, &b));
         struct parcel p = { .bid = q.bid, .name = q.name, .no_content = true };
         TRY(flow_head_at_holder(rq->ctx, b, q.name, rq->http->arena, &p.meta));
         return reply_parcel(rq, &p);
@@ -113,9 +102,9 @@ static struct err *do_current(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct question q;
+        struct obj_key q;
         struct flow_object o;
-        TRY(read_about(rq, &q, &s, &b));
+        TRY(read_about(rq, &flow__current_spec, &q, &s, &b));
         if (bucket_validates_reads(&b->props))
                 TRY(flow_refresh(rq->ctx, b, q.name));
         TRY(flow_open(rq->ctx, b, q.name,
@@ -135,17 +124,18 @@ static struct err *do_fetch(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct question q;
-        TRY(read_about(rq, &q, &s, &b));
+        struct obj_key q;
+        TRY(read_about(rq, &flow__fetch_spec, &q, &s, &b));
         TRY(flow_fetch(rq->ctx, b, q.name, &(struct flow_fetch_options){ .above = 0 }));
         return rpc_reply_bytes(rq, STR(""));
 }
 
 static struct err *do_object(struct rpc_req *rq)
 {
-        struct question q;
-        TRY(read_question(rq, &q));
-        return flow__stream_serve(rq, &(struct obj_key){ q.bid, q.name });
+        struct object_args q;
+        TRY(RPC_READ(rq, &flow__object_spec, &q));
+        TRY(check_key(rq->ctx, &q.key));
+        return flow__stream_serve(rq, &q);
 }
 
 /* ---- copies ---- */
@@ -423,6 +413,8 @@ static struct err *reply_results(struct rpc_req *rq, const struct receipt *r)
 static struct err *do_objects(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
+        struct objects_args q;
+        TRY(RPC_READ(rq, &flow__objects_spec, &q));
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         struct receipt *r = calloc(1, sizeof(*r));
@@ -430,13 +422,12 @@ static struct err *do_objects(struct rpc_req *rq)
                 return err_static(ERR_NO_MEMORY);
         struct parcel_stream in = { .read = read_body, .arg = rq->http };
         r->node = n;
-        r->from = rpc_query(rq, "from");
+        r->epoch = q.epoch;
+        r->from = q.from;
         arena_init(&r->arena, BATCH_BYTES / 4, 16 * BATCH_BYTES);
         mutex_init(&r->lock, "receipt", RANK_LEAF);
         cond_init(&r->done);
-        struct err *e = rpc_query_u64(rq, "epoch", 0, &r->epoch);
-        if (e == NULL)
-                e = receive_all(r, &in);
+        struct err *e = receive_all(r, &in);
         if (e == NULL)
                 e = reply_results(rq, r);
         parcel_stream_fini(&in);
@@ -471,45 +462,30 @@ static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, co
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
         AUTO_KEY struct data_key key = { .parts = false };
-        uint64_t merge, absent, moves, if_hlc, if_node, by_cksum, encrypt;
+        struct write_args q;
         struct flow_put *put;
         bool noop;
-        TRY(rpc_query_u64(rq, "merge", 0, &merge));
-        TRY(rpc_query_u64(rq, "absent", 0, &absent));
-        TRY(rpc_query_u64(rq, "moves", 0, &moves));
-        TRY(rpc_query_u64(rq, "if_hlc", 0, &if_hlc));
-        TRY(rpc_query_u64(rq, "if_node", 0, &if_node));
-        TRY(rpc_query_u64(rq, "by_cksum", 0, &by_cksum));
-        TRY(rpc_query_u64(rq, "encrypt", 0, &encrypt));
+        TRY(RPC_READ(rq, &flow__write_spec, &q));
         TRY(flow__peer_bucket(n, p->bid, &s, &b));
-        struct encryption by = encryption_by_name(rpc_query(rq, "key"));
-        if (encrypt != 0)
+        struct encryption by = encryption_by_name(q.master_key);
+        if (q.encrypt)
                 TRY(flow_key_new(n, &by, NULL, false, &key));
         struct flow_put_options o = { .size = (int64_t)p->meta.size,
                                       .key = &key,
                                       .custom = p->meta.custom,
                                       .has_custom = true,
-                                      .custom_replace = merge == 0,
-                                      .moves = moves != 0 };
-        if (absent != 0)
-                o.cond.kind = COND_ABSENT;
-        if (if_hlc != 0)
-                o.cond = (struct obj_cond){ .kind = COND_STAMP, .stamp = { if_hlc, (uint32_t)if_node } };
-        if (by_cksum != 0)
-                o.cond = (struct obj_cond){ .kind = COND_CKSUM, .cksum = rpc_query(rq, "if_cksum") };
-        struct change_cause cause;
-        TRY(flow__peer_read_cause(rq, &cause));
-        CAUSE_SCOPE(cause);
-        struct flow_origin origin;
-        TRY(flow__origin_read(rq, &origin));
+                                      .custom_replace = !q.merge,
+                                      .moves = q.moves,
+                                      .cond = flow__cond_received(&q.cond) };
+        CAUSE_SCOPE(flow__cause_received(q.cause));
         *ret = (struct parcel){ .bid = p->bid, .name = p->name, .no_content = true };
-        if (origin.size > p->meta.size) { /* the data was left out */
+        if (q.origin.size > p->meta.size) { /* the data was left out */
                 bool reused;
-                TRY(flow_put_reusing(n, b, p->name, &o, &origin, rq->http->arena, &ret->meta, &reused));
+                TRY(flow_put_reusing(n, b, p->name, &o, &q.origin, rq->http->arena, &ret->meta, &reused));
                 return reused ? NULL : err_new(ERR_UNSUPPORTED, "this target needs the data of the copy");
         }
         TRY(flow_put_begin(n, b, p->name, &o, &put));
-        flow_put_set_origin(put, origin.size > 0 ? &origin : NULL);
+        flow_put_set_origin(put, q.origin.size > 0 ? &q.origin : NULL);
         struct err *e = write_content(put, in);
         if (e != NULL) {
                 flow_put_abort(put);
@@ -546,14 +522,14 @@ static struct err *do_probe(struct rpc_req *rq)
 }
 
 const struct rpc_route flow__peer_routes[] = {
-        { .method = "GET", .path = "/data/record", .cls = POOL_PEER, .handle = do_record },
-        { .method = "POST", .path = "/data/fetch", .cls = POOL_BACKEND, .handle = do_fetch },
-        { .method = "GET", .path = "/data/current", .cls = POOL_BACKEND, .handle = do_current },
+        { RPC_ROUTE(flow__record_spec), .cls = POOL_PEER, .handle = do_record },
+        { RPC_ROUTE(flow__fetch_spec), .cls = POOL_BACKEND, .handle = do_fetch },
+        { RPC_ROUTE(flow__current_spec), .cls = POOL_BACKEND, .handle = do_current },
         { .method = "GET", .path = "/data/probe", .cls = POOL_PEER, .handle = do_probe },
-        { .method = "GET", .path = "/data/head", .cls = POOL_BACKEND, .handle = do_head },
-        { .method = "GET", .path = "/data/object", .cls = POOL_PEER, .handle = do_object },
-        { .method = "PUT", .path = "/data/objects", .cls = POOL_BACKEND, .handle = do_objects },
-        { .method = "POST", .path = "/data/write", .cls = POOL_BACKEND, .handle = do_write },
+        { RPC_ROUTE(flow__head_spec), .cls = POOL_BACKEND, .handle = do_head },
+        { RPC_ROUTE(flow__object_spec), .cls = POOL_PEER, .handle = do_object },
+        { RPC_ROUTE(flow__objects_spec), .cls = POOL_BACKEND, .handle = do_objects },
+        { RPC_ROUTE(flow__write_spec), .cls = POOL_BACKEND, .handle = do_write },
         { .method = NULL },
 };
 

@@ -6,6 +6,7 @@
 #include "flow/batch/code.h"
 #include "flow/shard/shard.h"
 #include "net/rpc.h"
+#include "net/rpc_fields.h"
 #include "store/read_ahead.h"
 
 /* What another target sends: the contents of some of the items, in their order. */
@@ -173,7 +174,15 @@ MUST_CHECK struct err *flow__batch_take_stream(struct flow_batch *b, struct flow
 /* One item less is expected of it; without any it ends. */
 void flow__batch_stream_done(struct flow_batch *b, struct batch_stream *s);
 
-/* What others ask of batches: srv.c. */
+/* ---- srv.c ---- */
+
+/* The body lists the items (docs/format/batch.md). */
+struct batch_args {
+        bool offers;       /* each item ends with an offer */
+        bool ids;          /* the response has the items' data IDs */
+        struct str client; /* own/held.h */
+};
+extern const struct rpc_spec flow__batch_spec, flow__batch_unsettled_spec;
 extern const struct rpc_route flow__batch_routes[];
 
 #endif

@@ -5,8 +5,8 @@
  * then with their contents in one go. So all targets find, read and send at the same time, and what the reader is not
  * ready for waits in sockets. */
 #include "flow/batch/batch_priv.h"
+#include "flow/own/cause.h"
 #include "host/cache.h"
-#include "flow/own/held.h"
 #include "flow/read/heat.h"
 #include "flow/replica/choice.h"
 #include "os/clock.h"
@@ -141,34 +141,26 @@ static bool has_gone_silent(void *asking, int64_t waited_ns)
         return flow__has_gone_silent(a->node, a->member, waited_ns);
 }
 
-static void call_all(struct beside *x, struct rpc_client *c, struct round *r, struct rpc_fan *calls)
+static struct err *call_all(struct beside *x, struct rpc_client *c, struct round *r, struct rpc_fan *calls)
 {
-        AUTO_BUF struct buf quick = BUF_INIT, unsettled = BUF_INIT;
+        AUTO_BUF struct buf quick_target = BUF_INIT, unsettled_target = BUF_INIT;
         unsigned n = 0;
-        buf_adds(&quick, r->offers ? STR("/data/batch?offers=1") : STR("/data/batch?offers="));
-        buf_adds(&unsettled, STR("/data/batch-unsettled?offers="));
-        if (r->snap->feature_level >= FEATURE_LEVEL_10)
-                buf_adds(&quick, STR("&ids=1"));
-        flow__name_client(&quick);
-        flow__name_client(&unsettled);
+        const struct batch_args q = { r->offers, r->snap->feature_level >= FEATURE_LEVEL_10, flow_cause().address };
+        const struct batch_args only_client = { .client = q.client };
+        struct rpc_request quick = { .contents = true, .idle_timeout_ns = x->b->o.wait_ns }, unsettled = quick;
+        TRY(rpc_prepare(RPC_ARGS(&flow__batch_spec, &q), &quick_target, &quick));
+        TRY(rpc_prepare(RPC_ARGS(&flow__batch_unsettled_spec, &only_client), &unsettled_target, &unsettled));
         for (unsigned i = 0; i < r->n; i++) {
                 struct asking *a = &r->slots[i];
                 if (!a->stream)
                         continue;
-                a->err = a->items.bad || quick.bad || unsettled.bad ? err_static(ERR_NO_MEMORY) : NULL;
-                calls[n++] = (struct rpc_fan){
-                        .peer = a->stream->peer,
-                        .rq = { .method = "POST",
-                                .target = buf_str(a->stream->unsettled ? &unsettled : &quick),
-                                .body = buf_str(&a->items),
-                                .replay_any = true,
-                                .contents = true,
-                                .idle_timeout_ns = x->b->o.wait_ns,
-                                .gives_up = a->has_others ? has_gone_silent : NULL,
-                                .gives_up_arg = a,
-                                .ret_answered = &a->answered },
-                        .stream = true,
-                };
+                struct rpc_request rq = a->stream->unsettled ? unsettled : quick;
+                rq.body = buf_str(&a->items);
+                rq.gives_up = a->has_others ? has_gone_silent : NULL;
+                rq.gives_up_arg = a;
+                rq.ret_answered = &a->answered;
+                a->err = a->items.bad ? err_static(ERR_NO_MEMORY) : NULL;
+                calls[n++] = (struct rpc_fan){ .peer = a->stream->peer, .rq = rq, .stream = true };
         }
         rpc_fanout_beside(c, calls, n, 0, find_here, x);
         for (unsigned i = 0, k = 0; i < r->n; i++) {
@@ -185,6 +177,7 @@ static void call_all(struct beside *x, struct rpc_client *c, struct round *r, st
                         a->err = read_table(a, a->stream->reply);
                 k++;
         }
+        return NULL;
 }
 
 static void count_heat(struct flow_batch *b, unsigned i, uint64_t length, int64_t now_ns)
@@ -308,10 +301,10 @@ struct err *flow__batch_ask_owners(struct flow_batch *b, const struct snapshot *
                 return err_static(ERR_NO_MEMORY);
         }
         struct err *e = gather(b, s, from, &r);
-        if (!e) {
-                call_all(&(struct beside){ b, s, from }, c, &r, calls);
+        if (!e)
+                e = call_all(&(struct beside){ b, s, from }, c, &r, calls);
+        if (!e)
                 e = take_answers(b, from, &r);
-        }
         end_round(&r, ret_failed);
         return e;
 }

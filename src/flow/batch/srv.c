@@ -113,20 +113,34 @@ static struct err *write_table(struct serving *s, uint64_t *ret_bytes)
         return NULL;
 }
 
+static const struct rpc_field fields[] = {
+        { RPC_FIELD(struct batch_args, "offers", offers), .no = "" },
+        { RPC_FIELD(struct batch_args, "ids", ids), .optional = true },
+        { RPC_FIELD(struct batch_args, "client", client), .optional = true },
+        { NULL },
+};
+const struct rpc_spec flow__batch_spec = {
+        RPC_SPEC("POST", "/data/batch", struct batch_args, fields), .repeat = RPC_REPEATABLE
+};
+const struct rpc_spec flow__batch_unsettled_spec = {
+        RPC_SPEC("POST", "/data/batch-unsettled", struct batch_args, fields), .repeat = RPC_REPEATABLE
+};
+
 static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
 {
         struct node *n = rq->ctx;
         struct str body;
         bool missing;
         uint64_t bytes;
+        struct batch_args q;
+        TRY(RPC_READ(rq, quick ? &flow__batch_spec : &flow__batch_unsettled_spec, &q));
         TRY(flow_reserve_list(n, rq, 1));
         TRY(http_req_read_all(rq->http, ASKED_MAX, &body));
         size_t most = MIN(body.n / 12 + 1, (size_t)FLOW_BATCH_MAX); /* an item has 13 bytes at least */
         struct flow_batch_item *items = arena_alloc(rq->http->arena, most * sizeof(*items));
-        bool has_offers = rpc_query(rq, "offers").n > 0;
-        s->tells_ids = rpc_query(rq, "ids").n > 0;
-        s->offers = has_offers ? arena_alloc(rq->http->arena, most) : NULL;
-        if (!items || (has_offers && !s->offers))
+        s->tells_ids = q.ids;
+        s->offers = q.offers ? arena_alloc(rq->http->arena, most) : NULL;
+        if (!items || (q.offers && !s->offers))
                 return err_static(ERR_NO_MEMORY);
         TRY(read_items(s, body, items, &s->count, &missing));
         if (missing && quick)
@@ -138,11 +152,11 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
         if (missing)
                 return err_new(ERR_BUCKET_NOT_FOUND, "a bucket of the batch does not exist any more");
         struct flow_batch_options o = { .wait_ns = FLOW_WAIT_NS, .here = true, .quick = quick, .offers = s->offers };
-        TRY(flow_hold_for_peer(n, rq, sizeof(*s) + most * sizeof(*items) + s->count * sizeof(struct batch_entry)));
+        TRY(flow_hold_for_peer(n, rq, q.client, sizeof(*s) + most * sizeof(*items) + s->count * sizeof(struct batch_entry)));
         o.copies = true;
         TRY(flow_batch_open(n, items, s->count, &o, &s->batch));
         TRY(write_table(s, &bytes));
-        TRY(flow_hold_for_peer(n, rq, s->table.n + flow_batch_held(s->batch) + (size_t)MIN(bytes, (uint64_t)FLOW_PARTS_ROOM)));
+        TRY(flow_hold_for_peer(n, rq, q.client, s->table.n + flow_batch_held(s->batch) + (size_t)MIN(bytes, (uint64_t)FLOW_PARTS_ROOM)));
         stat_sent(&n->stats, bytes);
         http_resp_parts(rq->resp, next_parts, (int64_t)(s->table.n + bytes), serving_free, s);
         return NULL;
@@ -172,7 +186,7 @@ static struct err *do_unsettled(struct rpc_req *rq)
 }
 
 const struct rpc_route flow__batch_routes[] = {
-        { .method = "POST", .path = "/data/batch", .cls = POOL_PEER, .handle = do_batch },
-        { .method = "POST", .path = "/data/batch-unsettled", .cls = POOL_BACKEND, .handle = do_unsettled },
+        { RPC_ROUTE(flow__batch_spec), .cls = POOL_PEER, .handle = do_batch },
+        { RPC_ROUTE(flow__batch_unsettled_spec), .cls = POOL_BACKEND, .handle = do_unsettled },
         { .method = NULL },
 };

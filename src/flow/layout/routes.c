@@ -152,7 +152,7 @@ static struct err *do_send(struct rpc_req *rq)
         TRY(rpc_query_u64(rq, "offset", 0, &x->at));
         TRY(rpc_query_u64(rq, "length", 0, &length));
         if (length > SEND_STEP) /* the reader of a shorter range takes it at once */
-                TRY(flow_hold_for_peer(x->node, rq, SEND_STEP));
+                TRY(flow_hold_for_peer(x->node, rq, STR_NONE, SEND_STEP));
         TRY(note_damage(x, flow__slice_open(x->node, x->bid, &x->ref, index, &x->content)));
         uint64_t size = content_meta(x->content)->size;
         if (length == 0 || x->at > size || length > size - x->at) {

@@ -111,28 +111,24 @@ static unsigned count_lost(const struct snapshot *s, const struct bucket *b, boo
 static struct err *ask_others(struct node *n, const struct snapshot *s, uint64_t coding,
                               struct asking *q)
 {
-        AUTO_BUF struct buf body = BUF_INIT;
+        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         AUTO_FREE struct rpc_fan *calls = calloc(s->member_count + 1, sizeof(*calls));
         AUTO_FREE const struct cluster_member **at = calloc(s->member_count + 1, sizeof(*at));
         struct rpc_client *c = cluster_rpc(n->cluster);
-        char target[64];
         unsigned asked = 0;
         struct err *e = NULL;
         buf_add_lstr(&body, q->name);
         if (calls == NULL || at == NULL || body.bad)
                 return err_static(ERR_NO_MEMORY);
-        snprintf(target, sizeof(target), "/data/slices/of?bid=%lu&lacks=1", (unsigned long)coding);
+        const struct coded_rows_args args = { .coding = coding, .lacks = true };
+        struct rpc_request rq = { .body = buf_str(&body), .max = PAGE_MAX };
+        TRY(rpc_prepare(RPC_ARGS(&flow__coded_rows_spec, &args), &target, &rq));
         for (unsigned i = 0; i < s->member_count && c != NULL; i++) {
                 const struct cluster_member *m = &s->members[i];
                 if (!m->up || m->target[0] == '\0' || strcmp(m->id, s->member_id) == 0)
                         continue;
                 at[asked] = m;
-                calls[asked++] = (struct rpc_fan){ .peer = cluster_peer_of(m),
-                                                   .rq = { .method = "POST",
-                                                           .target = str_of(target),
-                                                           .body = buf_str(&body),
-                                                           .replay_any = true,
-                                                           .max = PAGE_MAX } };
+                calls[asked++] = (struct rpc_fan){ .peer = cluster_peer_of(m), .rq = rq };
         }
         rpc_fanout(c, calls, asked, clock_mono_ns() + ASK_NS);
         for (unsigned i = 0; i < asked; i++) {

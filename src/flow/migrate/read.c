@@ -11,6 +11,7 @@
 #include "ec/layout.h"
 #include "ec/slice.h"
 #include "flow/migrate/slices.h"
+#include "flow/own/call.h"
 #include "os/clock.h"
 
 #define SILENCE_NS (30 * NS_PER_SEC)
@@ -100,7 +101,6 @@ struct joining {
 static struct err *open_inlet(struct joining *j, struct inlet *in, const struct coded_row *row, const struct coded_object *o)
 {
         AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a = { .chunks = NULL };
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(j->node->cluster);
         char name[SLICE_NAME_MAX];
         in->row = row;
@@ -108,13 +108,10 @@ static struct err *open_inlet(struct joining *j, struct inlet *in, const struct 
                 struct obj_key key = store_slice_key(o->coding, o->record.name, row->slice.write, name);
                 return store_open_object(j->node->store, &key, &in->content);
         }
-        arena_init(&a, 4096, 0);
-        struct str coded = str_percent_encode(&a, o->record.name, false);
-        buf_printf(&target, "/data/slice?bid=%lu&name=" STR_FMT "&write=%lu", (unsigned long)o->coding, STR_ARG(coded),
-                   (unsigned long)row->slice.write);
-        TRY(buf_err(&target));
+        const struct coded_slice_args q = { .key = { o->coding, o->record.name }, .write = row->slice.write };
         struct rpc_peer peer = cluster_peer_of(row->at);
-        struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
+        struct rpc_request rq = { .contents = true, .idle_timeout_ns = SILENCE_NS };
+        TRY(flow__prepare(j->node, RPC_ARGS(&flow__coded_slice_spec, &q), &target, &rq));
         return rpc_send(cluster_rpc(j->node->cluster), &peer, &rq, &in->reply);
 }
 

@@ -12,6 +12,7 @@
 #include "flow/migrate/wire.h"
 #include "flow/own/parcel.h"
 #include "net/rpc.h"
+#include "net/rpc_fields.h"
 
 #define CODED_MAX (2 * EC_PIECES_MAX)
 
@@ -59,5 +60,17 @@ typedef struct err *coded_sink_fn(void *arg, source_fn *read, void *source);
 /* Calls sink, and again with other slices whenever one cannot be read. CORRUPT: too few can. */
 MUST_CHECK struct err *flow__coded_read(struct node *n, const struct coded_object *o,
                                         coded_sink_fn *sink, void *arg);
+
+/* The rows (wire.h) of the names in the body, each with its length. */
+struct coded_rows_args {
+        uint64_t coding;
+        bool lacks; /* the rows follow a note if the target has lost a disk */
+};
+/* The bytes of one slice. */
+struct coded_slice_args {
+        struct obj_key key; /* the coding, and the object's name */
+        uint64_t write;
+};
+extern const struct rpc_spec flow__coded_rows_spec, flow__coded_slice_spec;
 
 #endif

@@ -1,20 +1,10 @@
-/* flow/own/ask.c: calls to other members about keys; answer.c answers them. Paths and values:
- *
- *   GET /data/record?bid&name&epoch              the record, as it is                        → one parcel record
- *   GET /data/head?bid&name                      the object, as its owner sees it            → one parcel record
- *   GET /data/object?bid&name&hlc&node&offset    that stamp's content, to its end or &length → bytes
- *   GET /data/shard-index?bid&name               an archive's index, by its owner                → bytes (shard/kept.c)
- *   PUT /data/objects?epoch&from                 a stream of parcels                         → a result for each
- *   POST /data/write?bid&name&merge&absent&moves one parcel: an ordinary write by the owner  → one parcel record
+/* flow/own/ask.c: calls to other members about keys; specs.c declares them, and answer.c answers them.
  *
  * An error on the way there is UNAVAILABLE: whether something was done is not known, and asking again does no harm. */
-#include <stdio.h>
-
 #include "flow/own/ask.h"
 #include "flow/crypt/data_key.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
-#include "flow/own/held.h"
 #include "flow/own/install.h"
 #include "flow/own/origin.h"
 #include "flow/own/pace.h"
@@ -66,12 +56,6 @@ bool flow__peer_is_down(struct node *n, const struct rpc_peer *peer)
         return m != NULL && !m->up;
 }
 
-static struct err *rpc_of(struct node *n, struct rpc_client **ret)
-{
-        *ret = cluster_rpc(n->cluster);
-        return *ret != NULL ? NULL : err_new(ERR_UNAVAILABLE, "this node has no cluster port");
-}
-
 void flow__peer_target(struct buf *b, const char *path, uint64_t bid, struct str name, struct arena *a)
 {
         struct str coded = str_percent_encode(a, name, false);
@@ -88,27 +72,14 @@ struct err *flow__peer_decode(struct str body, struct arena *a, struct parcel *r
         return mine != NULL ? parcel_decode((struct str){ mine, body.n - 4 }, ret) : err_static(ERR_NO_MEMORY);
 }
 
-static struct err *ask_parcel(struct node *n, const struct cluster_member *m, struct buf *target, int64_t deadline,
-                              struct arena *a, struct parcel *ret)
-{
-        AUTO_BUF struct buf body = BUF_INIT;
-        struct rpc_client *c;
-        struct rpc_peer peer = cluster_peer_of(m);
-        TRY(rpc_of(n, &c));
-        TRY(buf_err(target));
-        struct err *e = rpc_call(c, &peer, "GET", buf_cstr(target), STR_NONE, deadline, PARCEL_RECORD_MAX + 4, &body);
-        if (e == NULL)
-                e = flow__peer_decode(buf_str(&body), a, ret);
-        return flow__peer_err(e, m->id);
-}
-
 struct err *flow__peer_record(struct node *n, const struct cluster_member *m, uint64_t bid, struct str name,
                               uint64_t epoch, int64_t deadline, struct arena *a, struct parcel *ret)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
-        flow__peer_target(&target, "/data/record", bid, name, a);
-        buf_printf(&target, "&epoch=%lu", (unsigned long)epoch);
-        TRY(ask_parcel(n, m, &target, MIN(deadline, clock_mono_ns() + RECORD_WAIT_NS), a, ret));
+        AUTO_BUF struct buf body = BUF_INIT;
+        const struct epoch_key q = { { bid, name }, epoch };
+        const struct rpc_request rq = { .deadline_ns = MIN(deadline, clock_mono_ns() + RECORD_WAIT_NS), .max = PARCEL_RECORD_MAX + 4 };
+        TRY(flow__peer_err(flow__call(n, m, RPC_ARGS(&flow__record_spec, &q), rq, &body), m->id));
+        TRY(flow__peer_err(flow__peer_decode(buf_str(&body), a, ret), m->id));
         if (ret->bid != bid || !str_eq(ret->name, name))
                 return err_new(ERR_UNAVAILABLE, "target %s responded with another object", m->id);
         return NULL;
@@ -153,30 +124,22 @@ bool flow__ask_again(int64_t *deadline, struct err **e)
 }
 
 /* One message about an object, and its answer as it is. */
-static struct err *ask_about(struct node *n, const struct cluster_member *m, const char *method, const char *path, const struct bucket *b, struct str name, int64_t deadline,
+static struct err *ask_about(struct node *n, const struct cluster_member *m, const struct rpc_spec *spec, const struct bucket *b, struct str name, int64_t deadline,
                              size_t max, struct buf *answer)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        struct rpc_client *c;
-        struct rpc_peer peer = cluster_peer_of(m);
-        arena_init(&a, 1024, 0);
-        TRY(rpc_of(n, &c));
-        flow__peer_target(&target, path, b->bid, name, &a);
-        TRY(buf_err(&target));
+        const struct obj_key key = { b->bid, name };
         bool answered = false;
-        struct rpc_request rq = { .method = method, .target = buf_str(&target), .deadline_ns = deadline, .max = max,
-                                  .ret_answered = &answered };
-        struct err *e = flow__peer_err(rpc_call_with(c, &peer, &rq, answer), m->id);
+        const struct rpc_request rq = { .deadline_ns = deadline, .max = max, .ret_answered = &answered };
+        struct err *e = flow__peer_err(flow__call(n, m, RPC_ARGS(spec, &key), rq, answer), m->id);
         return answered ? e : expect_failover(n, b, e);
 }
 
-static struct err *ask_meta(struct node *n, const struct cluster_member *m, const char *path, const struct bucket *b, struct str name,
+static struct err *ask_meta(struct node *n, const struct cluster_member *m, const struct rpc_spec *spec, const struct bucket *b, struct str name,
                             struct arena *a, struct obj_meta *ret)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         struct parcel p = { .bid = 0 };
-        TRY(ask_about(n, m, "GET", path, b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
+        TRY(ask_about(n, m, spec, b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
         TRY(flow__peer_err(flow__peer_decode(buf_str(&body), a, &p), m->id));
         *ret = p.meta;
         ret->copies = 1;
@@ -186,38 +149,29 @@ static struct err *ask_meta(struct node *n, const struct cluster_member *m, cons
 struct err *flow__peer_stat(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
                             struct arena *a, struct obj_meta *ret)
 {
-        return ask_meta(n, m, "/data/head", b, name, a, ret);
+        return ask_meta(n, m, &flow__head_spec, b, name, a, ret);
 }
 
 struct err *flow__peer_current(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
                                struct arena *a, struct obj_meta *ret)
 {
-        return ask_meta(n, m, "/data/current", b, name, a, ret);
+        return ask_meta(n, m, &flow__current_spec, b, name, a, ret);
 }
 
 struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name)
 {
         AUTO_BUF struct buf answer = BUF_INIT;
-        return ask_about(n, m, "POST", "/data/fetch", b, name, clock_mono_ns() + FETCH_WAIT_NS, 64, &answer);
+        return ask_about(n, m, &flow__fetch_spec, b, name, clock_mono_ns() + FETCH_WAIT_NS, 64, &answer);
 }
 
 struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid,
                             struct str name, struct stamp stamp, struct http_reply **ret)
 {
         AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        struct rpc_client *c;
-        arena_init(&a, 1024, 0);
-        TRY(rpc_of(n, &c));
-        flow__peer_target(&target, "/data/object", bid, name, &a);
-        buf_printf(&target, "&hlc=%lu&node=%u&repair=1", (unsigned long)stamp.hlc, stamp.node);
-        flow__name_client(&target);
-        TRY(buf_err(&target));
-        const struct rpc_request rq = { .method = "GET",
-                                        .target = buf_str(&target),
-                                        .contents = true,
-                                        .idle_timeout_ns = SILENCE_NS };
-        TRY(flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id));
+        const struct object_args q = { .key = { bid, name }, .stamp = stamp, .bytes = { .repair = true, .client = flow_cause().address } };
+        struct rpc_request rq = { .contents = true, .idle_timeout_ns = SILENCE_NS };
+        TRY(flow__prepare(n, RPC_ARGS(&flow__whole_object_spec, &q), &target, &rq));
+        TRY(flow__peer_err(rpc_send(cluster_rpc(n->cluster), peer, &rq, ret), peer->id));
         stat_came(&n->stats, (uint64_t)MAX(http_reply_length(*ret), (int64_t)0));
         return NULL;
 }
@@ -324,18 +278,12 @@ static struct err *outgoing_read(void *arg, void *p, size_t n, size_t *ret_n)
         return NULL;
 }
 
-static struct err *send_parcels(struct node *n, const struct cluster_member *m, const char *method, const char *target,
+static struct err *send_parcels(struct node *n, const struct cluster_member *m, struct rpc_args args,
                                 const struct flow_sending *list, unsigned count, size_t max, struct buf *answer, bool *ret_begun)
 {
         struct outgoing o = { .node = n, .list = list, .count = count };
-        struct rpc_client *c;
-        struct rpc_peer peer = cluster_peer_of(m);
-        TRY(rpc_of(n, &c));
-        struct rpc_request rq = { .method = method,
-                                  .target = str_of(target),
-                                  .body_read = outgoing_read,
+        struct rpc_request rq = { .body_read = outgoing_read,
                                   .body_rewind = outgoing_rewind,
-                                  .at_most_once = strcmp(method, "POST") == 0,
                                   .body_arg = &o,
                                   .body_length = (int64_t)outgoing_length(&o),
                                   .idle_timeout_ns = SILENCE_NS,
@@ -346,7 +294,7 @@ static struct err *send_parcels(struct node *n, const struct cluster_member *m, 
                 rq.idle_timeout_ns += (int64_t)(list->parcel.meta.size / SLOWEST_BYTES_PER_S) * 8 * NS_PER_SEC;
         struct err *e = outgoing_rewind(&o);
         if (e == NULL)
-                e = rpc_call_with(c, &peer, &rq, answer);
+                e = flow__call(n, m, args, rq, answer);
         buf_fini(&o.head);
         if (ret_begun != NULL)
                 *ret_begun = o.begun;
@@ -361,44 +309,17 @@ struct err *flow__peer_send(struct node *n, const struct cluster_member *m, uint
 {
         AUTO_BUF struct buf answer = BUF_INIT;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        char target[128];
-        snprintf(target, sizeof(target), "/data/objects?epoch=%lu&from=%s", (unsigned long)epoch,
-                 s->target != NULL ? s->target->id : "");
-        TRY(flow__peer_err(send_parcels(n, m, "PUT", target, list, count, (size_t)count * PARCEL_RESULT, &answer, NULL), m->id));
+        const struct objects_args q = { epoch, str_of(s->target != NULL ? s->target->id : "") };
+        TRY(flow__peer_err(send_parcels(n, m, RPC_ARGS(&flow__objects_spec, &q), list, count, (size_t)count * PARCEL_RESULT, &answer, NULL), m->id));
         for (unsigned i = 0; i < count; i++)
                 TRY(flow__peer_err(parcel_result_decode(buf_str(&answer), i, &list[i].result), m->id));
         return NULL;
 }
 
-/* For the owner's change log. The fence also stops a write that waits in the socket of a paused owner. */
-void flow__peer_add_cause(struct buf *target)
-{
-        const struct change_cause cause = flow_cause();
-        if (cause.since != 0)
-                buf_printf(target, "&since=%lu", (unsigned long)cause.since);
-        buf_printf(target, "&via=%u&request=%lu&fence=%lu&user=", (unsigned)cause.via, (unsigned long)cause.request,
-                   (unsigned long)cause.fence);
-        buf_add_percent(target, cause.user, false);
-        buf_adds(target, STR("&from="));
-        buf_add_percent(target, cause.address, false);
-}
-
-struct err *flow__peer_read_cause(struct rpc_req *rq, struct change_cause *ret)
-{
-        uint64_t via;
-        TRY(rpc_query_u64(rq, "via", VIA_PLAIN, &via));
-        *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
-                                      .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
-        TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
-        TRY(rpc_query_u64(rq, "sent", 0, &ret->sent));
-        TRY(rpc_query_u64(rq, "since", 0, &ret->since));
-        return rpc_query_u64(rq, "request", 0, &ret->request);
-}
-
 struct err *flow__peer_write(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
                              const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret)
 {
-        AUTO_BUF struct buf target = BUF_INIT, answer = BUF_INIT;
+        AUTO_BUF struct buf answer = BUF_INIT;
         AUTO_ARENA struct arena a;
         struct flow_sending one = { .parcel = { .bid = b->bid, .name = name }, .source = *s };
         struct parcel done;
@@ -406,27 +327,22 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         arena_init(&a, 1024, 0);
         one.parcel.meta.size = s->size;
         one.parcel.meta.custom = o->has_custom ? o->custom : STR_NONE;
-        ASSERT(o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP || o->cond.kind == COND_CKSUM);
-        flow__peer_target(&target, "/data/write", b->bid, name, &a);
-        buf_printf(&target, "&merge=%d&absent=%d&moves=%d", !o->custom_replace, o->cond.kind == COND_ABSENT, o->moves);
-        if (o->cond.kind == COND_STAMP) /* older nodes ignore it */
-                buf_printf(&target, "&if_hlc=%lu&if_node=%u", (unsigned long)o->cond.stamp.hlc, o->cond.stamp.node);
-        if (o->cond.kind == COND_CKSUM) { /* likewise; the value may be empty */
-                buf_adds(&target, STR("&by_cksum=1&if_cksum="));
-                buf_add_percent(&target, o->cond.cksum, false);
-        }
-        flow__peer_add_cause(&target);
         AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(n->cluster);
-        buf_printf(&target, "&sent=%lu", (unsigned long)now->placement.epoch);
-        flow__origin_add(&target, s->origin);
-        if (flow_key_exists(o->key)) { /* the owner creates a key of the same kind */
+        struct write_args q = { .key = { b->bid, name },
+                                .merge = !o->custom_replace,
+                                .moves = o->moves,
+                                .cond = flow__cond_args(&o->cond),
+                                .cause = flow_cause(),
+                                .has_origin = s->origin != NULL,
+                                .encrypt = flow_key_exists(o->key) };
+        q.cause.sent = now->placement.epoch;
+        if (q.has_origin)
+                q.origin = *s->origin;
+        if (q.encrypt) { /* the owner creates a key of the same kind */
                 ASSERT(o->key->by.kind != ENCRYPTION_CUSTOMER);
-                buf_adds(&target, STR("&encrypt=1&key="));
-                buf_add_percent(&target, str_of(o->key->by.name), false);
+                q.master_key = str_of(o->key->by.name);
         }
-        TRY(buf_err(&target));
-        /* Not a PUT, which might be sent again by itself: a write that is done twice could undo another one. */
-        struct err *e = send_parcels(n, m, "POST", buf_cstr(&target), &one, 1, PARCEL_RECORD_MAX + 4, &answer, &begun);
+        struct err *e = send_parcels(n, m, RPC_ARGS(&flow__write_spec, &q), &one, 1, PARCEL_RECORD_MAX + 4, &answer, &begun);
         enum err_code code = err_code(e);
         if (bck_is_remote(&b->bck) && (code == ERR_FORBIDDEN || code == ERR_NOT_IMPLEMENTED || code == ERR_REMOTE_BUCKET_NOT_FOUND))
                 return e; /* the cloud's refusal, which a retry does not change */
@@ -442,5 +358,5 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
 
 struct err *flow__peer_shard_index(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name, size_t max, struct buf *answer)
 {
-        return ask_about(n, m, "GET", "/data/shard-index", b, name, 0, max, answer);
+        return ask_about(n, m, &flow__shard_index_spec, b, name, 0, max, answer);
 }

@@ -6,17 +6,13 @@
 #include "flow/own/cause.h"
 #include "flow/own/parcel.h"
 #include "flow/own/source.h"
-#include "net/rpc.h"
+#include "flow/own/specs.h"
 
 /* Takes the error of a call to the target `id`. What the target said about the object stays; any other
  * error becomes UNAVAILABLE. */
 MUST_CHECK struct err *flow__peer_err(struct err *e, const char *id);
 /* Appends "<path>?bid=<bid>&name=<name>". */
 void flow__peer_target(struct buf *b, const char *path, uint64_t bid, struct str name, struct arena *a);
-/* Appends this thread's cause to a query. */
-void flow__peer_add_cause(struct buf *target);
-/* Reads it from a call. MALFORMED. */
-MUST_CHECK struct err *flow__peer_read_cause(struct rpc_req *rq, struct change_cause *ret);
 /* Decodes a response that is one parcel's record; its strings are in the arena. MALFORMED. */
 MUST_CHECK struct err *flow__peer_decode(struct str body, struct arena *a, struct parcel *ret);
 /* Finds the bucket that another member asks about, which may be newer than this node's snapshot. The
@@ -76,8 +72,8 @@ bool flow__peer_is_down(struct node *n, const struct rpc_peer *peer);
 /* Has the owner do flow_fetch(). */
 MUST_CHECK struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m,
                                         const struct bucket *b, struct str name);
-/* Answers with a content from an offset on, up to the call's parameter `length`; takes over c on success. */
-MUST_CHECK struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t offset);
+/* Responds with those bytes of c, which it takes on success. */
+MUST_CHECK struct err *flow__send_content(struct rpc_req *rq, struct content *c, const struct wanted_bytes *w);
 
 /* The answers: answer.c. */
 extern const struct rpc_route flow__peer_routes[];

@@ -5,10 +5,9 @@
 #include "flow/flow.h"
 #include "net/rpc.h"
 
-/* Appends the address of this thread's client, if it has one, to a query that has parameters already. */
-void flow__name_client(struct buf *target);
 /* Reserves what a response keeps for as long as its reader is slow. It counts for the client that the caller has named. */
-MUST_CHECK struct err *flow_hold_for_peer(struct node *n, struct rpc_req *rq, size_t bytes);
+MUST_CHECK struct err *flow_hold_for_peer(struct node *n, struct rpc_req *rq, struct str client,
+                                          size_t bytes);
 /* Reserves a long list before it is read, at `cost` bytes for each of its own. */
 MUST_CHECK struct err *flow_reserve_list(struct node *n, struct rpc_req *rq, unsigned cost);
 

@@ -7,6 +7,15 @@
 
 #define LINK_WAIT_NS (25 * NS_PER_SEC)
 
+const struct rpc_field flow__origin_fields[] = {
+        { RPC_FIELD(struct flow_origin, "of_bid", key.bid) },
+        { RPC_FIELD(struct flow_origin, "of_hlc", stamp.hlc) },
+        { RPC_FIELD(struct flow_origin, "of_node", stamp.node) },
+        { RPC_FIELD(struct flow_origin, "of_size", size) },
+        { RPC_FIELD(struct flow_origin, "of_name", key.name) },
+        { NULL },
+};
+
 void flow__origin_add(struct buf *target, const struct flow_origin *origin)
 {
         if (origin == NULL)

@@ -4,13 +4,15 @@
 #define ORLOP_FLOW_OWN_ORIGIN_H
 
 #include "flow/flow.h"
-#include "net/rpc.h"
+#include "net/rpc_fields.h"
 
 struct flow_origin {
         struct obj_key key;
         struct stamp stamp;
         uint64_t size; /* 0: there is no origin */
 };
+/* Its parameters in a call. */
+extern const struct rpc_field flow__origin_fields[];
 /* Appends it to the query of a call. Null is fine. */
 void flow__origin_add(struct buf *target, const struct flow_origin *origin);
 /* Reads it from a call, whose name it borrows. */

@@ -59,17 +59,17 @@ static void read_release(void *arg)
         content_unref(r->c);
 }
 
-struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t offset)
+struct err *flow__send_content(struct rpc_req *rq, struct content *c, const struct wanted_bytes *w)
 {
-        uint64_t size = content_meta(c)->size, length;
+        uint64_t size = content_meta(c)->size, offset = w->offset;
         struct str mem = content_mem(c);
         if (offset > size)
                 return err_new(ERR_RANGE, "offset %lu of %lu", (unsigned long)offset,
                                (unsigned long)size);
-        TRY(rpc_query_u64(rq, "length", UINT64_MAX, &length));
-        length = MIN(length, size - offset);
+        uint64_t length = MIN(w->length, size - offset);
         if (mem.p == NULL && length > UNCOUNTED_MAX)
-                TRY(flow_hold_for_peer(rq->ctx, rq, (size_t)MIN(length, (uint64_t)GEN_STEP)));
+                TRY(flow_hold_for_peer(rq->ctx, rq, w->client,
+                                       (size_t)MIN(length, (uint64_t)GEN_STEP)));
         stat_sent(&((struct node *)rq->ctx)->stats, length);
         if (mem.p != NULL || length == 0) {
                 struct str rest = mem.p != NULL ? (struct str){ mem.p + offset, length } : STR_NONE;
@@ -80,7 +80,7 @@ struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t o
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
         *r = (struct reading){ .c = c, .at = offset, .ahead.end = offset + length };
-        r->repairs = rpc_query(rq, "repair").n > 0;
+        r->repairs = w->repair;
         if (!r->repairs || !content_disk_is_busy(c)) /* direct reads have no share of their own */
                 r->direct = large_read_new(c, offset, offset + length, LARGE_COPIES);
         if (r->direct != NULL)

@@ -5,6 +5,7 @@
 #define ORLOP_FLOW_READ_STREAM_H
 
 #include "flow/own/parcel.h"
+#include "flow/own/specs.h"
 #include "flow/read/frames.h"
 #include "flow/read/holders.h"
 
@@ -37,6 +38,6 @@ MUST_CHECK struct err *flow__stream_read(struct read_stream *s, char *p, size_t 
 void flow__stream_close(struct read_stream *s);
 
 /* The holder's end. */
-MUST_CHECK struct err *flow__stream_serve(struct rpc_req *rq, const struct obj_key *key);
+MUST_CHECK struct err *flow__stream_serve(struct rpc_req *rq, const struct object_args *w);
 
 #endif

@@ -4,7 +4,6 @@
 
 #include "base/log.h"
 #include "flow/own/ask.h"
-#include "flow/own/held.h"
 #include "flow/read/version.h"
 #include "flow/work.h"
 #include "os/tls.h"
@@ -19,32 +18,24 @@ static struct err *send_request(const struct read_stream *s, const struct rpc_pe
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(s->node->cluster);
         AUTO_BUF struct buf target = BUF_INIT;
-        struct rpc_client *c = cluster_rpc(s->node->cluster);
         const struct obj_meta *m = &s->row.meta;
-        if (c == NULL)
-                return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
         ASSERT(!s->plaintext || snap->feature_level >= FEATURE_LEVEL_10);
-        buf_printf(&target, "/data/object?bid=%lu&hlc=%lu&node=%u&offset=%lu&length=%lu&name=",
-                   (unsigned long)s->row.bid, (unsigned long)m->stamp.hlc, m->stamp.node,
-                   (unsigned long)s->at, (unsigned long)length);
-        buf_add_percent(&target, s->row.name, false);
-        if (s->data_id != 0 && m->born != 0)
-                buf_printf(&target, "&born=%lu&id=%lu", (unsigned long)m->born,
-                           (unsigned long)s->data_id);
-        if (s->retains)
-                buf_adds(&target, STR("&retain=1"));
-        if (s->plaintext)
-                buf_adds(&target, STR("&plain=1"));
-        else if (tls_network_trusted() && snap->feature_level >= FEATURE_LEVEL_10 &&
-                 !s->was_damaged)
-                buf_adds(&target, STR("&frames=1"));
-        flow__name_client(&target);
-        TRY(buf_err(&target));
-        rq.method = "GET";
-        rq.target = buf_str(&target);
+        const struct object_args q = {
+                .key = { s->row.bid, s->row.name },
+                .stamp = m->stamp,
+                .bytes = { .offset = s->at, .length = length, .client = flow_cause().address },
+                .by_id = s->data_id != 0 && m->born != 0,
+                .born = m->born,
+                .data_id = s->data_id,
+                .retain = s->retains,
+                .plain = s->plaintext,
+                .frames = !s->plaintext && tls_network_trusted() &&
+                          snap->feature_level >= FEATURE_LEVEL_10 && !s->was_damaged,
+        };
+        TRY(flow__prepare(s->node, RPC_ARGS(&flow__object_spec, &q), &target, &rq));
         rq.contents = !s->plaintext;
         rq.idle_timeout_ns = flow_is_arriving(m) ? CLOUD_SILENCE_NS : SILENCE_NS;
-        return flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id);
+        return flow__peer_err(rpc_send(cluster_rpc(s->node->cluster), peer, &rq, ret), peer->id);
 }
 
 struct err *flow__stream_open(struct read_stream *s, const struct rpc_peer *peer,

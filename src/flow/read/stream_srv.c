@@ -9,14 +9,8 @@
 
 #define STEP ((uint64_t)256 << 10)
 
-struct wanted {
-        struct obj_key key;
-        struct stamp stamp;
-        uint64_t born, data_id, offset, length;
-};
-
 /* New tags change a version's stamp, and a newer version changes its key. Null: it is not here. */
-static struct content *open_by_id(struct node *n, const struct wanted *w)
+static struct content *open_by_id(struct node *n, const struct object_args *w)
 {
         char memory[OBJECT_KEY_MAX];
         struct str name = object_name_of(w->key.name);
@@ -35,7 +29,8 @@ static struct content *open_by_id(struct node *n, const struct wanted *w)
         return NULL;
 }
 
-static struct err *open_version(struct node *n, const struct wanted *w, struct flow_object *ret)
+static struct err *open_version(struct node *n, const struct object_args *w,
+                                struct flow_object *ret)
 {
         struct content *c = NULL;
         struct err *e = flow__open_stamp(n->store, &w->key, w->stamp, &c);
@@ -44,7 +39,7 @@ static struct err *open_version(struct node *n, const struct wanted *w, struct f
         if (c != NULL)
                 *ret = (struct flow_object){ .content = c, .meta = *content_meta(c) };
         else if (w->born == 0 ||
-                 !flow__arrival_rejoin(n, &w->key, w->born, w->offset + w->length, ret))
+                 !flow__arrival_rejoin(n, &w->key, w->born, w->bytes.offset + w->bytes.length, ret))
                 return e;
         err_free(e);
         return NULL;
@@ -78,53 +73,44 @@ static void end_sending(void *sending)
 }
 
 /* The response may take the object, which is then all zero. */
-static struct err *respond(struct rpc_req *rq, const struct wanted *w, struct flow_object *o)
+static struct err *respond(struct rpc_req *rq, const struct object_args *w, struct flow_object *o)
 {
         struct node *n = rq->ctx;
-        if (o->content != NULL && rpc_query(rq, "retain").n > 0)
+        if (o->content != NULL && w->retain)
                 flow__pins_retain(n, o->content);
-        if (rpc_query(rq, "plain").n > 0) {
+        if (w->plain) {
                 AUTO_KEY struct data_key key;
                 TRY(flow_key_open(n, o->meta.custom, NULL, &key));
                 TRY(flow_object_decrypt_with(o, &key));
         }
-        if (w->offset > o->meta.size)
-                return err_new(ERR_RANGE, "offset %lu of %lu", (unsigned long)w->offset,
+        if (w->bytes.offset > o->meta.size)
+                return err_new(ERR_RANGE, "offset %lu of %lu", (unsigned long)w->bytes.offset,
                                (unsigned long)o->meta.size);
-        uint64_t length = MIN(w->length, o->meta.size - w->offset);
-        if (o->content != NULL && (rpc_query(rq, "frames").n == 0 ||
-                                   !flow_frames_suit(rq->http, o->content, w->offset, length))) {
-                TRY(flow__send_content(rq, o->content, w->offset));
+        uint64_t length = MIN(w->bytes.length, o->meta.size - w->bytes.offset);
+        if (o->content != NULL &&
+            (!w->frames || !flow_frames_suit(rq->http, o->content, w->bytes.offset, length))) {
+                TRY(flow__send_content(rq, o->content, &w->bytes));
                 *o = (struct flow_object){ .content = NULL };
                 return NULL;
         }
-        TRY(flow_hold_for_peer(n, rq, (size_t)MIN(length, STEP)));
+        TRY(flow_hold_for_peer(n, rq, w->bytes.client, (size_t)MIN(length, STEP)));
         stat_sent(&n->stats, length);
         if (o->content != NULL)
-                return flow_frames_send(rq->http, rq->resp, o->content, w->offset, length);
+                return flow_frames_send(rq->http, rq->resp, o->content, w->bytes.offset, length);
         struct sending *s = arena_new(rq->http->arena, struct sending);
         if (s == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *s = (struct sending){ *o, w->offset, w->offset + length };
+        *s = (struct sending){ *o, w->bytes.offset, w->bytes.offset + length };
         *o = (struct flow_object){ .content = NULL };
         http_resp_gen(rq->resp, next_piece, (int64_t)length, end_sending, s);
         return NULL;
 }
 
-struct err *flow__stream_serve(struct rpc_req *rq, const struct obj_key *key)
+struct err *flow__stream_serve(struct rpc_req *rq, const struct object_args *w)
 {
-        struct wanted w = { .key = *key };
         struct flow_object o = { .content = NULL };
-        uint64_t node;
-        TRY(rpc_query_u64(rq, "hlc", 0, &w.stamp.hlc));
-        TRY(rpc_query_u64(rq, "node", 0, &node));
-        TRY(rpc_query_u64(rq, "born", 0, &w.born));
-        TRY(rpc_query_u64(rq, "id", 0, &w.data_id));
-        TRY(rpc_query_u64(rq, "offset", 0, &w.offset));
-        TRY(rpc_query_u64(rq, "length", INT64_MAX, &w.length));
-        w.stamp.node = (uint32_t)node;
-        TRY(open_version(rq->ctx, &w, &o));
-        struct err *e = respond(rq, &w, &o);
+        TRY(open_version(rq->ctx, w, &o));
+        struct err *e = respond(rq, w, &o);
         flow_object_close(&o);
         return e;
 }

@@ -42,23 +42,19 @@ struct asking {
 static struct err *ask_holder(void *asking, struct holder_call *call)
 {
         const struct asking *x = asking;
-        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
+        AUTO_BUF struct buf body = BUF_INIT;
         struct parcel p;
         if (call->member == NULL) {
                 TRY(flow__owner_of(x->snap, x->bucket, x->name, &call->member));
                 return (x->use == CURRENT_DATA ? flow__peer_current : flow__peer_stat)(
                         x->node, call->member, x->bucket, x->name, x->arena, x->answer);
         }
-        flow__peer_target(&target, x->use == CURRENT_DATA ? "/data/current" : "/data/head",
-                          x->bucket->bid, x->name, x->arena);
-        TRY(buf_err(&target));
-        struct rpc_peer peer = cluster_peer_of(call->member);
-        struct rpc_request rq = { .method = "GET",
-                                  .target = buf_str(&target),
-                                  .max = PARCEL_RECORD_MAX + 4,
-                                  .ret_answered = &call->responded };
+        const struct rpc_spec *spec =
+                x->use == CURRENT_DATA ? &flow__current_spec : &flow__head_spec;
+        const struct obj_key key = { x->bucket->bid, x->name };
+        struct rpc_request rq = { .max = PARCEL_RECORD_MAX + 4, .ret_answered = &call->responded };
         flow_choice_watch(call->choice, &rq);
-        struct err *e = rpc_call_with(cluster_rpc(x->node->cluster), &peer, &rq, &body);
+        struct err *e = flow__call(x->node, call->member, RPC_ARGS(spec, &key), rq, &body);
         call->is_final = err_code(e) == ERR_NOT_FOUND; /* only an owner says that */
         TRY(e);
         TRY(flow__peer_decode(buf_str(&body), x->arena, &p));

@@ -2,6 +2,7 @@
 #include "flow/cloud/pieces.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
+#include "flow/own/specs.h"
 #include "flow/shard/cache.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -52,20 +53,20 @@ static struct err *do_shard_index(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
         struct archive_index *ix;
-        uint64_t bid;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
+        struct obj_key key;
+        TRY(RPC_READ(rq, &flow__shard_index_spec, &key));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(s, bid);
+        const struct bucket *b = snapshot_bucket_by_id(s, key.bid);
         if (b == NULL)
-                return err_new(ERR_BUCKET_NOT_FOUND, "bucket %lu does not exist", (unsigned long)bid);
-        TRY(index_here(n, b, rpc_query(rq, "name"), &ix));
+                return err_new(ERR_BUCKET_NOT_FOUND, "bucket %lu does not exist", (unsigned long)key.bid);
+        TRY(index_here(n, b, key.name, &ix));
         http_resp_mem(rq->resp, archive_index_bytes(ix), release_index, ix);
         return NULL;
 }
 
 /* Making an index can take long: not of class PEER. */
 const struct rpc_route flow__shard_routes[] = {
-        { .method = "GET", .path = "/data/shard-index", .cls = POOL_BACKEND, .handle = do_shard_index },
+        { RPC_ROUTE(flow__shard_index_spec), .cls = POOL_BACKEND, .handle = do_shard_index },
         { .method = NULL },
 };
 
