@@ -7,6 +7,7 @@
 #include "flow/layout/layout.h"
 #include "flow/cloud/cache.h"
 #include "flow/cloud/copy.h"
+#include "flow/own/call.h"
 #include "flow/own/kept_index.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
@@ -18,6 +19,19 @@
 #define ROOM_WAIT_NS (2 * NS_PER_SEC)
 
 /* ---- admission ---- */
+
+struct room_args {
+        uint64_t bid, size;
+};
+static const struct rpc_field room_fields[] = {
+        { RPC_FIELD(struct room_args, "bid", bid) },
+        { RPC_FIELD(struct room_args, "size", size) },
+        { NULL },
+};
+static const struct rpc_spec room_spec = { RPC_SPEC("GET", "/data/cache/room", struct room_args,
+                                                    room_fields) };
+static const struct rpc_spec evict_spec = { RPC_SPEC("POST", "/data/cache/evict", struct obj_key,
+                                                     flow__key_fields) };
 
 bool flow__holders_have_room(struct node *n, const struct bucket *b, struct str name, uint64_t size)
 {
@@ -32,14 +46,15 @@ bool flow__holders_have_room(struct node *n, const struct bucket *b, struct str 
                                  shape != 0 ? layout_width(shape) : bucket_copies(&b->props), at);
         AUTO_FREE struct rpc_fan *calls = calloc(all, sizeof(*calls));
         AUTO_BUF struct buf target = BUF_INIT;
-        buf_printf(&target, "/data/cache/room?bid=%lu&size=%lu", (unsigned long)b->bid,
-                   (unsigned long)(shape != 0 ? size / MAX(layout_data(shape), 1u) : size));
-        if (calls == NULL || target.bad)
+        const struct room_args q = { b->bid,
+                                     shape != 0 ? size / MAX(layout_data(shape), 1u) : size };
+        struct rpc_request rq = { .method = NULL };
+        AUTO_ERR struct err *e = flow__prepare(n, RPC_ARGS(&room_spec, &q), &target, &rq);
+        if (calls == NULL || e != NULL)
                 return false;
         for (unsigned i = 1; i < all; i++, count++) {
                 calls[count].peer = cluster_peer_of(snapshot_member(s, str_of(p->ids[at[i]])));
-                calls[count].rq =
-                        (struct rpc_request){ .method = "GET", .target = buf_str(&target) };
+                calls[count].rq = rq;
         }
         rpc_fanout(cluster_rpc(n->cluster), calls, count, clock_mono_ns() + ROOM_WAIT_NS);
         bool room = true; /* the commit deals with a holder that does not respond */
@@ -111,16 +126,13 @@ bool flow_cache_holds_for_others(struct node *n, const struct bucket *b)
 static struct err *ask_to_evict(struct node *n, const struct bucket *b, struct str name)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
+        const struct obj_key key = { b->bid, name };
         const struct cluster_member *owner;
-        arena_init(&a, 1024, 0);
         TRY(flow__owner_of(s, b, name, &owner));
-        flow__peer_target(&target, "/data/cache/evict", b->bid, name, &a);
-        TRY(buf_err(&target));
-        struct rpc_peer peer = cluster_peer_of(owner);
-        return rpc_call(cluster_rpc(n->cluster), &peer, "POST", buf_cstr(&target), STR(""),
-                        clock_mono_ns() + FLOW_WAIT_NS, 64, NULL);
+        const struct rpc_request rq = { .body = STR(""),
+                                        .deadline_ns = clock_mono_ns() + FLOW_WAIT_NS,
+                                        .max = 64 };
+        return flow__call(n, owner, RPC_ARGS(&evict_spec, &key), rq, NULL);
 }
 
 struct err *flow_cache_evict_for_others(struct node *n, const struct bucket *b, uint64_t *bytes,
@@ -142,12 +154,9 @@ struct err *flow_cache_evict_for_others(struct node *n, const struct bucket *b, 
 
 /* ---- routes ---- */
 
-static struct err *cache_of(struct rpc_req *rq, const struct snapshot **ret_snap,
+static struct err *cache_of(struct node *n, uint64_t bid, const struct snapshot **ret_snap,
                             const struct bucket **ret)
 {
-        struct node *n = rq->ctx;
-        uint64_t bid;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
         TRY(flow__peer_bucket(n, bid, ret_snap, ret));
         if (!flow_is_cache(*ret))
                 return err_new(ERR_MALFORMED, "the bucket is not the cache of a cloud");
@@ -158,30 +167,28 @@ static struct err *serve_room(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        uint64_t size;
-        TRY(rpc_query_u64(rq, "size", 0, &size));
-        TRY(cache_of(rq, &s, &b));
-        return flow__cache_fits(rq->ctx, b, size) ? rpc_reply_bytes(rq, STR(""))
-                                                  : err_static(ERR_NO_SPACE);
+        struct room_args q;
+        TRY(RPC_READ(rq, &room_spec, &q));
+        TRY(cache_of(rq->ctx, q.bid, &s, &b));
+        return flow__cache_fits(rq->ctx, b, q.size) ? rpc_reply_bytes(rq, STR(""))
+                                                    : err_static(ERR_NO_SPACE);
 }
 
 static struct err *serve_evict(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct str name = rpc_query(rq, "name");
-        TRY(object_stored_name_check(name));
-        TRY(cache_of(rq, &s, &b));
-        TRY(flow__cache_invalidate(rq->ctx, b, name));
-        flow__index_forget(rq->ctx, b, name);
+        struct obj_key key;
+        TRY(RPC_READ(rq, &evict_spec, &key));
+        TRY(object_stored_name_check(key.name));
+        TRY(cache_of(rq->ctx, key.bid, &s, &b));
+        TRY(flow__cache_invalidate(rq->ctx, b, key.name));
+        flow__index_forget(rq->ctx, b, key.name);
         return rpc_reply_bytes(rq, STR(""));
 }
 
 const struct rpc_route flow__cache_routes[] = {
-        { .method = "GET", .path = "/data/cache/room", .cls = POOL_PEER, .handle = serve_room },
-        { .method = "POST",
-          .path = "/data/cache/evict",
-          .cls = POOL_BACKEND,
-          .handle = serve_evict },
+        { RPC_ROUTE(room_spec), .cls = POOL_PEER, .handle = serve_room },
+        { RPC_ROUTE(evict_spec), .cls = POOL_BACKEND, .handle = serve_evict },
         { .method = NULL },
 };
