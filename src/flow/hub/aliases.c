@@ -94,8 +94,8 @@ const struct flow_aliases flow__hub_aliases = { open_file, head, fetch, refresh,
 struct err *flow__hub_routes(struct node *n, struct rpc_server *s)
 {
         static const struct rpc_route routes[] = {
-                { .method = "POST", .path = "/data/hub/document", .cls = POOL_BACKEND, .handle = hub__serve_document },
-                { .method = "POST", .path = "/data/hub/file", .cls = POOL_BACKEND, .handle = hub__serve_file },
+                { RPC_ROUTE(hub__document_spec), .cls = POOL_BACKEND, .handle = hub__serve_document },
+                { RPC_ROUTE(hub__file_spec), .cls = POOL_BACKEND, .handle = hub__serve_file },
                 { .method = NULL },
         };
         return rpc_server_add(s, routes, n);

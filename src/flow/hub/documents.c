@@ -32,21 +32,19 @@ struct str hub__token_of(const struct rpc_req *rq)
         return http_req_header(rq->http, STR(TOKEN_HEADER));
 }
 
-struct err *hub__call(struct node *n, const struct cluster_member *m, struct buf *target, struct str token, struct str body, struct buf *ret)
+struct err *hub__call(struct node *n, const struct cluster_member *m, struct rpc_args args, struct str token, struct str body, struct buf *ret)
 {
-        AUTO_BUF struct buf head = BUF_INIT;
-        struct rpc_client *c = cluster_rpc(n->cluster);
+        AUTO_BUF struct buf target = BUF_INIT, head = BUF_INIT;
         struct rpc_peer peer = cluster_peer_of(m);
         bool answered = false;
-        if (c == NULL)
-                return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
         if (token.n > 0)
                 buf_printf(&head, TOKEN_HEADER ": " STR_FMT "\r\n", STR_ARG(token));
-        TRY(err_first(buf_err(target), buf_err(&head)));
-        struct rpc_request rq = { .method = "POST", .target = buf_str(target), .head = buf_str(&head), .body = body.n > 0 ? body : STR(""),
-                                  .replay_any = true, .deadline_ns = clock_mono_ns() + CALL_NS, .idle_timeout_ns = CALL_NS,
+        TRY(buf_err(&head));
+        struct rpc_request rq = { .head = buf_str(&head), .body = body.n > 0 ? body : STR(""),
+                                  .deadline_ns = clock_mono_ns() + CALL_NS, .idle_timeout_ns = CALL_NS,
                                   .max = HUB_DOCUMENT_MAX + HEADER_BYTES, .ret_answered = &answered };
-        struct err *e = rpc_call_with(c, &peer, &rq, ret);
+        TRY(flow__prepare(n, args, &target, &rq));
+        struct err *e = rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, ret);
         /* Every call can be repeated, and the next owner can ask the hub. */
         return answered || e == NULL ? e : err_recode(e, ERR_NOT_OWNER, "target %s cannot be reached", m->id);
 }
@@ -242,24 +240,39 @@ static struct err *get_owned(struct node *n, const struct bucket *b, struct str 
         return e;
 }
 
+/* The body is the seed. */
+struct document_args {
+        uint64_t bid;
+        struct hub_ask ask;
+};
+static const struct rpc_field fields[] = {
+        { RPC_FIELD(struct document_args, "bid", bid) },
+        { RPC_FIELD(struct document_args, "name", ask.request.repo) },
+        { RPC_FIELD(struct document_args, "kind", ask.request.kind) },
+        { RPC_FIELD(struct document_args, "age", ask.max_age_ns) },
+        { RPC_FIELD(struct document_args, "brief", ask.request.brief) },
+        { RPC_FIELD(struct document_args, "offline", ask.offline) },
+        { RPC_FIELD(struct document_args, "pinned", ask.pinned) },
+        { RPC_FIELD(struct document_args, "what", ask.request.what) },
+        { NULL },
+};
+const struct rpc_spec hub__document_spec = {
+        RPC_SPEC("POST", "/data/hub/document", struct document_args, fields), .repeat = RPC_REPEATABLE
+};
+
 struct err *hub__serve_document(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         AUTO_DOCUMENT struct hub_document *d = NULL;
         AUTO_BUF struct buf bytes = BUF_INIT;
         const struct bucket *b;
-        uint64_t bid, kind, age, brief, offline, pinned;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(rpc_query_u64(rq, "kind", 0, &kind));
-        TRY(rpc_query_u64(rq, "age", 0, &age));
-        TRY(rpc_query_u64(rq, "brief", 0, &brief));
-        TRY(rpc_query_u64(rq, "offline", 0, &offline));
-        TRY(rpc_query_u64(rq, "pinned", 0, &pinned));
-        TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
-        if (!bck_is_hub(&b->bck) || kind >= HUB_KIND_COUNT || age > HUB_FOREVER || !hub_is_repo(rpc_query(rq, "name")))
+        struct document_args q;
+        TRY(RPC_READ(rq, &hub__document_spec, &q));
+        TRY(flow__peer_bucket(rq->ctx, q.bid, &s, &b));
+        struct hub_ask ask = q.ask;
+        if (!bck_is_hub(&b->bck) || ask.request.kind >= HUB_KIND_COUNT || ask.max_age_ns > HUB_FOREVER || !hub_is_repo(ask.request.repo))
                 return err_new(ERR_MALFORMED, "invalid request for a document of the hub");
-        struct hub_ask ask = { .request = { (enum hub_kind)kind, rpc_query(rq, "name"), rpc_query(rq, "what"), hub__token_of(rq), brief != 0 },
-                               .max_age_ns = (int64_t)age, .offline = offline != 0, .pinned = pinned != 0 };
+        ask.request.token = hub__token_of(rq);
         TRY(http_req_read_all(rq->http, HUB_DOCUMENT_MAX, &ask.seed));
         struct str name = name_of(&ask.request, rq->http->arena);
         if (name.p == NULL)
@@ -272,21 +285,17 @@ struct err *hub__serve_document(struct rpc_req *rq)
 
 /* ---- on any node ---- */
 
-static struct err *get_once(struct node *n, const struct bucket *b, struct str name, const struct hub_ask *ask, struct arena *a,
-                            struct hub_document **ret)
+static struct err *get_once(struct node *n, const struct bucket *b, struct str name, const struct hub_ask *ask, struct hub_document **ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_BUF struct buf target = BUF_INIT, bytes = BUF_INIT;
+        AUTO_BUF struct buf bytes = BUF_INIT;
         const struct hub_request *rq = &ask->request;
         const struct cluster_member *owner;
         TRY(flow__owner_of(s, b, name, &owner));
         if (hub__is_self(s, owner))
                 return get_owned(n, b, name, ask, ret);
-        flow__peer_target(&target, "/data/hub/document", b->bid, rq->repo, a);
-        buf_printf(&target, "&kind=%u&age=%lld&brief=%d&offline=%d&pinned=%d&what=", (unsigned)rq->kind, (long long)ask->max_age_ns, rq->brief,
-                   ask->offline, ask->pinned);
-        buf_add_percent(&target, rq->what, false);
-        TRY(hub__call(n, owner, &target, rq->token, ask->seed, &bytes));
+        const struct document_args q = { b->bid, *ask };
+        TRY(hub__call(n, owner, RPC_ARGS(&hub__document_spec, &q), rq->token, ask->seed, &bytes));
         TRY(decode(rq->kind, buf_str(&bytes), ret));
         hub__remember(n, b, name, *ret);
         return NULL;
@@ -308,7 +317,7 @@ struct err *hub__document(struct node *n, const struct bucket *b, const struct h
         int64_t deadline = 0;
         struct err *e;
         do
-                e = get_once(n, b, name, ask, &a, ret);
+                e = get_once(n, b, name, ask, ret);
         while (hub__again(&deadline, &e));
         return e;
 }

@@ -181,22 +181,35 @@ static struct err *perform(struct node *n, const struct bucket *b, enum op op, s
         return NULL;
 }
 
+struct file_args {
+        struct obj_key key;
+        enum op op;
+        struct hub_source source;
+};
+static const struct rpc_field fields[] = {
+        { RPC_FIELDS(struct file_args, flow__key_fields, key) },
+        { RPC_FIELD(struct file_args, "op", op) },
+        { RPC_FIELD(struct file_args, "size", source.size) },
+        { RPC_FIELD(struct file_args, "at", source.at) },
+        { NULL },
+};
+const struct rpc_spec hub__file_spec = {
+        RPC_SPEC("POST", "/data/hub/file", struct file_args, fields), .repeat = RPC_REPEATABLE
+};
+
 struct err *hub__serve_file(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         AUTO_BUF struct buf found = BUF_INIT;
-        struct hub_source source = { .at = rpc_query(rq, "at"), .token = hub__token_of(rq) };
-        struct str name = rpc_query(rq, "name");
         const struct bucket *b;
-        uint64_t bid, op;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(rpc_query_u64(rq, "op", 0, &op));
-        TRY(rpc_query_u64(rq, "size", 0, &source.size));
-        TRY(object_name_check(name));
-        TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
-        if (!bck_is_hub(&b->bck) || op >= OP_COUNT || !str_starts(name, STR(HUB_FILES)))
+        struct file_args q;
+        TRY(RPC_READ(rq, &hub__file_spec, &q));
+        q.source.token = hub__token_of(rq);
+        TRY(object_name_check(q.key.name));
+        TRY(flow__peer_bucket(rq->ctx, q.key.bid, &s, &b));
+        if (!bck_is_hub(&b->bck) || q.op >= OP_COUNT || !str_starts(q.key.name, STR(HUB_FILES)))
                 return err_new(ERR_MALFORMED, "invalid request for a file of the hub");
-        TRY(perform(rq->ctx, b, (enum op)op, name, &source, NULL, &found));
+        TRY(perform(rq->ctx, b, q.op, q.key.name, &q.source, NULL, &found));
         return rpc_reply_bytes(rq, found.n > 0 ? buf_str(&found) : STR(""));
 }
 
@@ -216,17 +229,15 @@ struct file {
 
 static struct err *ask(const struct file *f, unsigned holder, enum op op, const struct flow_fetch_options *o, struct hub_place *ret)
 {
-        AUTO_BUF struct buf target = BUF_INIT, found = BUF_INIT;
+        AUTO_BUF struct buf found = BUF_INIT;
         const struct cluster_member *m = f->holders[holder];
         struct hub_source source = holder == 0 ? f->source : (struct hub_source){ .size = 0 };
         bool here = hub__is_self(f->snap, m);
         if (here) {
                 TRY(perform(f->node, f->bucket, op, f->name, &source, o, &found));
         } else {
-                flow__peer_target(&target, "/data/hub/file", f->bucket->bid, f->name, f->arena);
-                buf_printf(&target, "&op=%u&size=%llu&at=", (unsigned)op, (unsigned long long)source.size);
-                buf_add_percent(&target, source.at, false);
-                TRY(hub__call(f->node, m, &target, source.token, STR_NONE, &found));
+                const struct file_args q = { { f->bucket->bid, f->name }, op, source };
+                TRY(hub__call(f->node, m, RPC_ARGS(&hub__file_spec, &q), source.token, STR_NONE, &found));
         }
         *ret = (struct hub_place){ str_arena(f->arena, str_of(m->target)), found.n > 0 ? str_arena(f->arena, buf_str(&found)) : f->name, here,
                                    found.n > 0 };

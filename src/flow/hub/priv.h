@@ -8,6 +8,7 @@
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
+#include "flow/own/call.h"
 #include "os/clock.h"
 
 #define HUB_FOREVER (INT64_MAX / 2)
@@ -52,9 +53,9 @@ struct hub_ask {
 };
 /* A document, from the target that owns its name. The caller unrefs it. */
 MUST_CHECK struct err *hub__document(struct node *n, const struct bucket *b, const struct hub_ask *ask, struct hub_document **ret);
-/* Calls a route of flow/hub on another node. target has its query; the token travels in a header.
+/* Calls a route of flow/hub on another node. The token travels in a header.
  * NOT_OWNER: also if the node does not respond. */
-MUST_CHECK struct err *hub__call(struct node *n, const struct cluster_member *m, struct buf *target, struct str token, struct str body,
+MUST_CHECK struct err *hub__call(struct node *n, const struct cluster_member *m, struct rpc_args args, struct str token, struct str body,
                                  struct buf *ret);
 /* The token of such a call. */
 struct str hub__token_of(const struct rpc_req *rq);
@@ -62,6 +63,7 @@ struct str hub__token_of(const struct rpc_req *rq);
 bool hub__is_self(const struct snapshot *s, const struct cluster_member *m);
 /* As flow__ask_again(), and also after CONFLICT. */
 bool hub__again(int64_t *deadline, struct err **e);
+extern const struct rpc_spec hub__document_spec;
 rpc_handler_fn hub__serve_document;
 
 /* ---- prefetched.c ---- */
@@ -85,6 +87,7 @@ MUST_CHECK struct err *hub__file_is_cached(const struct hub_repo *r, const struc
 MUST_CHECK struct err *hub__file_fetch(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *o);
 /* Drops a stored name at its owner. */
 MUST_CHECK struct err *hub__file_drop(struct node *n, const struct bucket *b, struct str name);
+extern const struct rpc_spec hub__file_spec;
 rpc_handler_fn hub__serve_file;
 
 /* ---- pins.c ---- */
