@@ -4,6 +4,7 @@
 #include "flow/cloud/copy.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
+#include "flow/own/call.h"
 #include "flow/own/claim.h"
 #include "os/clock.h"
 
@@ -21,39 +22,35 @@ static struct err *evict_here(struct node *n, const struct bucket *b, struct str
         return e;
 }
 
+const struct rpc_spec flow__site_evict_spec = { RPC_SPEC("POST", "/data/replication/evict",
+                                                         struct obj_key, flow__key_fields),
+                                                .level = FEATURE_LEVEL_11 };
+
 struct err *flow__evict_serve(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct str name = rpc_query(rq, "name");
-        uint64_t bid;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(object_stored_name_check(name));
-        TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
-        TRY(evict_here(rq->ctx, b, name));
+        struct obj_key key;
+        TRY(RPC_READ(rq, &flow__site_evict_spec, &key));
+        TRY(object_stored_name_check(key.name));
+        TRY(flow__peer_bucket(rq->ctx, key.bid, &s, &b));
+        TRY(evict_here(rq->ctx, b, key.name));
         return rpc_reply_bytes(rq, STR(""));
 }
 
 static struct err *evict(struct node *n, const struct snapshot *s, const struct bucket *b,
                          struct str name)
 {
-        AUTO_BUF struct buf target = BUF_INIT, unused = BUF_INIT;
-        AUTO_ARENA struct arena a;
+        const struct obj_key key = { b->bid, name };
         const struct cluster_member *owner;
-        arena_init(&a, 1024, 0);
         if (snapshot_owns(s, snapshot_digest(b, name)))
                 return evict_here(n, b, name);
         if (s->feature_level < FEATURE_LEVEL_11)
                 return NULL;
         TRY(flow__owner_of(s, b, name, &owner));
-        flow__peer_target(&target, "/data/replication/evict", b->bid, name, &a);
-        TRY(buf_err(&target));
-        const struct rpc_peer peer = cluster_peer_of(owner);
-        const struct rpc_request rq = { .method = "POST",
-                                        .target = buf_str(&target),
-                                        .deadline_ns = clock_mono_ns() + 2 * FETCH_WAIT_NS,
+        const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + 2 * FETCH_WAIT_NS,
                                         .max = 64 };
-        return rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &unused);
+        return flow__call(n, owner, RPC_ARGS(&flow__site_evict_spec, &key), rq, NULL);
 }
 
 /* Two profiles can lead to the same service, so only the bucket's name is compared. */

@@ -28,6 +28,16 @@ struct query {
         uint64_t until; /* later entries do not count; 0: now */
         bool deletes;   /* it is about deletes instead of writes */
 };
+static const struct rpc_field fields[] = {
+        { RPC_FIELD(struct query, "bid", bid) },
+        { RPC_FIELD(struct query, "epoch", epoch) },
+        { RPC_FIELD(struct query, "until", until) },
+        { RPC_FIELD(struct query, "prefix", prefix) },
+        { RPC_FIELD(struct query, "deletes", deletes), .optional = true, .yes = "true" },
+        { NULL },
+};
+const struct rpc_spec flow__pending_spec = { RPC_SPEC("GET", "/data/replication/pending",
+                                                      struct query, fields) };
 
 /* ---- one target ---- */
 
@@ -175,13 +185,11 @@ static struct err *write_share(void *query, struct buf *ret)
 struct err *flow__pending_serve(struct rpc_req *rq)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        struct query q = { .node = rq->ctx, .prefix = rpc_query(rq, "prefix") };
+        struct query q;
+        TRY(RPC_READ(rq, &flow__pending_spec, &q));
+        q.node = rq->ctx;
         if (q.node->work == NULL || q.node->work->sites == NULL)
                 return err_static(ERR_STARTING);
-        TRY(rpc_query_u64(rq, "bid", 0, &q.bid));
-        TRY(rpc_query_u64(rq, "epoch", 0, &q.epoch));
-        TRY(rpc_query_u64(rq, "until", 0, &q.until));
-        q.deletes = rpc_query(rq, "deletes").n > 0;
         TRY(write_share(&q, &b));
         return rpc_reply_bytes(rq, buf_str(&b));
 }
@@ -193,13 +201,9 @@ static struct err *gather(struct query q, json_t *shares)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(q.node->cluster);
         AUTO_BUF struct buf target = BUF_INIT;
         q.epoch = s->placement.epoch;
-        buf_printf(&target, "/data/replication/pending?bid=%lu&epoch=%lu&until=%lu&prefix=",
-                   (unsigned long)q.bid, (unsigned long)q.epoch, (unsigned long)q.until);
-        buf_add_percent(&target, q.prefix, false);
-        if (q.deletes)
-                buf_adds(&target, STR("&deletes=true"));
-        TRY(buf_err(&target));
-        TRY(flow__sites_gather(q.node, s, buf_str(&target), write_share, &q, shares));
+        struct rpc_request rq = { .method = NULL };
+        TRY(rpc_prepare(RPC_ARGS(&flow__pending_spec, &q), &target, &rq));
+        TRY(flow__sites_gather(q.node, s, &rq, write_share, &q, shares));
         bool complete = s->placement.n > 0;
         for (unsigned i = 0; i < s->placement.n; i++)
                 complete = complete && json_is_object(json_array_get(shares, i)) &&

@@ -4,7 +4,7 @@
 #define ORLOP_FLOW_SITE_PENDING_H
 
 #include "flow/site/config.h"
-#include "net/rpc.h"
+#include "net/rpc_fields.h"
 
 /* A commit marker of rank r may be sent if it was written before before[r]. All zero: none may. */
 struct site_clearance {
@@ -25,5 +25,6 @@ MUST_CHECK struct err *flow_site_arrived(struct node *n, const struct bucket *b,
                                          uint64_t until, struct json_w *w);
 /* GET /data/replication/pending. */
 MUST_CHECK struct err *flow__pending_serve(struct rpc_req *rq);
+extern const struct rpc_spec flow__pending_spec;
 
 #endif

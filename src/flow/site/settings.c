@@ -8,6 +8,7 @@
 #include "flow/changes/gap.h"
 #include "flow/crypt/data_key.h"
 #include "flow/own/ask.h"
+#include "flow/own/call.h"
 #include "flow/own/limits.h"
 #include "s3/policy.h"
 
@@ -239,20 +240,31 @@ static struct err *change_here(struct node *n, uint64_t bid, const json_t *chang
         return NULL;
 }
 
+/* The body has the changes, as JSON. */
+struct settings_args {
+        uint64_t bid;
+};
+static const struct rpc_field settings_fields[] = {
+        { RPC_FIELD(struct settings_args, "bid", bid) },
+        { NULL },
+};
+const struct rpc_spec flow__settings_spec = { RPC_SPEC("POST", "/data/settings",
+                                                       struct settings_args, settings_fields) };
+
 struct err *flow__settings_serve(struct rpc_req *rq)
 {
         AUTO_JSON json_t *changes = NULL;
-        uint64_t bid;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
+        struct settings_args q;
+        TRY(RPC_READ(rq, &flow__settings_spec, &q));
         TRY(rpc_read_json(rq, &changes));
-        return change_here(rq->ctx, bid, changes);
+        return change_here(rq->ctx, q.bid, changes);
 }
 
 struct err *flow_settings_change(struct node *n, const struct bucket *b, const json_t *changes)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct cluster_member *primary = cluster_leader(s);
-        char target[64];
+        AUTO_BUF struct buf target = BUF_INIT;
         if (json_object_size(changes) == 0)
                 return NULL;
         if (cluster_is_leader(n->cluster))
@@ -260,7 +272,9 @@ struct err *flow_settings_change(struct node *n, const struct bucket *b, const j
         if (primary == NULL)
                 return err_new(ERR_UNAVAILABLE, "the cluster has no primary");
         struct rpc_peer peer = cluster_peer_of(primary);
-        snprintf(target, sizeof(target), "/data/settings?bid=%lu", (unsigned long)b->bid);
-        return rpc_call_json(cluster_rpc(n->cluster), &peer, "POST", target, changes,
+        const struct settings_args q = { b->bid };
+        struct rpc_request rq = { .method = NULL };
+        TRY(flow__prepare(n, RPC_ARGS(&flow__settings_spec, &q), &target, &rq));
+        return rpc_call_json(cluster_rpc(n->cluster), &peer, rq.method, buf_cstr(&target), changes,
                              clock_mono_ns() + 3 * CHANGE_NS, NULL);
 }

@@ -5,7 +5,7 @@
 
 #include "base/json.h"
 #include "flow/flow.h"
-#include "net/rpc.h"
+#include "net/rpc_fields.h"
 #include "s3/target.h"
 
 /* {NAME: value} from a bucket's properties and documents, which may be null. A setting that the
@@ -25,5 +25,6 @@ MUST_CHECK struct err *flow_settings_change(struct node *n, const struct bucket 
 MUST_CHECK struct err *flow_settings_rename(json_t *settings, struct str from, struct str to);
 /* The primary's side of flow_settings_change(). */
 MUST_CHECK struct err *flow__settings_serve(struct rpc_req *rq);
+extern const struct rpc_spec flow__settings_spec;
 
 #endif

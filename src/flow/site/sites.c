@@ -232,16 +232,13 @@ static struct err *do_share(struct rpc_req *rq)
 
 const struct rpc_route flow__site_routes[] = {
         { .method = "GET", .path = "/data/replication", .cls = POOL_PEER, .handle = do_share },
-        { .method = "GET",
-          .path = "/data/replication/pending",
+        { RPC_ROUTE(flow__pending_spec),
           .cls = POOL_DATA,
           .handle = flow__pending_serve },
-        { .method = "POST",
-          .path = "/data/replication/evict",
+        { RPC_ROUTE(flow__site_evict_spec),
           .cls = POOL_BACKEND,
           .handle = flow__evict_serve },
-        { .method = "POST",
-          .path = "/data/settings",
+        { RPC_ROUTE(flow__settings_spec),
           .cls = POOL_BACKEND,
           .handle = flow__settings_serve },
         { .method = NULL },
@@ -287,7 +284,7 @@ static void add_share(struct progress *sum, const json_t *share)
         }
 }
 
-struct err *flow__sites_gather(struct node *n, const struct snapshot *s, struct str target,
+struct err *flow__sites_gather(struct node *n, const struct snapshot *s, const struct rpc_request *rq,
                                struct err *(*own)(void *arg, struct buf *ret), void *arg,
                                json_t *shares)
 {
@@ -298,9 +295,7 @@ struct err *flow__sites_gather(struct node *n, const struct snapshot *s, struct 
         for (unsigned i = 0; i < s->placement.n; i++) {
                 const struct cluster_member *m = snapshot_member(s, str_of(s->placement.ids[i]));
                 if (m != NULL && strcmp(m->id, s->member_id) != 0)
-                        calls[count++] =
-                                (struct rpc_fan){ .peer = cluster_peer_of(m),
-                                                  .rq = { .method = "GET", .target = target } };
+                        calls[count++] = (struct rpc_fan){ .peer = cluster_peer_of(m), .rq = *rq };
         }
         if (count > 0)
                 rpc_fanout(cluster_rpc(n->cluster), calls, count, clock_mono_ns() + ASK_NS);
@@ -364,8 +359,9 @@ static struct err *collect(struct flow_sites *all)
                 TRY(flow__gap_get(all->node, bid, &gap));
                 compared[count] = !flow__gap_is_open(&gap);
         }
+        const struct rpc_request rq = { .method = "GET", .target = STR("/data/replication") };
         if (count > 0)
-                TRY(flow__sites_gather(all->node, s, STR("/data/replication"), write_share, all,
+                TRY(flow__sites_gather(all->node, s, &rq, write_share, all,
                                        shares));
         for (unsigned i = 0; i < count; i++)
                 TRY(take_shares(all, snapshot_replicated_bucket(s, i), shares, compared[i]));

@@ -30,7 +30,7 @@ struct change_cursor flow__sites_cursor(struct node *n, uint64_t bid);
 /* Sends a GET to each other target in service, and calls `own` if this node is one. Appends their
  * JSON responses to `shares`, and JSON null for each that fails. */
 MUST_CHECK struct err *flow__sites_gather(struct node *n, const struct snapshot *s,
-                                          struct str target,
+                                          const struct rpc_request *rq,
                                           struct err *(*own)(void *arg, struct buf *ret), void *arg,
                                           json_t *shares);
 enum site_remover { REMOVER_LIFECYCLE, REMOVER_LRU, SITE_REMOVERS };

@@ -4,11 +4,10 @@
  * one thread. A large entry waits for those before it, and is streamed to its owner. */
 #include "flow/site/transfer.h"
 
-#include <stdio.h>
-
 #include "flow/accounts/names.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
+#include "flow/own/call.h"
 #include "flow/own/cause.h"
 #include "flow/site/version.h"
 #include "os/backoff.h"
@@ -47,21 +46,34 @@ static struct err *read_forwarded(void *arg, void *p, size_t n, size_t *ret_n)
         return flow__input_read(f->in, p, *ret_n);
 }
 
+struct transfer_args {
+        uint64_t bid;
+        bool by_source; /* the source of a replica has sent it */
+};
+static const struct rpc_field transfer_fields[] = {
+        { RPC_FIELD(struct transfer_args, "bid", bid) },
+        { RPC_FIELD(struct transfer_args, "by_source", by_source) },
+        { NULL },
+};
+static const struct rpc_spec transfer_spec = {
+        RPC_SPEC("POST", "/data/transfer", struct transfer_args, transfer_fields)
+};
+
 /* whole: the input if it is in memory; else p is null. */
 static struct err *forward(struct node *n, const struct cluster_member *owner, const struct bucket *b, const struct s3_transfer *t,
                            struct transfer_input *in, struct str whole, struct buf *ret)
 {
-        AUTO_BUF struct buf body = BUF_INIT;
+        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         struct rpc_peer peer = cluster_peer_of(owner);
-        char target[96];
         bool answered = false;
-        snprintf(target, sizeof(target), "/data/transfer?bid=%lu&by_source=%d", (unsigned long)b->bid, flow_cause().via == VIA_REPLICATION);
+        const struct transfer_args q = { b->bid, flow_cause().via == VIA_REPLICATION };
         s3_transfer_head(&body, t);
         buf_adds(&body, whole);
         TRY(buf_err(&body));
         struct forwarding f = { buf_str(&body), in };
-        struct rpc_request rq = { .method = "POST", .target = str_of(target), .body = buf_str(&body), .max = RESULTS_MAX,
-                                  .replay_any = t->op == TRANSFER_LIST, .ret_answered = &answered };
+        struct rpc_request rq = { .body = buf_str(&body), .max = RESULTS_MAX, .ret_answered = &answered };
+        TRY(flow__prepare(n, RPC_ARGS(&transfer_spec, &q), &target, &rq));
+        rq.replay_any = t->op == TRANSFER_LIST;
         if (whole.p == NULL) {
                 rq.body_read = read_forwarded;
                 rq.body_arg = &f;
@@ -278,21 +290,20 @@ static struct err *do_transfer(struct rpc_req *rq)
         struct transfer_input in = { .read = read_request, .arg = rq->http };
         const struct bucket *b;
         struct s3_transfer t;
-        uint64_t bid, by_source;
+        struct transfer_args q;
         bool end;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(rpc_query_u64(rq, "by_source", 0, &by_source));
-        TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
+        TRY(RPC_READ(rq, &transfer_spec, &q));
+        TRY(flow__peer_bucket(rq->ctx, q.bid, &s, &b));
         TRY(read_head(&in, rq->http->arena, &t, &end));
         if (end || t.op == TRANSFER_NAMES)
                 return err_new(ERR_MALFORMED, "expected an entry about one object");
         TRY(object_stored_name_check(t.name));
-        CAUSE_SCOPE(flow_cause_via(by_source != 0 ? VIA_REPLICATION : VIA_PLAIN));
+        CAUSE_SCOPE(flow_cause_via(q.by_source ? VIA_REPLICATION : VIA_PLAIN));
         TRY(flow__transfer_here(rq->ctx, b, &t, &in, &out));
         return rpc_reply_bytes(rq, out.n > 0 ? buf_str(&out) : STR(""));
 }
 
 const struct rpc_route flow__transfer_routes[] = {
-        { .method = "POST", .path = "/data/transfer", .cls = POOL_BACKEND, .handle = do_transfer },
+        { RPC_ROUTE(transfer_spec), .cls = POOL_BACKEND, .handle = do_transfer },
         { .method = NULL },
 };
