@@ -3,27 +3,31 @@
 
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
+#include "flow/own/call.h"
 #include "os/clock.h"
+
+struct remove_args {
+        struct obj_key key; /* of the upload's record */
+        struct str parts;   /* the prefix of its parts */
+};
+static const struct rpc_field remove_fields[] = {
+        { RPC_FIELDS(struct remove_args, flow__key_fields, key) },
+        { RPC_FIELD(struct remove_args, "parts", parts) },
+        { NULL },
+};
+static const struct rpc_spec remove_spec = { RPC_SPEC("DELETE", "/data/upload", struct remove_args,
+                                                      remove_fields) };
 
 static struct err *remove_at_owner(const struct upload_record *u)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(u->node->cluster);
-        AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
         const struct cluster_member *owner;
-        arena_init(&a, 512, 0);
         TRY(flow__owner_of(s, u->uploads, str_of(u->name), &owner));
         if (strcmp(owner->id, s->member_id) == 0)
                 return flow__upload_remove(u);
-        flow__peer_target(&target, "/data/upload", u->uploads->bid, str_of(u->name), &a);
-        buf_adds(&target, STR("&parts="));
-        buf_add_percent(&target, str_of(u->parts), false);
-        TRY(buf_err(&target));
-        const struct rpc_peer peer = cluster_peer_of(owner);
-        const struct rpc_request rq = { .method = "DELETE",
-                                        .target = buf_str(&target),
-                                        .deadline_ns = clock_mono_ns() + FLOW_WAIT_NS };
-        return rpc_call_with(cluster_rpc(u->node->cluster), &peer, &rq, NULL);
+        const struct remove_args q = { { u->uploads->bid, str_of(u->name) }, str_of(u->parts) };
+        const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + FLOW_WAIT_NS };
+        return flow__call(u->node, owner, RPC_ARGS(&remove_spec, &q), rq, NULL);
 }
 
 struct err *flow__upload_finished(const struct upload_record *u)
@@ -37,20 +41,19 @@ struct err *flow__upload_finished(const struct upload_record *u)
 static struct err *do_remove(struct rpc_req *rq)
 {
         AUTO_UPLOAD struct upload_record u = { .node = rq->ctx };
-        struct str name = rpc_query(rq, "name"), parts = rpc_query(rq, "parts");
-        uint64_t bid;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(flow__peer_bucket(u.node, bid, &u.snap, &u.uploads));
-        if (!bck_is_system(&u.uploads->bck) || name.n != UPLOAD_KEY_SIZE ||
-            parts.n != UPLOAD_KEY_SIZE)
+        struct remove_args q;
+        TRY(RPC_READ(rq, &remove_spec, &q));
+        TRY(flow__peer_bucket(u.node, q.key.bid, &u.snap, &u.uploads));
+        if (!bck_is_system(&u.uploads->bck) || q.key.name.n != UPLOAD_KEY_SIZE ||
+            q.parts.n != UPLOAD_KEY_SIZE)
                 return err_new(ERR_MALFORMED, "this is not the name of an upload");
-        str_copy(u.name, sizeof(u.name), name);
-        str_copy(u.parts, sizeof(u.parts), parts);
+        str_copy(u.name, sizeof(u.name), q.key.name);
+        str_copy(u.parts, sizeof(u.parts), q.parts);
         TRY(flow__upload_remove(&u));
         return rpc_reply_bytes(rq, STR(""));
 }
 
 const struct rpc_route flow__upload_finished_routes[] = {
-        { .method = "DELETE", .path = "/data/upload", .cls = POOL_DATA, .handle = do_remove },
+        { RPC_ROUTE(remove_spec), .cls = POOL_DATA, .handle = do_remove },
         { .method = NULL },
 };

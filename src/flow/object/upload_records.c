@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "flow/own/call.h"
 #include "flow/write/commit.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/replica/txn.h"
@@ -88,19 +89,30 @@ static struct err *create_here(struct node *n, unsigned copies, unsigned data_sl
         return NULL;
 }
 
+struct create_args {
+        unsigned copies, data_slices;
+};
+static const struct rpc_field create_fields[] = {
+        { RPC_FIELD(struct create_args, "copies", copies) },
+        { RPC_FIELD(struct create_args, "data", data_slices) },
+        { NULL },
+};
+static const struct rpc_spec create_spec = {
+        RPC_SPEC("PUT", "/data/uploads/bucket", struct create_args, create_fields)
+};
+
 static struct err *do_create(struct rpc_req *rq)
 {
-        uint64_t copies, data_slices;
-        TRY(rpc_query_u64(rq, "copies", 0, &copies));
-        TRY(rpc_query_u64(rq, "data", 0, &data_slices));
-        if (copies < (data_slices > 0 ? 2 : 1) || copies > BUCKET_COPIES_MAX || data_slices == 1 || data_slices > BUCKET_DATA_SLICES_MAX)
+        struct create_args q;
+        TRY(RPC_READ(rq, &create_spec, &q));
+        if (q.copies < (q.data_slices > 0 ? 2 : 1) || q.copies > BUCKET_COPIES_MAX || q.data_slices == 1 || q.data_slices > BUCKET_DATA_SLICES_MAX)
                 return err_new(ERR_MALFORMED, "no bucket can have this redundancy");
-        TRY(create_here(rq->ctx, (unsigned)copies, (unsigned)data_slices));
+        TRY(create_here(rq->ctx, q.copies, q.data_slices));
         return rpc_reply_bytes(rq, STR(""));
 }
 
 const struct rpc_route flow__upload_routes[] = {
-        { .method = "PUT", .path = "/data/uploads/bucket", .cls = POOL_JOBS, .handle = do_create },
+        { RPC_ROUTE(create_spec), .cls = POOL_JOBS, .handle = do_create },
         { .method = NULL },
 };
 
@@ -108,14 +120,13 @@ static struct err *ask_primary(struct node *n, const struct bucket_props *like, 
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct cluster_member *primary = cluster_leader(s);
-        char target[80];
         if (cluster_is_leader(n->cluster))
                 return create_here(n, like->redundancy, like->data_slices);
         if (primary == NULL)
                 return err_new(ERR_UNAVAILABLE, "the cluster has no primary");
-        struct rpc_peer peer = cluster_peer_of(primary);
-        snprintf(target, sizeof(target), "/data/uploads/bucket?copies=%u&data=%u", like->redundancy, like->data_slices);
-        TRY(rpc_call(cluster_rpc(n->cluster), &peer, "PUT", target, STR_NONE, deadline, 64, NULL));
+        const struct create_args q = { like->redundancy, like->data_slices };
+        const struct rpc_request rq = { .deadline_ns = deadline, .max = 64 };
+        TRY(flow__call(n, primary, RPC_ARGS(&create_spec, &q), rq, NULL));
         return cluster_sync(n->cluster, deadline);
 }
 
