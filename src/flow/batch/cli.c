@@ -146,10 +146,10 @@ static struct err *call_all(struct beside *x, struct rpc_client *c, struct round
         AUTO_BUF struct buf quick_target = BUF_INIT, unsettled_target = BUF_INIT;
         unsigned n = 0;
         const struct batch_args q = { r->offers, r->snap->feature_level >= FEATURE_LEVEL_10, flow_cause().address };
-        const struct batch_args only_client = { .client = q.client };
+        const struct batch_args unsettled_q = { .client = q.client };
         struct rpc_request quick = { .contents = true, .idle_timeout_ns = x->b->o.wait_ns }, unsettled = quick;
         TRY(rpc_prepare(RPC_ARGS(&flow__batch_spec, &q), &quick_target, &quick));
-        TRY(rpc_prepare(RPC_ARGS(&flow__batch_unsettled_spec, &only_client), &unsettled_target, &unsettled));
+        TRY(rpc_prepare(RPC_ARGS(&flow__batch_unsettled_spec, &unsettled_q), &unsettled_target, &unsettled));
         for (unsigned i = 0; i < r->n; i++) {
                 struct asking *a = &r->slots[i];
                 if (!a->stream)

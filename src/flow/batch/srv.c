@@ -120,10 +120,17 @@ static const struct rpc_field fields[] = {
         { NULL },
 };
 const struct rpc_spec flow__batch_spec = {
-        RPC_SPEC("POST", "/data/batch", struct batch_args, fields), .repeat = RPC_REPEATABLE
+        RPC_SPEC("POST", "/data/batch", struct batch_args, fields),
+        .repeat = RPC_REPEATABLE,
+};
+static const struct rpc_field unsettled_fields[] = {
+        { RPC_FIELD(struct batch_args, "offers", offers), .no = "" },
+        { RPC_FIELD(struct batch_args, "client", client), .optional = true },
+        { NULL },
 };
 const struct rpc_spec flow__batch_unsettled_spec = {
-        RPC_SPEC("POST", "/data/batch-unsettled", struct batch_args, fields), .repeat = RPC_REPEATABLE
+        RPC_SPEC("POST", "/data/batch-unsettled", struct batch_args, unsettled_fields),
+        .repeat = RPC_REPEATABLE,
 };
 
 static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)

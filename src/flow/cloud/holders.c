@@ -28,10 +28,12 @@ static const struct rpc_field room_fields[] = {
         { RPC_FIELD(struct room_args, "size", size) },
         { NULL },
 };
-static const struct rpc_spec room_spec = { RPC_SPEC("GET", "/data/cache/room", struct room_args,
-                                                    room_fields) };
-static const struct rpc_spec evict_spec = { RPC_SPEC("POST", "/data/cache/evict", struct obj_key,
-                                                     flow__key_fields) };
+static const struct rpc_spec room_spec = {
+        RPC_SPEC("GET", "/data/cache/room", struct room_args, room_fields),
+};
+static const struct rpc_spec evict_spec = {
+        RPC_SPEC("POST", "/data/cache/evict", struct obj_key, flow__key_fields),
+};
 
 bool flow__holders_have_room(struct node *n, const struct bucket *b, struct str name, uint64_t size)
 {

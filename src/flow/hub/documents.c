@@ -257,7 +257,8 @@ static const struct rpc_field fields[] = {
         { NULL },
 };
 const struct rpc_spec hub__document_spec = {
-        RPC_SPEC("POST", "/data/hub/document", struct document_args, fields), .repeat = RPC_REPEATABLE
+        RPC_SPEC("POST", "/data/hub/document", struct document_args, fields),
+        .repeat = RPC_REPEATABLE,
 };
 
 struct err *hub__serve_document(struct rpc_req *rq)

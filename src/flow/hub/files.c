@@ -194,7 +194,8 @@ static const struct rpc_field fields[] = {
         { NULL },
 };
 const struct rpc_spec hub__file_spec = {
-        RPC_SPEC("POST", "/data/hub/file", struct file_args, fields), .repeat = RPC_REPEATABLE
+        RPC_SPEC("POST", "/data/hub/file", struct file_args, fields),
+        .repeat = RPC_REPEATABLE,
 };
 
 struct err *hub__serve_file(struct rpc_req *rq)

@@ -23,7 +23,7 @@ static const struct rpc_field fields[] = {
         { NULL },
 };
 const struct rpc_spec flow__list_spec = {
-        RPC_SPEC("GET", "/data/list", struct page_query, fields)
+        RPC_SPEC("GET", "/data/list", struct page_query, fields),
 };
 
 /* Rows until the page is full; one more is looked at, to know whether there are more. */

@@ -11,17 +11,19 @@ static const struct rpc_field rows_fields[] = {
         { RPC_FIELD(struct coded_rows_args, "lacks", lacks) },
         { NULL },
 };
-const struct rpc_spec flow__coded_rows_spec = { RPC_SPEC("POST", "/data/slices/of",
-                                                         struct coded_rows_args, rows_fields),
-                                                .repeat = RPC_REPEATABLE };
+const struct rpc_spec flow__coded_rows_spec = {
+        RPC_SPEC("POST", "/data/slices/of", struct coded_rows_args, rows_fields),
+        .repeat = RPC_REPEATABLE,
+};
 
 static const struct rpc_field slice_fields[] = {
         { RPC_FIELDS(struct coded_slice_args, flow__key_fields, key) },
         { RPC_FIELD(struct coded_slice_args, "write", write) },
         { NULL },
 };
-const struct rpc_spec flow__coded_slice_spec = { RPC_SPEC("GET", "/data/slice",
-                                                          struct coded_slice_args, slice_fields) };
+const struct rpc_spec flow__coded_slice_spec = {
+        RPC_SPEC("GET", "/data/slice", struct coded_slice_args, slice_fields),
+};
 
 static struct err *do_get(struct rpc_req *rq)
 {

@@ -15,8 +15,9 @@ static const struct rpc_field remove_fields[] = {
         { RPC_FIELD(struct remove_args, "parts", parts) },
         { NULL },
 };
-static const struct rpc_spec remove_spec = { RPC_SPEC("DELETE", "/data/upload", struct remove_args,
-                                                      remove_fields) };
+static const struct rpc_spec remove_spec = {
+        RPC_SPEC("DELETE", "/data/upload", struct remove_args, remove_fields),
+};
 
 static struct err *remove_at_owner(const struct upload_record *u)
 {

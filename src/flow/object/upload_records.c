@@ -98,7 +98,7 @@ static const struct rpc_field create_fields[] = {
         { NULL },
 };
 static const struct rpc_spec create_spec = {
-        RPC_SPEC("PUT", "/data/uploads/bucket", struct create_args, create_fields)
+        RPC_SPEC("PUT", "/data/uploads/bucket", struct create_args, create_fields),
 };
 
 static struct err *do_create(struct rpc_req *rq)

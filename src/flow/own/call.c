@@ -51,11 +51,9 @@ struct change_cause flow__cause_received(struct change_cause cause)
         return cause;
 }
 
-const struct rpc_field flow__cond_fields[] = {
+const struct rpc_field flow__if_stamp_fields[] = {
         { RPC_FIELD(struct cond_args, "if_hlc", stamp.hlc), RPC_IF(struct cond_args, by_stamp) },
         { RPC_FIELD(struct cond_args, "if_node", stamp.node), RPC_IF(struct cond_args, by_stamp) },
-        { RPC_FIELD(struct cond_args, "by_cksum", by_cksum), .optional = true },
-        { RPC_FIELD(struct cond_args, "if_cksum", cksum), RPC_IF(struct cond_args, by_cksum) },
         { NULL },
 };
 

@@ -28,12 +28,12 @@ struct change_cause flow__cause_received(struct change_cause cause);
 
 /* A write's condition as it travels. */
 struct cond_args {
-        bool absent; /* not in the table, because its place differs between the calls */
-        bool by_stamp, by_cksum;
+        bool absent, by_stamp, by_cksum;
         struct stamp stamp;
         struct str cksum;
 };
-extern const struct rpc_field flow__cond_fields[];
+/* Its timestamp. The calls differ in the other members. */
+extern const struct rpc_field flow__if_stamp_fields[];
 /* COND_PRESENT and COND_NOT_CKSUM cannot be sent. */
 struct cond_args flow__cond_args(const struct obj_cond *cond);
 /* The reverse. */

@@ -1,22 +1,27 @@
 /* flow/own/specs.c: see specs.h. */
 #include "flow/own/specs.h"
 
-const struct rpc_spec flow__head_spec = { RPC_SPEC("GET", "/data/head", struct obj_key,
-                                                   flow__key_fields) };
-const struct rpc_spec flow__current_spec = { RPC_SPEC("GET", "/data/current", struct obj_key,
-                                                      flow__key_fields) };
-const struct rpc_spec flow__fetch_spec = { RPC_SPEC("POST", "/data/fetch", struct obj_key,
-                                                    flow__key_fields) };
-const struct rpc_spec flow__shard_index_spec = { RPC_SPEC("GET", "/data/shard-index",
-                                                          struct obj_key, flow__key_fields) };
+const struct rpc_spec flow__head_spec = {
+        RPC_SPEC("GET", "/data/head", struct obj_key, flow__key_fields),
+};
+const struct rpc_spec flow__current_spec = {
+        RPC_SPEC("GET", "/data/current", struct obj_key, flow__key_fields),
+};
+const struct rpc_spec flow__fetch_spec = {
+        RPC_SPEC("POST", "/data/fetch", struct obj_key, flow__key_fields),
+};
+const struct rpc_spec flow__shard_index_spec = {
+        RPC_SPEC("GET", "/data/shard-index", struct obj_key, flow__key_fields),
+};
 
 const struct rpc_field flow__epoch_key_fields[] = {
         { RPC_FIELDS(struct epoch_key, flow__key_fields, key) },
         { RPC_FIELD(struct epoch_key, "epoch", epoch) },
         { NULL },
 };
-const struct rpc_spec flow__record_spec = { RPC_SPEC("GET", "/data/record", struct epoch_key,
-                                                     flow__epoch_key_fields) };
+const struct rpc_spec flow__record_spec = {
+        RPC_SPEC("GET", "/data/record", struct epoch_key, flow__epoch_key_fields),
+};
 
 static const struct rpc_field object_fields[] = {
         { RPC_FIELD(struct object_args, "bid", key.bid) },
@@ -33,8 +38,9 @@ static const struct rpc_field object_fields[] = {
         { RPC_FIELD(struct object_args, "client", bytes.client), .optional = true },
         { NULL },
 };
-const struct rpc_spec flow__object_spec = { RPC_SPEC("GET", "/data/object", struct object_args,
-                                                     object_fields) };
+const struct rpc_spec flow__object_spec = {
+        RPC_SPEC("GET", "/data/object", struct object_args, object_fields),
+};
 
 static const struct rpc_field whole_object_fields[] = {
         { RPC_FIELDS(struct object_args, flow__key_fields, key) },
@@ -43,23 +49,28 @@ static const struct rpc_field whole_object_fields[] = {
         { RPC_FIELD(struct object_args, "client", bytes.client), .optional = true },
         { NULL },
 };
-const struct rpc_spec flow__whole_object_spec = { RPC_SPEC(
-        "GET", "/data/object", struct object_args, whole_object_fields) };
+const struct rpc_spec flow__whole_object_spec = {
+        RPC_SPEC("GET", "/data/object", struct object_args, whole_object_fields),
+};
 
 static const struct rpc_field objects_fields[] = {
         { RPC_FIELD(struct objects_args, "epoch", epoch) },
         { RPC_FIELD(struct objects_args, "from", from) },
         { NULL },
 };
-const struct rpc_spec flow__objects_spec = { RPC_SPEC("PUT", "/data/objects", struct objects_args,
-                                                      objects_fields) };
+const struct rpc_spec flow__objects_spec = {
+        RPC_SPEC("PUT", "/data/objects", struct objects_args, objects_fields),
+};
 
 static const struct rpc_field write_fields[] = {
         { RPC_FIELDS(struct write_args, flow__key_fields, key) },
         { RPC_FIELD(struct write_args, "merge", merge) },
         { RPC_FIELD(struct write_args, "absent", cond.absent) },
         { RPC_FIELD(struct write_args, "moves", moves) },
-        { RPC_FIELDS(struct write_args, flow__cond_fields, cond) },
+        { RPC_FIELDS(struct write_args, flow__if_stamp_fields, cond) },
+        { RPC_FIELD(struct write_args, "by_cksum", cond.by_cksum), .optional = true },
+        { RPC_FIELD(struct write_args, "if_cksum", cond.cksum),
+          RPC_IF(struct write_args, cond.by_cksum) },
         { RPC_FIELDS(struct write_args, flow__cause_fields, cause) },
         { RPC_FIELD(struct write_args, "sent", cause.sent) },
         { RPC_FIELDS(struct write_args, flow__origin_fields, origin),
@@ -70,5 +81,6 @@ static const struct rpc_field write_fields[] = {
 };
 /* A write that is made twice could undo another one. */
 const struct rpc_spec flow__write_spec = {
-        RPC_SPEC("POST", "/data/write", struct write_args, write_fields), .repeat = RPC_AT_MOST_ONCE
+        RPC_SPEC("POST", "/data/write", struct write_args, write_fields),
+        .repeat = RPC_AT_MOST_ONCE,
 };

@@ -18,8 +18,9 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct release, "name", key.name) },
         { NULL },
 };
-static const struct rpc_spec release_spec = { RPC_SPEC("POST", "/data/release", struct release,
-                                                       fields) };
+static const struct rpc_spec release_spec = {
+        RPC_SPEC("POST", "/data/release", struct release, fields),
+};
 
 struct err *flow__release(struct node *n, const struct cluster_member *m, const struct obj_key *key,
                           struct stamp stamp, uint64_t epoch, int64_t deadline_mono_ns)

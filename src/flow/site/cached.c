@@ -22,9 +22,10 @@ static struct err *evict_here(struct node *n, const struct bucket *b, struct str
         return e;
 }
 
-const struct rpc_spec flow__site_evict_spec = { RPC_SPEC("POST", "/data/replication/evict",
-                                                         struct obj_key, flow__key_fields),
-                                                .level = FEATURE_LEVEL_11 };
+const struct rpc_spec flow__site_evict_spec = {
+        RPC_SPEC("POST", "/data/replication/evict", struct obj_key, flow__key_fields),
+        .level = FEATURE_LEVEL_11,
+};
 
 struct err *flow__evict_serve(struct rpc_req *rq)
 {

@@ -36,8 +36,9 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct query, "deletes", deletes), .optional = true, .yes = "true" },
         { NULL },
 };
-const struct rpc_spec flow__pending_spec = { RPC_SPEC("GET", "/data/replication/pending",
-                                                      struct query, fields) };
+const struct rpc_spec flow__pending_spec = {
+        RPC_SPEC("GET", "/data/replication/pending", struct query, fields),
+};
 
 /* ---- one target ---- */
 

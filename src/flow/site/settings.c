@@ -248,8 +248,9 @@ static const struct rpc_field settings_fields[] = {
         { RPC_FIELD(struct settings_args, "bid", bid) },
         { NULL },
 };
-const struct rpc_spec flow__settings_spec = { RPC_SPEC("POST", "/data/settings",
-                                                       struct settings_args, settings_fields) };
+const struct rpc_spec flow__settings_spec = {
+        RPC_SPEC("POST", "/data/settings", struct settings_args, settings_fields),
+};
 
 struct err *flow__settings_serve(struct rpc_req *rq)
 {

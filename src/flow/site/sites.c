@@ -232,15 +232,9 @@ static struct err *do_share(struct rpc_req *rq)
 
 const struct rpc_route flow__site_routes[] = {
         { .method = "GET", .path = "/data/replication", .cls = POOL_PEER, .handle = do_share },
-        { RPC_ROUTE(flow__pending_spec),
-          .cls = POOL_DATA,
-          .handle = flow__pending_serve },
-        { RPC_ROUTE(flow__site_evict_spec),
-          .cls = POOL_BACKEND,
-          .handle = flow__evict_serve },
-        { RPC_ROUTE(flow__settings_spec),
-          .cls = POOL_BACKEND,
-          .handle = flow__settings_serve },
+        { RPC_ROUTE(flow__pending_spec), .cls = POOL_DATA, .handle = flow__pending_serve },
+        { RPC_ROUTE(flow__site_evict_spec), .cls = POOL_BACKEND, .handle = flow__evict_serve },
+        { RPC_ROUTE(flow__settings_spec), .cls = POOL_BACKEND, .handle = flow__settings_serve },
         { .method = NULL },
 };
 

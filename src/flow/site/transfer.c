@@ -56,7 +56,7 @@ static const struct rpc_field transfer_fields[] = {
         { NULL },
 };
 static const struct rpc_spec transfer_spec = {
-        RPC_SPEC("POST", "/data/transfer", struct transfer_args, transfer_fields)
+        RPC_SPEC("POST", "/data/transfer", struct transfer_args, transfer_fields),
 };
 
 /* whole: the input if it is in memory; else p is null. */

@@ -48,8 +48,9 @@ static const struct rpc_field open_fields[] = {
           RPC_IF(struct open_args, is_part) },
         { NULL },
 };
-static const struct rpc_spec open_spec = { RPC_SPEC("PUT", "/data/stream/open", struct open_args,
-                                                    open_fields) };
+static const struct rpc_spec open_spec = {
+        RPC_SPEC("PUT", "/data/stream/open", struct open_args, open_fields),
+};
 
 struct err *flow__call_open(struct node *n, const struct cluster_member *owner, uint64_t epoch,
                             const struct write_subject *subject, uint64_t *ret)
@@ -114,13 +115,14 @@ static const struct rpc_field commit_fields[] = {
         { RPC_FIELD(struct commit_args, "merge", merge) },
         { RPC_FIELD(struct commit_args, "compare", compare) },
         { RPC_FIELD(struct commit_args, "absent", cond.absent) },
-        { RPC_FIELDS(struct commit_args, flow__cond_fields, cond) },
+        { RPC_FIELDS(struct commit_args, flow__if_stamp_fields, cond) },
         { RPC_FIELDS(struct commit_args, flow__cause_fields, cause) },
         { NULL },
 };
-static const struct rpc_spec commit_spec = { RPC_SPEC("PUT", "/data/stream/commit",
-                                                      struct commit_args, commit_fields),
-                                             .repeat = RPC_AT_MOST_ONCE };
+static const struct rpc_spec commit_spec = {
+        RPC_SPEC("PUT", "/data/stream/commit", struct commit_args, commit_fields),
+        .repeat = RPC_AT_MOST_ONCE,
+};
 
 static struct err *decode_result(struct str response, struct write_record *r, struct arena *a)
 {
@@ -152,6 +154,7 @@ struct commit_outcome flow__call_commit(struct node *n, const struct cluster_mem
                                        .cause = flow_cause() };
         const struct rpc_request rq = { .body = o->custom.n > 0 ? o->custom : STR(""),
                                         .idle_timeout_ns = wait_s * NS_PER_SEC };
+        ASSERT(!q.cond.by_cksum); /* the owner would not see it */
         struct err *e = call_owner(n, owner, RPC_ARGS(&commit_spec, &q), rq, &response);
         if (e != NULL)
                 return flow__commit_outcome(e);
