@@ -16,6 +16,13 @@ if(TARGET flow_list_many_test)
     target_link_options(flow_list_many_test PRIVATE -Wl,--wrap=${f})
   endforeach()
 endif()
+# The tests of the declared calls collect them from the tables of routes.
+foreach(t flow_calls_test flow_calls_fuzz)
+  if(TARGET ${t})
+    target_link_options(${t} PRIVATE -Wl,--wrap=rpc_server_add)
+    target_compile_definitions(${t} PRIVATE RECORDED_CALLS="${CMAKE_SOURCE_DIR}/tests/released/calls.txt")
+  endif()
+endforeach()
 # The fuzz target for messages between sites sends no requests and does not wait.
 if(TARGET flow_site_message_fuzz)
   foreach(f backend_s3_call backends_reload clock_sleep_ns fsync fdatasync)

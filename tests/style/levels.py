@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 """Nodes run only at feature level 8 or higher (docs/design/cluster.md#upgrades).
-So only the code that meets an older cluster may compare a level with 8 or less."""
+So only the code that meets an older cluster may compare a level with 8 or less.
+The calls between nodes must also stay as released nodes know them (calls.py)."""
 
 import pathlib
 import re
 import sys
+
+import calls
 
 NEWER = "FEATURE_LEVEL_(9|10|11|12)"
 OLDER = re.compile(rf"\b(?!{NEWER}\b)FEATURE_LEVEL_\w+|\bfeature_level *[<>=!]=? *[1-9]")
@@ -24,7 +27,8 @@ def main() -> int:
              for path in sorted(pathlib.Path("src").rglob("*.[ch]"))
              if str(path.relative_to("src")) not in ALLOWED and not re.search(r"_test\.c$|^test_", path.name)
              for number, line in enumerate(path.read_text().splitlines(), 1) if (match := OLDER.search(line))]
-    print(*found, f"levels: {len(found)} checks of older feature levels", sep="\n")
+    found += calls.findings()
+    print(*found, f"levels: {len(found)} findings", sep="\n")
     return int(bool(found))
 
 
