@@ -183,7 +183,7 @@ def test_a_job_is_told_once_when_its_login_ends(monkeypatch, caplog):
         orlop.freeze("ais://data/a.jsonl", "ais://data/a.frozen", unit="lines")
         shell("echo a password | orlop user add ann --admin --password-file -")
         login = shell("echo a password | orlop login ann --password-file -")
-        key = shell("orlop s3 key add ann | awk '{print $3}' | paste -sd:")
+        key = shell("orlop s3 key add ann --format token")
         for token, count in (login, 1), (key, 0):
             monkeypatch.setenv("ORLOP_TOKEN", token)
             for start in ot.Samples, ot.Objects, newest, lambda where: ot.Samples(orlop.corpus.load(f"{where}/a.frozen")):

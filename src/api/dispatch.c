@@ -226,6 +226,10 @@ struct err *api__dispatch(struct api_req *r)
                 needs |= row->needs;
                 envelope = envelope || row->action != NULL || (row->needs & NEED_ENVELOPE);
         }
+        if (!known && str_eq(resource, STR("users"))) /* AIStore's login */
+                return err_new(ERR_INVALID, "invalid request URI: '" STR_FMT " " STR_FMT "' belongs to the AuthN API, and this is the port of "
+                               "the native API: set AIS_AUTHN_URL to the address of a node's --authn-listen, or get a token with \"orlop login\"",
+                               STR_ARG(r->rq->head->method_text), STR_ARG(r->rq->path));
         if (!known && r->rq->method != HTTP_OTHER)
                 return err_new(ERR_INVALID, "invalid request URI: '" STR_FMT " " STR_FMT "' from %s",
                                STR_ARG(r->rq->head->method_text), STR_ARG(r->rq->path), r->rq->peer);

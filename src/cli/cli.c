@@ -83,11 +83,14 @@ static int help_or_version(struct cli *c, const struct cli_args *a)
                 return cli__run_version(c, a);
         if (a->help && a->command)
                 return cli__help_command(stdout, a->command), CLI_OK;
-        if (a->help)
-                return cli__help_all(stdout, a->group), CLI_OK;
-        if (!a->command)
-                return cli__help_all(stderr, a->group), CLI_USAGE;
-        return -1;
+        if (a->command)
+                return -1;
+        FILE *f = a->help ? stdout : stderr;
+        if (a->group)
+                cli__help_all(f, a->group);
+        else
+                cli__help_overview(f);
+        return a->help ? CLI_OK : CLI_USAGE;
 }
 
 int cli_main(int argc, char **argv)

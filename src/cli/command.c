@@ -1,4 +1,5 @@
 /* cli/command.c: the table of commands. Parsing, help, completion and the manual page come from here and from nowhere else. */
+#include "cli/bench/bench.h"
 #include "cli/cluster_options.h"
 #include "cli/data_jobs.h"
 #include "cli/doctor/doctor.h"
@@ -144,6 +145,22 @@ static const struct cli_option top_options[] = {
         { 0, "count", "N", "number of samples (default: until Ctrl-C on a terminal, otherwise 1)", CLI_NOTHING },
         { 0 },
 };
+static const struct cli_option bench_options[] = {
+        { 0, "size", "SIZE", "write at most this much, before redundancy (default 4GiB)", CLI_NOTHING },
+        { 0, "time", "DURATION", "how long a test writes, or repeats its reads (default 8s)", CLI_NOTHING },
+        { 0, "only", "SET", "test only this set: small, large or checkpoint", CLI_NOTHING },
+        { 0, "small", "SIZE", "size of a small object (default 16KiB)", CLI_NOTHING },
+        { 0, "large", "SIZE", "size of a large object (default 16MiB)", CLI_NOTHING },
+        { 0, "start", "SECONDS", "begin at this Unix time, and keep in step with other hosts that do", CLI_NOTHING },
+        OPT_JOBS,
+        OPT_DRY_RUN,
+        OPT_PROGRESS,
+        { 0 },
+};
+static const struct cli_option help_options[] = {
+        { 'a', "all", NULL, "list every command", CLI_NOTHING },
+        { 0 },
+};
 static const struct cli_option job_ls_options[] = {
         { 0, "kind", "KIND", "only jobs of this kind, such as copy-bck", CLI_NOTHING },
         { 0, "bucket", "URI", "only jobs on this bucket", CLI_BUCKET },
@@ -247,11 +264,14 @@ static const struct cli_option issuer_options[] = {
         { 0, "keys-file", "FILE", "the issuer's public keys (JWKS), if nodes cannot fetch them; the cluster stores them", CLI_FILE },
         { 0 },
 };
+#define OPT_KEY_FORMAT { 0, "format", "env|token", "print the key as exports of AWS's variables, or as a token for --token-file", CLI_NOTHING }
 static const struct cli_option rotate_key_options[] = {
+        OPT_KEY_FORMAT,
         { 0, "grace", "DURATION", "let the old key work for this long (default: delete it at once)", CLI_NOTHING },
         { 0 },
 };
 static const struct cli_option s3_key_options[] = {
+        OPT_KEY_FORMAT,
         { 0, "yes", NULL, "do not ask before creating a key for a name that is no user", CLI_NOTHING },
         { 0, "access-key", "KEY", "use this access key instead of a random one", CLI_NOTHING },
         { 0, "secret-file", "FILE", "read the secret key from FILE (- for stdin) instead of generating it", CLI_FILE },
@@ -688,6 +708,13 @@ static const struct cli_command commands[] = {
           .examples = "  orlop top\n"
                       "  orlop top --by user --count 1 --json",
           .options = top_options, .run = cli__run_top },
+        { .name = "bench", .synopsis = "BUCKET[/FOLDER/]", .summary = "measure the cluster's rates and latencies",
+          .details = "Writes small objects, large objects and a checkpoint below a new prefix, reads them back, and checks\n"
+                     "every byte. It deletes them afterwards, also after Ctrl-C. The default takes about a minute.\n"
+                     "Versioned, locked, replicated and cloud buckets are refused. Exit code 4 means that data may be left.",
+          .examples = "  orlop bench ais://train\n"
+                      "  orlop bench ais://train --only large --size 1TiB --time 10m --json",
+          .options = bench_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_bench },
         { .name = "log", .synopsis = "[NODE]", .summary = "show a node's log",
           .examples = "  orlop log --severity warning --follow",
           .options = log_options, .max_args = 1, .run = cli__run_log },
@@ -1089,6 +1116,7 @@ static const struct cli_command commands[] = {
                      "A policy narrows what the user may do. If there is no such user, the key may do what its policy\n"
                      "allows; without a policy it has full control of all buckets that have no other owner.",
           .examples = "  orlop s3 key add training\n"
+                      "  eval \"$(orlop s3 key add --format env)\"\n"
                       "  orlop s3 key add team-a --prefix data/team-a/=rw --expires 720h\n"
                       "  orlop s3 key add ci --access-key CI --secret-file ./secret",
           .options = s3_key_options, .max_args = 1, .run = cli__run_s3_key_add },
@@ -1183,6 +1211,10 @@ static const struct cli_command commands[] = {
           .examples = "  source <(orlop completion bash)\n"
                       "  orlop completion fish > ~/.config/fish/completions/orlop.fish",
           .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_completion },
+        { .name = "help", .synopsis = "[COMMAND|GROUP]", .summary = "show the everyday commands, a group, or one command",
+          .examples = "  orlop help --all\n"
+                      "  orlop help bucket create",
+          .options = help_options, .max_args = 4, .offline = true, .run = cli__run_help },
         { .name = "man", .synopsis = "", .summary = "print the manual page",
           .examples = "  orlop man | man -l -",
           .offline = true, .run = cli__run_man },

@@ -47,6 +47,15 @@ int cli__exit_code(enum orlop_code code)
         }
 }
 
+#define ENABLE_PROVIDER \
+        "an administrator must enable the provider first, for example: orlop config set backend='{\"aws\": {}}'"
+
+/* S3 clients call the cluster's own buckets s3://NAME, so cli__hint_bucket() looks for one before it gives advice. */
+static bool is_missing_s3_bucket(const struct orlop_error *e)
+{
+        return e->code == ORLOP_NOT_FOUND && strstr(e->tcode, "BckNotFound") && strstr(e->message, "bucket \"s3://");
+}
+
 static const char *advice(const struct orlop_error *e)
 {
         if (strstr(e->message, "backend is not configured") && strstr(e->message, "hf://"))
@@ -55,9 +64,8 @@ static const char *advice(const struct orlop_error *e)
         if (strstr(e->message, "backend is not configured") && strstr(e->message, "ais://@"))
                 return "no cluster is attached under this alias "
                        "(docs/use/cloud-buckets.md#other-clusters)";
-        if (strstr(e->message, "backend is not configured"))
-                return "an administrator must enable the provider first, for example: orlop config "
-                       "set backend='{\"aws\": {}}'";
+        if (strstr(e->message, "backend is not configured") && !is_missing_s3_bucket(e))
+                return ENABLE_PROVIDER;
         if (strstr(e->message, "no usable credentials"))
                 return "give every node the cloud's credentials (docs/use/cloud-buckets.md); \"orlop log\" shows why a node cannot use them";
         if (strstr(e->message, "invalid xaction (job) kind"))
@@ -146,15 +154,19 @@ static const char *advice(const struct orlop_error *e)
 /* ---- a bucket that does not exist ---- */
 
 static _Atomic(char *) missing; /* the first one, "ais://name" */
+static atomic_bool without_backend; /* its provider is not enabled */
 
 /* Notes it; whether it was told before: many objects may have been meant for it. */
 static bool missing_again(const struct orlop_error *e)
 {
         struct str rest = str_of(e->message), uri;
         char *none = NULL;
-        if (e->code != ORLOP_NOT_FOUND || !strstr(e->tcode, "BckNotFound") || strstr(e->message, "backend is not configured") ||
-            strstr(e->message, "no usable credentials"))
+        bool disabled = strstr(e->message, "backend is not configured") != NULL;
+        if (e->code != ORLOP_NOT_FOUND || !strstr(e->tcode, "BckNotFound") ||
+            ((disabled || strstr(e->message, "no usable credentials")) && !is_missing_s3_bucket(e)))
                 return false;
+        if (disabled)
+                atomic_store(&without_backend, true);
         str_cut(&rest, '"');
         uri = str_cut(&rest, '"');
         const char *first = atomic_load(&missing);
@@ -199,15 +211,48 @@ static bool may_create_buckets(const struct cli *c)
         return !json_is_false(json_object_get(me, "admin"));
 }
 
+/* Suggests ais://NAME for s3://NAME, if the user can see such a bucket. */
+static bool hint_own_namesake(const struct cli *c, const char *uri)
+{
+        AUTO_FREE char *props = NULL;
+        struct cli_uri u;
+        if (!str_starts(str_of(uri), STR("s3://")) || orlop_uri_parse(uri, &u.bucket, u.object, NULL))
+                return false;
+        str_copy(u.bucket.provider, sizeof(u.bucket.provider), STR("ais"));
+        if (orlop_bucket_props(c->h, &u.bucket, &props, NULL))
+                return false;
+        cli__error("hint: did you mean ais://%s? S3 clients call that bucket s3://%s, but here s3:// means a bucket in a cloud",
+                   u.bucket.name, u.bucket.name);
+        return true;
+}
+
+static _Atomic(char *) refused; /* the first s3://NAME for which the user had no permission */
+
+static void note_refused(const struct orlop_error *e)
+{
+        const char *at = e->code == ORLOP_DENIED ? strstr(e->message, "has no permission for s3://") : NULL;
+        if (!at)
+                return;
+        const char *name = strstr(at, "//") + 2;
+        char *none = NULL, *uri = str_dup((struct str){ name - strlen("s3://"), strlen("s3://") + strcspn(name, "/: ") });
+        if (!atomic_compare_exchange_strong(&refused, &none, uri))
+                free(uri);
+}
+
 void cli__hint_bucket(const struct cli *c)
 {
-        char *uri = atomic_exchange(&missing, NULL);
+        AUTO_FREE char *uri = atomic_exchange(&missing, NULL);
+        AUTO_FREE char *denied = atomic_exchange(&refused, NULL);
         struct cli_nearest near;
-        if (!uri || !c->h)
+        if (denied && !uri && c->h)
+                hint_own_namesake(c, denied);
+        if (!uri || !c->h || hint_own_namesake(c, uri))
                 return;
         cli_nearest_init(&near, str_of(uri));
         near.distance = MIN(near.distance, 3u); /* the scheme is part of both */
-        if (!orlop_bucket_list(c->h, NULL, try_bucket, &near, NULL) && near.word[0])
+        if (atomic_load(&without_backend))
+                cli__error("hint: this cluster's own buckets are named ais://NAME; for a bucket in a cloud, " ENABLE_PROVIDER);
+        else if (!orlop_bucket_list(c->h, NULL, try_bucket, &near, NULL) && near.word[0])
                 cli__error("hint: did you mean %s?", near.word);
         else if (!str_starts(str_of(uri), STR("ais://")))
                 cli__error("hint: \"orlop bucket ls --all\" lists the buckets of the clouds; create new ones with the cloud's own tools");
@@ -216,7 +261,6 @@ void cli__hint_bucket(const struct cli *c)
                            "one");
         else
                 cli__error("hint: \"orlop ls\" lists the buckets, \"orlop bucket create %s\" creates this one", uri);
-        free(uri);
 }
 
 /* ---- nodes in a message ---- */
@@ -258,6 +302,7 @@ int cli__fail(const struct orlop_error *e, const char *fmt, ...)
                 return CLI_NOT_FOUND;
         cli__error("%s: %s", what, e->message[0] ? without_subject(what, e->message) : orlop_code_text(e->code));
         note_nodes(e);
+        note_refused(e);
         const char *hint = advice(e);
         if (hint)
                 cli__error("hint: %s", hint);

@@ -90,6 +90,8 @@ int cli__run_find(struct cli *c, const struct cli_args *a)
         bool missing = false;
         unsigned flags =
                 ORLOP_LIST_RECURSIVE | (s.by_age || s.details || c->json ? ORLOP_LIST_CONTENT : 0);
+        if (!code && s.details && !s.nul && !c->json && c->tty_out)
+                printf("%10s  %-20s  %s\n", "SIZE", "WRITTEN", "NAME");
         for (unsigned i = 0; i < a->npos && !code; i++) {
                 code = cli__uri(a->pos[i], &s.at);
                 s.exists = !s.at.object[0];

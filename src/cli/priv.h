@@ -89,6 +89,8 @@ bool cli__confirm(const char *question);
 
 /* First Ctrl-C or SIGTERM sets a flag, the second ends the process; SIGPIPE is ignored. */
 void cli__signals(void);
+/* For a command that has to clean up: SIGHUP also sets the flag, and a signal that is repeated at once counts as one. */
+void cli__signals_with_cleanup(void);
 /* cli__interrupted() as the `cancelled` of a backoff. */
 bool cli__cancels_pause(void *unused);
 /* Whether the flag is set. Any thread. */
@@ -259,7 +261,9 @@ char *cli__program_path(const char *program);
 
 /* ---- generated texts ---- */
 
-/* Overview, or the page of a group of commands. */
+/* The everyday commands and the groups, on one screen. */
+void cli__help_overview(FILE *f);
+/* All commands, or those of a group. */
 void cli__help_all(FILE *f, const char *group);
 /* Page of one command. */
 void cli__help_command(FILE *f, const struct cli_command *c);
@@ -470,6 +474,7 @@ int cli__run_adopt(struct cli *c, const struct cli_args *a);
 int cli__run_recover(struct cli *c, const struct cli_args *a);
 int cli__run_version(struct cli *c, const struct cli_args *a);
 int cli__run_completion(struct cli *c, const struct cli_args *a);
+int cli__run_help(struct cli *c, const struct cli_args *a);
 int cli__run_man(struct cli *c, const struct cli_args *a);
 
 #endif

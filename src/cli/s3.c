@@ -18,7 +18,30 @@ static int read_secret(const char *path, struct buf *ret)
         return e ? cli__fail_err(err_wrap(e, "--secret-file")) : CLI_OK;
 }
 
-static int print_key(struct cli *c, const char *text)
+/* Checked before the key is created, because its secret is shown only once. */
+static struct err *check_format(const struct cli *c, const struct cli_args *a)
+{
+        const char *format = cli_opt(a, "format");
+        if (format && strcmp(format, "env") != 0 && strcmp(format, "token") != 0)
+                return err_new(ERR_INVALID, "--format: expected env or token, not \"%s\"", format);
+        if (format && c->json)
+                return err_new(ERR_INVALID, "--format cannot be combined with --json");
+        return NULL;
+}
+
+/* A key that the user has chosen can contain any character, so the value is quoted for a shell. */
+static void print_export(const char *name, const char *value)
+{
+        printf("export %s='", name);
+        for (struct str rest = str_of(value); rest.n > 0;) {
+                bool quote = str_find(rest, '\'') >= 0;
+                struct str plain = str_cut(&rest, '\'');
+                printf(STR_FMT "%s", STR_ARG(plain), quote ? "'\\''" : "");
+        }
+        printf("'\n");
+}
+
+static int print_key(struct cli *c, const struct cli_args *a, const char *text)
 {
         AUTO_JSON json_t *key = NULL;
         char when[32];
@@ -29,8 +52,16 @@ static int print_key(struct cli *c, const char *text)
                 cli__error("warning: %s", cli__field(key, "warning"));
         if (c->json)
                 return cli__print_json(c, text, NULL);
-        printf("access key  %s\nsecret key  %s\n", cli__field(key, "access_key"),
-               cli__field(key, "secret_key"));
+        const char *access = cli__field(key, "access_key"), *secret = cli__field(key, "secret_key");
+        const char *format = cli_opt(a, "format");
+        if (!format) {
+                printf("access key  %s\nsecret key  %s\n", access, secret);
+        } else if (strcmp(format, "token") == 0) {
+                printf("%s:%s\n", access, secret);
+        } else {
+                print_export("AWS_ACCESS_KEY_ID", access);
+                print_export("AWS_SECRET_ACCESS_KEY", secret);
+        }
         if (cli__number(key, "expires") != 0)
                 cli__error("note: the key expires %s",
                            cli__when((int64_t)cli__number(key, "expires"), when));
@@ -75,6 +106,8 @@ int cli__run_s3_key_add(struct cli *c, const struct cli_args *a)
         if (!e && cli_has(a, "expires") && life_ns <= 0)
                 e = err_new(ERR_INVALID, "--expires: expecting a duration above 0");
         if (!e)
+                e = check_format(c, a);
+        if (!e)
                 e = cli__write_policy(a, &w);
         if (e)
                 return cli__usage(a, e);
@@ -87,7 +120,7 @@ int cli__run_s3_key_add(struct cli *c, const struct cli_args *a)
                         buf_cstr(&value), &text);
         if (code)
                 return code;
-        return print_key(c, text);
+        return print_key(c, a, text);
 }
 
 int cli__run_s3_key_rotate(struct cli *c, const struct cli_args *a)
@@ -96,12 +129,14 @@ int cli__run_s3_key_rotate(struct cli *c, const struct cli_args *a)
         char value[48];
         int64_t grace_ns;
         struct err *e = cli_opt_duration(a, "grace", 0, &grace_ns);
+        if (!e)
+                e = check_format(c, a);
         if (e)
                 return cli__usage(a, e);
         snprintf(value, sizeof(value), "{\"grace\":%" PRId64 "}", grace_ns);
         int code = cli__act(c, "POST", "/v1/orlop", NULL, NULL, "rotate-s3-key", a->pos[0], value,
                             &text);
-        return code ? code : print_key(c, text);
+        return code ? code : print_key(c, a, text);
 }
 
 int cli__run_s3_key_switch(struct cli *c, const struct cli_args *a)

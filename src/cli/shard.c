@@ -401,6 +401,8 @@ int cli__run_shard_ls(struct cli *c, const struct cli_args *a)
         }
         size_t skip = strlen(cli__field(shard, "name")) + 1;
         bool details = cli_has(a, "long");
+        if (details && !c->json && c->tty_out)
+                printf("%10s  %s\n", "SIZE", "NAME");
         for (size_t i = 1; i < json_array_size(entries); i++) {
                 const char *name = cli__field(json_array_get(entries, i), "name");
                 uint64_t size = cli__number(json_array_get(entries, i), "size");

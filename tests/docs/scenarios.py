@@ -17,8 +17,8 @@ curl() { command curl --fail-with-body -sS "$@"; }
 has() { grep -- "$1" >/dev/null; }
 store() { for name; do orlop bucket create --ignore-existing "ais://${name%%/*}"; orlop put hello.txt "ais://$name"; done; }
 key() {
-  orlop s3 key add "$1" >key.txt
-  export AWS_ACCESS_KEY_ID=$(awk '/^access key/ {print $3}' key.txt) AWS_SECRET_ACCESS_KEY=$(awk '/^secret key/ {print $3}' key.txt)
+  orlop s3 key add "$1" --format env >key.txt
+  . ./key.txt
   export AWS_ENDPOINT_URL=http://127.0.0.1:9000
 }
 target() { orlop --json mountpath ls | jq -rs '.[0].node'; }

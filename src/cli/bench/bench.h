@@ -1,0 +1,112 @@
+/* cli/bench/bench.h: `orlop bench`, which measures a running cluster as an ordinary client.
+ *
+ * A run writes three sets of objects below a random prefix, reads them back, and deletes them.
+ * The main thread runs one test at a time, and the test's workers have ended when it returns.
+ * Functions that return an exit code have printed their failure. */
+#ifndef ORLOP_CLI_BENCH_H
+#define ORLOP_CLI_BENCH_H
+
+#include "cli/priv.h"
+
+/* ---- data.c: object data that can be generated and checked at any offset ---- */
+
+#define BENCH_BLOCK ((size_t)4096)
+#define BENCH_POOL ((size_t)1 << 20)
+
+/* Random bytes from which the objects are cut. Immutable once it is filled. */
+struct bench_pool {
+        unsigned char bytes[BENCH_POOL + BENCH_BLOCK];
+};
+/* A position in the data of one object. Different keys give different data. */
+struct bench_cursor {
+        const struct bench_pool *pool;
+        uint64_t key, offset;
+};
+/* Writes the next n bytes, and advances. */
+void bench_data_fill(struct bench_cursor *at, void *p, size_t n);
+/* Advances over the bytes that are as they were written. False: it stopped at a wrong byte. */
+bool bench_data_check(struct bench_cursor *at, const void *p, size_t n);
+
+/* ---- a run ---- */
+
+enum bench_kind { BENCH_SMALL, BENCH_LARGE, BENCH_CHECKPOINT, BENCH_KINDS };
+
+/* Pieces of equal size: objects, or the parts of the checkpoint. */
+struct bench_set {
+        uint64_t size;    /* of a piece */
+        uint64_t planned; /* pieces; 0: the set's tests are skipped */
+        uint64_t begun;   /* the pieces below this number may exist */
+        unsigned jobs;
+};
+
+struct bench {
+        struct cli *cli;
+        const struct cli_args *args;
+        struct cli_uri at;                /* the run's own prefix */
+        char uri[ORLOP_OBJECT_MAX + 256]; /* the same as text */
+        char redundancy[16];
+        int64_t time_ns;  /* of a test */
+        int64_t start_ns; /* wall time of the first test; 0: each test follows the last at once */
+        uint64_t memory;  /* of all targets; 0 if the user cannot see it */
+        struct bench_set sets[BENCH_KINDS];
+        struct bench_pool pool;
+};
+
+enum bench_action {
+        BENCH_WRITE,  /* until the set is complete or the time is up */
+        BENCH_READ,   /* each piece once */
+        BENCH_REPEAT, /* each piece once, and then again until the time is up */
+        BENCH_BATCH,  /* the same, in batches */
+        BENCH_DELETE, /* also after an interruption */
+};
+
+struct bench_test {
+        const char *name;
+        enum bench_kind kind;
+        enum bench_action action;
+};
+
+struct bench_result {
+        uint64_t requests, objects, bytes;
+        int64_t start_ns; /* wall time */
+        int64_t elapsed_ns, p50_ns, p99_ns;
+        double cores;        /* that this process used */
+        bool client_limited; /* it used nearly all cores that its workers could */
+        bool host_busy;      /* this host had nearly no idle CPU time, whoever used it */
+};
+
+/* ---- load.c ---- */
+
+/* Runs one test. It stops at the first failure. */
+int bench_load(struct bench *b, const struct bench_test *test, struct bench_result *ret);
+
+/* ---- survey.c: what a run asks the cluster besides its tests ---- */
+
+/* Refuses a bucket in which the run could not remove all that it writes, and notes the bucket's
+ * redundancy and the targets' memory. `folder` is the prefix that the user has named. */
+int bench_survey(struct bench *b, const char *folder);
+/* Whether a listing shows that the run's prefix is empty. It prints nothing. */
+bool bench_is_clean(const struct bench *b);
+
+/* ---- report.c ---- */
+
+/* The names of the tests that each closing note applies to. */
+struct bench_notes {
+        struct buf client_limited, host_busy, fits_memory;
+};
+/* Says how much the run will write, and where. */
+void bench_report_plan(const struct bench *b);
+/* Prints the heads of the table's columns. */
+void bench_report_heads(const struct bench *b);
+/* Prints one result, and adds its test to the notes that apply. */
+void bench_report_result(const struct bench *b, const struct bench_test *test,
+                         const struct bench_result *r, struct bench_notes *notes);
+/* Prints the notes. */
+void bench_report_notes(const struct bench *b, struct bench_notes *notes);
+
+/* ---- command.c ---- */
+
+/* "orlop bench". */
+int cli__run_bench(struct cli *c, const struct cli_args *a);
+
+#endif

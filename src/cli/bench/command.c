@@ -1,0 +1,230 @@
+/* cli/bench/command.c: plans a run from the options, runs its tests in order, and cleans up. */
+#include <string.h>
+
+#include "cli/bench/bench.h"
+#include "os/clock.h"
+#include "os/random.h"
+
+#define SIZE_DEFAULT ((uint64_t)4 << 30)
+#define SMALL_DEFAULT ((uint64_t)16 << 10)
+#define LARGE_DEFAULT ((uint64_t)16 << 20)
+#define OBJECT_SIZE_MAX ((uint64_t)1 << 30)
+#define OBJECTS_MAX ((uint64_t)10000000) /* of a set; its order of reads is held in memory */
+#define PART_SIZE ((uint64_t)16 << 20)   /* as in the Python package */
+#define PARTS_MAX ((uint64_t)10000)
+#define STREAMS_DEFAULT 4
+#define TIME_DEFAULT_NS (8 * NS_PER_SEC)
+#define DAY_NS (86400 * NS_PER_SEC)
+#define ID_LENGTH 12
+#define FOLDER_MAX (ORLOP_OBJECT_MAX - 64) /* leaves room for the names below it */
+
+static const struct bench_test tests[] = {
+        { "small write", BENCH_SMALL, BENCH_WRITE },
+        { "small read", BENCH_SMALL, BENCH_REPEAT },
+        { "small batches", BENCH_SMALL, BENCH_BATCH },
+        { "large write", BENCH_LARGE, BENCH_WRITE },
+        { "large read", BENCH_LARGE, BENCH_READ },
+        { "large reread", BENCH_LARGE, BENCH_REPEAT },
+        { "checkpoint write", BENCH_CHECKPOINT, BENCH_WRITE },
+        { "checkpoint read", BENCH_CHECKPOINT, BENCH_READ },
+};
+static const struct bench_test deletes[BENCH_KINDS] = {
+        { "small delete", BENCH_SMALL, BENCH_DELETE },
+        { "large delete", BENCH_LARGE, BENCH_DELETE },
+        { "checkpoint delete", BENCH_CHECKPOINT, BENCH_DELETE },
+};
+/* A set's name, and how many eighths of --size it gets. */
+static const struct {
+        const char *name;
+        unsigned eighths;
+} kinds[BENCH_KINDS] = { { "small", 1 }, { "large", 5 }, { "checkpoint", 2 } };
+
+/* ---- the plan ---- */
+
+static struct err *plan_objects(const struct cli_args *a, enum bench_kind kind, uint64_t bytes,
+                                struct bench_set *set)
+{
+        const char *option = kinds[kind].name;
+        char size[32], share[32];
+        TRY(cli__jobs(a, &set->jobs));
+        TRY(cli_opt_size(a, option, kind == BENCH_SMALL ? SMALL_DEFAULT : LARGE_DEFAULT,
+                         &set->size));
+        if (set->size == 0 || set->size > OBJECT_SIZE_MAX)
+                return err_new(ERR_INVALID, "--%s: expected a size from 1 byte to 1GiB", option);
+        if (set->size > bytes)
+                return err_new(ERR_INVALID,
+                               "--size leaves %s for %s objects of %s: raise it, or lower --%s",
+                               cli__bytes(bytes, share), option, cli__bytes(set->size, size),
+                               option);
+        set->planned = MIN(bytes / set->size, OBJECTS_MAX);
+        return NULL;
+}
+
+static struct err *plan_checkpoint(uint64_t bytes, struct bench_set *set)
+{
+        uint64_t streams; /* orlop_open() has refused a value that is out of range */
+        if (bytes == 0)
+                return err_new(ERR_INVALID, "--size leaves nothing for the checkpoint");
+        if (!str_u64(str_of(getenv("ORLOP_STREAMS")), &streams))
+                streams = STREAMS_DEFAULT;
+        set->jobs = (unsigned)streams;
+        set->size = MIN(bytes, PART_SIZE);
+        set->planned = MIN(bytes / set->size, PARTS_MAX);
+        return NULL;
+}
+
+static struct err *plan_sets(struct bench *b)
+{
+        const struct cli_args *a = b->args;
+        const char *only = cli_opt(a, "only");
+        uint64_t total;
+        bool any = false;
+        TRY(cli_opt_size(a, "size", SIZE_DEFAULT, &total));
+        for (enum bench_kind k = 0; k < BENCH_KINDS; k++) {
+                uint64_t bytes = only ? total : total / 8 * kinds[k].eighths;
+                if (only && strcmp(only, kinds[k].name) != 0)
+                        continue;
+                TRY(k == BENCH_CHECKPOINT ? plan_checkpoint(bytes, &b->sets[k])
+                                          : plan_objects(a, k, bytes, &b->sets[k]));
+                any = true;
+        }
+        if (!any)
+                return err_new(ERR_INVALID,
+                               "--only: expected small, large or checkpoint, not \"%s\"", only);
+        for (enum bench_kind k = 0; k < BENCH_CHECKPOINT; k++)
+                if (b->sets[k].planned == 0 && cli_has(a, kinds[k].name))
+                        return err_new(ERR_INVALID, "--%s has no effect with --only %s",
+                                       kinds[k].name, only);
+        if (b->sets[BENCH_SMALL].planned + b->sets[BENCH_LARGE].planned == 0 && cli_has(a, "jobs"))
+                return err_new(ERR_INVALID,
+                               "--jobs does not apply to the checkpoint: set ORLOP_STREAMS");
+        return NULL;
+}
+
+static struct err *plan_times(struct bench *b)
+{
+        uint64_t start_s;
+        TRY(cli_opt_duration(b->args, "time", TIME_DEFAULT_NS, &b->time_ns));
+        if (b->time_ns <= 0 || b->time_ns > DAY_NS)
+                return err_new(ERR_INVALID, "--time: expected a duration above 0, up to 24h");
+        TRY(cli_opt_number(b->args, "start", 1, UINT32_MAX, 0, &start_s));
+        b->start_ns = (int64_t)start_s * NS_PER_SEC;
+        int64_t wait_ns = b->start_ns - clock_wall_ns();
+        if (start_s > 0 && (wait_ns < 0 || wait_ns > DAY_NS))
+                return err_new(ERR_INVALID,
+                               "--start: by this host's clock, that time %s; give Unix seconds, "
+                               "such as $(($(date +%%s) + 30))",
+                               wait_ns < 0 ? "has passed" : "is more than a day away");
+        return NULL;
+}
+
+static struct err *plan(struct bench *b, const struct cli_uri *folder)
+{
+        char id[ID_LENGTH + 1];
+        struct str name = str_of(folder->object);
+        if (name.n > FOLDER_MAX)
+                return err_new(ERR_INVALID, "the folder's name may have at most %d bytes",
+                               FOLDER_MAX);
+        random_id(id, ID_LENGTH);
+        b->at.bucket = folder->bucket;
+        snprintf(b->at.object, sizeof(b->at.object), "%.*s%sorlop-bench-%s/", FOLDER_MAX,
+                 folder->object, name.n == 0 || str_ends(name, STR("/")) ? "" : "/", id);
+        orlop_uri_text(&b->at.bucket, b->at.object, b->uri, sizeof(b->uri));
+        random_bytes(b->pool.bytes, sizeof(b->pool.bytes));
+        TRY(plan_sets(b));
+        return plan_times(b);
+}
+
+/* ---- the run ---- */
+
+/* With --start, all hosts begin their n-th test together. A test gets a quarter more than its
+ * time, for the requests that are in flight at its end. */
+static void await_turn(const struct bench *b, unsigned n)
+{
+        int64_t due_ns = b->start_ns + n * (b->time_ns + b->time_ns / 4);
+        while (b->start_ns > 0 && !cli__interrupted()) {
+                int64_t left_ns = due_ns - clock_wall_ns();
+                if (left_ns <= 0)
+                        break;
+                clock_sleep_ns(MIN(left_ns, NS_PER_SEC / 10));
+        }
+}
+
+static int run_tests(struct bench *b, struct bench_notes *notes)
+{
+        unsigned n = 0;
+        for (size_t i = 0; i < ARRAY_LEN(tests); i++) {
+                struct bench_result result;
+                if (b->sets[tests[i].kind].planned == 0)
+                        continue;
+                await_turn(b, n++);
+                int code = cli__interrupted() ? CLI_INTERRUPTED : bench_load(b, &tests[i], &result);
+                if (code)
+                        return code;
+                bench_report_result(b, &tests[i], &result, notes);
+        }
+        await_turn(b, n);
+        return CLI_OK;
+}
+
+/* The deletes of small objects are reported as a test, unless `notes` is null. */
+static bool clean_up(struct bench *b, struct bench_notes *notes)
+{
+        bool deleted = true;
+        for (enum bench_kind k = 0; k < BENCH_KINDS; k++) {
+                struct bench_result result;
+                if (b->sets[k].begun == 0)
+                        continue;
+                if (bench_load(b, &deletes[k], &result))
+                        deleted = false;
+                else if (notes && k == BENCH_SMALL)
+                        bench_report_result(b, &deletes[k], &result, notes);
+        }
+        /* After Ctrl-C, a listing would get only one attempt. */
+        if (cli__interrupted() ? deleted : bench_is_clean(b))
+                return true;
+        cli__error("test data may be left: delete it with \"orlop rm -r %s\", and an unfinished "
+                   "upload with \"orlop uploads rm -r %s\"",
+                   b->uri, b->uri);
+        return false;
+}
+
+static int run(struct bench *b)
+{
+        struct bench_notes notes = { BUF_INIT, BUF_INIT, BUF_INIT };
+        cli__signals_with_cleanup();
+        bench_report_heads(b);
+        int code = run_tests(b, &notes);
+        if (code == CLI_INTERRUPTED)
+                cli__error("interrupted: deleting the test data; a second Ctrl-C would leave it");
+        bool clean = clean_up(b, code ? NULL : &notes);
+        if (!code && clean)
+                bench_report_notes(b, &notes);
+        else if (clean)
+                cli__error("no test data is left");
+        buf_fini(&notes.client_limited);
+        buf_fini(&notes.host_busy);
+        buf_fini(&notes.fits_memory);
+        return code || clean ? code : CLI_PARTIAL;
+}
+
+int cli__run_bench(struct cli *c, const struct cli_args *a)
+{
+        struct cli_uri folder;
+        int code = cli__uri(a->pos[0], &folder);
+        if (code)
+                return code;
+        AUTO_FREE struct bench *b = calloc(1, sizeof(*b));
+        if (!b)
+                return cli__fail_err(err_static(ERR_NO_MEMORY));
+        b->cli = c;
+        b->args = a;
+        struct err *e = plan(b, &folder);
+        if (e)
+                return cli__usage(a, e);
+        code = bench_survey(b, folder.object);
+        if (code)
+                return code;
+        bench_report_plan(b);
+        return c->dry ? CLI_OK : run(b);
+}

@@ -1,0 +1,352 @@
+/* cli/bench/load.c: one test. Each worker takes the next number and sends one request for it.
+ *
+ * A worker sends every request whose number it has taken, so the pieces of a set have no gaps
+ * unless a request fails. The first failure stops all workers. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/bench/bench.h"
+#include "os/clock.h"
+#include "os/crew.h"
+#include "os/random.h"
+#include "os/sysinfo.h"
+
+#define NAME_SIZE (ORLOP_OBJECT_MAX + 32)
+#define BATCH_OBJECTS ((uint64_t)256)
+#define BATCH_BYTES ((uint64_t)16 << 20)
+#define POLL_NS (20 * NS_PER_MS)
+#define DELETE_ATTEMPTS 50
+#define DELETE_PAUSE_NS (200 * NS_PER_MS)
+#define JUDGED_FROM_NS (200 * NS_PER_MS) /* CPU time is too coarse for shorter tests */
+#define BUSY_PCT 90
+
+/* The members above `next` are immutable while the workers run. The others are atomic. */
+struct load {
+        const struct bench *bench;
+        const struct bench_test *test;
+        const struct bench_set *set;
+        struct orlop *h;
+        struct orlop_upload *upload; /* of the checkpoint */
+        uint32_t *order;             /* in which objects are read; null: ascending */
+        uint64_t pieces;             /* of one pass over the set */
+        uint64_t step;               /* pieces of one request */
+        int64_t deadline_ns;
+
+        _Atomic uint64_t next, requests;
+        _Atomic int64_t end_ns; /* of the last worker */
+        atomic_uint ended;      /* workers */
+        atomic_int code;        /* of the first failure */
+        struct cli_progress progress;
+        struct cli_latency latency;
+};
+
+/* The body of one request or response. */
+struct body {
+        struct bench_cursor at;
+        uint64_t begin, end;
+        bool wrong; /* at.offset is the first byte that differs from what was written */
+};
+
+/* ---- names and data ---- */
+
+static bool is_checkpoint(const struct load *l)
+{
+        return l->test->kind == BENCH_CHECKPOINT;
+}
+
+static const char *name_of(const struct load *l, uint64_t piece, char buf[static NAME_SIZE])
+{
+        const char *prefix = l->bench->at.object;
+        if (is_checkpoint(l))
+                snprintf(buf, NAME_SIZE, "%scheckpoint", prefix);
+        else
+                snprintf(buf, NAME_SIZE, "%s%s/%07" PRIu64, prefix,
+                         l->test->kind == BENCH_SMALL ? "small" : "large", piece);
+        return buf;
+}
+
+static struct body body_of(const struct load *l, uint64_t piece)
+{
+        uint64_t object = is_checkpoint(l) ? 0 : piece;
+        uint64_t begin = is_checkpoint(l) ? piece * l->set->size : 0;
+        return (struct body){ { &l->bench->pool, object * BENCH_KINDS + l->test->kind, begin },
+                              begin,
+                              begin + l->set->size,
+                              false };
+}
+
+static bool body_read(void *arg, void *p, size_t n, size_t *ret_n)
+{
+        struct body *body = arg;
+        *ret_n = (size_t)MIN((uint64_t)n, body->end - body->at.offset);
+        bench_data_fill(&body->at, p, *ret_n);
+        /* A write whose body is complete is awaited, or it could commit after the cleanup. */
+        return *ret_n == 0 || !cli__interrupted();
+}
+
+static bool body_rewind(void *arg)
+{
+        struct body *body = arg;
+        body->at.offset = body->begin;
+        return true;
+}
+
+static bool body_check(void *arg, const void *p, size_t n)
+{
+        struct body *body = arg;
+        size_t expected = (size_t)MIN((uint64_t)n, body->end - body->at.offset);
+        body->wrong = !bench_data_check(&body->at, p, expected) || n > expected;
+        return !body->wrong && !cli__interrupted();
+}
+
+/* ---- requests ---- */
+
+static enum orlop_code judge(const struct body *body, const char *name, struct orlop_error *e)
+{
+        if (!body->wrong && body->at.offset == body->end)
+                return ORLOP_OK;
+        *e = (struct orlop_error){ .code = ORLOP_CHECKSUM };
+        snprintf(e->message, sizeof(e->message),
+                 "%.900s differs from what was written, at byte %" PRIu64, name, body->at.offset);
+        return e->code;
+}
+
+static enum orlop_code write_piece(const struct load *l, uint64_t piece, struct orlop_error *e)
+{
+        char name[NAME_SIZE];
+        struct body body = body_of(l, piece);
+        const struct orlop_source source = { (int64_t)l->set->size, body_read, body_rewind, &body };
+        if (is_checkpoint(l))
+                return orlop_upload_part(l->upload, (unsigned)piece + 1, &source, e);
+        return orlop_put(l->h, &l->bench->at.bucket, name_of(l, piece, name), &source, NULL, NULL,
+                         e);
+}
+
+static uint64_t piece_to_read(const struct load *l, uint64_t number)
+{
+        return l->order ? l->order[number % l->pieces] : number % l->pieces;
+}
+
+static enum orlop_code read_piece(const struct load *l, uint64_t number, struct orlop_error *e)
+{
+        char name[NAME_SIZE];
+        uint64_t piece = piece_to_read(l, number);
+        struct body body = body_of(l, piece);
+        const struct orlop_get_options range = { .offset = (int64_t)body.begin,
+                                                 .length = (int64_t)l->set->size };
+        enum orlop_code code =
+                orlop_get(l->h, &l->bench->at.bucket, name_of(l, piece, name),
+                          is_checkpoint(l) ? &range : NULL, body_check, &body, NULL, e);
+        return code && !body.wrong ? code : judge(&body, name, e);
+}
+
+static enum orlop_code read_batch(const struct load *l, uint64_t first, struct orlop_error *e)
+{
+        struct orlop_item items[BATCH_OBJECTS];
+        struct orlop_batch *batch = NULL;
+        AUTO_FREE char *names = malloc(BATCH_OBJECTS * NAME_SIZE);
+        if (!names) {
+                *e = (struct orlop_error){ .code = ORLOP_NO_MEMORY };
+                return e->code;
+        }
+        for (size_t i = 0; i < l->step; i++)
+                items[i] = (struct orlop_item){ .object = name_of(l, piece_to_read(l, first + i),
+                                                                  names + i * NAME_SIZE) };
+        enum orlop_code code =
+                orlop_batch_get(l->h, &l->bench->at.bucket, items, l->step, false, &batch, e);
+        for (size_t i = 0; !code && i < l->step; i++) {
+                struct body body = body_of(l, piece_to_read(l, first + i));
+                size_t n = 0;
+                const void *data = orlop_batch_item(batch, i, &n);
+                if (data)
+                        body_check(&body, data, n);
+                code = judge(&body, names + i * NAME_SIZE, e);
+        }
+        orlop_batch_free(batch);
+        return code;
+}
+
+/* After Ctrl-C, liborlop returns CANCELLED instead of waiting for a busy node. */
+static enum orlop_code delete_piece(const struct load *l, uint64_t piece, struct orlop_error *e)
+{
+        char name[NAME_SIZE];
+        for (unsigned attempt = 1;; attempt++) {
+                enum orlop_code code =
+                        orlop_remove(l->h, &l->bench->at.bucket, name_of(l, piece, name), e);
+                if (code == ORLOP_NOT_FOUND) /* its write has failed */
+                        return ORLOP_OK;
+                if ((code != ORLOP_BUSY && code != ORLOP_CANCELLED) || attempt == DELETE_ATTEMPTS)
+                        return code;
+                clock_sleep_ns(DELETE_PAUSE_NS);
+        }
+}
+
+static enum orlop_code send_request(const struct load *l, uint64_t number, struct orlop_error *e)
+{
+        switch (l->test->action) {
+        case BENCH_WRITE:
+                return write_piece(l, number, e);
+        case BENCH_BATCH:
+                return read_batch(l, number, e);
+        case BENCH_DELETE:
+                return delete_piece(l, number, e);
+        default:
+                return read_piece(l, number, e);
+        }
+}
+
+/* ---- workers ---- */
+
+static void fail(struct load *l, const struct orlop_error *e)
+{
+        int none = CLI_OK;
+        if (atomic_compare_exchange_strong(&l->code, &none, cli__exit_code(e->code)))
+                cli__fail(e, "%s", l->test->name);
+}
+
+static bool repeats(const struct load *l)
+{
+        return l->test->action == BENCH_REPEAT || l->test->action == BENCH_BATCH;
+}
+
+/* Takes the number of the next piece. False: the test is over. */
+static bool take(struct load *l, uint64_t *ret)
+{
+        enum bench_action action = l->test->action;
+        bool late = clock_mono_ns() >= l->deadline_ns;
+        if (l->code || (cli__interrupted() && action != BENCH_DELETE))
+                return false;
+        if (action == BENCH_WRITE && late && l->next > 0)
+                return false;
+        *ret = atomic_fetch_add(&l->next, l->step);
+        return *ret < l->pieces || (repeats(l) && !late);
+}
+
+static void work(void *arg)
+{
+        struct load *l = arg;
+        for (uint64_t number; take(l, &number);) {
+                struct orlop_error e;
+                int64_t start = clock_mono_ns();
+                if (send_request(l, number, &e)) {
+                        fail(l, &e);
+                        break;
+                }
+                cli__latency_add(&l->latency, clock_mono_ns() - start);
+                l->requests++;
+                l->progress.done += l->step;
+                if (l->test->action != BENCH_DELETE)
+                        l->progress.bytes += l->step * l->set->size;
+        }
+        l->end_ns = clock_mono_ns();
+        l->ended++;
+}
+
+static void run_workers(struct load *l)
+{
+        struct crew workers = { 0 };
+        struct err *e = crew_start(&workers, "orlop-bench", l->set->jobs, work, l);
+        if (e) {
+                l->code = cli__fail_err(e);
+                return;
+        }
+        while (l->ended < workers.n) {
+                l->progress.total = MAX(l->pieces, atomic_load(&l->progress.done));
+                if (l->test->action != BENCH_DELETE)
+                        l->progress.bytes_total = l->progress.total * l->set->size;
+                cli__progress_tick(&l->progress);
+                clock_sleep_ns(POLL_NS);
+        }
+        crew_join(&workers);
+        cli__progress_end(&l->progress);
+}
+
+static void write_checkpoint(struct load *l)
+{
+        char name[NAME_SIZE];
+        struct orlop_error e;
+        if (orlop_upload_begin(l->h, &l->bench->at.bucket, name_of(l, 0, name), &l->upload, &e)) {
+                fail(l, &e);
+                return;
+        }
+        run_workers(l);
+        if (l->code || cli__interrupted()) {
+                orlop_upload_abort(l->upload);
+        } else if (orlop_upload_complete(l->upload, (unsigned)l->requests, &e)) {
+                fail(l, &e);
+                orlop_upload_abort(l->upload);
+        }
+        l->end_ns = clock_mono_ns();
+}
+
+/* ---- a test ---- */
+
+static struct err *prepare(struct load *l)
+{
+        enum bench_action action = l->test->action;
+        l->pieces = action == BENCH_WRITE ? l->set->planned : l->set->begun;
+        if (action == BENCH_DELETE && is_checkpoint(l))
+                l->pieces = 1;
+        ASSERT(l->pieces > 0 && l->pieces <= UINT32_MAX);
+        l->step = 1;
+        if (action == BENCH_BATCH)
+                l->step = MAX(MIN(MIN(BATCH_OBJECTS, l->pieces), BATCH_BYTES / l->set->size), 1u);
+        if (action == BENCH_WRITE || action == BENCH_DELETE || is_checkpoint(l))
+                return NULL;
+        l->order = calloc(l->pieces, sizeof(*l->order));
+        if (!l->order)
+                return err_static(ERR_NO_MEMORY);
+        orlop_epoch_order(random_u64(), 0, (uint32_t)l->pieces, l->order);
+        return NULL;
+}
+
+static void judge_cpu(const struct load *l, const struct sysinfo_cpu_mem *before,
+                      const struct sysinfo_cpu_mem *after, struct bench_result *r)
+{
+        uint64_t used_ms = after->cpu_user_ms + after->cpu_system_ms - before->cpu_user_ms -
+                           before->cpu_system_ms;
+        r->cores = (double)used_ms * (double)NS_PER_MS / (double)r->elapsed_ns;
+        if (r->elapsed_ns < JUDGED_FROM_NS)
+                return;
+        r->client_limited = 100 * r->cores >= BUSY_PCT * MIN(sysinfo_cpus(), l->set->jobs);
+        r->host_busy = after->cpu_util_pct >= BUSY_PCT;
+}
+
+static struct err *measure(struct load *l, struct bench_result *ret)
+{
+        struct sysinfo_cpu_mem before, after;
+        TRY(sysinfo_read(&before));
+        int64_t start = clock_mono_ns(), wall = clock_wall_ns();
+        l->deadline_ns = start + l->bench->time_ns;
+        if (l->test->action == BENCH_WRITE && is_checkpoint(l))
+                write_checkpoint(l);
+        else
+                run_workers(l);
+        *ret = (struct bench_result){ .requests = l->requests,
+                                      .objects = is_checkpoint(l) ? 1 : l->requests * l->step,
+                                      .bytes = l->progress.bytes,
+                                      .start_ns = wall,
+                                      .elapsed_ns = MAX(atomic_load(&l->end_ns) - start, 1),
+                                      .p50_ns = cli__latency_pct(&l->latency, 50),
+                                      .p99_ns = cli__latency_pct(&l->latency, 99) };
+        TRY(sysinfo_read(&after));
+        judge_cpu(l, &before, &after, ret);
+        return NULL;
+}
+
+int bench_load(struct bench *b, const struct bench_test *test, struct bench_result *ret)
+{
+        struct bench_set *set = &b->sets[test->kind];
+        struct load l = { .bench = b, .test = test, .set = set, .h = b->cli->h };
+        struct err *e = prepare(&l);
+        cli__progress_init(b->cli, b->args, &l.progress);
+        l.progress.scanning = repeats(&l) || test->action == BENCH_WRITE; /* the end is not known */
+        if (!e)
+                e = measure(&l, ret);
+        free(l.order);
+        if (test->action == BENCH_WRITE)
+                set->begun = MIN(atomic_load(&l.next), l.pieces);
+        if (e)
+                return cli__fail_err(e);
+        return cli__interrupted() && test->action != BENCH_DELETE ? CLI_INTERRUPTED : l.code;
+}

@@ -1,0 +1,153 @@
+/* cli/bench/report.c: the plan, the results and the notes, as a table or as lines of JSON. */
+#include <string.h>
+
+#include "cli/bench/bench.h"
+#include "os/clock.h"
+
+#define ROW "%-16s  %9s  %10s  %8s  %12s  %9s  %9s  %9s  %5s\n"
+
+static void plan_json(const struct bench *b, uint64_t bytes)
+{
+        struct buf text = BUF_INIT;
+        struct json_w w;
+        cli__json_begin(b->cli, &w, &text);
+        jw_cstr(&w, "prefix", b->uri);
+        jw_cstr(&w, "redundancy", b->redundancy);
+        jw_uint(&w, "max_bytes", bytes);
+        cli__json_end(&w);
+}
+
+void bench_report_plan(const struct bench *b)
+{
+        static const char *const words[BENCH_KINDS][2] = { { "small objects", "objects" },
+                                                           { "large objects", "objects" },
+                                                           { "checkpoint", "parts" } };
+        char count[32], size[32], line[sizeof(b->uri) + 160];
+        uint64_t bytes = 0;
+        for (size_t k = 0; k < BENCH_KINDS; k++)
+                bytes += b->sets[k].planned * b->sets[k].size;
+        snprintf(line, sizeof(line), "%s at most %s below %s, with redundancy %s, and then %s it",
+                 b->cli->dry ? "would write" : "writing", cli__bytes(bytes, size), b->uri,
+                 b->redundancy, b->cli->dry ? "delete" : "deleting");
+        if (b->cli->json && b->cli->dry)
+                plan_json(b, bytes);
+        else if (b->cli->json && !b->cli->quiet)
+                cli__error("note: %s", line);
+        cli__say(b->cli, "%s\n", line);
+        for (size_t k = 0; k < BENCH_KINDS; k++)
+                if (b->sets[k].planned > 0)
+                        cli__say(b->cli, "  %s: up to %s %s of %s, %u at a time\n", words[k][0],
+                                 cli__count(b->sets[k].planned, count), words[k][1],
+                                 cli__bytes(b->sets[k].size, size), b->sets[k].jobs);
+}
+
+void bench_report_heads(const struct bench *b)
+{
+        cli__say(b->cli, "\n" ROW, "TEST", "REQUESTS", "DATA", "TIME", "RATE", "OBJECTS/S", "P50",
+                 "P99", "CORES");
+        fflush(stdout);
+}
+
+static double per_second(uint64_t n, const struct bench_result *r)
+{
+        return (double)n * (double)NS_PER_SEC / (double)r->elapsed_ns;
+}
+
+/* Whether it is known if the test's data could have come from the targets' memory. */
+static bool memory_matters(const struct bench *b, const struct bench_test *test)
+{
+        return b->memory > 0 && test->action != BENCH_WRITE && test->action != BENCH_DELETE;
+}
+
+static bool fits_memory(const struct bench *b, const struct bench_test *test)
+{
+        return b->sets[test->kind].begun * b->sets[test->kind].size <= b->memory;
+}
+
+static void result_json(const struct bench *b, const struct bench_test *test,
+                        const struct bench_result *r)
+{
+        struct buf text = BUF_INIT;
+        struct json_w w;
+        cli__json_begin(b->cli, &w, &text);
+        jw_cstr(&w, "test", test->name);
+        jw_cstr(&w, "prefix", b->uri);
+        jw_uint(&w, "requests", r->requests);
+        jw_uint(&w, "objects", r->objects);
+        jw_uint(&w, "bytes", r->bytes);
+        jw_int(&w, "start_ms", r->start_ns / NS_PER_MS);
+        jw_int(&w, "end_ms", (r->start_ns + r->elapsed_ns) / NS_PER_MS + 1);
+        jw_double(&w, "seconds", (double)r->elapsed_ns / (double)NS_PER_SEC);
+        jw_double(&w, "bytes_per_second", per_second(r->bytes, r));
+        jw_double(&w, "objects_per_second", per_second(r->objects, r));
+        jw_double(&w, "p50_ms", (double)r->p50_ns / (double)NS_PER_MS);
+        jw_double(&w, "p99_ms", (double)r->p99_ns / (double)NS_PER_MS);
+        jw_double(&w, "client_cores", r->cores);
+        jw_bool(&w, "client_limited", r->client_limited);
+        jw_bool(&w, "host_busy", r->host_busy);
+        if (memory_matters(b, test))
+                jw_bool(&w, "fits_memory", fits_memory(b, test));
+        cli__json_end(&w);
+}
+
+static void result_text(const struct bench *b, const struct bench_test *test,
+                        const struct bench_result *r)
+{
+        char requests[32], bytes[32], elapsed[32], speed[32], p50[32], p99[32], cores[32];
+        char rate[40] = "-", objects[32] = "-";
+        if (r->bytes > 0)
+                snprintf(rate, sizeof(rate), "%s/s",
+                         cli__bytes((uint64_t)per_second(r->bytes, r), speed));
+        if (test->kind != BENCH_CHECKPOINT)
+                cli__count((uint64_t)(per_second(r->objects, r) + 0.5), objects);
+        snprintf(cores, sizeof(cores), "%.1f", r->cores);
+        cli__say(b->cli, ROW, test->name, cli__count(r->requests, requests),
+                 r->bytes > 0 ? cli__bytes(r->bytes, bytes) : "-",
+                 cli__elapsed(r->elapsed_ns, elapsed), rate, objects, cli__elapsed(r->p50_ns, p50),
+                 cli__elapsed(r->p99_ns, p99), cores);
+}
+
+static void add_name(struct buf *names, const struct bench_test *test)
+{
+        buf_printf(names, "%s%s", names->n > 0 ? ", " : "", test->name);
+}
+
+void bench_report_result(const struct bench *b, const struct bench_test *test,
+                         const struct bench_result *r, struct bench_notes *notes)
+{
+        if (b->cli->json)
+                result_json(b, test, r);
+        else
+                result_text(b, test, r);
+        fflush(stdout);
+        if (r->client_limited)
+                add_name(&notes->client_limited, test);
+        else if (r->host_busy)
+                add_name(&notes->host_busy, test);
+        if (memory_matters(b, test) && fits_memory(b, test))
+                add_name(&notes->fits_memory, test);
+}
+
+void bench_report_notes(const struct bench *b, struct bench_notes *notes)
+{
+        char size[32];
+        cli__say(b->cli, "\nAll bytes were read back as written, and the test data is deleted.\n");
+        if (notes->client_limited.n > 0)
+                cli__say(b->cli,
+                         "\nThis client's CPU was the limit in: %s.\nThe cluster may be faster. "
+                         "Raise --jobs if this host has idle cores, or run on several hosts.\n",
+                         buf_cstr(&notes->client_limited));
+        if (notes->host_busy.n > 0)
+                cli__say(b->cli,
+                         "\nThis host had no idle CPU time in: %s.\nThe cluster may be faster. "
+                         "Run on a host without nodes or other work.\n",
+                         buf_cstr(&notes->host_busy));
+        if (notes->fits_memory.n > 0)
+                cli__say(b->cli,
+                         "\nThe data fitted into the nodes' %s of memory in: %s.\nThese reads may "
+                         "not have reached the disks. To measure those, raise --size and --time.\n",
+                         cli__bytes(b->memory, size), buf_cstr(&notes->fits_memory));
+        if (b->memory == 0)
+                cli__say(b->cli, "\nThe reads may have come from the nodes' memory. Its size is "
+                                 "unknown, because this login cannot view the cluster.\n");
+}

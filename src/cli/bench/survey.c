@@ -1,0 +1,115 @@
+/* cli/bench/survey.c: the checks before and after a run. They need only the permissions that an
+ * ordinary user of the bucket has. */
+#include <string.h>
+
+#include "cli/bench/bench.h"
+#include "cli/settings.h"
+
+static int refuse(const struct bench *b, const char *reason)
+{
+        char bucket[256];
+        cli__error("bench: %s %s", orlop_uri_text(&b->at.bucket, NULL, bucket, sizeof(bucket)),
+                   reason);
+        cli__error("hint: use a plain bucket, such as a new one from \"orlop bucket create "
+                   "ais://bench\"");
+        return CLI_FAILED;
+}
+
+static int check_properties(struct bench *b)
+{
+        static const char cloud[] = "is stored in a cloud or another cluster, which would get all "
+                                    "the test data";
+        AUTO_FREE char *text = NULL;
+        AUTO_JSON json_t *props = NULL;
+        struct orlop_error error;
+        if (strcmp(b->at.bucket.provider, "ais") != 0 || b->at.bucket.namespace_[0] == '@')
+                return refuse(b, cloud);
+        if (orlop_bucket_props(b->cli->h, &b->at.bucket, &text, &error))
+                return cli__fail(&error, "bench: read the bucket's properties");
+        struct err *e = json_parse(str_of(text), SIZE_MAX, &props);
+        if (e)
+                return cli__fail_err(err_wrap(e, "the bucket's properties"));
+        if (cli__field(json_object_get(props, "backend_bck"), "name")[0])
+                return refuse(b, cloud);
+        if (cli__field(props, "object_lock")[0])
+                return refuse(b, "has Object Lock, which can prevent deleting the test data");
+        if (cli__field(props, "versions")[0])
+                return refuse(b, "has S3 versioning, which would retain the deleted test data");
+        const char *redundancy = cli__field(props, "redundancy");
+        str_copy(b->redundancy, sizeof(b->redundancy), str_of(redundancy[0] ? redundancy : "1"));
+        return CLI_OK;
+}
+
+/* Whoever may list a folder may ask whether its writes have arrived at the other site. */
+static int check_replication(const struct bench *b, const char *folder)
+{
+        AUTO_TARGET struct cli_target t = { .path = "" };
+        struct orlop_error e;
+        cli__target_of("replicated", &b->at.bucket, "", NULL, &t);
+        cli__target_add(&t, "prefix", folder);
+        const struct orlop_call call = { .method = "GET",
+                                         .path = t.path,
+                                         .query = buf_cstr(&t.query) };
+        if (!orlop_call_stream(b->cli->h, &call, NULL, NULL, NULL, &e))
+                return refuse(b, "is replicated, so the other site would get all the test data");
+        if (e.code == ORLOP_INVALID && strstr(e.message, " is not replicated"))
+                return CLI_OK;
+        return cli__fail(&e, "bench: check whether the bucket is replicated");
+}
+
+/* Deleting a name that does not exist shows the permission, and changes nothing. */
+static int check_deletes(const struct bench *b)
+{
+        char name[ORLOP_OBJECT_MAX + 16];
+        struct orlop_error e;
+        snprintf(name, sizeof(name), "%sprobe", b->at.object);
+        enum orlop_code code = orlop_remove(b->cli->h, &b->at.bucket, name, &e);
+        if (code && code != ORLOP_NOT_FOUND)
+                return cli__fail(&e, "bench: check that the test data can be deleted");
+        return CLI_OK;
+}
+
+static uint64_t memory_of_targets(const struct bench *b)
+{
+        const struct orlop_call call = { .method = "GET",
+                                         .path = "/v1/cluster",
+                                         .query = "what=sysinfo" };
+        AUTO_JSON json_t *nodes = NULL;
+        struct orlop_reply *reply;
+        if (orlop_call(b->cli->h, &call, &reply, NULL))
+                return 0;
+        err_free(json_parse(str_of(orlop_reply_body(reply, NULL)), SIZE_MAX, &nodes));
+        orlop_reply_free(reply);
+        uint64_t total = 0;
+        const char *id;
+        json_t *target;
+        json_object_foreach (json_object_get(nodes, "target"), id, target)
+                total += cli__number(json_object_get(target, "mem"), "Total");
+        return total;
+}
+
+int bench_survey(struct bench *b, const char *folder)
+{
+        int code = check_properties(b);
+        if (!code)
+                code = check_replication(b, folder);
+        if (!code)
+                code = check_deletes(b);
+        if (!code)
+                b->memory = memory_of_targets(b);
+        return code;
+}
+
+static bool stop_listing(void *arg, const struct orlop_entry *entry)
+{
+        (void)arg;
+        (void)entry;
+        return false;
+}
+
+bool bench_is_clean(const struct bench *b)
+{
+        return orlop_list(b->cli->h, &b->at.bucket, b->at.object, NULL,
+                          ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW, stop_listing, NULL,
+                          NULL) == ORLOP_OK;
+}
