@@ -87,7 +87,8 @@ static const struct row rows[] = {
         USED("redundancy", "Copies of each object on different targets, from 1 to 8, or D+P such "
                            "as 4+2 for erasure coding. A change starts a rebalance."),
         USED("durability", "durable (default): sync before acknowledging a write. fast: a power "
-                           "cut can lose the last seconds."),
+                           "cut can lose the writes of about the last 30 seconds, and leave an "
+                           "overwritten object unreadable."),
         USED("ec.enabled", "Erasure-code objects across targets. This sets `redundancy` to D+P; "
                            "switching it off leaves two copies."),
         USED("ec.data_slices", "Number of data slices (D) per erasure-coded object."),
