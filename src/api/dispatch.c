@@ -26,6 +26,7 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
+#include "api/request/write_headers.h"
 #include "api/route.h"
 #include "api/s3/front.h"
 #include "api/state.h"
@@ -136,6 +137,12 @@ static struct err *refuse_s3_parameters(struct api_req *r)
 static struct err *check_object(struct api_req *r)
 {
         TRY(refuse_s3_parameters(r));
+        if (r->rq->method != HTTP_GET && r->rq->method != HTTP_HEAD)
+                TRY(api__refuse_s3_headers(r->rq->head));
+        if (r->rq->method == HTTP_PUT)
+                TRY(api__refuse_rdma(r->rq->head));
+        if (r->rq->method == HTTP_PUT && api_param(r, "uploadId").p == NULL && api_param(r, "append_type").p == NULL)
+                TRY(api__refuse_partial_put(r->rq->head));
         if (bck_is_hub(&r->bck) && hub_is_stored(r->object))
                 return err_new(ERR_NOT_FOUND, "hf://%s/" STR_FMT " does not exist", r->bck.name, STR_ARG(r->object));
         bool folder = r->object.p[r->object.n - 1] == '/';

@@ -386,7 +386,9 @@ static bool hot_put_headers(const struct http_head *h, struct str *ret_type, str
         for (unsigned i = 0; i < h->nheaders; i++) {
                 struct str n = h->headers[i].name;
                 char c = (char)(n.p[0] | 0x20);
-                if ((c == 'i' && str_starts(n, STR("If-"))) || (c == 'o' && str_eq_nocase(n, STR("Origin"))))
+                if ((c == 'i' && str_starts_nocase(n, STR("If-"))) || (c == 'o' && str_eq_nocase(n, STR("Origin"))) ||
+                    (c == 'c' && str_eq_nocase(n, STR("Content-Range"))) ||
+                    (c == 'x' && (str_starts_nocase(n, STR("x-amz-")) || str_starts_nocase(n, STR("x-minio-")))))
                         return false;
                 if (c != 'a' || n.n < 4 || n.p[3] != '-')
                         continue;

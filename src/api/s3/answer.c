@@ -9,6 +9,7 @@
 #include "api/s3/request.h"
 #include "api/s3/route.h"
 #include "api/s3/signed.h"
+#include "api/s3/write.h"
 #include "api/state.h"
 #include "net/rpc.h"
 #include "store/unstored.h"
@@ -51,6 +52,7 @@ static struct err *take_over(struct s3_req *q)
                 return err_new(ERR_MALFORMED, "unknown checksum");
         s3_body_init(&q->body, &body, read_plain, rq);
         TRY(s3_judge(q, s3_target_parse(&rules, rq->head, q->r->arena, &q->t, &q->fault)));
+        TRY(s3_check_write_headers(q)); /* an edge of release 0.5.0 has not */
         if (api__on_loop() && (!s3_cached_open(q) || q->opened->meta.size > SHORT))
                 return api__needs_worker();
         return q->for_cloud ? NULL : find_same_bucket(q);

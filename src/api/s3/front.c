@@ -33,6 +33,7 @@
 #include "api/s3/route.h"
 #include "api/s3/signed.h"
 #include "api/s3/sts.h"
+#include "api/s3/write.h"
 #include "api/state.h"
 #include "api/users/certificates.h"
 #include "api/users/last_use.h"
@@ -306,6 +307,7 @@ static struct err *run(struct s3_req *q, const struct s3_target_rules *rules)
         TRY(s3_minio_intercept(q, &done));
         if (done)
                 return NULL;
+        TRY(s3_check_write_headers(q));
         struct err *e = identify(q, &sig, &unproven);
         if (s3_signed_for_cloud(q, e, unproven)) {
                 err_free(e);

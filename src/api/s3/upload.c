@@ -19,6 +19,7 @@
 #include "api/s3/rules.h"
 #include "api/s3/write.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/object/condition.h"
 #include "flow/write/writer.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -67,11 +68,29 @@ static void upload_cksum(struct str custom, enum s3_cksum *ret_kind, enum s3_cks
                 *ret_kind = S3_CKSUM_NONE;
 }
 
+/* MinIO's SDKs send a write's condition with this request, and not with the completion. */
+static struct err *check_condition_now(struct s3_req *q)
+{
+        struct obj_cond cond = { .kind = COND_NONE };
+        struct obj_meta m;
+        if (s3_header(q, "if-match").n == 0 && s3_header(q, "if-none-match").n == 0)
+                return NULL;
+        TRY(s3_write_condition(q, &cond));
+        if (cond.kind != COND_ABSENT)
+                return NULL;
+        struct err *e = flow_head_for_change(q->r->node, q->r->bucket, q->r->object, q->r->arena, &m);
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e != NULL ? e : s3_refuse(q, S3_PRECONDITION_FAILED, NULL);
+        err_free(e);
+        return NULL;
+}
+
 struct err *s3__create_upload(struct s3_req *q)
 {
         AUTO_BUF struct buf pairs = BUF_INIT, b = BUF_INIT;
         AUTO_KEY struct data_key key;
         char id[FLOW_UPLOAD_ID_MAX], cksum[64];
+        TRY(check_condition_now(q));
         TRY(s3_pairs_of_request(q, true, &pairs));
         TRY(wanted_cksum(q, cksum));
         if (cksum[0] != '\0')

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/request/count.h"
+#include "api/request/write_headers.h"
 #include "api/s3/body.h"
 #include "api/s3/encrypt.h"
 #include "api/s3/headers.h"
@@ -12,6 +13,47 @@
 #include "api/s3/request.h"
 #include "flow/object/condition.h"
 #include "flow/write/writer.h"
+
+/* ---- headers that must not be ignored ---- */
+
+static struct err *refuse_rdma(struct s3_req *q)
+{
+        struct err *e = api__refuse_rdma(q->r->rq->head);
+        if (e != NULL) /* the client then sends the data in the body */
+                q->error_lines = STR("x-amz-rdma-reply: 501\r\n");
+        return e;
+}
+
+/* Parts may carry any condition, because some clients send an object's headers with each request of its upload. */
+struct err *s3_check_write_headers(struct s3_req *q)
+{
+        const struct http_head *h = q->r->rq->head;
+        switch ((int)q->t.op) {
+        case S3_OP_UPLOAD_PART:
+                return refuse_rdma(q);
+        case S3_OP_PUT_OBJECT:
+                TRY(refuse_rdma(q));
+                TRY(api__refuse_partial_put(h));
+                return api__refuse_conditions(h, OBEYS_ETAGS);
+        case S3_OP_COPY_OBJECT:
+                if (s3_header(q, "x-amz-copy-source-range").n > 0)
+                        return err_new(ERR_NOT_IMPLEMENTED, "CopyObject does not support x-amz-copy-source-range: use UploadPartCopy");
+                return api__refuse_conditions(h, OBEYS_ETAGS);
+        case S3_OP_CREATE_UPLOAD:
+        case S3_OP_COMPLETE_UPLOAD:
+                return api__refuse_conditions(h, OBEYS_ETAGS);
+        case S3_OP_DELETE_OBJECT:
+                return api__refuse_conditions(h, OBEYS_IF_MATCH);
+        case S3_OP_PUT_OBJECT_TAGGING:
+        case S3_OP_DELETE_OBJECT_TAGGING:
+        case S3_OP_PUT_OBJECT_ACL:
+        case S3_OP_PUT_RETENTION:
+        case S3_OP_PUT_LEGAL_HOLD:
+                return api__refuse_conditions(h, 0);
+        default:
+                return NULL;
+        }
+}
 
 /* ---- conditions on what is there ---- */
 

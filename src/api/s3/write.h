@@ -4,6 +4,8 @@
 
 #include "api/s3/request.h"
 
+/* Refuses the headers that this operation neither obeys nor may ignore (request/write_headers.h). Any thread. */
+MUST_CHECK struct err *s3_check_write_headers(struct s3_req *q);
 /* What If-Match and If-None-Match ask of a write. PreconditionFailed, NoSuchKey. */
 MUST_CHECK struct err *s3_write_condition(struct s3_req *q, struct obj_cond *ret);
 /* Takes the result of a write. Its condition also fails after a change of tags or ACL, which keeps the ETag: that is 409, not 412. */
