@@ -549,7 +549,7 @@ static PyObject *bucket_remove(PyObject *self, PyObject *args)
         return none_or(code, &e);
 }
 
-/* put_if(object, etag, read, rewind, length); etag None: the object must be absent */
+/* put_if(object, etag, read, rewind, length[, metadata]); etag None: the object must be absent */
 static PyObject *bucket_put_if(PyObject *self, PyObject *args)
 {
         struct core_bucket *b = (struct core_bucket *)self;
@@ -558,11 +558,17 @@ static PyObject *bucket_put_if(PyObject *self, PyObject *args)
         enum orlop_code code;
         struct body file;
         long long length;
-        if (!PyArg_ParseTuple(args, "yzOOL:put_if", &object, &etag, &file.read, &file.rewind,
-                              &length))
+        PyObject *metadata = Py_None;
+        if (!PyArg_ParseTuple(args, "yzOOL|O:put_if", &object, &etag, &file.read, &file.rewind,
+                              &length, &metadata))
                 return NULL;
-        const struct orlop_source body = { length, body_read, body_rewind, &file };
-        WAITING(code = orlop_put_if(b->h, &b->b, object, etag, &body, NULL, NULL, &e));
+        const char **custom = metadata == Py_None ? NULL : custom_list(metadata);
+        if (PyErr_Occurred())
+                return NULL;
+        const struct orlop_source body = { length, body_read,
+                                           file.rewind == Py_None ? NULL : body_rewind, &file };
+        WAITING(code = orlop_put_if(b->h, &b->b, object, etag, &body, custom, NULL, &e));
+        PyMem_Free((void *)custom);
         return none_or(code, &e);
 }
 
@@ -709,7 +715,7 @@ static PyMethodDef methods[] = {
         { "put_from", bucket_put_from, METH_VARARGS,
           "put_from(object, read, rewind, length, metadata)" },
         { "send", bucket_send, METH_VARARGS, "send(path, query, read, rewind, length)" },
-        { "put_if", bucket_put_if, METH_VARARGS, "put_if(object, etag, read, rewind, length)" },
+        { "put_if", bucket_put_if, METH_VARARGS, "put_if(object, etag, read, rewind, length[, metadata])" },
         { "remove_if", bucket_remove_if, METH_VARARGS, "remove_if(object, etag)" },
         { "same", bucket_same, METH_VARARGS, "same(bucket) -> bool" },
         { "remove", bucket_remove, METH_VARARGS, "remove(object)" },

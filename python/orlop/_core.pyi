@@ -122,7 +122,14 @@ class Bucket:
         self, path: str, query: str, read: Callable[[memoryview], int], rewind: Callable[[], object], length: int, /
     ) -> None: ...
     def put_if(
-        self, name: bytes, etag: str | None, read: Callable[[memoryview], int], rewind: Callable[[], object], length: int, /
+        self,
+        name: bytes,
+        etag: str | None,
+        read: Callable[[memoryview], int],
+        rewind: Callable[[], object] | None,
+        length: int,
+        metadata: dict[str, str] | None = None,
+        /,
     ) -> None: ...
     def remove_if(self, name: bytes, etag: str, /) -> None: ...
     def remove(self, name: bytes, /) -> None: ...

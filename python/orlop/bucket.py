@@ -10,7 +10,7 @@ from multiprocessing.context import get_spawning_popen
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 
 from . import _core, _markers, _replication
-from .errors import Exists, Invalid, NotFound
+from .errors import Changed, Error, Exists, Invalid, NotFound
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer, WriteableBuffer
@@ -203,20 +203,46 @@ class Bucket:
         data: ReadableBuffer | BinaryIO | Iterable[ReadableBuffer],
         *,
         metadata: Mapping[str, str] | None = None,
+        if_absent: bool = False,
+        if_match: str | None = None,
     ) -> None:
-        """Stores an object from a buffer, a binary file, or an iterable of buffers. The write is atomic."""
+        """Stores an object from a buffer, a binary file, or an iterable of buffers. The write is atomic.
+
+        With `if_absent`, it raises Exists if the name is taken. With `if_match`, the `etag` from `info()`, it raises
+        Changed if the object has been replaced or deleted since. Nothing is stored then. A write with a condition is
+        not repeated after a lost response: after any other error, read the object to see whether it was stored."""
+        if if_absent and if_match is not None:
+            raise ValueError("if_absent and if_match exclude each other")
+        if if_match == "":
+            raise ValueError("if_match is empty: pass the etag from info()")
+        if isinstance(data, str):
+            raise TypeError("data is bytes, not str: encode it")
         custom = dict(metadata) if metadata else None
+        conditional = if_absent or if_match is not None
         try:
             view = memoryview(data)  # type: ignore[arg-type]
         except TypeError:
-            pass
+            source = _from_file(data) if hasattr(data, "read") else _from_pieces(data)  # type: ignore[arg-type]
         else:
-            self._core.put(_raw(name), view, custom)
-            return
-        if isinstance(data, str):
-            raise TypeError("data is bytes, not str: encode it")
-        read, rewind, length = _from_file(data) if hasattr(data, "read") else _from_pieces(data)  # type: ignore[arg-type]
-        self._core.put_from(_raw(name), read, rewind, length, custom)
+            if not conditional:
+                self._core.put(_raw(name), view, custom)
+                return
+            source = _from_buffer(view)
+        if conditional:
+            self._put_if(name, if_match, source, custom)
+        else:
+            self._core.put_from(_raw(name), *source, custom)
+
+    def _put_if(self, name: str, etag: str | None, source: tuple[Any, Any, int], custom: dict[str, str] | None) -> None:
+        try:
+            self._core.put_if(_raw(name), None if etag is None else '"' + etag.strip('"') + '"', *source, custom)
+        except Error as e:
+            if e.status != 412:
+                raise
+            cause = "it exists" if etag is None else "another client has written or deleted it"
+            refusal = (Exists if etag is None else Changed)(f"{self.uri}/{name} was not stored: {cause}")
+            refusal.status = 412
+            raise refusal from None
 
     def delete(self, name: str, *, missing_ok: bool = False) -> None:
         """Deletes an object."""
@@ -364,6 +390,23 @@ def _from_file(f: Any) -> tuple[Any, Any, int]:
     length = f.seek(0, os.SEEK_END) - begin
     f.seek(begin)
     return read, lambda: f.seek(begin), max(length, 0)
+
+
+def _from_buffer(data: memoryview) -> tuple[Any, Any, int]:
+    whole = rest = data.cast("B") if data.nbytes else memoryview(b"")
+
+    def read(view: memoryview) -> int:
+        nonlocal rest
+        n = min(len(rest), len(view))
+        view[:n] = rest[:n]
+        rest = rest[n:]
+        return n
+
+    def rewind() -> None:
+        nonlocal rest
+        rest = whole
+
+    return read, rewind, len(whole)
 
 
 def _from_pieces(pieces: Iterable[Any]) -> tuple[Any, Any, int]:

@@ -23,6 +23,23 @@ def test_a_large_object_uses_several_connections(node, bucket):
         assert same and reached.is_set()
 
 
+def test_conditional_puts(bucket):
+    bucket.put("o", b"first", if_absent=True, metadata={"kind": "text"})
+    first = bucket.info("o")
+    assert first.metadata["kind"] == "text"
+    with pytest.raises(orlop.Exists, match="it exists"):
+        bucket.put("o", b"late", if_absent=True)
+    for data, stored in (io.BytesIO(b"file"), b"file"), (iter([b"pie", b"ces"]), b"pieces"), (b"", b""):
+        bucket.put("o", data, if_match=bucket.info("o").etag)
+        for name in "o", "absent":
+            with pytest.raises(orlop.Changed, match="was not stored"):
+                bucket.put(name, b"late", if_match=first.etag)
+        assert bucket.get("o") == stored and "absent" not in bucket
+    for wrong in {"if_absent": True, "if_match": first.etag}, {"if_match": ""}:
+        with pytest.raises(ValueError, match="if_match"):
+            bucket.put("o", b"late", **wrong)
+
+
 def test_objects(bucket):
     bucket.put("a/b.txt", b"hello", metadata={"kind": "text"})
     assert bucket.get("a/b.txt") == b"hello"

@@ -11,6 +11,7 @@
 #include "api/console/serve.h"
 #include "api/gateway_routes.h"
 #include "api/hub/hub.h"
+#include "api/objects/conditions.h"
 #include "api/objects/objects.h"
 #include "api/request/access.h"
 #include "api/request/ask.h"
@@ -278,6 +279,8 @@ struct err *api__dispatch(struct api_req *r)
                 r->op = op_of(r, row);
         TRY(permit(r, row));
         r->judged = true;
+        if (r->rq->method != HTTP_GET && (row->effects & (DOES_WRITE | DOES_DELETE | DOES_DELETE_VERSIONS | DOES_CONFIGURE)))
+                TRY(api__check_conditions(r));
         if (row->needs & NEED_PRIMARY)
                 TRY(api__relay_primary(r, &done));
         if (done)
@@ -296,6 +299,7 @@ struct err *api__dispatch(struct api_req *r)
         if (row->needs & NEED_OBJECT) {
                 TRY(check_object(r));
                 TRY(api__rate_check(r));
+                TRY(api__judge_for_old_owner(r));
                 if (r->relay == RELAY_NEVER)
                         TRY(api__route_object(r, &done));
                 api__count_asked(r);

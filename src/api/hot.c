@@ -29,6 +29,7 @@
 #include "api/request/redirect_sign.h"
 #include "api/request/relay.h"
 #include "api/request/tokens.h"
+#include "api/request/write_headers.h"
 #include "api/s3/front.h"
 #include "api/request/traffic.h"
 #include "api/state.h"
@@ -258,6 +259,9 @@ static bool api__hot_redirect(struct api *a, struct http_req *rq, struct http_re
                 return false;
         const struct bucket *b = hot_bucket(a, rq, bucket, object, query.provider, access);
         if (b == NULL || !hot_name(object) || has_refused_header(rq->head))
+                return false;
+        bool may_be_ignored = h->snap.s->feature_level < FEATURE_LEVEL_12 && (access == ACCESS_PUT || access == ACCESS_DELETE_OBJ);
+        if (may_be_ignored && api__is_conditional(rq->head))
                 return false;
         uint64_t digest = snapshot_digest(b, object);
         /* before the signature is looked at: that is for who answers */

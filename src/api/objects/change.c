@@ -1,12 +1,14 @@
 /* api/objects/change.c: what changes an object without writing content: delete, evict, rename,
  * custom metadata, lock queries. */
 #include "api/buckets/jobs.h"
+#include "api/objects/conditions.h"
 #include "api/objects/edit.h"
 #include "api/objects/objects.h"
 #include "api/request/access.h"
 #include "api/request/count.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "api/request/write_headers.h"
 #include "api/route.h"
 
 static struct err *delete_object(struct api_req *r)
@@ -14,7 +16,7 @@ static struct err *delete_object(struct api_req *r)
         r->role_target = true;
         if (api_param(r, "uploadId").p != NULL) /* who means an upload must not lose the object */
                 return err_new(ERR_INVALID, "uploadId without the action mpt-abort");
-        TRY(flow_delete(r->node, r->bucket, r->object));
+        TRY(api__is_conditional(r->rq->head) ? api__delete_on_condition(r) : flow_delete(r->node, r->bucket, r->object));
         api__count_done(r, API_OP_DELETE, 0);
         api_reply_empty(r, 200);
         return NULL;

@@ -5,9 +5,11 @@
 #include "api/request/body.h"
 #include "api/request/count.h"
 #include "api/request/reply.h"
+#include "api/request/write_headers.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/condition.h"
 #include "flow/object/edit.h"
+#include "flow/object/etag.h"
 #include "meta/edit.h"
 
 #define RESULT_MAX ((uint64_t)5 << 40)
@@ -33,14 +35,16 @@ struct str api__object_etag(struct api_req *r, const struct obj_meta *m)
 
 void api__written_etag(struct api_req *r, const struct obj_meta *m)
 {
-        if (m->cksum.n == 0 && r->bucket->bck.provider == PROVIDER_AIS)
+        if ((m->cksum.n == 0 && r->bucket->bck.provider == PROVIDER_AIS) ||
+            api__is_conditional(r->rq->head))
                 http_resp_header(r->rs, "Etag", api__object_etag(r, m));
 }
 
 void api__completed_etag(struct api_req *r, struct stamp stamp)
 {
         struct obj_meta m;
-        if (api_param(r, "edit-if").n == 0 && http_req_header(r->rq, STR("Orlop-Edit")).n == 0)
+        if (api_param(r, "edit-if").n == 0 && http_req_header(r->rq, STR("Orlop-Edit")).n == 0 &&
+            !api__is_conditional(r->rq->head))
                 return;
         AUTO_ERR struct err *e = flow_head_anywhere(r->node, r->bucket, r->object, r->arena, &m);
         if (e != NULL || stamp_cmp(m.stamp, stamp) != 0) {
@@ -148,15 +152,17 @@ struct err *api__object_edit(struct api_req *r)
 
 /* ---- whole objects ---- */
 
-/* The condition that the object is still the one with this ETag. NOT_FOUND, PRECONDITION. */
+/* The condition that the object is still the one with this ETag of either API. NOT_FOUND, PRECONDITION. */
 static struct err *etag_condition(struct api_req *r, struct str name, struct str etag,
                                   struct obj_cond *ret)
 {
         struct obj_meta m;
         TRY(flow_head_for_change(r->node, r->bucket, name, r->arena, &m));
         *ret = flow_unchanged(r->bucket, &m);
+        struct str of_s3 =
+                str_printf(r->arena, "\"%s\"", flow_etag(&m, (char[FLOW_ETAG_MAX]){ 0 }));
         m = flow_plain_meta(&m);
-        if (str_eq(api__object_etag(r, &m), etag))
+        if (str_eq(api__object_etag(r, &m), etag) || (of_s3.n > 0 && str_eq(of_s3, etag)))
                 return NULL;
         /* Or a HEAD would keep giving the ETag of a stale cached copy. Only the owner can drop it. */
         err_free(flow_refresh(r->node, r->bucket, name));

@@ -6,7 +6,7 @@
 
 /* The ETag of a native HEAD, in the request's arena. */
 struct str api__object_etag(struct api_req *r, const struct obj_meta *m);
-/* Adds that ETag to the response of a write, if the object has no checksum to identify it. */
+/* Adds that ETag to the response of a write, if the write had If-Match or If-None-Match, or no checksum identifies the object. */
 void api__written_etag(struct api_req *r, const struct obj_meta *m);
 /* Describes the result of a completion with edit-if or Orlop-Edit, unless the object has changed since. */
 void api__completed_etag(struct api_req *r, struct stamp stamp);

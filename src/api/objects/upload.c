@@ -4,6 +4,7 @@
  * a failed complete keeps the upload. The id decides which target gets a request (request/redirect.c). */
 #include <stdio.h>
 
+#include "api/objects/conditions.h"
 #include "api/objects/edit.h"
 #include "api/objects/objects.h"
 #include "api/request/body.h"
@@ -206,11 +207,12 @@ struct err *api__upload_complete(struct api_req *r)
         struct upload_part *have;
         struct flow_put_options o;
         TRY(api__edit_completion(r, &o));
+        TRY(api__header_condition(r, &o.cond));
         TRY(upload_id(r, &id));
         TRY(flow_upload_parts(r->node, r->bucket, r->object, id, r->arena, &have, &have_n));
         TRY(decode_parts(r, have_n, &parts, &n));
         struct stamp stamp = { 0 };
-        TRY(flow_upload_complete(r->node, r->bucket, r->object, id, parts, n, &o, &stamp));
+        TRY(api__explain_condition(r, flow_upload_complete(r->node, r->bucket, r->object, id, parts, n, &o, &stamp)));
         api__count_completed(r);
         api_reply_empty(r, 200);
         api__completed_etag(r, stamp);

@@ -2,6 +2,7 @@
  *
  * The body streams from the socket into the store while its checksums are computed; nothing is
  * visible until the commit. A failure leaves the object as it was. */
+#include "api/objects/conditions.h"
 #include "api/objects/edit.h"
 #include "api/objects/objects.h"
 #include "api/request/access.h"
@@ -11,6 +12,7 @@
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "api/request/write_headers.h"
 #include "api/state.h"
 #include "flow/object/copy.h"
 #include "flow/write/writer.h"
@@ -31,7 +33,7 @@ static struct err *put_end(struct api_req *r, void *arg, struct err *e)
         }
         struct obj_meta m;
         bool noop;
-        TRY(flow_put_commit(put, r->arena, &m, &noop));
+        TRY(api__explain_condition(r, flow_put_commit(put, r->arena, &m, &noop)));
         api__count_done(r, API_OP_PUT, m.size);
         api_reply_empty(r, 200);
         if (!noop) {
@@ -49,6 +51,8 @@ static struct err *put_object(struct api_req *r)
         TRY(api_param_bool(r, "skip_vc", &o.skip_vc));
         if (api_param(r, "append_type").p != NULL)
                 TRY(api__replace_condition(r, &o.cond));
+        TRY(api__header_condition(r, &o.cond));
+        o.skip_vc |= api__is_conditional(r->rq->head); /* of two writers with the same data, only one may succeed */
         struct flow_put *put;
         TRY(flow_put_begin(r->node, r->bucket, r->object, &o, &put));
         http_req_borrow(r->rq, flow_put_lend, put);

@@ -45,7 +45,7 @@ static bool goes_along(struct str name)
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 if (str_eq_nocase(name, str_of(own[i])))
                         return true;
-        return api__goes_along(name) || str_starts_nocase(name, STR("If-"));
+        return api__goes_along(name);
 }
 
 static void write_head(const struct api_req *r, struct buf *b)

@@ -39,6 +39,12 @@ struct err *api__refuse_partial_put(const struct http_head *h)
                                             "supported: use a multipart upload or an append");
 }
 
+bool api__is_conditional(const struct http_head *h)
+{
+        return http_head_find(h, STR("If-Match")).p != NULL ||
+               http_head_find(h, STR("If-None-Match")).p != NULL;
+}
+
 struct err *api__refuse_conditions(const struct http_head *h, unsigned obeyed)
 {
         const char *name = NULL;

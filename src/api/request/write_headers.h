@@ -13,6 +13,8 @@ enum { OBEYS_IF_MATCH = 1, OBEYS_IF_NONE_MATCH = 2, OBEYS_ETAGS = 3 };
 MUST_CHECK struct err *api__refuse_rdma(const struct http_head *h);
 /* Refuses a Content-Range that says that the body is only a piece of the object. */
 MUST_CHECK struct err *api__refuse_partial_put(const struct http_head *h);
+/* Whether it has If-Match or If-None-Match, even an empty one. */
+bool api__is_conditional(const struct http_head *h);
 /* Refuses the conditions of HTTP that the operation does not obey. */
 MUST_CHECK struct err *api__refuse_conditions(const struct http_head *h, unsigned obeyed);
 /* Refuses, in a native write, the headers of S3 that change what a write does. */

@@ -256,15 +256,7 @@ void s3_object_headers(struct s3_req *q, const struct obj_meta *m, bool whole)
  * it. */
 bool s3_names_etag(struct str list, struct str etag)
 {
-        struct str bare = { etag.p + 1, etag.n - 2 };
-        while (list.n > 0) {
-                struct str item = str_trim(str_cut(&list, ','));
-                if (item.n > 2 && item.p[0] == 'W' && item.p[1] == '/')
-                        item = str_skip(item, 2);
-                if (str_eq(item, STR("*")) || str_eq(item, etag) || str_eq(item, bare))
-                        return true;
-        }
-        return false;
+        return flow_etag_is_listed(list, s3_bare(etag));
 }
 
 static struct str conditional(const struct s3_req *q, const char *prefix, const char *name)

@@ -30,3 +30,19 @@ const char *flow_etag(const struct obj_meta *m, char buf[static FLOW_ETAG_MAX])
                 snprintf(buf, FLOW_ETAG_MAX, "%016lx%016lx-0", (unsigned long)m->born, 0ul);
         return buf;
 }
+
+bool flow_etag_is_listed(struct str list, struct str etag)
+{
+        while (list.n > 0) {
+                struct str item = str_trim(str_cut(&list, ','));
+                if (str_eq(item, STR("*")))
+                        return true;
+                if (item.n > 2 && str_starts(item, STR("W/")))
+                        item = str_skip(item, 2);
+                if (item.n >= 2 && item.p[0] == '"' && item.p[item.n - 1] == '"')
+                        item = (struct str){ item.p + 1, item.n - 2 };
+                if (item.n > 0 && str_eq(item, etag))
+                        return true;
+        }
+        return false;
+}

@@ -8,5 +8,7 @@
 #define FLOW_ETAG_MAX 72u
 /* Writes it without quotes, and returns buf. */
 const char *flow_etag(const struct obj_meta *m, char buf[static FLOW_ETAG_MAX]);
+/* Whether the value of If-Match or If-None-Match is "*", or has this ETag with or without quotes. */
+bool flow_etag_is_listed(struct str list, struct str etag);
 
 #endif
