@@ -86,6 +86,24 @@ int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *c
 
 /* ---- unfinished uploads ---- */
 
+/* "/s3/BUCKET/". For its uploads, a bucket that S3 does not know by its name is "PROVIDER:NAMESPACE:NAME". */
+static struct str uploads_root(const struct cli *c, struct arena *a, const struct orlop_bucket *b)
+{
+        if (cli_s3_reaches(c, b))
+                return cli_s3_path(a, b, STR(""));
+        struct str name = str_printf(a, "%s:%s:%s", b->provider, b->namespace_, b->name);
+        name = str_percent_encode(a, name, false);
+        return str_printf(a, "/s3/" STR_FMT "/", STR_ARG(name));
+}
+
+static struct str upload_path(struct arena *a, struct str root, struct str object)
+{
+        struct str encoded = str_percent_encode(a, object, true);
+        if (root.p == NULL || encoded.p == NULL)
+                return STR_NONE;
+        return str_printf(a, STR_FMT STR_FMT, STR_ARG(root), STR_ARG(encoded));
+}
+
 /* Without a token, the S3 API can still require a key. */
 static int authorize(const struct cli *c, struct arena *a, struct orlop_call *call)
 {
@@ -116,8 +134,8 @@ static bool is_truncated(const struct xml_node *page)
         return str_eq(xml_child_text(page, "IsTruncated"), STR("true"));
 }
 
-static int add_parts(const struct cli *c, const struct orlop_bucket *b,
-                     const struct xml_node *upload, uint64_t *bytes)
+static int add_parts(const struct cli *c, struct str root, const struct xml_node *upload,
+                     uint64_t *bytes)
 {
         AUTO_ARENA struct arena a;
         const struct xml_node *page = NULL;
@@ -128,7 +146,7 @@ static int add_parts(const struct cli *c, const struct orlop_bucket *b,
                 if (page)
                         add_parameter(&query, "part-number-marker",
                                       xml_child_text(page, "NextPartNumberMarker"));
-                int code = get(c, &a, cli_s3_path(&a, b, xml_child_text(upload, "Key")), &query,
+                int code = get(c, &a, upload_path(&a, root, xml_child_text(upload, "Key")), &query,
                                &page);
                 if (code)
                         return code;
@@ -149,6 +167,7 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
         AUTO_ARENA struct arena a;
         const struct xml_node *page = NULL;
         arena_init(&a, 0, SIZE_MAX / 2);
+        const struct str root = uploads_root(c, &a, &u->bucket);
         do {
                 AUTO_BUF struct buf query = BUF_INIT;
                 buf_adds(&query, STR("uploads="));
@@ -158,12 +177,10 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                         add_parameter(&query, "upload-id-marker",
                                       xml_child_text(page, "NextUploadIdMarker"));
                 }
-                int code = cli_s3_reaches(c, &u->bucket)
-                                   ? get(c, &a, cli_s3_path(&a, &u->bucket, STR("")), &query, &page)
-                                   : CLI_NOT_FOUND;
+                int code = get(c, &a, root, &query, &page);
                 if (code == CLI_NOT_FOUND)
-                        cli__error("the uploads of %s cannot be listed: the S3 API does not serve "
-                                   "this bucket",
+                        cli__error("the uploads of %s cannot be listed: the cluster has no such "
+                                   "bucket, or is too old to list a namespace's uploads",
                                    u->bucket.name);
                 if (code)
                         return code;
@@ -178,7 +195,7 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                                 return cli__fail_err(err_static(ERR_NO_MEMORY));
                         if (selects && !selects(arg, &e))
                                 continue;
-                        code = add_parts(c, &u->bucket, upload, &e.size);
+                        code = add_parts(c, root, upload, &e.size);
                         if (code == CLI_NOT_FOUND) /* it has finished meanwhile */
                                 continue;
                         if (code || !fn(arg, &e))
@@ -195,9 +212,8 @@ int cli_s3_abort_upload(const struct cli *c, const struct orlop_bucket *b,
         AUTO_BUF struct buf query = BUF_INIT;
         arena_init(&a, 0, SIZE_MAX / 2);
         add_parameter(&query, "uploadId", str_of(upload->version));
-        struct orlop_call call = { .method = "DELETE",
-                                   .path = cli_s3_path(&a, b, str_of(upload->name)).p,
-                                   .query = buf_cstr(&query) };
+        struct str path = upload_path(&a, uploads_root(c, &a, b), str_of(upload->name));
+        struct orlop_call call = { .method = "DELETE", .path = path.p, .query = buf_cstr(&query) };
         if (!call.path || query.bad ||
             !upload->version[0]) /* without an ID, it would delete the object */
                 return cli__fail_err(

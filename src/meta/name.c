@@ -296,7 +296,10 @@ struct err *object_prefix_check(struct str *prefix)
                 s.n--;
         if (s.n > OBJECT_NAME_MAX)
                 return err_new(ERR_INVALID_NAME, "prefix is too long: %zu > %d(max length)", s.n, OBJECT_NAME_MAX);
-        if (!path_is_valid(s))
+        struct str whole = s; /* the last element is incomplete: "d/." begins "d/.hidden" */
+        while (whole.n > 0 && whole.p[whole.n - 1] == '.')
+                whole.n--;
+        if (!path_is_valid(whole))
                 return err_new(ERR_INVALID_NAME, "invalid prefix \"" STR_FMT "\"", STR_ARG(s));
         *prefix = s;
         return NULL;

@@ -154,13 +154,14 @@ static void test_prefixes(void **state)
         (void)state;
         static const struct {
                 const char *in, *out;
-        } good[] = { { "", "" }, { "a", "a" }, { "a/", "a/" }, { "a*", "a" }, { "*", "" }, { "a**", "a*" } };
+        } good[] = { { "", "" }, { "a", "a" }, { "a/", "a/" }, { "a*", "a" }, { "*", "" }, { "a**", "a*" },
+                     { ".", "." }, { "..", ".." }, { "d/.*", "d/." }, { "d/..", "d/.." } };
         for (size_t i = 0; i < ARRAY_LEN(good); i++) {
                 struct str s = str_of(good[i].in);
                 assert_null(object_prefix_check(&s));
                 assert_true(str_eq(s, str_of(good[i].out)));
         }
-        static const char *const bad[] = { "../", "a/./", "..", "~/x", "a\tb" };
+        static const char *const bad[] = { "../", "a/./", "../.", "~/.", "~/x", "a\tb" };
         for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
                 struct str s = str_of(bad[i]);
                 assert_refused(object_prefix_check(&s), ERR_INVALID_NAME);

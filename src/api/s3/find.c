@@ -6,8 +6,11 @@
 #include "api/s3/find.h"
 
 #include "api/request/request.h"
+#include "api/request/tokens.h"
 #include "api/s3/headers.h"
 #include "api/s3/request.h"
+#include "api/state.h"
+#include "backend/backend.h"
 #include "flow/object/version_id.h"
 #include "flow/object/versions.h"
 #include "os/clock.h"
@@ -94,12 +97,41 @@ static enum api_op op_counted(enum s3_op op)
         }
 }
 
+/* The native API cannot list uploads, so these operations accept "PROVIDER:NAMESPACE:NAME" for any of its buckets. A key of
+ * no user reaches those only if the native API is open to all. */
+static bool has_full_name(const struct s3_req *q)
+{
+        bool of_uploads = q->t.op == S3_OP_LIST_UPLOADS || q->t.op == S3_OP_LIST_PARTS || q->t.op == S3_OP_ABORT_UPLOAD;
+        return of_uploads && str_find(q->t.bucket, ':') >= 0 &&
+               (q->passed_on || q->r->grant != NULL || !api__tokens_asked(q->r->api->tokens, q->r->snap));
+}
+
+static struct err *find_by_full_name(struct s3_req *q)
+{
+        struct api_req *r = q->r;
+        struct str name = q->t.bucket, provider = str_cut(&name, ':'), space = str_cut(&name, ':');
+        if (r->snap->feature_level < FEATURE_LEVEL_12) /* an earlier release would report that it has no uploads */
+                return s3_refuse(q, S3_NOT_IMPLEMENTED, "The uploads of this bucket can be listed once the cluster's upgrade is finished");
+        TRY(bck_make(name, provider, space, &r->bck));
+        backend_cluster_name(r->node->backends, &r->bck);
+        r->object = q->t.key;
+        if (snapshot_bucket(r->snap, &r->bck) == NULL && r->snap->member_count > 1) {
+                TRY(cluster_sync(r->node->cluster, clock_mono_ns() + NS_PER_SEC));
+                api__repin(r);
+        }
+        if (snapshot_bucket(r->snap, &r->bck) == NULL || bck_is_system(&r->bck))
+                return s3_refuse(q, S3_NO_SUCH_BUCKET, NULL);
+        return api_find_bucket(r, &r->bck, &r->bucket);
+}
+
 struct err *s3_find_bucket(struct s3_req *q)
 {
         struct api_req *r = q->r;
         if (q->t.bucket.p == NULL)
                 return NULL;
         r->bucket = NULL;
+        if (has_full_name(q))
+                return find_by_full_name(q);
         if (q->t.bucket.n > BUCKET_NAME_MAX ||
             !str_copy(r->bck.name, sizeof(r->bck.name), q->t.bucket))
                 return needs_bucket(q->t.op) ? s3_refuse(q, S3_NO_SUCH_BUCKET, NULL) : NULL;

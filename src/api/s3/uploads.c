@@ -145,8 +145,9 @@ static struct err *add_from(struct all *l, const struct s3_list_head *h,
         const struct rpc_peer peer = cluster_peer_of(m);
         json_t *doc;
         AUTO_BUF struct buf target = BUF_INIT;
-        buf_printf(&target, "/s3/" STR_FMT "?uploads&max-uploads=%u", STR_ARG(l->q->t.bucket),
-                   h->max_keys);
+        buf_adds(&target, STR("/s3/"));
+        buf_add_percent(&target, l->q->t.bucket, false);
+        buf_printf(&target, "?uploads&max-uploads=%u", h->max_keys);
         add_param(&target, "prefix", h->prefix);
         add_param(&target, "delimiter", h->delimiter);
         add_param(&target, "key-marker", h->marker);
