@@ -7,6 +7,7 @@
 #include "api/s3/acl_conditions.h"
 #include "api/s3/ask.h"
 #include "api/s3/conditions.h"
+#include "api/s3/copy_source.h"
 #include "api/s3/find.h"
 #include "api/s3/headers.h"
 #include "api/s3/lock.h"
@@ -334,6 +335,27 @@ static struct err *judge_write(struct s3_req *q, const struct place *at)
         return q->t.op != S3_OP_UPLOAD_PART_COPY ? judge_headers(q, at, &d) : NULL;
 }
 
+/* Reads "+" as a space if that object exists. The choice reveals that it does, so it is made only for those who may read
+ * one of the two names. */
+static struct err *choose_source(struct s3_req *q, struct place *from)
+{
+        const struct auth_action get = s3_action_of(S3_OP_GET_OBJECT, from->version.p != NULL);
+        struct place spaced = *from;
+        struct auth_decision d;
+        struct str value, bucket;
+        TRY(s3_copy_source_with_spaces(q, &value));
+        if (value.p == NULL || !s3_copy_source_parse(q->r->arena, value, &bucket, &spaced.key, &spaced.version))
+                return NULL;
+        TRY(decide(q, &spaced, get, &d));
+        if (!auth_is_yes(d.reason))
+                TRY(decide(q, from, get, &d));
+        if (auth_is_yes(d.reason))
+                TRY(s3_copy_source_prefer(q, from->bucket, value));
+        if (q->copy_source.p != NULL)
+                *from = spaced;
+        return NULL;
+}
+
 /* An unknown source bucket is looked up only for those who may write, because that can involve a cloud. */
 static struct err *judge_copy(struct s3_req *q, const struct place *to)
 {
@@ -349,6 +371,7 @@ static struct err *judge_copy(struct s3_req *q, const struct place *to)
         if (from.bucket == NULL)
                 TRY(judge_write(q, to));
         TRY(s3_find_other_bucket(q, bucket, &from.bucket));
+        TRY(choose_source(q, &from));
         TRY(judge(q, &from, s3_action_of(S3_OP_GET_OBJECT, from.version.p != NULL)));
         TRY(describe_source(q, &from, tags ? EFFECT_TAG_KEYS : 0));
         TRY(judge_write(q, to));

@@ -21,6 +21,7 @@
 #include "api/request/relay.h"
 #include "api/s3/ask.h"
 #include "api/s3/body.h"
+#include "api/s3/copy_source.h"
 #include "api/s3/encrypt.h"
 #include "api/s3/forward.h"
 #include "api/s3/ops.h"
@@ -56,6 +57,8 @@ static bool goes_along(const struct s3_req *q, struct str name)
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 if (str_eq_nocase(name, str_of(own[i])))
                         return false;
+        if (q->copy_source.p != NULL && str_eq_nocase(name, STR(S3_COPY_SOURCE)))
+                return false;
         if (s3_cksum_from_header(name, &k))
                 return q->t.op == S3_OP_COMPLETE_UPLOAD;
         return !str_starts_nocase(name, STR("Orlop-")) || str_eq_nocase(name, STR("Orlop-Cached"));
@@ -70,6 +73,8 @@ static void call_head(struct s3_req *q, struct buf *b)
         for (unsigned i = 0; i < n; i++)
                 if (goes_along(q, h[i].name))
                         buf_printf(b, STR_FMT ": " STR_FMT "\r\n", STR_ARG(h[i].name), STR_ARG(h[i].value));
+        if (q->copy_source.p != NULL)
+                buf_printf(b, S3_COPY_SOURCE ": " STR_FMT "\r\n", STR_ARG(q->copy_source));
         s3_add_asker(q, b);
         if (q->r->bucket != NULL && s3_ops[q->t.op].where == S3_AT_OWNER)
                 buf_printf(b, "Orlop-S3-Bucket-Id: %lu\r\n", (unsigned long)q->r->bucket->bid);
@@ -96,9 +101,14 @@ static void call_target(struct s3_req *q, struct buf *b)
                 buf_addc(b, '/');
                 buf_add_percent(b, q->t.key, true);
         }
-        if (q->r->rq->query.n > 0) {
-                buf_addc(b, '?');
-                buf_adds(b, q->r->rq->query);
+        char separator = '?';
+        for (struct str rest = q->r->rq->query; rest.n > 0;) {
+                struct str item = str_cut(&rest, '&');
+                if (q->copy_source.p != NULL && str_starts_nocase(item, STR(S3_COPY_SOURCE "="))) /* of a presigned URL */
+                        continue;
+                buf_addc(b, separator);
+                buf_adds(b, item);
+                separator = '&';
         }
 }
 
