@@ -12,10 +12,22 @@
 
 #include "net/http_client_priv.h"
 #include "net/http_forward.h"
+#include "net/processing.h"
 #include "net/spans.h"
 #include "os/clock.h"
 
 #define AT_ONCE_MAX ((size_t)1 << 20) /* allocated on the strength of Content-Length alone */
+
+static _Thread_local struct {
+        void (*fn)(void *arg);
+        void *arg;
+} processing;
+
+void http_watch_processing(void (*fn)(void *arg), void *arg)
+{
+        processing.fn = fn;
+        processing.arg = arg;
+}
 
 struct err *client__reply_fill(struct http_reply *r)
 {
@@ -68,6 +80,8 @@ struct err *client__reply_advance(struct http_reply *r, bool *ret_continue)
                         *ret_continue = true;
                 if (r->head.status == 100 && r->offers_plain)
                         r->conn->sends_plain = http_reply_header(r, STR("Orlop-Clear-Body")).n > 0;
+                if (r->head.status == 102 && processing.fn)
+                        processing.fn(processing.arg);
                 memmove(r->in.p, r->in.p + len, r->in.n - len);
                 r->in.n -= len;
                 r->resume = 0;

@@ -18,6 +18,7 @@
 
 #include "base/log.h"
 #include "net/http_forward.h"
+#include "net/processing.h"
 #include "net/priv.h"
 #include "os/date.h"
 #include "os/tls_kernel.h"
@@ -568,4 +569,18 @@ bool net__send_continue(struct conn *c)
         if (text == plain)
                 tls_expect_plain(c->tls, (uint64_t)c->x->rq.body_length);
         return net__write_some(c, &iov, 1, 0, &n) == NET_SENT_ALL && n == strlen(text);
+}
+
+struct err *http_req_send_processing(struct http_req *rq)
+{
+        static char text[] = "HTTP/1.1 102 Processing\r\n\r\n";
+        struct iovec iov = { text, sizeof(text) - 1 };
+        size_t n = 0;
+        if (!rq->connected)
+                return NULL;
+        struct exchange *x = CONTAINER_OF(rq, struct exchange, rq);
+        ASSERT(!x->out.begun);
+        if (net__write_some(x->conn, &iov, 1, 0, &n) == NET_SENT_ALL && n == sizeof(text) - 1)
+                return NULL;
+        return err_new(ERR_CLOSED, "the client does not accept the interim response");
 }

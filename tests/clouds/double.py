@@ -202,12 +202,15 @@ class Request(BaseHTTPRequestHandler):
         finally:
             late.done.set()
 
+    def read_body(self, length: int) -> bytes:
+        return self.rfile.read(length)
+
     def handle_one(self) -> None:
         url = urlsplit(self.path)
         self.query = dict(parse_qsl(url.query, keep_blank_values=True))
         self.path_parts = [unquote(p) for p in url.path.lstrip("/").split("/", self.depth)]
         length = int(self.headers.get("Content-Length") or 0)
-        self.body = self.rfile.read(length)
+        self.body = self.read_body(length)
         if len(self.body) < length:  # its sender has died
             self.close_connection = True
             return

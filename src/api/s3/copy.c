@@ -11,6 +11,7 @@
 #include "api/s3/find.h"
 #include "api/s3/headers.h"
 #include "api/s3/intake.h"
+#include "api/s3/keep_alive.h"
 #include "api/s3/lock.h"
 #include "api/s3/ops.h"
 #include "api/s3/request.h"
@@ -20,6 +21,7 @@
 #include "flow/object/retention.h"
 #include "flow/object/reuse.h"
 #include "flow/cloud/tags.h"
+#include "flow/cloud/transfer.h"
 #include "flow/object/version_id.h"
 #include "flow/object/versions.h"
 #include "flow/own/owner.h"
@@ -78,6 +80,8 @@ struct err *s3__source_open(struct s3_req *q, struct s3_source *ret)
          * They could truncate a newer object, so an outdated copy is refused, not replaced. */
         bool ranged = s3_header(q, "x-amz-copy-source-range").n > 0;
         const struct flow_input how = { .stored = true, .latest = !ranged, .seeks = ranged };
+        if (flow_input_downloads_first(ret->bucket, how))
+                TRY(s3_keep_alive_transfer(q));
         struct err *e = version.p != NULL ? open_version(q, version, ret)
                                           : flow_open_input(r->node, ret->bucket, ret->key, how,
                                                             r->arena, &ret->object);
@@ -181,6 +185,8 @@ static struct err *pairs_of_copy(struct s3_req *q, const struct obj_meta *source
         buf_adds(&own, buf_str(&lock));
         TRY(buf_err(&own));
         store_custom_merge(buf_str(&kept), buf_str(&own), ret);
+        if (store_custom_get(source->custom, STR(S3_PAIR_UPLOAD)).n > 0) /* no upload has made the copy */
+                s3_pair_set(ret, S3_PAIR_UPLOAD, STR(S3_COMPLETED "-"));
         if (store_custom_get(source->custom, STR(S3_PAIR_ETAG)).n == 0 &&
             source->cksum_type == CKSUM_MD5)
                 s3_pair_set(ret, S3_PAIR_ETAG, s3_bare(str_of(s3_etag(source, etag))));
@@ -272,6 +278,10 @@ static struct err *copy_from(struct s3_req *q, struct s3_source *s, struct obj_m
         o.size = (int64_t)s->size;
         o.key = &key;
         o.custom = buf_str(&pairs);
+        if (flow_commit_is_transfer(r->bucket) || flow_input_is_remote(s->meta)) {
+                TRY(s3_check_absent(q, &o.cond));
+                TRY(s3_keep_alive_transfer(q));
+        }
         TRY(write_copy(r, s, &o, &pairs, ret_meta));
         api__count_done(r, API_OP_PUT, s->size);
         return NULL;

@@ -14,7 +14,8 @@
 /* of each, in base64, joined by ','; none when there are very many */
 #define S3_PAIR_PART_CKSUMS "s3:part-checksums"
 #define S3_PAIR_CKSUM "s3:checksum" /* "CRC32 FULL_OBJECT base64" */
-#define S3_PAIR_UPLOAD "s3:upload"  /* of an upload in progress: "CRC32 COMPOSITE" */
+#define S3_PAIR_UPLOAD "s3:upload"  /* of an upload in progress: "CRC32 COMPOSITE"; of its object: S3_COMPLETED and the ID */
+#define S3_COMPLETED "completed "
 #define S3_PAIR_BY "s3:by"          /* of an upload in progress: the user who began it */
 
 /* That of the request's headers; *ret_any false: they say none. The users of its grants must exist. */

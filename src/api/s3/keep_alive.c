@@ -3,12 +3,15 @@
 
 #include "api/s3/cors.h"
 #include "base/list.h"
+#include "net/processing.h"
 #include "os/background.h"
 #include "os/clock.h"
 #include "s3/read.h"
 
 #define FIRST_NS (20 * NS_PER_SEC) /* longer than a failover, and shorter than the 30 s that some SDKs wait */
 #define EVERY_NS (5 * NS_PER_SEC)
+#define TRANSFER_FIRST_NS NS_PER_SEC /* Amazon's SDK for C++ gives up after 3 s with less than a byte per second */
+#define TRANSFER_EVERY_NS (200 * NS_PER_MS)
 #define DECLARATION "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 
 struct s3_keep_alive {
@@ -17,11 +20,12 @@ struct s3_keep_alive {
         struct list waiters;
 };
 
-struct waiter {
+struct s3_waiter {
         struct list link;
+        struct s3_keep_alive *keeper;
         struct http_req *rq;
         struct buf lines;
-        int64_t due_ns;
+        int64_t due_ns, every_ns;
         bool begun;
 };
 
@@ -31,13 +35,30 @@ static struct err *send_spaces(void *arg)
         LOCK_SCOPE(&k->lock);
         int64_t now = clock_mono_ns();
         LIST_FOREACH(at, &k->waiters) {
-                struct waiter *w = LIST_ENTRY(at, struct waiter, link);
-                if (now < w->due_ns)
-                        continue;
-                w->begun = http_req_keep_alive(w->rq, buf_str(&w->lines), STR(DECLARATION), STR(" "));
-                w->due_ns = now + EVERY_NS;
+                struct s3_waiter *w = LIST_ENTRY(at, struct s3_waiter, link);
+                if (now >= w->due_ns) {
+                        w->begun = http_req_keep_alive(w->rq, buf_str(&w->lines), STR(DECLARATION), STR(" "));
+                        w->due_ns = now + w->every_ns;
+                }
+                task_wake_at(&k->task, w->due_ns);
         }
         return NULL;
+}
+
+static void hasten(void *waiter)
+{
+        struct s3_waiter *w = waiter;
+        LOCK_SCOPE(&w->keeper->lock);
+        w->due_ns = MIN(w->due_ns, clock_mono_ns() + TRANSFER_FIRST_NS);
+        w->every_ns = TRANSFER_EVERY_NS;
+        task_wake_at(&w->keeper->task, w->due_ns);
+}
+
+struct err *s3_keep_alive_transfer(struct s3_req *q)
+{
+        if (q->waiter != NULL)
+                hasten(q->waiter);
+        return q->passed_on ? http_req_send_processing(q->r->rq) : NULL;
 }
 
 struct err *s3_keep_alive_new(struct s3_keep_alive **ret)
@@ -83,13 +104,17 @@ struct err *s3_keep_alive_during(struct s3_req *q, s3_handler_fn *fn)
                 TRY(api_reserve(q->r, (size_t)rq->body_length));
                 TRY(http_req_read_all(rq, S3_READ_COMPLETE_MAX, &rq->body_mem));
         }
-        struct waiter w = { .rq = rq, .lines = BUF_INIT, .due_ns = clock_mono_ns() + FIRST_NS };
+        struct s3_waiter w = { .keeper = k, .rq = rq, .lines = BUF_INIT, .due_ns = clock_mono_ns() + FIRST_NS, .every_ns = EVERY_NS };
         buf_printf(&w.lines, "Content-Type: application/xml\r\nx-amz-request-id: %s\r\n", q->id);
         s3_cors_response_lines(q, &w.lines);
         mutex_lock(&k->lock);
         list_append(&k->waiters, &w.link);
         mutex_unlock(&k->lock);
+        q->waiter = &w;
+        http_watch_processing(hasten, &w);
         struct err *e = fn(q);
+        http_watch_processing(NULL, NULL);
+        q->waiter = NULL;
         mutex_lock(&k->lock);
         list_remove(&w.link);
         mutex_unlock(&k->lock);

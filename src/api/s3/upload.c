@@ -12,14 +12,16 @@
 #include "api/s3/encrypt.h"
 #include "api/s3/headers.h"
 #include "api/s3/intake.h"
+#include "api/s3/keep_alive.h"
 #include "api/s3/keys.h"
 #include "api/s3/ops.h"
 #include "api/s3/outside.h"
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "api/s3/write.h"
+#include "flow/cloud/transfer.h"
 #include "flow/crypt/plaintext.h"
-#include "flow/object/condition.h"
+#include "flow/object/input.h"
 #include "flow/write/writer.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -68,29 +70,14 @@ static void upload_cksum(struct str custom, enum s3_cksum *ret_kind, enum s3_cks
                 *ret_kind = S3_CKSUM_NONE;
 }
 
-/* MinIO's SDKs send a write's condition with this request, and not with the completion. */
-static struct err *check_condition_now(struct s3_req *q)
-{
-        struct obj_cond cond = { .kind = COND_NONE };
-        struct obj_meta m;
-        if (s3_header(q, "if-match").n == 0 && s3_header(q, "if-none-match").n == 0)
-                return NULL;
-        TRY(s3_write_condition(q, &cond));
-        if (cond.kind != COND_ABSENT)
-                return NULL;
-        struct err *e = flow_head_for_change(q->r->node, q->r->bucket, q->r->object, q->r->arena, &m);
-        if (err_code(e) != ERR_NOT_FOUND)
-                return e != NULL ? e : s3_refuse(q, S3_PRECONDITION_FAILED, NULL);
-        err_free(e);
-        return NULL;
-}
-
 struct err *s3__create_upload(struct s3_req *q)
 {
         AUTO_BUF struct buf pairs = BUF_INIT, b = BUF_INIT;
         AUTO_KEY struct data_key key;
         char id[FLOW_UPLOAD_ID_MAX], cksum[64];
-        TRY(check_condition_now(q));
+        struct obj_cond cond = { .kind = COND_NONE };
+        TRY(s3_write_condition(q, &cond)); /* MinIO's SDKs send it only here, and not with the completion */
+        TRY(s3_check_absent(q, &cond));
         TRY(s3_pairs_of_request(q, true, &pairs));
         TRY(wanted_cksum(q, cksum));
         if (cksum[0] != '\0')
@@ -247,6 +234,8 @@ static struct err *part_from(struct s3_req *q, struct s3_source *s, char ret_eta
         TRY(choose_cksum(q, s));
         TRY(source_range(q, s->size, &offset, &length));
         struct s3_body_rules rules = { .length = (int64_t)length };
+        if (flow_input_is_remote(s->meta))
+                TRY(s3_keep_alive_transfer(q));
         TRY(begin_part(q, &rules, &p));
         struct err *e = s3_intake_end(&p.in, copy_part(s, &p.in, offset, length), ret_etag);
         if (e != NULL) {
@@ -442,6 +431,12 @@ static struct err *judge_promises(struct s3_req *q, const struct finished *f)
         return s3_refuse(q, S3_INVALID_REQUEST, "The provided 'x-amz-mp-object-size' header does not match the size of the parts");
 }
 
+/* Whether the object remembers the ID of its upload. */
+static bool stores_id(const struct s3_req *q)
+{
+        return q->r->snap->feature_level >= FEATURE_LEVEL_12 && !flow_commit_is_transfer(q->r->bucket);
+}
+
 static struct err *finish(struct s3_req *q, const struct s3_complete *c, struct finished *f, char ret_etag[static S3_CKSUM_TEXT_MAX],
                           char ret_cksum[static S3_CKSUM_TEXT_MAX])
 {
@@ -472,39 +467,21 @@ static struct err *finish(struct s3_req *q, const struct s3_complete *c, struct 
         }
         buf_add_lstr(&pairs, STR(S3_PAIR_PARTS));
         buf_add_lstr(&pairs, buf_str(&f->sizes));
-        /* it is none any more */
-        static const char *const of_upload[] = { S3_PAIR_UPLOAD, S3_PAIR_BY };
-        for (size_t i = 0; i < ARRAY_LEN(of_upload); i++) {
-                buf_add_lstr(&pairs, str_of(of_upload[i]));
-                buf_add_lstr(&pairs, STR_NONE);
-        }
+        buf_add_lstr(&pairs, STR(S3_PAIR_UPLOAD));
+        buf_add_lstr(&pairs, stores_id(q) ? str_printf(q->r->arena, S3_COMPLETED STR_FMT, STR_ARG(upload_id(q))) : STR_NONE);
+        buf_add_lstr(&pairs, STR(S3_PAIR_BY));
+        buf_add_lstr(&pairs, STR_NONE);
         TRY(buf_err(&pairs));
         o.custom = buf_str(&pairs);
+        if (flow_commit_is_transfer(q->r->bucket)) {
+                TRY(s3_check_absent(q, &o.cond));
+                TRY(s3_keep_alive_transfer(q));
+        }
         TRY(flow_upload_complete(q->r->node, q->r->bucket, q->r->object, upload_id(q), f->numbers, c->n, &o, &m.stamp));
         m.born = m.stamp.hlc;
         if (m.born != 0)
                 s3_written_header(q, &m);
         return NULL;
-}
-
-/* The same upload completed once more: the object is there, and its entity tag says that it was
- * these parts. ret_cksum: p null if it has none. */
-static bool was_completed(struct s3_req *q, const struct s3_complete *c, char ret_etag[static S3_CKSUM_TEXT_MAX], enum s3_cksum *ret_kind,
-                          enum s3_cksum_type *ret_type, struct str *ret_cksum)
-{
-        struct etag_of_parts etag;
-        struct obj_meta m;
-        etag_init(&etag);
-        for (unsigned i = 0; i < c->n; i++)
-                if (!etag_add(&etag, c->parts[i].etag))
-                        return false;
-        etag_text(&etag, ret_etag);
-        struct err *e = flow_head_anywhere(q->r->node, q->r->bucket, q->r->object, q->r->arena, &m);
-        bool same = e == NULL && str_eq(store_custom_get(m.custom, STR(S3_PAIR_ETAG)), str_of(ret_etag));
-        err_free(e);
-        if (same && !s3_object_cksum(&m, ret_kind, ret_type, ret_cksum))
-                *ret_cksum = STR_NONE;
-        return same;
 }
 
 /* An object in a cloud has the cloud's ETag. */
@@ -519,43 +496,123 @@ static void take_cloud_etag(struct s3_req *q, char etag[static S3_CKSUM_TEXT_MAX
                 str_copy(etag, S3_CKSUM_TEXT_MAX, s3_bare(str_of(s3_etag(&m, theirs))));
 }
 
-struct err *s3__complete_upload(struct s3_req *q)
+static struct err *complete(struct s3_req *q, const struct s3_complete *c, struct str custom)
 {
-        struct s3_complete c;
-        struct str text, custom;
         struct finished f = { .sizes = BUF_INIT, .cksums = BUF_INIT };
         char etag[S3_CKSUM_TEXT_MAX], cksum[S3_CKSUM_TEXT_MAX] = "";
         enum s3_cksum kind = S3_CKSUM_NONE;
         enum s3_cksum_type type = S3_CKSUM_COMPOSITE;
         AUTO_BUF struct buf b = BUF_INIT;
-        TRY(s3_read_all(q, S3_READ_COMPLETE_MAX, &text));
-        TRY(s3_judge(q, s3_read_complete(q->r->arena, text, &c, &q->fault)));
-        f.numbers = arena_alloc(q->r->arena, c.n * sizeof(*f.numbers));
+        f.numbers = arena_alloc(q->r->arena, c->n * sizeof(*f.numbers));
         if (f.numbers == NULL)
                 return err_static(ERR_NO_MEMORY);
-        struct err *e = flow_upload_custom(q->r->node, q->r->bucket, q->r->object, upload_id(q), q->r->arena, &custom);
-        if (e == NULL) {
-                upload_cksum(custom, &kind, &type);
-                e = s3_seal_prove(q, custom, kind != S3_CKSUM_NONE);
-        }
-        if (e == NULL) {
-                etag_init(&f.etag);
-                if (kind != S3_CKSUM_NONE)
-                        s3_cksum_parts_init(&f.cksum, kind, type);
-                e = finish(q, &c, &f, etag, cksum);
-        }
+        upload_cksum(custom, &kind, &type);
+        TRY(s3_seal_prove(q, custom, kind != S3_CKSUM_NONE));
+        etag_init(&f.etag);
+        if (kind != S3_CKSUM_NONE)
+                s3_cksum_parts_init(&f.cksum, kind, type);
+        struct err *e = finish(q, c, &f, etag, cksum);
         buf_fini(&f.sizes);
         buf_fini(&f.cksums);
-        if (e == NULL) {
-                api__count_completed(q->r);
-                take_cloud_etag(q, etag);
-        }
-        struct str checksum = cksum[0] != '\0' ? str_of(cksum) : STR_NONE;
-        if (err_code(e) == ERR_UPLOAD_NOT_FOUND && was_completed(q, &c, etag, &kind, &type, &checksum)) {
+        TRY(e);
+        api__count_completed(q->r);
+        take_cloud_etag(q, etag);
+        s3_write_complete_upload(&b, s3_location(q), q->t.bucket, q->t.key, str_of(etag), kind, type, cksum[0] != '\0' ? str_of(cksum) : STR_NONE);
+        return s3_reply_xml(q, &b);
+}
+
+/* ---- a repeated completion ---- */
+
+enum result {
+        RESULT_NONE,
+        RESULT_BY_ETAG, /* the object has these parts, and does not name its upload */
+        RESULT_BY_ID,
+};
+
+/* Whether the current object is the result of this completion. Only a temporary failure is an error. */
+static struct err *find_result(struct s3_req *q, const struct s3_complete *c, struct obj_meta *ret_meta, enum result *ret)
+{
+        struct etag_of_parts parts;
+        char etag[S3_CKSUM_TEXT_MAX];
+        *ret = RESULT_NONE;
+        struct err *e = flow_head_anywhere(q->r->node, q->r->bucket, q->r->object, q->r->arena, ret_meta);
+        if (e != NULL && !err_code_retry(e->code)) {
                 err_free(e);
-                e = NULL;
+                return NULL;
         }
         TRY(e);
-        s3_write_complete_upload(&b, s3_location(q), q->t.bucket, q->t.key, str_of(etag), kind, type, checksum);
+        struct str id = store_custom_get(ret_meta->custom, STR(S3_PAIR_UPLOAD));
+        bool has_id = str_starts(id, STR(S3_COMPLETED));
+        if (has_id && !str_eq(str_skip(id, strlen(S3_COMPLETED)), upload_id(q)))
+                return NULL;
+        etag_init(&parts);
+        bool valid = true;
+        for (unsigned i = 0; valid && i < c->n; i++)
+                valid = etag_add(&parts, c->parts[i].etag);
+        etag_text(&parts, etag);
+        if (valid && str_eq(store_custom_get(ret_meta->custom, STR(S3_PAIR_ETAG)), str_of(etag)))
+                *ret = has_id ? RESULT_BY_ID : RESULT_BY_ETAG;
+        return NULL;
+}
+
+static struct err *respond_again(struct s3_req *q, const struct obj_meta *m)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        enum s3_cksum kind = S3_CKSUM_NONE;
+        enum s3_cksum_type type = S3_CKSUM_COMPOSITE;
+        struct str cksum = STR_NONE;
+        if (!s3_object_cksum(m, &kind, &type, &cksum))
+                cksum = STR_NONE;
+        TRY(s3_seal_prove(q, m->custom, false));
+        s3_written_header(q, m);
+        s3_write_complete_upload(&b, s3_location(q), q->t.bucket, q->t.key, store_custom_get(m->custom, STR(S3_PAIR_ETAG)), kind, type, cksum);
         return s3_reply_xml(q, &b);
+}
+
+/* An upload outlives its completion if the owner crashes between the two steps. Completing it again would write a second
+ * version, or fail its own condition. */
+static bool was_left_over(struct s3_req *q, const struct s3_complete *c, struct obj_meta *ret)
+{
+        enum result result = RESULT_NONE;
+        if (stores_id(q))
+                err_free(find_result(q, c, ret, &result)); /* the write itself reports a failure */
+        if (result == RESULT_BY_ID)
+                err_free(flow_upload_abort(q->r->node, q->r->bucket, q->r->object, upload_id(q)));
+        return result == RESULT_BY_ID;
+}
+
+/* Takes e, the failure of a completion, which an earlier request for the same completion may have caused. */
+static struct err *respond_if_repeated(struct s3_req *q, const struct s3_complete *c, struct err *e)
+{
+        struct obj_meta m;
+        enum result result = RESULT_NONE;
+        bool is_gone = err_code(e) == ERR_UPLOAD_NOT_FOUND;
+        bool is_overtaken = stores_id(q) && (err_code(e) == ERR_PRECONDITION || q->fault.code == S3_PRECONDITION_FAILED);
+        if (!is_gone && !is_overtaken)
+                return e;
+        struct err *unknown = find_result(q, c, &m, &result);
+        if (unknown != NULL)
+                return is_gone ? err_first(unknown, e) : err_first(e, unknown);
+        if (result == RESULT_NONE || (result == RESULT_BY_ETAG && !is_gone))
+                return e;
+        err_free(e);
+        q->fault = (struct s3_fault){ .code = S3_OK };
+        return respond_again(q, &m);
+}
+
+struct err *s3__complete_upload(struct s3_req *q)
+{
+        struct s3_complete c;
+        struct str text, custom = STR_NONE;
+        struct obj_meta m;
+        size_t headers = q->r->rs->head.n;
+        TRY(s3_read_all(q, S3_READ_COMPLETE_MAX, &text));
+        TRY(s3_judge(q, s3_read_complete(q->r->arena, text, &c, &q->fault)));
+        struct err *e = flow_upload_custom(q->r->node, q->r->bucket, q->r->object, upload_id(q), q->r->arena, &custom);
+        if (e == NULL)
+                e = was_left_over(q, &c, &m) ? respond_again(q, &m) : complete(q, &c, custom);
+        if (e == NULL)
+                return NULL;
+        q->r->rs->head.n = headers;
+        return respond_if_repeated(q, &c, e);
 }

@@ -82,6 +82,18 @@ struct err *s3_write_condition(struct s3_req *q, struct obj_cond *ret)
         return NULL;
 }
 
+struct err *s3_check_absent(struct s3_req *q, const struct obj_cond *cond)
+{
+        struct obj_meta m;
+        if (cond->kind != COND_ABSENT)
+                return NULL;
+        struct err *e = flow_head_for_change(q->r->node, q->r->bucket, q->r->object, q->r->arena, &m);
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e != NULL ? e : s3_refuse(q, S3_PRECONDITION_FAILED, NULL);
+        err_free(e);
+        return NULL;
+}
+
 struct err *s3_write_conflict(struct s3_req *q, struct err *e)
 {
         struct str match = s3_header(q, "if-match");

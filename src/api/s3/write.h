@@ -8,6 +8,8 @@
 MUST_CHECK struct err *s3_check_write_headers(struct s3_req *q);
 /* What If-Match and If-None-Match ask of a write. PreconditionFailed, NoSuchKey. */
 MUST_CHECK struct err *s3_write_condition(struct s3_req *q, struct obj_cond *ret);
+/* Judges COND_ABSENT, which s3_write_condition() leaves to the commit, ahead of long work. PreconditionFailed. */
+MUST_CHECK struct err *s3_check_absent(struct s3_req *q, const struct obj_cond *cond);
 /* Takes the result of a write. Its condition also fails after a change of tags or ACL, which keeps the ETag: that is 409, not 412. */
 MUST_CHECK struct err *s3_write_conflict(struct s3_req *q, struct err *e);
 /* Takes bytes of a content: a sink_fn over a struct flow_put. */

@@ -15,6 +15,7 @@
 #include "flow/object/condition.h"
 #include "flow/own/kept_index.h"
 #include "flow/cloud/tags.h"
+#include "flow/cloud/transfer.h"
 #include "flow/cloud/fallback.h"
 #include "flow/cloud/fill.h"
 #include "flow/own/alias.h"
@@ -104,6 +105,11 @@ struct err *flow_cloud_head(struct node *n, const struct bucket *b, struct str n
 bool flow_is_authoritative(const struct bucket *b)
 {
         return !bck_is_remote(&b->bck);
+}
+
+bool flow_commit_is_transfer(const struct bucket *b)
+{
+        return bck_is_remote(&b->bck);
 }
 
 struct obj_cond flow_unchanged(const struct bucket *b, const struct obj_meta *m)

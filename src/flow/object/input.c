@@ -39,6 +39,11 @@ static struct err *has_usable_copy(struct node *n, const struct bucket *b, struc
         return elsewhere ? ask_owner(n, b, name, latest, a, ret) : NULL;
 }
 
+bool flow_input_is_remote(const struct obj_meta *opened)
+{
+        return (opened->stamp.hlc & FLOW_COLD_STAMP) != 0;
+}
+
 struct err *flow_input_is_outdated(struct node *n, const struct bucket *b, struct str name,
                                    const struct obj_meta *opened, struct arena *a, bool *ret)
 {
@@ -51,6 +56,11 @@ struct err *flow_input_is_outdated(struct node *n, const struct bucket *b, struc
         return NULL;
 }
 
+bool flow_input_downloads_first(const struct bucket *b, struct flow_input how)
+{
+        return flow_is_cache(b) && how.seeks && b->props.checksum.validate_cold_get;
+}
+
 struct err *flow_open_input(struct node *n, const struct bucket *b, struct str name,
                             struct flow_input how, struct arena *a, struct flow_object *ret)
 {
@@ -58,7 +68,7 @@ struct err *flow_open_input(struct node *n, const struct bucket *b, struct str n
         bool in_cluster = true;
         if (flow_is_cache(b))
                 TRY(has_usable_copy(n, b, name, how.latest, a, &in_cluster));
-        if (in_cluster || (how.seeks && b->props.checksum.validate_cold_get))
+        if (in_cluster || flow_input_downloads_first(b, how))
                 return flow_open(n, b, name,
                                  FLOW_OPEN(.stored = how.stored, .anywhere = !how.at_owner), a,
                                  ret);

@@ -14,10 +14,14 @@ struct flow_input {
         bool at_once;  /* the transfer of the whole object starts now, which saves a request */
         bool seeks; /* it may be read out of order: checksum.validate_cold_get then needs the cache */
 };
+/* Whether opening it can take as long as a download of the whole object. */
+bool flow_input_downloads_first(const struct bucket *b, struct flow_input how);
 /* Opens it. The errors are those of flow_open(). */
 MUST_CHECK struct err *flow_open_input(struct node *n, const struct bucket *b, struct str name,
                                        struct flow_input how, struct arena *a,
                                        struct flow_object *ret);
+/* Whether what was opened is read straight from the remote bucket. */
+bool flow_input_is_remote(const struct obj_meta *opened);
 /* Whether what was opened is a cached copy, and the remote object has changed since. */
 MUST_CHECK struct err *flow_input_is_outdated(struct node *n, const struct bucket *b,
                                               struct str name, const struct obj_meta *opened,
