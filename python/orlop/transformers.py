@@ -43,6 +43,7 @@ class Checkpoints(TrainerCallback):
         self._bucket, self._prefix = checkpoints._locate_folder(where, options)
         self._places = [where, archive] if archive else [where]
         self._keep, self._options = keep, options
+        self._last_step = 0  # which this run has stored, or from which it has started
 
     def resume(self, args: Any) -> str | None:
         """Downloads the newest whole checkpoint into `args.output_dir`, and returns its path, or None if there is none.
@@ -59,6 +60,7 @@ class Checkpoints(TrainerCallback):
     def on_train_begin(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
         _check_arguments(args)
         _on_ranks(args, lambda: self._check_start(state.global_step), args.process_index == 0)
+        self._last_step = state.global_step
         best = Path(args.output_dir, f"checkpoint-{_best_step(state)}")
         if args.load_best_model_at_end and best.is_dir():  # the state has the path on the previous machine
             state.best_model_checkpoint = str(best)
@@ -66,6 +68,9 @@ class Checkpoints(TrainerCallback):
     def on_save(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
         folder = Path(args.output_dir, f"checkpoint-{state.global_step}")
         prefix, is_first = f"{self._prefix}{folder.name}/", args.process_index == 0
+        # The Trainer can save a step twice, with the same weights. A second upload would withdraw the stored checkpoint.
+        if state.global_step == self._last_step and _on_ranks(args, lambda: self._has(folder.name), is_first)[0]:
+            return
         # This also waits until all ranks have written their files.
         _on_ranks(args, lambda: self._begin(prefix), is_first)
         shares = _divide(_on_ranks(args, lambda: _list(folder)))
@@ -74,6 +79,7 @@ class Checkpoints(TrainerCallback):
             raise NotFound(f"{folder} has no {_STATE}, so it is not stored as a checkpoint")
         _on_ranks(args, lambda: self._upload(folder, prefix, shares[args.process_index]))
         _on_ranks(args, lambda: self._commit(prefix, files), is_first)
+        self._last_step = state.global_step
         if is_first and self._keep is not None:
             try:
                 self._prune(state.global_step, _best_step(state))
@@ -82,6 +88,9 @@ class Checkpoints(TrainerCallback):
 
     def _newest(self) -> str | None:
         return checkpoints.newest(*self._places, **self._options)
+
+    def _has(self, name: str) -> bool:
+        return checkpoints._is_whole(self._bucket, self._prefix, f"{name}/", set())
 
     def _check_start(self, step: int) -> None:
         """Otherwise this run would overwrite another, and a restart would continue that other run."""
