@@ -367,23 +367,24 @@ static bool on_entry(void *arg, const struct orlop_entry *x)
         return !page->bad && --page->left > 0;
 }
 
-/* list(prefix, after, recursive, most[, times]) -> [(name, size, is_dir, checksum)]
+/* list(prefix, after, recursive, most[, times, with_fractions]) -> [(name, size, is_dir, checksum)]
  * The list `times` gets the last write of each entry. */
 static PyObject *bucket_list(PyObject *self, PyObject *args)
 {
         struct core_bucket *b = (struct core_bucket *)self;
         const char *prefix, *after;
-        int recursive;
+        int recursive, with_fractions = 0;
         struct page page = { .list = NULL };
         struct orlop_error e;
         enum orlop_code code;
-        if (!PyArg_ParseTuple(args, "zzpn|O!:list", &prefix, &after, &recursive, &page.left,
-                              &PyList_Type, &page.times))
+        if (!PyArg_ParseTuple(args, "zzpn|O!p:list", &prefix, &after, &recursive, &page.left,
+                              &PyList_Type, &page.times, &with_fractions))
                 return NULL;
         page.list = PyList_New(0);
         if (!page.list)
                 return NULL;
         unsigned flags = ORLOP_LIST_DETAILS | (recursive ? ORLOP_LIST_RECURSIVE : 0) |
+                         (with_fractions ? ORLOP_LIST_FRACTIONS : 0) |
                          (page.left <= (Py_ssize_t)ORLOP_FEW ? ORLOP_LIST_FEW : 0);
         WAITING(code = orlop_list(b->h, &b->b, prefix, after, flags, on_entry, &page, &e));
         if (code && (code != ORLOP_CANCELLED || page.bad || PyErr_Occurred())) {

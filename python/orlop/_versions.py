@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import mmap
 import re
@@ -42,6 +43,10 @@ def _path(bucket: Bucket) -> str:
     return "/s3/" + bucket.uri.partition("://")[2]
 
 
+def _setting(bucket: Bucket, name: str) -> ElementTree.Element:
+    return ElementTree.fromstring(bytes(bucket._core.fetch(_path(bucket), f"{name}=")))
+
+
 def warn_if_not_kept(bucket: Bucket, frozen: str) -> None:
     """A frozen data set has only names and checksums, so it depends on the versions of its objects."""
     remedy = f"Have the bucket's owner or an administrator run: orlop bucket settings set {bucket.uri} versioning on"
@@ -49,13 +54,38 @@ def warn_if_not_kept(bucket: Bucket, frozen: str) -> None:
         why, remedy = f"earlier versions cannot be read from {bucket.uri}", "Store changed data under new names"
     else:
         try:
-            if ElementTree.fromstring(bytes(bucket._core.fetch(_path(bucket), "versioning="))).findtext("{*}Status") == "Enabled":
+            if _setting(bucket, "versioning").findtext("{*}Status") == "Enabled":
                 return
             why = f"{bucket.uri} keeps no versions"
         except (Error, ElementTree.ParseError) as e:  # The data set is valid whatever the response is.
             why = f"{bucket.uri} may keep no versions (its setting cannot be read: {e})"
     logging.getLogger("orlop").warning(
         "%s: %s, so replacing, moving or deleting an object makes its frozen samples unreadable. %s", frozen, why, remedy
+    )
+
+
+def _versions_expire(bucket: Bucket, prefix: str) -> bool:
+    with suppress(Error, ElementTree.ParseError):  # The bucket has no rules, or the user may not read them.
+        for rule in _setting(bucket, "lifecycle").iterfind("{*}Rule"):
+            applies = prefix.startswith(rule.findtext(".//{*}Prefix", "")) and rule.find(".//{*}Tag") is None
+            if applies and rule.findtext("{*}Status") == "Enabled" and rule.find("{*}NoncurrentVersionExpiration") is not None:
+                return True
+    return False
+
+
+def warn_if_deletes_free_nothing(bucket: Bucket, prefix: str, deleter: str) -> None:
+    """The proposed rule has a prefix, because frozen data sets in the same bucket depend on their versions."""
+    try:
+        if not re.match(r"ais://[^@#]", bucket.uri) or _setting(bucket, "versioning").findtext("{*}Status") != "Enabled":
+            return
+    except (Error, ElementTree.ParseError):  # Advice must not stop a job.
+        return
+    if _versions_expire(bucket, prefix):
+        return
+    rule = {"Status": "Enabled", "Filter": {"Prefix": prefix}, "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
+    logging.getLogger("orlop").warning(
+        "%s frees no space, because %s retains deleted objects as versions. Have the bucket's owner or an administrator add this "
+        "rule to those that `orlop bucket settings get %s lifecycle` shows: %s", deleter, bucket.uri, bucket.uri, json.dumps(rule)
     )
 
 

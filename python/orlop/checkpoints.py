@@ -14,29 +14,20 @@ import os
 import re
 import shutil
 import uuid
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from . import _login, _streams
+from . import _login, _saves, _streams
+from ._saves import Save
 from .bucket import Bucket, locate, locate_object
 from .errors import Changed, Denied, Error, Invalid, NotFound
 
 _MARKER = ".complete"
-_WEIGHTS = (".pt", ".pth", ".safetensors")
 _POINTERS = ("latest", "latest_checkpointed_iteration.txt")  # of DeepSpeed and Megatron
 _DCP_FILE = re.compile(rb"__\d+_\d+\.distcp")  # found without unpickling, which could run code
-_STEP_PATTERNS = (
-    r"(?:step|iter)s?[=_-]?(\d+)",
-    r"epoch[=_-]?(\d+)",
-    r"[=_-](\d+)(?:[_-]\D*\d+\.\d+)+\D*$",  # before metrics, as in resnet-02-0.31.ckpt
-    r"(\d+)\D*$",
-)
-_LIGHTNING_METRIC = re.compile(r"(?<!global)_(?:step|epoch)=\d+\.\d+")  # as in train_loss_step=0.52
-_SET_OFF_NUMBER = re.compile(r"(?:^|[=_.-]|steps?|iters?|epoch|ckpt|checkpoint)\d+(?:[_.-]|$)")  # not as in resnet50.pth
-_ONE_OF_SEVERAL = re.compile(r"\d-of-\d|(?<![a-z])(?:rank|rng_state)[=_-]?\d")  # a shard, or the state of one rank
 _BRIEF_WAITS = {"patience": 15, "timeout": 15}  # seconds; a failover takes less
 _COPY_BYTES = 64 << 20
+_NAMES_IN_WARNING = 5
 
 _log = logging.getLogger("orlop")
 
@@ -44,28 +35,31 @@ _log = logging.getLogger("orlop")
 def newest(where: str, *archives: str, **options: Any) -> str | None:
     """The address of the whole checkpoint with the highest step directly below these folders, or None.
 
-    The step is the number after `step`, `iter` or `epoch` in its name, or else the last integer. Of equal steps, the first
-    folder's is returned. A file is a checkpoint if it ends with `.ckpt`, or has a step and ends with `.pt`, `.pth` or
-    `.safetensors`. The numbers in `resnet50.pth`, `rng_state_3.pth` and `model-00001-of-00002.safetensors` are not steps.
-    A folder is whole if it has all files that `mark()` or `torch.distributed.checkpoint` has recorded, or if the pointer of
-    DeepSpeed or Megatron names it.
+    The step is the number after `step`, `iter` or `epoch` in its name, or else the last integer. If steps begin anew in each
+    epoch, the epoch counts first. Of equal steps, the first folder's is returned. A file is a checkpoint if it ends with `.ckpt`,
+    or has a step and ends with `.pt`, `.pth`, `.pt.tar`, `.pth.tar` or `.safetensors`. The numbers in `resnet50.pth`,
+    `rng_state_3.pth` and `model-00001-of-00002.safetensors` are not steps. A folder is whole if it has all files that `mark()` or
+    `torch.distributed.checkpoint` has recorded, or if the pointer of DeepSpeed or Megatron names it.
+
+    It skips temporary names, empty files, and ZIP and safetensors files that are truncated. The logger `orlop` gets a warning for
+    each of them, and for other possible checkpoints if they were written later than the result, or if the result is None.
 
     If an earlier folder has a checkpoint, an unavailable archive gives a warning, and the default of `patience` and `timeout`
     is 15 seconds there. Otherwise it raises its error."""
-    best = None
+    best, address = None, None
     for place in where, *archives:
         bucket, prefix = _locate_folder(place, _BRIEF_WAITS | options if best else options)
         _login.warn_of_expiry(bucket)
         try:
-            name = next(_whole(bucket, prefix, _step(best) if best else None), None)
+            found = _choose(bucket, prefix, best)
         except Error as error:
             if best is None or isinstance(error, (Denied, Invalid, NotFound)):
                 raise
-            _log.warning("cannot look for a newer checkpoint than %s in %s: %s", best, place, error)
+            _log.warning("cannot look for a newer checkpoint than %s in %s: %s", address, place, error)
             continue
-        if name:
-            best = f"{place.rstrip('/')}/{name}"
-    return best
+        if found:
+            best, address = found, f"{place.rstrip('/')}/{found.name.rstrip('/')}"
+    return address
 
 
 def mark(where: str, **options: Any) -> None:
@@ -87,10 +81,7 @@ def download(where: str, to: str | os.PathLike[str], **options: Any) -> str:
     if not where:
         raise Invalid("there is no checkpoint to download: newest() returns None until the job has saved one, so check its result")
     bucket, name = locate_object(where.rstrip("/"), options)
-    files = _files(bucket, f"{name}/")
-    recorded = _read_marker(bucket, f"{name}/") if _MARKER in files else files
-    if not recorded.items() <= files.items():
-        raise Changed(f"{where} lacks files that its {_MARKER} lists: find a whole checkpoint with newest()")
+    recorded = _recorded_files(bucket, f"{name}/")
     base = name.rpartition("/")[2]
     for rest in [f"/{file}" for file in recorded] or [""]:
         if {"", ".", ".."} & set((base + rest).split("/")):
@@ -122,6 +113,15 @@ def _files(bucket: Bucket, prefix: str) -> dict[str, int]:
     return {e.name[len(prefix) :]: e.size for e in bucket.list(prefix) if not e.name.endswith("/")}
 
 
+def _recorded_files(bucket: Bucket, prefix: str) -> dict[str, int]:
+    """The files that the folder's marker lists, or all if it has none."""
+    files = _files(bucket, prefix)
+    recorded = _read_marker(bucket, prefix) if _MARKER in files else files
+    if not recorded.items() <= files.items():
+        raise Changed(f"{bucket.uri}/{prefix[:-1]} lacks files that its {_MARKER} lists: find a whole checkpoint with newest()")
+    return recorded
+
+
 def _write_marker(bucket: Bucket, prefix: str, files: dict[str, int]) -> None:
     bucket.put(prefix + _MARKER, json.dumps({"format": 1, "files": files}).encode())
 
@@ -137,34 +137,59 @@ def _read_marker(bucket: Bucket, prefix: str) -> dict[str, int]:
     raise Invalid(f"{bucket.uri}/{prefix}{_MARKER} has an unknown format: delete it, or call mark() if the checkpoint is whole")
 
 
-def _step(name: str) -> int:
-    """It is -1 for a name without a number. Lightning appends -v1 to a name that exists."""
-    base = re.sub(r"-v\d+\.ckpt$", "", name.rstrip("/").rpartition("/")[2])
-    base = _LIGHTNING_METRIC.sub("", base) if re.search(r"\b(?:step|epoch)=", base) else base
-    return next((int(found[1]) for pattern in _STEP_PATTERNS if (found := re.search(pattern, base))), -1)
+def _choose(bucket: Bucket, prefix: str, to_beat: Save | None) -> Save | None:
+    """The newest whole checkpoint of one folder, if it is newer than an earlier folder's. It warns of what it passes over."""
+    saves = _saves.listed(bucket, prefix)
+    candidates = [save for save in saves if save.is_folder or save.has_checkpoint_name]
+    if to_beat and not any(save.may_follow(to_beat) for save in candidates):
+        return None
+    _saves.add_folder_times(bucket, prefix, saves)
+    names, skipped, chosen = {save.name for save in saves}, set(), None
+    for save in _saves.newest_first(candidates):
+        if to_beat and not save.may_follow(to_beat):
+            break
+        if (flaw := _flaw(bucket, prefix, save, names)) is None:
+            chosen = save
+            break
+        _log.warning("skipped %s/%s%s, %s", bucket.uri, prefix, save.name, flaw)
+        skipped.add(save.name)
+    if to_beat and not chosen:  # An archive's times are those of the uploads, so they cannot be compared with another folder's.
+        return None
+    if to_beat and chosen and to_beat.may_follow(chosen):  # The step and the epoch disagree.
+        if chosen.written > to_beat.written:
+            _warn_of_others(f"{bucket.uri}/{prefix}", to_beat, [chosen])
+        return None
+    others = [save for save in saves if save.may_be_checkpoint and save.name not in skipped]
+    if others := [save for save in others if not chosen or (save.written > chosen.written and not save.is_copy_of(chosen))]:
+        _warn_of_others(f"{bucket.uri}/{prefix}", chosen, others)
+    return chosen
 
 
-def _is_saved_step(name: str) -> bool:
-    return name.endswith(_WEIGHTS) and bool(_SET_OFF_NUMBER.search(name)) and not _ONE_OF_SEVERAL.search(name)
+def _flaw(bucket: Bucket, prefix: str, save: Save, siblings: set[str]) -> str | None:
+    if save.is_temporary:
+        return "whose name is temporary"
+    if save.name.rstrip("/").removesuffix(".ckpt") + "-unfinished" in siblings:
+        return "which NeMo has marked as unfinished"
+    if save.is_folder:
+        return None if _is_whole(bucket, prefix, save.name, siblings) else "which is not a whole checkpoint"
+    try:
+        return "which is empty or truncated" if _saves.is_truncated(bucket, prefix + save.name, save.size) else None
+    except NotFound:
+        return "which was deleted after the listing"
+    except Denied:  # The caller may list it, and load it with other credentials.
+        return None
 
 
-def _whole(bucket: Bucket, prefix: str, above: int | None = None) -> Iterator[str]:
-    """The names of a folder's whole checkpoints with a step above this one, newest first."""
-    names = {entry.name[len(prefix) :] for entry in bucket.list(prefix, recursive=False)}
-    for name in sorted(names, key=lambda name: (_step(name), len(name), name), reverse=True):
-        if above is not None and _step(name) <= above:
-            return
-        if name.rstrip("/").removesuffix(".ckpt") + "-unfinished" in names:  # NeMo
-            continue
-        if not name.endswith("/"):
-            if name.endswith(".ckpt") or _is_saved_step(name):
-                yield name
-            elif name.endswith(_WEIGHTS) and _step(name) >= 0:
-                _log.warning("skipped %s/%s%s, whose name does not give a step as step-100.pt does", bucket.uri, prefix, name)
-        elif _is_whole(bucket, prefix, name, names):
-            yield name[:-1]
-        else:
-            _log.warning("skipped %s/%s%s, which is not a whole checkpoint", bucket.uri, prefix, name)
+def _warn_of_others(folder: str, chosen: Save | None, others: list[Save]) -> None:
+    latest = sorted(others, key=lambda save: save.written, reverse=True)
+    names = ", ".join(save.name for save in latest[:_NAMES_IN_WARNING])
+    if len(latest) > _NAMES_IN_WARNING:
+        names += f" and {len(latest) - _NAMES_IN_WARNING} more"
+    advice = "To resume from one of those, pass its address yourself. Name each checkpoint after its step, as in step-100.pt"
+    if chosen:
+        _log.warning("chose the checkpoint %s, but %s has possible checkpoints that were written later: %s. %s", chosen.name, folder, names, advice)
+    else:
+        _log.warning("chose no checkpoint in %s, although it has possible ones: %s. %s", folder, names, advice)
 
 
 def _is_whole(bucket: Bucket, prefix: str, folder: str, siblings: set[str]) -> bool:

@@ -11,7 +11,10 @@ import json
 import logging
 import re
 import shutil
+import socket
+import uuid
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -19,13 +22,18 @@ from typing import Any
 import torch.distributed as dist
 from transformers import TrainerCallback
 
-from . import _streams, checkpoints
+from . import _saves, _streams, _versions, checkpoints
 from .checkpoints import _MARKER
-from .errors import Error, Exists, Invalid, NotFound, TimedOut
+from .errors import Changed, Error, Exists, Invalid, NotFound, TimedOut
 
 _STATE = "trainer_state.json"
 _BEGUN = ".upload.tmp"  # tells an interrupted upload from a checkpoint that was stored in another way
-_Listing = dict[str, tuple[int, int]]  # each file's modification time and size
+_RUN = ".run"  # names the run that may write the folder
+_LOADED_IF_PRESENT = re.compile(
+    r"(?:(?:pytorch_|adapter_)?model|(?:adapter_)?config|optimizer|scheduler|scaler|rng_state(?:_\d+)?)"
+    r"\.(?:safetensors|bin|pth?|json)(?:\.index\.json)?"
+)
+_Listing = dict[str, tuple[int, int]]  # each file's time of last change, and its size
 
 _log = logging.getLogger("orlop")
 
@@ -35,7 +43,8 @@ class Checkpoints(TrainerCallback):
 
     The last `keep` checkpoints and the best one are retained, and so are those that still await their replication.
     `keep=None` retains all. `archive` is the folder to which `where` is replicated. `options` are those of `orlop.Bucket`.
-    The ranks need no shared file system."""
+    The ranks need no shared file system. A run takes `where` when its training begins, and the next save of an earlier run
+    then raises Changed. It supports transformers 4.57 to 5.27."""
 
     def __init__(self, where: str, *, archive: str | None = None, keep: int | None = 3, **options: Any) -> None:
         if keep is not None and keep < 1:
@@ -43,13 +52,15 @@ class Checkpoints(TrainerCallback):
         self._bucket, self._prefix = checkpoints._locate_folder(where, options)
         self._places = [where, archive] if archive else [where]
         self._keep, self._options = keep, options
+        self._run = ""  # what this run has written to _RUN
         self._last_step = 0  # which this run has stored, or from which it has started
+        self._earlier: dict[str, _Listing] = {}  # the local checkpoints when training began
+        self._has_checked_versions = False
 
     def resume(self, args: Any) -> str | None:
         """Downloads the newest whole checkpoint into `args.output_dir`, and returns its path, or None if there is none.
 
-        Every rank must call it with its `TrainingArguments`. Each machine gets the whole checkpoint, and the best one too
-        if `load_best_model_at_end` is set."""
+        Every rank must call it with its `TrainingArguments`. Each machine gets the whole checkpoint, and the best one too."""
         _check_arguments(args)
         found = _on_ranks(args, self._newest, args.process_index == 0)[0]
         if found is None:
@@ -59,24 +70,26 @@ class Checkpoints(TrainerCallback):
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
         _check_arguments(args)
-        _on_ranks(args, lambda: self._check_start(state.global_step), args.process_index == 0)
         self._last_step = state.global_step
-        best = Path(args.output_dir, f"checkpoint-{_best_step(state)}")
-        if args.load_best_model_at_end and best.is_dir():  # the state has the path on the previous machine
-            state.best_model_checkpoint = str(best)
+        self._earlier = {folder.name: _list(folder) for folder in Path(args.output_dir).glob("checkpoint-*")}
+        self._run = _on_ranks(args, lambda: self._take_folder(state.global_step), args.process_index == 0)[0]
+        if state.best_model_checkpoint:  # It is the path on the previous machine, which the Trainer expects to exist.
+            paths = [str(Path(args.output_dir, f"checkpoint-{_best_step(state)}")), state.best_model_checkpoint]
+            exist = _on_ranks(args, lambda: [Path(path).is_dir() for path in paths], args.process_index == 0)[0]
+            state.best_model_checkpoint = paths[exist.index(True)] if any(exist) else None
 
     def on_save(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
         folder = Path(args.output_dir, f"checkpoint-{state.global_step}")
         prefix, is_first = f"{self._prefix}{folder.name}/", args.process_index == 0
-        # The Trainer can save a step twice, with the same weights. A second upload would withdraw the stored checkpoint.
-        if state.global_step == self._last_step and _on_ranks(args, lambda: self._has(folder.name), is_first)[0]:
-            return
         # This also waits until all ranks have written their files.
-        _on_ranks(args, lambda: self._begin(prefix), is_first)
-        shares = _divide(_on_ranks(args, lambda: _list(folder)))
+        if not _on_ranks(args, lambda: self._begin(prefix, state.global_step), is_first)[0]:
+            return
+        shares = _divide(_on_ranks(args, lambda: self._list_saved(folder)))
         files = {name: size for share in shares for name, size in share.items()}
         if _STATE not in files:
-            raise NotFound(f"{folder} has no {_STATE}, so it is not stored as a checkpoint")
+            raise NotFound(f"{folder} has no {_STATE} of this run, so it is not stored as a checkpoint")
+        if is_first and (left := sorted(self._earlier.get(folder.name, {}).keys() - files.keys())):
+            _log.warning("%s has files of an earlier run, which are not stored: %s", folder, ", ".join(left))
         _on_ranks(args, lambda: self._upload(folder, prefix, shares[args.process_index]))
         _on_ranks(args, lambda: self._commit(prefix, files), is_first)
         self._last_step = state.global_step
@@ -89,16 +102,32 @@ class Checkpoints(TrainerCallback):
     def _newest(self) -> str | None:
         return checkpoints.newest(*self._places, **self._options)
 
-    def _has(self, name: str) -> bool:
-        return checkpoints._is_whole(self._bucket, self._prefix, f"{name}/", set())
+    def _take_folder(self, step: int) -> str:
+        """The later of two runs wins, because a lock would block a job that is requeued after a kill."""
+        self._check_start(step)  # A refused run must not stop the one that has the folder.
+        run = f"{uuid.uuid4().hex} on {socket.gethostname()}"
+        self._bucket.put(self._prefix + _RUN, run.encode())
+        if self._keep is not None and not self._has_checked_versions:
+            self._has_checked_versions = True
+            _versions.warn_if_deletes_free_nothing(self._bucket, f"{self._prefix}checkpoint-", f"keep={self._keep}")
+        return run
+
+    def _check_run(self) -> None:
+        with suppress(NotFound):  # It has expired, so no run has started lately.
+            run = self._bucket.get(self._prefix + _RUN).decode(errors="replace")
+            if self._run and run != self._run:
+                raise Changed(
+                    f"this checkpoint is not stored, because a later run ({run}) has taken {self._places[0]}: "
+                    "give each run its own folder"
+                )
 
     def _check_start(self, step: int) -> None:
         """Otherwise this run would overwrite another, and a restart would continue that other run."""
         found = checkpoints.newest(*self._places[: 1 if step else None], **self._options)
-        if found and checkpoints._step(found) > step:
+        if found and _saves.step_of(found) > step:
             raise Exists(
                 f"training starts at step {step}, but {found} exists: pass resume_from_checkpoint=checkpoints.resume(arguments) "
-                "to train(), or give this run another folder"
+                "to train(), stop any other run that still saves there, or give this run another folder"
             )
         if step == 0 and (others := [each for each, files in self._stored().items() if _STATE in files and _BEGUN not in files]):
             raise Exists(
@@ -108,28 +137,54 @@ class Checkpoints(TrainerCallback):
 
     def _download(self, args: Any, found: str) -> None:
         _log.warning("resuming from %s", found)
-        folder = Path(checkpoints.download(found, args.output_dir, **self._options))
+        folder = self._copy_into(args.output_dir, found)
         best = Path(json.loads((folder / _STATE).read_bytes()).get("best_model_checkpoint") or folder).name
-        if not args.load_best_model_at_end or best == folder.name:
+        if best == folder.name:
             return
         for place in self._places:
             if checkpoints._is_whole(*checkpoints._locate_folder(place, self._options), f"{best}/", set()):
-                checkpoints.download(f"{place.rstrip('/')}/{best}", args.output_dir, **self._options)
+                self._copy_into(args.output_dir, f"{place.rstrip('/')}/{best}")
                 return
         _log.warning("the best checkpoint, %s, is no longer in %s", best, " or ".join(self._places))
 
-    def _begin(self, prefix: str) -> None:
+    def _copy_into(self, output_dir: str, found: str) -> Path:
+        """The Trainer would prefer an earlier run's model.safetensors in the local folder to this run's adapter."""
+        folder = Path(checkpoints.download(found, output_dir, **self._options))
+        own = checkpoints._recorded_files(*checkpoints._locate_folder(found, self._options))
+        for path in list(folder.iterdir()):
+            if path.name not in own and _LOADED_IF_PRESENT.fullmatch(path.name):
+                with suppress(FileNotFoundError):  # Another machine shares the folder.
+                    path.replace(f"{path}.earlier")
+                    _log.warning("renamed %s to %s.earlier, because it is not a part of %s", path, path.name, found)
+        return folder
+
+    def _list_saved(self, folder: Path) -> _Listing:
+        earlier = self._earlier.get(folder.name, {})
+        return {name: stamp for name, stamp in _list(folder).items() if stamp != earlier.get(name)}
+
+    def _begin(self, prefix: str, step: int) -> bool:
+        """False if the step is stored. The Trainer can save a step twice, and a second upload would withdraw the first."""
+        self._check_run()
+        if step == self._last_step and checkpoints._is_whole(self._bucket, self._prefix, f"checkpoint-{step}/", set()):
+            return False
         self._bucket.put(prefix + _BEGUN, b"")
         self._bucket.delete(prefix + _MARKER, missing_ok=True)
+        return True
 
     def _commit(self, prefix: str, files: dict[str, int]) -> None:
+        self._check_run()
         checkpoints._write_marker(self._bucket, prefix, files)
         self._bucket.delete(prefix + _BEGUN, missing_ok=True)
 
     def _upload(self, folder: Path, prefix: str, names: dict[str, int]) -> None:
         for name in names:
             _log.info("uploading %s", folder / name)
-            _streams.upload(self._bucket, prefix + name, partial(_copy, folder / name))
+            _streams.upload(self._bucket, prefix + name, partial(self._write, folder / name))
+
+    def _write(self, path: Path, to: Any) -> None:
+        with path.open("rb") as file:
+            shutil.copyfileobj(file, to, _streams.PART)
+        self._check_run()  # before the upload is completed, which could replace a later run's file
 
     def _stored(self) -> dict[int, list[str]]:
         """The files of each step."""
@@ -169,7 +224,7 @@ def _check_arguments(args: Any) -> None:
 
 def _best_step(state: Any) -> int | None:
     path = state.best_model_checkpoint
-    return checkpoints._step(path) if path else getattr(state, "best_global_step", None)
+    return _saves.step_of(path) if path else getattr(state, "best_global_step", None)
 
 
 def _on_ranks(args: Any, work: Callable[[], Any], takes_part: bool = True) -> list[Any]:
@@ -189,7 +244,7 @@ def _on_ranks(args: Any, work: Callable[[], Any], takes_part: bool = True) -> li
 
 def _list(folder: Path) -> _Listing:
     found = {path.relative_to(folder).as_posix(): path.stat() for path in folder.rglob("*") if path.is_file()}
-    return {name: (stat.st_mtime_ns, stat.st_size) for name, stat in found.items() if name != _MARKER}
+    return {name: (stat.st_ctime_ns, stat.st_size) for name, stat in found.items() if name != _MARKER}
 
 
 def _divide(listings: list[_Listing]) -> list[dict[str, int]]:
@@ -201,8 +256,3 @@ def _divide(listings: list[_Listing]) -> list[dict[str, int]]:
         shares[rank][name] = size
         loads[rank] += size
     return shares
-
-
-def _copy(path: Path, to: Any) -> None:
-    with path.open("rb") as file:
-        shutil.copyfileobj(file, to, _streams.PART)

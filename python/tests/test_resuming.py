@@ -1,10 +1,12 @@
 """A job finds its newest whole checkpoint, and never loads a mix of two."""
 
+import io
 import os
 import pathlib
 import subprocess
 
 import pytest
+import safetensors.torch
 import torch
 import torch.distributed as dist
 import torch.distributed.checkpoint as dcp
@@ -46,6 +48,63 @@ def put(bucket, *names):
 def test_names(bucket, names, wanted):
     put(bucket, "run2/step=999.ckpt", *(f"run/{name}" for name in names))
     assert newest(f"{bucket.uri}/run") == (wanted and f"{bucket.uri}/run/{wanted}")
+
+
+@pytest.mark.parametrize(("names", "wanted", "named"), [  # in the order of their writes
+    (["step-9.pt", "best.pt", "step-10.pt", "log.txt", "checkpoint.json"], "step-10.pt", None),
+    (["1/.metadata", "2/.metadata", "1/notes.txt"], "2", None),
+    (["checkpoint-9.pth.tar", "checkpoint-10.pth.tar"], "checkpoint-10.pth.tar", None),
+    (["epoch-1-step-900.pt", "epoch-2-step-100.pt"], "epoch-2-step-100.pt", None),
+    (["epoch-1-step-900/.metadata", "epoch-2-step-100/.metadata"], "epoch-2-step-100", None),
+    (["epoch=5-step=900.ckpt", "epoch=0-step=1000.ckpt"], "epoch=0-step=1000.ckpt", None),
+    (["temp_0.07-step-5.pt", "partial-tuning-step-6.pt"], "partial-tuning-step-6.pt", None),
+    (["step=8.ckpt", "last.ckpt"], "step=8.ckpt", "last.ckpt"),
+    (["step-8/.metadata", "last/__0_0.distcp"], "step-8", "last/"),
+    (["step-900.pt", "step-100.pt"], "step-900.pt", "step-100.pt"),
+    (["model_9_acc_91.pt", "model_10_acc_88.pt"], "model_9_acc_91.pt", "model_10_acc_88.pt"),
+    (["checkpoint.pt"], None, "checkpoint.pt"),
+    (["rl_model_1000_steps.zip"], None, "rl_model_1000_steps.zip"),
+    (["1/.metadata", "2.tmp/.metadata"], "1", "2.tmp/"),
+    *((["step-1.pt", name], "step-1.pt", name) for name in ("step-2.tmp.pt", "tmp-step-2.pt", ".step-2.pt", "step-2.part.pt", "step-2.pt.tmp", "tmpab_12_cd.pt")),
+])
+def test_nothing_is_passed_over_in_silence(bucket, caplog, names, wanted, named):
+    put(bucket, *names)
+    assert newest(bucket.uri) == (wanted and f"{bucket.uri}/{wanted}")
+    assert [named in message for message in caplog.messages] == ([True] if named else [])
+
+
+def test_a_later_copy_is_no_reason_to_warn(bucket, caplog):
+    put(bucket, "step-5.pt")
+    bucket.copy("step-5.pt", "last.pt")
+    assert newest(bucket.uri) == f"{bucket.uri}/step-5.pt" and not caplog.messages
+
+
+def test_a_large_folder_does_not_hide_the_next(bucket, caplog, monkeypatch):
+    monkeypatch.setattr("orlop._saves._FILES_PER_FOLDER", 2)
+    put(bucket, "5/.metadata", *(f"data/{n}.jpg" for n in range(9)), "data0/model.pt")
+    assert newest(bucket.uri) == f"{bucket.uri}/5" and "later: data0/." in caplog.text
+
+
+@pytest.mark.parametrize("suffix", ["pt", "safetensors"])
+def test_a_truncated_file_is_skipped(bucket, caplog, suffix):
+    torch.save(state := {"a": torch.ones(30_000)}, file := io.BytesIO())
+    data = file.getvalue() if suffix == "pt" else safetensors.torch.save(state)
+    bucket.put(f"step-1.{suffix}", data)
+    for size in 0, 20, len(data) // 2, len(data) - 1:
+        caplog.clear()
+        bucket.put(f"step-2.{suffix}", data[:size])
+        assert newest(bucket.uri) == f"{bucket.uri}/step-1.{suffix}"
+        assert f"step-2.{suffix}, which is empty or truncated" in caplog.text
+
+
+def test_epochs_count_in_the_archive_too(bucket, caplog):
+    local, archive = f"{bucket.uri}/local", f"{bucket.uri}/archive"
+    put(bucket, "archive/epoch-1-step-900.pt", "local/epoch-2-step-100.pt")
+    assert newest(local, archive) == f"{local}/epoch-2-step-100.pt" and not caplog.messages
+    put(bucket, "archive/epoch-3-step-50.pt")
+    assert newest(local, archive) == f"{local}/epoch-2-step-100.pt" and "later: epoch-3-step-50.pt" in caplog.text
+    put(bucket, "archive/epoch-3-step-100.pt")
+    assert newest(local, archive) == f"{archive}/epoch-3-step-100.pt"
 
 
 @pytest.mark.parametrize(("pointer", "text", "stem"), [("latest", b"global_step1", "global_step"), ("latest_checkpointed_iteration.txt", b"1\n", "iter_000000")])
@@ -153,7 +212,7 @@ def test_the_trainer_resumes_on_other_machines(bucket, tmp_path):
     put(bucket, "stopped/checkpoint-4/trainer_state.json", "stopped/checkpoint-4/.upload.tmp")  # as after a killed upload
     put(bucket, "stopped/notes", "copied/checkpoint-4/trainer_state.json")
     on_ranks(2, job)
-    assert {name.split("/")[1] for name in bucket.names("stopped/")} == {"checkpoint-1", "checkpoint-5", "checkpoint-6", "notes"}
+    assert {name.split("/")[1] for name in bucket.names("stopped/")} == {"checkpoint-1", "checkpoint-5", "checkpoint-6", "notes", ".run"}
     assert "stopped/checkpoint-6/rng_state_1.pth" in bucket and not (tmp_path / "resumed0/checkpoint-2").exists()
     assert bucket.get("stopped/checkpoint-6/model.safetensors") == bucket.get("straight/checkpoint-6/model.safetensors")
 

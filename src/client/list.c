@@ -25,7 +25,7 @@ static void write_message(struct json_w *w, const struct list_state *s)
                 details ? "name,size,checksum,version,custom,modified" :
                           "name,size");
         if (details)
-                jw_cstr(w, "time_format", "2006-01-02T15:04:05Z07:00");
+                jw_cstr(w, "time_format", s->flags & ORLOP_LIST_FRACTIONS ? "2006-01-02T15:04:05.000000000Z07:00" : "2006-01-02T15:04:05Z07:00");
         if (s->start_after && !s->token)
                 jw_cstr(w, "start_after", s->start_after);
         jw_cstr(w, "continuation_token", s->token);

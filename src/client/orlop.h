@@ -200,6 +200,7 @@ enum orlop_code orlop_bucket_summary(struct orlop *h, const struct orlop_bucket 
 #define ORLOP_LIST_FEW 4u        /* only the first ORLOP_FEW entries */
 #define ORLOP_LIST_CONTENT 8u    /* checksum, version, custom metadata and last write too: half the work of all details */
 #define ORLOP_LIST_CACHED 16u    /* of a cloud bucket, only the objects that the cluster has cached */
+#define ORLOP_LIST_FRACTIONS 32u /* times have nine digits after the seconds */
 #define ORLOP_FEW 4u
 struct orlop_entry {
         const char *name;
