@@ -353,7 +353,7 @@ static const struct cli_option fsck_options[] = {
 static const struct cli_option run_options[] = {
         { 0, "cache", "DIR", "cache reads below this directory, until the program exits", CLI_DIR },
         { 0, "cache-size", "SIZE", "limit of the cache (default: half of the free space)", CLI_NOTHING },
-        { 0, "mount", "URI=DIR", "mount a bucket or a folder, and create DIR if necessary; repeatable", CLI_NOTHING },
+        { 0, "mount", "URI=DIR", "mount a bucket or a folder, and create DIR if necessary; DIR:ro is read-only; repeatable", CLI_NOTHING },
         { 0 },
 };
 static const struct cli_option mount_options[] = {
@@ -521,9 +521,10 @@ static const struct cli_command commands[] = {
           .details = "Sets ORLOP_ENDPOINT, AIS_ENDPOINT, AWS_ENDPOINT_URL and HF_ENDPOINT to the gateway, extends no_proxy, and\n"
                      "passes on your login. The program gets all signals, and the gateway and the mounts stay until it has exited.\n"
                      "The tasks of a Slurm step share them on each host. The exit status is the program's.\n"
+                     "If the cluster has no backend hf, HF_ENDPOINT is left alone, unless HF_TOKEN has Orlop's credentials.\n"
                      "With --json, the gateway's URL is printed before the program starts.",
           .examples = "  orlop run --cache /scratch -- python train.py\n"
-                      "  orlop run --mount ais://runs=runs -- python train.py --output runs",
+                      "  orlop run --mount ais://data=data:ro --mount ais://runs=runs -- python train.py --output runs",
           .options = run_options, .min_args = 1, .max_args = UINT32_MAX, .complete = CLI_FILE, .offline = true, .run = cli__run_run },
         { .name = "gateway ls", .synopsis = "", .summary = "list the gateways with their releases, hit rates and cache errors",
           .details = "Gateways report every 10 seconds, with counts since their start. Anybody who reaches a node can send\n"

@@ -98,6 +98,46 @@ def test_the_child_of_a_killed_script_still_saves(job, user, bucket):
     job.assert_gone()
 
 
+@pytest.mark.parametrize("killed", ["group", "task", "orlop-reaper"])
+def test_a_worker_in_its_own_session_still_saves_after_a_sigkill(job, user, bucket, killed):
+    """torchrun starts its workers in that way."""
+    worker = "trap 'sleep 1; echo weights > mnt/saved; exit' TERM; echo ready; while :; do sleep 0.1; done"
+    task = job.start(job.mount, "sh", "-c", 'setsid sh -c "$0"; true', worker)
+    assert task.first_line() == "ready"
+    {"group": lambda: os.killpg(task.pid, signal.SIGKILL), "task": task.kill}.get(killed, lambda: job.signal(signal.SIGKILL, killed))()
+    finish(task, -signal.SIGKILL)
+    until("the job is gone", lambda: not marked(job.mark))
+    assert user.orlop("cat", f"ais://{bucket}/saved").stdout == "weights\n"
+    job.assert_gone()
+
+
+def test_a_read_only_mount(job, user, bucket, capfd):
+    user.orlop("put", "-", f"ais://{bucket}/a", stdin="one")
+    assert finish(job.start(f"{job.mount}:ro", "sh", "-c", "cat mnt/a; touch mnt/b"), 1) == "one"
+    assert "Read-only file system" in capfd.readouterr().err
+    job.assert_gone()
+
+
+def test_the_hub_is_left_alone_only_if_the_cluster_has_none(job, admin, user, capfd):
+    def endpoint(*words, **env):
+        return finish(job.start(*words, "sh", "-c", "echo ${HF_ENDPOINT#$ORLOP_ENDPOINT}", **env)).strip()
+
+    own, login = "http://hub.invalid", job.env["ORLOP_TOKEN"]
+    job.env = {k: v for k, v in job.env.items() if not k.startswith(("HF_", "HUGGING_"))} | {"HF_HOME": str(job.folder)}
+    assert (endpoint(), endpoint(HF_ENDPOINT=own, HF_TOKEN="hf_abc")) == ("", own)
+    assert endpoint(f"--endpoint=http://127.0.0.1:{free_port()}") == "/hf"
+    assert "Hugging Face" not in capfd.readouterr().err
+    for token in login, f"{login}+hf_abc", ":".join(user.s3_key):
+        assert endpoint(HF_TOKEN=token) == "/hf"
+    assert endpoint("env", f"HF_TOKEN={login}") == "/hf"
+    (job.folder / "token").write_text(login)
+    assert endpoint() == "/hf"
+    assert capfd.readouterr().err.count("cannot reach the Hugging Face Hub") == 5
+    (job.folder / "token").unlink()
+    admin.orlop("config", "set", 'backend={"hf": {}}')
+    until("all nodes have the backend", lambda: endpoint(HF_ENDPOINT=own) == "/hf")
+
+
 def test_a_file_that_is_mapped_until_the_exit_is_stored(job, user, bucket):
     program = ("import mmap, os; fd = os.open('mnt/a', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 1 << 22); "
                "m = mmap.mmap(fd, 0); os.closerange(3, 99); m[:] = b'x' * len(m); os._exit(0)")

@@ -81,9 +81,13 @@ static struct err *add_mount(struct run_plan *p, struct arena *arena, const char
                 return err_new(ERR_INVALID, "--mount can be given at most %d times",
                                RUN_MOUNTS_MAX);
         const char *uri = str_printf(arena, "%.*s", (int)(equals - text), text).p;
-        const char *dir = absolute(arena, equals + 1);
-        if (!uri || !dir)
+        struct str place = str_of(equals + 1);
+        bool is_read_only = place.n > strlen(":ro") && str_ends(place, STR(":ro"));
+        place.n -= is_read_only ? strlen(":ro") : 0;
+        const char *dir = str_printf(arena, STR_FMT, STR_ARG(place)).p;
+        if (!uri || !dir || (dir = absolute(arena, dir)) == NULL)
                 return err_sys(errno, "--mount %s", text);
+        p->mounts[p->mount_count].is_read_only = is_read_only;
         p->mounts[p->mount_count].uri = uri;
         p->mounts[p->mount_count++].dir = dir;
         return NULL;
@@ -115,6 +119,7 @@ static struct err *name_plan(struct run_plan *p)
         for (unsigned i = 0; i < p->mount_count; i++) {
                 add_to_key(&key, p->mounts[i].uri);
                 add_to_key(&key, p->mounts[i].dir);
+                add_to_key(&key, p->mounts[i].is_read_only ? "ro" : "rw");
         }
         run_name_of(buf_str(&key), p->mount_count > 0, p->name);
         return buf_err(&key);
@@ -145,7 +150,7 @@ static const char *with_loopback(struct arena *arena, const char *name, const ch
         return strcmp(list, "*") == 0 ? "*" : str_printf(arena, "%s,127.0.0.1", list).p;
 }
 
-static struct err *export_gateway(struct arena *arena, const char *url)
+static struct err *export_gateway(struct arena *arena, const char *url, bool with_hub)
 {
         const char *s3 = str_printf(arena, "%s/s3", url).p;
         const char *lower = with_loopback(arena, "no_proxy", "NO_PROXY");
@@ -156,7 +161,7 @@ static struct err *export_gateway(struct arena *arena, const char *url)
         TRY(export("AWS_ENDPOINT_URL", s3));
         if (getenv("AWS_ENDPOINT_URL_S3")) /* it would take precedence */
                 TRY(export("AWS_ENDPOINT_URL_S3", s3));
-        return export("HF_ENDPOINT", str_printf(arena, "%s/hf", url).p);
+        return with_hub ? export("HF_ENDPOINT", str_printf(arena, "%s/hf", url).p) : NULL;
 }
 
 static void print_endpoint(const struct cli *c, const char *url)
@@ -195,8 +200,8 @@ static void defer_signal(int number)
 }
 
 /* Slurm kills the keeper when the tasks have exited, so a task must outlive its clean-up. */
-static int join_deferring_signals(const struct run_plan *plan, int *ret_fd,
-                                  char ret_url[static RUN_URL_MAX])
+static int join_deferring_signals(const struct run_plan *plan, const char *const *argv, int *ret_fd,
+                                  char ret_url[static RUN_URL_MAX], bool *ret_with_hub)
 {
         static const int numbers[] = { SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2 };
         const struct sigaction defer = { .sa_handler = defer_signal,
@@ -206,6 +211,8 @@ static int join_deferring_signals(const struct run_plan *plan, int *ret_fd,
                 if (sigaction(numbers[i], NULL, &before[i]) == 0 && before[i].sa_handler == SIG_DFL)
                         sigaction(numbers[i], &defer, NULL);
         int code = run_keeper_join(plan, ret_fd, ret_url);
+        if (!code && !early_signal)
+                *ret_with_hub = run_hub_is_redirected(ret_url, argv);
         for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
                 sigaction(numbers[i], &before[i], NULL);
         return code;
@@ -224,7 +231,8 @@ int cli__run_run(struct cli *c, const struct cli_args *a)
         signal(SIGCHLD, SIG_DFL);
         char url[RUN_URL_MAX];
         int keeper = -1, status = 0;
-        int code = join_deferring_signals(&plan, &keeper, url);
+        bool with_hub = true;
+        int code = join_deferring_signals(&plan, a->pos, &keeper, url, &with_hub);
         if (code)
                 return code;
         if (early_signal) {
@@ -233,7 +241,7 @@ int cli__run_run(struct cli *c, const struct cli_args *a)
         }
         if (c->json)
                 print_endpoint(c, url);
-        e = export_gateway(&arena, url);
+        e = export_gateway(&arena, url, with_hub);
         if (!e)
                 e = run_program(a->pos, keeper, &status);
         run_keeper_leave(keeper);

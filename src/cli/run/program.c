@@ -1,8 +1,14 @@
 /* cli/run/program.c: runs a task's program, and passes signals on to it.
  *
+ *     task ── reaper ─┬─ program
+ *                     └─ witness
+ *
+ * The reaper is outside the job's process group, so it survives a SIGKILL of that group. It shares the
+ * task's connection to the keeper, which therefore retains the mounts while any descendant lives.
+ *
  * The program must get each signal once, because a second signal can interrupt its save. Some senders
- * signal only this process, and others its whole group or tree. The witness, an idle sibling of the
- * program, tells the two apart: a signal that it also got has reached the program. */
+ * signal only the task, and others its whole group or tree. The task reports its signals to the reaper.
+ * The idle witness tells the two cases apart: a signal that it also got has reached the program. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -27,12 +33,16 @@ struct pids {
         pid_t all[CHILDREN_MAX];
         unsigned count;
 };
-struct task {
-        pid_t program; /* 0: it has exited */
+/* The state of the task or of the reaper. A descriptor that it does not use is -1. */
+struct parent {
+        pid_t child; /* the reaper or the program; 0: it has exited */
         int status;
-        int signals, witness, keeper;
-        sigset_t broadcast;    /* the signals that all processes got */
-        struct pids unrelated; /* children from before the program's start */
+        int signals;
+        int reaper;                /* in the task */
+        int task, witness, keeper; /* in the reaper */
+        pid_t group;               /* of the task */
+        sigset_t broadcast;        /* the signals that all processes got */
+        struct pids unrelated;     /* children that do not descend from the program */
 };
 
 pid_t run_fork(void)
@@ -76,15 +86,15 @@ static pid_t start_witness(int *ret_fd)
         return pid;
 }
 
-static void pass_on(struct task *t, int number)
+static void pass_on(struct parent *t, int number)
 {
         bool witnessed = false;
         if (send(t->witness, &number, sizeof(number), MSG_NOSIGNAL) > 0)
                 (void)recv(t->witness, &witnessed, sizeof(witnessed), 0);
         if (witnessed)
                 sigaddset(&t->broadcast, number);
-        if (t->program && (!witnessed || getpgid(t->program) != getpgrp()))
-                kill(t->program, number);
+        if (t->child && (!witnessed || getpgid(t->child) != t->group))
+                kill(t->child, number);
 }
 
 /* Job control stops and continues this process together with the program. */
@@ -96,25 +106,43 @@ static void signals_to_pass(sigset_t *ret)
                 sigdelset(ret, others[i]);
 }
 
-static void handle_events(struct task *t, int timeout_ms)
+/* The task closes its end early only if it is killed. */
+static void hear_task(struct parent *t)
+{
+        int number;
+        if (recv(t->task, &number, sizeof(number), 0) == sizeof(number)) {
+                pass_on(t, number);
+                return;
+        }
+        t->task = -1;
+        if (t->child)
+                kill(t->child, SIGKILL);
+}
+
+static void handle_events(struct parent *t, int timeout_ms)
 {
         struct pollfd watched[] = { { .fd = t->signals, .events = POLLIN },
-                                    { .fd = t->keeper, .events = POLLIN } };
+                                    { .fd = t->keeper, .events = POLLIN },
+                                    { .fd = t->task, .events = POLLIN } };
         (void)poll(watched, ARRAY_LEN(watched), timeout_ms);
-        for (struct signalfd_siginfo info; read(t->signals, &info, sizeof(info)) == sizeof(info);)
-                if (info.ssi_signo != SIGCHLD)
-                        pass_on(t, (int)info.ssi_signo);
+        for (struct signalfd_siginfo info; read(t->signals, &info, sizeof(info)) == sizeof(info);) {
+                int number = (int)info.ssi_signo;
+                if (number != SIGCHLD)
+                        (void)send(t->reaper, &number, sizeof(number), MSG_NOSIGNAL | MSG_DONTWAIT);
+        }
+        if (watched[2].revents)
+                hear_task(t);
         if (watched[1].revents) {
                 cli__error(
                         "this host's gateway and mounts were killed, so the program gets SIGTERM");
                 t->keeper = -1;
-                if (t->program)
-                        kill(t->program, SIGTERM);
+                if (t->child)
+                        kill(t->child, SIGTERM);
         }
         int status;
         for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
-                if (pid == t->program) {
-                        t->program = 0;
+                if (pid == t->child) {
+                        t->child = 0;
                         t->status = status;
                 }
         }
@@ -152,11 +180,16 @@ static struct pids children_except(const struct pids *excluded)
 
 /* A signal often ends a shell script at once, while its child still saves. Without the mount, that
  * child would write to the local directory. */
-static void end_orphans(struct task *t)
+static void end_orphans(struct parent *t)
 {
         int number = WIFSIGNALED(t->status) ? WTERMSIG(t->status) : 0;
         int64_t deadline = clock_mono_ns() + ORPHANS_S * NS_PER_SEC;
         struct pids before = { .count = 0 }, now = children_except(&t->unrelated);
+        if (now.count > 0 && t->task >= 0) { /* the task's report of a signal may be late */
+                pass_on(t, SIGTERM);
+                if (number != 0 && number != SIGTERM)
+                        pass_on(t, number);
+        }
         for (bool was_late = false; now.count > 0; before = now) {
                 handle_events(t, 500); /* first, because their signal may still be coming */
                 now = children_except(&t->unrelated);
@@ -176,11 +209,15 @@ static void end_orphans(struct task *t)
 
 /* ---- the program ---- */
 
-static pid_t start_program(const char *const *argv, const sigset_t *mask)
+/* The program starts when the other processes have closed the gate's writing end. */
+static pid_t start_program(const char *const *argv, const sigset_t *mask, const int gate[static 2])
 {
         pid_t pid = run_fork();
         if (pid != 0)
                 return pid;
+        char unused;
+        close(gate[1]);
+        (void)!read(gate[0], &unused, 1);
         signal(SIGPIPE, SIG_DFL);
         sigprocmask(SIG_SETMASK, mask, NULL);
         execvp(argv[0], (char *const *)(uintptr_t)argv);
@@ -189,32 +226,83 @@ static pid_t start_program(const char *const *argv, const sigset_t *mask)
         _exit(cause == ENOENT ? 127 : 126); /* as a shell does */
 }
 
-struct err *run_program(const char *const *argv, int keeper, int *ret_status)
+static struct err *become_parent(struct parent *t, const sigset_t *handled)
 {
-        sigset_t passed, before;
-        signals_to_pass(&passed);
-        sigprocmask(SIG_BLOCK, &passed, &before);
-        AUTO_FD int signals = signalfd(-1, &passed, SFD_CLOEXEC | SFD_NONBLOCK);
-        if (signals < 0)
+        t->signals = signalfd(-1, handled, SFD_CLOEXEC | SFD_NONBLOCK);
+        if (t->signals < 0)
                 return err_sys(errno, "signalfd");
         (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
-        struct task t = { .signals = signals, .witness = -1, .keeper = keeper };
-        sigemptyset(&t.broadcast);
-        t.unrelated = children_except(&t.unrelated);
-        t.program = start_program(argv, &before);
-        if (t.program < 0)
+        t->group = getpgrp();
+        sigemptyset(&t->broadcast);
+        t->unrelated = children_except(&t->unrelated);
+        return NULL;
+}
+
+static void wait_for_descendants(struct parent *t)
+{
+        while (t->child)
+                handle_events(t, -1);
+        end_orphans(t);
+}
+
+/* The main function of the reaper. Its last act is to send the program's status to the task. */
+static struct err *reap(const char *const *argv, const sigset_t *mask, int task, int keeper)
+{
+        struct parent t = { .reaper = -1, .task = task, .witness = -1, .keeper = keeper };
+        sigset_t set;
+        sigfillset(&set);
+        sigprocmask(SIG_BLOCK, &set, NULL);
+        sigemptyset(&set);
+        sigaddset(&set, SIGCHLD);
+        (void)prctl(PR_SET_NAME, "orlop-reaper");
+        TRY(become_parent(&t, &set));
+        int gate[2];
+        if (pipe2(gate, O_CLOEXEC) != 0 || (t.child = start_program(argv, mask, gate)) < 0)
                 return err_sys(errno, "start %s", argv[0]);
         /* The witness starts second, so it gets no signal that the program has missed. Without a
          * witness, every signal is passed on. */
         pid_t witness = start_witness(&t.witness);
-        if (t.unrelated.count < CHILDREN_MAX)
-                t.unrelated.all[t.unrelated.count++] = witness;
-        while (t.program)
-                handle_events(&t, -1);
-        end_orphans(&t);
+        t.unrelated.all[t.unrelated.count++] = witness;
+        (void)setsid(); /* both children stay in the task's group and session */
+        close(gate[0]);
+        close(gate[1]);
+        wait_for_descendants(&t);
         close(t.witness);
         if (witness > 0)
                 (void)waitpid(witness, NULL, 0);
-        *ret_status = t.status;
+        (void)send(task, &t.status, sizeof(t.status), MSG_NOSIGNAL);
+        return NULL;
+}
+
+/* If the reaper is killed, so is the program, and the task ends the orphans instead. */
+struct err *run_program(const char *const *argv, int keeper, int *ret_status)
+{
+        struct parent t = { .task = -1, .witness = -1, .keeper = -1 };
+        sigset_t passed, before;
+        signals_to_pass(&passed);
+        sigprocmask(SIG_BLOCK, &passed, &before);
+        TRY(become_parent(&t, &passed));
+        AUTO_FD int signals = t.signals;
+        int ends[2];
+        if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+                return err_sys(errno, "start %s", argv[0]);
+        AUTO_FD int reaper = t.reaper = ends[0];
+        t.child = fork();
+        if (t.child == 0) {
+                close(signals);
+                close(reaper);
+                struct err *e = reap(argv, &before, ends[1], keeper);
+                _exit(e ? cli__fail_err(e) : CLI_OK);
+        }
+        struct err *e = t.child < 0 ? err_sys(errno, "start %s", argv[0]) : NULL;
+        close(ends[1]);
+        TRY(e);
+        wait_for_descendants(&t);
+        /* If the reaper has left a signal unread, the first call fails with ECONNRESET. */
+        ssize_t n = recv(reaper, ret_status, sizeof(*ret_status), MSG_DONTWAIT);
+        if (n < 0)
+                n = recv(reaper, ret_status, sizeof(*ret_status), MSG_DONTWAIT);
+        if (n != sizeof(*ret_status))
+                *ret_status = t.status;
         return NULL;
 }

@@ -1,6 +1,6 @@
 /* cli/run/run.h: "orlop run" (docs/design/clients.md).
  *
- * Each task runs its program as a child. The first task on a host also starts the keeper, a process
+ * Each task runs its program as a descendant. The first task on a host also starts the keeper, a process
  * that runs the gateway and the mounts while any task is connected to it. No process has threads. */
 #ifndef ORLOP_CLI_RUN_RUN_H
 #define ORLOP_CLI_RUN_RUN_H
@@ -19,6 +19,7 @@ struct run_plan {
         const char *cache, *cache_size; /* null: not given */
         struct {
                 const char *uri, *dir;
+                bool is_read_only;
         } mounts[RUN_MOUNTS_MAX];
         unsigned mount_count;
 };
@@ -71,6 +72,11 @@ void run_services_stop(struct run_services *s);
 int run_keeper_join(const struct run_plan *plan, int *ret_fd, char ret_url[static RUN_URL_MAX]);
 /* Closes the connection. The last task waits here until everything is removed. */
 void run_keeper_leave(int fd);
+
+/* ---- hub.c ---- */
+
+/* Whether the program's HF_ENDPOINT must name the gateway at `url`. It may print a warning. */
+bool run_hub_is_redirected(const char *url, const char *const *argv);
 
 /* ---- program.c ---- */
 

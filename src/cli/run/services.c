@@ -145,8 +145,12 @@ static int start_mount(struct run_services *s, unsigned i)
         char endpoint[RUN_URL_MAX + 16], scratch[PATH_MAX + 16], line[LINE_BYTES];
         snprintf(endpoint, sizeof(endpoint), "--endpoint=%s", s->url);
         snprintf(scratch, sizeof(scratch), "--scratch=%s", s->folder);
-        const char *const argv[] = { "orlop-mount", "--foreground",         "--json", endpoint,
-                                     scratch,       s->plan->mounts[i].uri, v->at,    NULL };
+        const char *argv[9] = { "orlop-mount", "--foreground", "--json", endpoint, scratch };
+        size_t n = 5;
+        if (s->plan->mounts[i].is_read_only)
+                argv[n++] = "--read-only";
+        argv[n++] = s->plan->mounts[i].uri;
+        argv[n] = v->at;
         return start(v, argv, STR("{"), line);
 }
 
