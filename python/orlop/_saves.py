@@ -99,7 +99,7 @@ class Save:
 
 
 def newest_first(saves: list[Save]) -> list[Save]:
-    """Steps can begin anew in each epoch, and epochs after a restart. Where the two orders differ, the times decide."""
+    """Steps can restart in each epoch, and epochs in each job. Where the two orders differ, the times decide."""
     by_step = sorted(saves, key=lambda save: (save.step, len(save.name), save.name), reverse=True)
     with_epoch = [save for save in by_step if save.epoch is not None]
     by_epoch = sorted(with_epoch, key=lambda save: save.epoch or 0, reverse=True)

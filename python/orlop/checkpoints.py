@@ -35,7 +35,7 @@ _log = logging.getLogger("orlop")
 def newest(where: str, *archives: str, **options: Any) -> str | None:
     """The address of the whole checkpoint with the highest step directly below these folders, or None.
 
-    The step is the number after `step`, `iter` or `epoch` in its name, or else the last integer. If steps begin anew in each
+    The step is the number after `step`, `iter` or `epoch` in its name, or else the last integer. If steps restart in each
     epoch, the epoch counts first. Of equal steps, the first folder's is returned. A file is a checkpoint if it ends with `.ckpt`,
     or has a step and ends with `.pt`, `.pth`, `.pt.tar`, `.pth.tar` or `.safetensors`. The numbers in `resnet50.pth`,
     `rng_state_3.pth` and `model-00001-of-00002.safetensors` are not steps. A folder is whole if it has all files that `mark()` or
