@@ -235,8 +235,7 @@ static void work(void *arg)
                 cli__latency_add(&l->latency, clock_mono_ns() - start);
                 l->requests++;
                 l->progress.done += l->step;
-                if (l->test->action != BENCH_DELETE)
-                        l->progress.bytes += l->step * l->set->size;
+                l->progress.bytes += l->step * l->set->size;
         }
         l->end_ns = clock_mono_ns();
         l->ended++;
@@ -252,8 +251,7 @@ static void run_workers(struct load *l)
         }
         while (l->ended < workers.n) {
                 l->progress.total = MAX(l->pieces, atomic_load(&l->progress.done));
-                if (l->test->action != BENCH_DELETE)
-                        l->progress.bytes_total = l->progress.total * l->set->size;
+                l->progress.bytes_total = l->progress.total * l->set->size;
                 cli__progress_tick(&l->progress);
                 clock_sleep_ns(POLL_NS);
         }
@@ -324,7 +322,9 @@ static struct err *measure(struct load *l, struct bench_result *ret)
                 run_workers(l);
         *ret = (struct bench_result){ .requests = l->requests,
                                       .objects = is_checkpoint(l) ? 1 : l->requests * l->step,
-                                      .bytes = l->progress.bytes,
+                                      .bytes = l->test->action == BENCH_DELETE
+                                                       ? 0
+                                                       : atomic_load(&l->progress.bytes),
                                       .start_ns = wall,
                                       .elapsed_ns = MAX(atomic_load(&l->end_ns) - start, 1),
                                       .p50_ns = cli__latency_pct(&l->latency, 50),

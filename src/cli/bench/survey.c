@@ -10,8 +10,13 @@ static int refuse(const struct bench *b, const char *reason)
         char bucket[256];
         cli__error("bench: %s %s", orlop_uri_text(&b->at.bucket, NULL, bucket, sizeof(bucket)),
                    reason);
-        cli__error("hint: use a plain bucket, such as a new one from \"orlop bucket create "
-                   "ais://bench\"");
+        if (strcmp(b->at.bucket.provider, "aws") == 0)
+                cli__error("hint: the bucket that S3 clients call %s is ais://%s here, if it is "
+                           "the cluster's own",
+                           bucket, b->at.bucket.name);
+        else
+                cli__error("hint: use a plain bucket, such as a new one from \"orlop bucket create "
+                           "ais://bench\"");
         return CLI_FAILED;
 }
 
