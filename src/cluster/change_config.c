@@ -132,3 +132,8 @@ void cluster_reopen_disks(struct cluster *c)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         cluster__places_follow(&c->places, s->mountpaths, s->mountpath_count);
 }
+
+void cluster_watch_disks(struct cluster *c, struct disk_watch disks)
+{
+        cluster__places_watch(&c->places, disks);
+}

@@ -15,4 +15,11 @@ void cluster_release_disk(struct cluster *c, const char *path);
 /* Keeps copies on the released disks again, as cluster_mountpaths_set() also does. */
 void cluster_reopen_disks(struct cluster *c);
 
+struct disk_watch {
+        bool (*hangs)(void *arg, const char *path); /* must not block or take a lock */
+        void *arg;
+};
+/* Says how to recognize a disk that hangs, so that its copy is not touched. Zeros end that. */
+void cluster_watch_disks(struct cluster *c, struct disk_watch disks);
+
 #endif

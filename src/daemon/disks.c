@@ -10,9 +10,28 @@
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 #include "store/disks/empty.h"
+#include "store/faults.h"
 #include "store/slices.h"
 
 #define SYNC_NS (5 * NS_PER_SEC)
+
+static bool hangs(void *store, const char *path)
+{
+        return store_mountpath_hangs(store, path);
+}
+
+void disks_watch(struct node *n)
+{
+        cluster_watch_disks(n->cluster, (struct disk_watch){ hangs, n->store });
+}
+
+void disks_close(struct node *n)
+{
+        if (n->store == NULL)
+                return;
+        cluster_watch_disks(n->cluster, (struct disk_watch){ NULL, NULL });
+        store_close(n->store);
+}
 
 struct err *disks_publish(struct node *node, const struct snapshot *snap)
 {

@@ -20,5 +20,9 @@ struct empty_disks {
 };
 /* Starts a task that attaches each empty disk as soon as that loses no object. Main thread. */
 MUST_CHECK struct err *disks_attach_empty(struct empty_disks *d, struct node *n, struct jobs *jobs);
+/* Tells the cluster module which disks of the node's store hang, until disks_close(). */
+void disks_watch(struct node *n);
+/* Closes the node's store, if it has one. */
+void disks_close(struct node *n);
 
 #endif

@@ -479,6 +479,7 @@ static struct err *open_store(struct service *v)
         for (unsigned i = 0; i < given; i++)
                 free((void *)(uintptr_t)paths[i]);
         TRY(e);
+        disks_watch(&v->node);
         cluster_time_resume(v->node.cluster, store_clock_now(v->node.store));
         TRY(flow_start(&v->node)); /* not earlier: its background tasks read node.store */
         flow_baseline_load(&v->node);
@@ -880,8 +881,7 @@ static void stop(struct service *v)
                         unsaved != NULL ? unsaved : store_note_stop(v->node.store),
                         "the next start will be treated as one after a crash");
         }
-        if (v->node.store != NULL)
-                store_close(v->node.store);
+        disks_close(&v->node);
         etl_free(v->node.etl);
         etl_launcher_stop(v->launcher);
         flow_stop(&v->node);

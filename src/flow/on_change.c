@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "cluster/buckets.h"
 #include "cluster/unknown.h"
+#include "flow/bucket_changes.h"
 #include "flow/layout/later.h"
 #include "flow/repair/slices.h"
 #include "flow/list/cursors.h"
@@ -61,6 +62,7 @@ _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the u
 
 /* The members after each task are its own. Times are clock_mono. */
 struct flow_upkeep {
+        struct bucket_changes *buckets;
         struct task expiry;
         struct task tombstones;
         struct purge_schedule names;
@@ -261,6 +263,8 @@ static struct err *start_tasks(struct node *n)
                 return err_static(ERR_NO_MEMORY);
         u->sweep.quiet = true;
         u->names.age_ns = tombstone_age_ns();
+        if (n->store != NULL)
+                TRY(flow__bucket_changes_start(n->store, &u->buckets));
         TRY(flow__protocols_start(n));
         TRY(flow__upload_sweep_start(n));
         TRY(flow__heat_start(n));
@@ -337,6 +341,7 @@ void flow_release_store(struct node *n)
         task_stop(&w->upkeep->repair);
         task_stop(&w->upkeep->lost_chunks);
         task_stop(&w->upkeep->sweep);
+        flow__bucket_changes_stop(w->upkeep->buckets);
         flow__heat_stop(n);
         flow__target_cache_stop(n);
         flow__upload_sweep_stop(n);
@@ -372,6 +377,8 @@ static void end_work(struct node *n, struct flow_work *w)
         free(w->confirmed);
         flow__upload_index_free(w->upload_index);
         flow__list_cursors_free(w->cursors);
+        if (w->upkeep != NULL)
+                flow__bucket_changes_free(w->upkeep->buckets);
         free(w->upkeep);
         mutex_fini(&w->lock);
         free(w);
@@ -448,11 +455,21 @@ struct following {
         const struct snapshot *before, *after; /* before is null at the start */
 };
 
+static struct bucket_changes *changes_of(const struct node *n)
+{
+        return n->work != NULL ? n->work->upkeep->buckets : NULL;
+}
+
+bool flow_buckets_are_late(struct node *n)
+{
+        return changes_of(n) != NULL && flow__bucket_changes_are_late(changes_of(n));
+}
+
 static void drop_destroyed(struct node *n, const struct bucket *old, const struct snapshot *after)
 {
         uint64_t coding = old->coding.id;
         if (snapshot_bucket_by_id(after, old->bid) == NULL)
-                log_err(LOG_ERROR, LOG_FOLDER, store_bucket_drop(n->store, old->bid), "drop of bucket %lu", (unsigned long)old->bid);
+                flow__bucket_changes_apply(changes_of(n), n->store, (struct bucket_change){ .bid = old->bid });
         const struct bucket *b = snapshot_bucket_by_id(after, coding);
         if (coding != 0 && (b == NULL || b->coding.id != coding))
                 drop_later(n, coding);
@@ -465,8 +482,11 @@ static void follow_copies(struct node *n, const struct snapshot *before, const s
         const struct bucket_props *p = &b->props;
         if (old != NULL && old->props.mirror.enabled == p->mirror.enabled && old->props.mirror.copies == p->mirror.copies)
                 return;
-        log_err(LOG_ERROR, LOG_FOLDER, store_bucket_copies(n->store, b->bid, p->mirror.enabled ? (unsigned)p->mirror.copies : 1),
-                "copies of bucket %s", b->bck.name);
+        unsigned copies = p->mirror.enabled ? (unsigned)MAX(p->mirror.copies, 1) : 1;
+        if (before != NULL && old == NULL && copies == 1) /* the default */
+                return;
+        /* At the start nothing is served yet, so there is no hurry. */
+        flow__bucket_changes_apply(before != NULL ? changes_of(n) : NULL, n->store, (struct bucket_change){ b->bid, copies, old == NULL });
 }
 
 static void follow_redundancy(struct node *n, const struct snapshot *after, uint64_t bid)

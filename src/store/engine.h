@@ -230,10 +230,9 @@ struct mp_set *store__set_enter(struct store *s);
 struct mp_set *store__set_try_enter(struct store *s);
 /* Leaves a set. */
 void store__set_leave(struct mp_set *set);
-/* Takes the set away and waits until all left it (new ones wait); store.lock held. Pairs with store__set_publish. */
-void store__set_withdraw(struct store *s);
-/* The same with a deadline (clock_mono). False: the set is still in use, and stays. */
-bool store__set_withdraw_until(struct store *s, int64_t deadline);
+/* Takes the set away and waits until all left it (new ones wait); store.lock held. Pairs with store__set_publish.
+ * UNAVAILABLE: requests wait for a disk in service that hangs, and the set stays. */
+MUST_CHECK struct err *store__set_withdraw(struct store *s);
 /* Makes a set the current one; it belongs to the store. store.lock held. */
 void store__set_publish(struct store *s, struct mp_set *set);
 /* The mountpath that HRW gives to this digest (obj_key_digest). */

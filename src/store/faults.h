@@ -20,6 +20,8 @@ const char *store_fault_text(enum disk_fault fault);
 bool store_disk_is_failing(struct store *s);
 /* Whether a disk hangs, in service or not. Never blocks. */
 bool store_disk_hangs(struct store *s);
+/* The same for the disk at this path, which may have been detached. */
+bool store_mountpath_hangs(struct store *s, const char *path);
 /* Records the result of a test of a disk that stays in service. */
 void store_mountpath_tested(struct store *s, const char *path, bool passed);
 /* As store_mountpath_fail() for a disk that hangs. Waiting commits end with UNAVAILABLE, and may still reach the

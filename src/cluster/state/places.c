@@ -38,6 +38,23 @@ static unsigned bit_of(const char *name)
         return 1u << index_of(name);
 }
 
+/* A call to such a disk may never return. It is left behind, and the copier updates it when it responds again. */
+static bool hangs_locked(const struct places *p, const char *path)
+{
+        return path && p->disks.hangs && p->disks.hangs(p->disks.arg, path);
+}
+
+static bool is_current_locked(const struct places *p, const struct place *x)
+{
+        return x->path && !x->behind && !hangs_locked(p, x->path);
+}
+
+void cluster__places_watch(struct places *p, struct disk_watch disks)
+{
+        LOCK_SCOPE(&p->lock);
+        p->disks = disks;
+}
+
 /* ---- copying a set ---- */
 
 bool cluster__places_has(int dir, const char *name)
@@ -206,8 +223,11 @@ static void copy_to(struct places *p, int from, int dir, unsigned names)
         unsigned i = 1;
         while (i < p->n && p->list[i].dir != dir)
                 i++;
+        bool hangs = i < p->n && hangs_locked(p, p->list[i].path);
+        if (hangs)
+                p->list[i].behind = true;
         bool all = i < p->n && p->list[i].behind;
-        int to = i < p->n && !(all && p->list[0].behind) ? dup(dir) : -1;
+        int to = i < p->n && !hangs && !(all && p->list[0].behind) ? dup(dir) : -1;
         for (unsigned k = 0; k < PLACES_FILES; k++)
                 if (p->missed[k].n > 0) /* the state directory has an older version */
                         names &= ~(1u << k | bit_of(OUTAGE_FILE) | bit_of(ROUND_FILE));
@@ -271,11 +291,11 @@ static struct err *catch_up_locked(struct places *p)
 static void copy_between_disks(struct places *p)
 {
         unsigned from = 1;
-        while (from < p->n && (!p->list[from].path || p->list[from].behind))
+        while (from < p->n && !is_current_locked(p, &p->list[from]))
                 from++;
         for (unsigned i = 1; from < p->n && i < p->n; i++) {
                 struct place *x = &p->list[i];
-                if (!x->path || !x->behind)
+                if (!x->path || !x->behind || hangs_locked(p, x->path))
                         continue;
                 struct err *e = cluster__places_copy(p->list[from].dir, x->dir);
                 x->behind = e != NULL;
@@ -350,7 +370,7 @@ static bool write_copies(struct places *p, const char *name, struct str content)
 {
         bool stored[PLACES_MAX] = { false }, any = false;
         for (unsigned i = 1; i < p->n; i++) {
-                if (!p->list[i].path || p->list[i].behind)
+                if (!is_current_locked(p, &p->list[i]))
                         continue;
                 AUTO_ERR struct err *e = write_copy(p, p->list[i].dir, name, content);
                 stored[i] = !e;
@@ -427,6 +447,11 @@ struct err *cluster__places_remove(struct places *p, const char *name)
         LOCK_SCOPE(&p->lock);
         buf_fini(&p->missed[index_of(name)]);
         for (unsigned i = 0; i < p->n; i++) {
+                if (hangs_locked(p, p->list[i].path)) {
+                        p->list[i].behind = true;
+                        task_wake(&p->copier);
+                        continue;
+                }
                 struct err *e = file_unlink(p->list[i].dir, name);
                 if (err_code(e) == ERR_NOT_FOUND) {
                         err_free(e);
@@ -484,26 +509,33 @@ static struct err *retire(int orlop, int control)
         return cluster__places_has(control, "lock") ? file_unlink(control, "lock") : NULL;
 }
 
-/* The disk must be there: nothing is made in a directory where none is mounted. */
-static struct err *add_disk_locked(struct places *p, const char *path)
+static bool lacks_disk(struct places *p, const char *path)
+{
+        LOCK_SCOPE(&p->lock);
+        for (unsigned i = 1; i < p->n; i++)
+                if (p->list[i].path && !strcmp(p->list[i].path, path))
+                        return false;
+        return !hangs_locked(p, path);
+}
+
+/* The disk must be there: nothing is made in a directory where none is mounted. It is prepared without the lock. */
+static struct err *add_disk(struct places *p, const char *path)
 {
         char orlop_path[PATH_MAX];
-        AUTO_FD int orlop = -1;
-        int dir;
+        AUTO_FD int orlop = -1, dir = -1;
         snprintf(orlop_path, sizeof orlop_path, "%s/orlop", path);
         TRY(file_open_dir(AT_FDCWD, orlop_path, &orlop));
         TRY(cluster__places_sub(orlop, "control", &dir));
-        for (unsigned i = 0; i < p->n; i++)
-                if (same_dir(dir, p->list[i].dir)) {
-                        close(dir);
+        if (same_dir(dir, p->list[0].dir))
+                return NULL;
+        TRY(retire(orlop, dir));
+        LOCK_SCOPE(&p->lock);
+        for (unsigned i = 1; i < p->n; i++)
+                if (!hangs_locked(p, p->list[i].path) && same_dir(dir, p->list[i].dir))
                         return NULL;
-                }
-        struct err *e = retire(orlop, dir);
-        if (e)
-                close(dir);
-        else
-                add_locked(p, dir, path);
-        return e;
+        add_locked(p, dir, path);
+        dir = -1;
+        return NULL;
 }
 
 static const struct cluster_mountpath *listed(const struct cluster_mountpath *mps, size_t n, const char *path)
@@ -529,25 +561,35 @@ void cluster__places_release(struct places *p, const char *path)
         mutex_unlock(&p->lock);
 }
 
-void cluster__places_follow(struct places *p, const struct cluster_mountpath *mps, size_t n)
+/* Drops the disks that are no longer enabled. Returns the directories of the detached ones, which the caller closes. */
+static unsigned drop_disks(struct places *p, const struct cluster_mountpath *mps, size_t n, int ret[static PLACES_MAX])
 {
+        unsigned detached = 0;
         LOCK_SCOPE(&p->lock);
         for (unsigned i = p->n; i-- > 1;) {
                 struct place *x = &p->list[i];
                 const struct cluster_mountpath *mp = x->path ? listed(mps, n, x->path) : NULL;
                 if (!x->path || (mp && mp->enabled))
                         continue;
-                if (!mp) /* detached: it is no node any more */
-                        err_free(file_unlink(x->dir, "identity.json"));
+                int dir = !mp && !hangs_locked(p, x->path) ? dup(x->dir) : -1;
+                if (dir >= 0)
+                        ret[detached++] = dir;
                 drop_place(p, i);
         }
-        for (size_t i = 0; i < n; i++) {
-                bool have = false;
-                for (unsigned k = 1; k < p->n; k++)
-                        have |= p->list[k].path && !strcmp(p->list[k].path, mps[i].path);
-                if (!have && mps[i].enabled)
-                        err_free(add_disk_locked(p, mps[i].path)); /* one that is not there gets its copy when it is */
+        return detached;
+}
+
+void cluster__places_follow(struct places *p, const struct cluster_mountpath *mps, size_t n)
+{
+        int detached[PLACES_MAX];
+        for (unsigned i = drop_disks(p, mps, n, detached); i-- > 0;) {
+                err_free(file_unlink(detached[i], "identity.json")); /* it is no node any more */
+                close(detached[i]);
         }
+        for (size_t i = 0; i < n; i++)
+                if (mps[i].enabled && lacks_disk(p, mps[i].path))
+                        err_free(add_disk(p, mps[i].path)); /* one that is not there gets its copy when it is */
+        LOCK_SCOPE(&p->lock);
         /* A single disk has its copy beside the original: one flipped bit must not keep the node from starting. */
         if (p->n == 1) {
                 int dir;

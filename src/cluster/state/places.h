@@ -2,12 +2,13 @@
  * on every other disk of the node, so that any disk that is left brings it up. docs/design/disks.md.
  *
  * Threads: any; a lock is held while the state directory is written. The other disks are written by a thread, so that one
- * that hangs holds nothing up for longer than a second. */
+ * that hangs holds nothing up for longer than a second. A disk that is known to hang is not touched at all. */
 #ifndef ORLOP_CLUSTER_STATE_PLACES_H
 #define ORLOP_CLUSTER_STATE_PLACES_H
 
 #include "base/buf.h"
 #include "cluster/control.h"
+#include "cluster/disk_losses.h"
 #include "os/background.h"
 
 #define PLACES_MAX (CLUSTER_MOUNTPATHS_MAX + 2u) /* with the state directory and its copy */
@@ -24,6 +25,7 @@ struct places {
         struct mutex lock; /* guards what follows */
         struct place list[PLACES_MAX]; /* the first is the state directory's */
         unsigned n;
+        struct disk_watch disks;
         uint64_t round; /* grows when the state directory fails: the disks that go on have the larger one */
         struct task copier; /* brings what was written to the other places; started on demand */
         struct cond copied;
@@ -43,6 +45,8 @@ struct places {
 void cluster__places_init(struct places *p, int control);
 /* Frees it. */
 void cluster__places_fini(struct places *p);
+/* See cluster_watch_disks(). */
+void cluster__places_watch(struct places *p, struct disk_watch disks);
 /* Keeps copies on these disks from now on, and on no others: what was detached forgets who it was. */
 void cluster__places_follow(struct places *p, const struct cluster_mountpath *mps, size_t n);
 /* Closes the copy on this disk until the next cluster__places_follow(), unless a write is in progress. */

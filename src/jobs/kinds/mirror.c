@@ -6,13 +6,20 @@
 
 #include <stdio.h>
 
+#include "flow/bucket_changes.h"
 #include "jobs/kinds/kinds.h"
+#include "os/clock.h"
 
 static struct err *mirror(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
         struct job_so_far so_far = { .job = j };
 
+        while (flow_buckets_are_late(job_node(j))) { /* the store may not have the new number yet */
+                if (!job__so_far(&so_far, 0, 0))
+                        return err_static(ERR_CANCELLED);
+                clock_sleep_ns(100 * NS_PER_MS);
+        }
         return store_mirror(job_node(j)->store, p->bid, job__so_far, &so_far);
 }
 

@@ -70,6 +70,14 @@ bool store_disk_hangs(struct store *s)
         return false;
 }
 
+bool store_mountpath_hangs(struct store *s, const char *path)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
+                if (atomic_load(&s->mp[i]->hangs_ns) && !strcmp(s->mp[i]->path, path))
+                        return true;
+        return false;
+}
+
 bool store__contents_missing(const struct mountpath *mp)
 {
         return faccessat(mp->orlop_fd, "content/ff", F_OK, 0) != 0 && errno == ENOENT;

@@ -676,7 +676,7 @@ static void test_resilver_waits(void **state)
         (void)state;
         test_store_begin(&t, 2);
         mutex_lock(&t.s->lock);
-        store__set_withdraw(t.s);
+        assert_ok(store__set_withdraw(t.s));
         mutex_unlock(&t.s->lock);
         assert_ok(thread_start(&thread, "publish", THREAD_OTHER, publish_again, t.s));
         assert_ok(store_resilver(t.s, NULL, NULL));

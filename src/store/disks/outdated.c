@@ -17,7 +17,7 @@ struct err *outdated__mark(struct store *s)
         TRY(peers__load(s, &p));
         memcpy(p.outdated, p.absent, sizeof(p.outdated));
         p.noutdated = p.nabsent;
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         return peers__publish(s, &p);
 }
 
@@ -35,7 +35,7 @@ struct err *store_deletes_untracked(struct store *s)
         TRY(peers__load(s, &p));
         memcpy(p.unsure, p.absent, sizeof(p.unsure));
         p.nunsure = p.nabsent;
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         return peers__publish(s, &p);
 }
 
@@ -141,7 +141,7 @@ static struct err *end_return(struct store *s, const struct candidate *c, struct
         s->accepted += (c->marks & MARK_OUTDATED) != 0;
         unmark(p.outdated, &p.noutdated, c->identity.id);
         unmark(p.unsure, &p.nunsure, c->identity.id);
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         return peers__publish(s, &p);
 }
 

@@ -7,6 +7,9 @@
 #include "meta/placement.h"
 #include "os/date.h"
 #include "store/engine.h"
+#include "store/faults.h"
+
+#define DRAIN_NS (3 * NS_PER_SEC) /* for requests to leave the set while a disk hangs */
 
 struct mp_set *store__set_try_enter(struct store *s)
 {
@@ -36,23 +39,28 @@ void store__set_leave(struct mp_set *set)
         atomic_fetch_sub(&set->users, 1);
 }
 
-bool store__set_withdraw_until(struct store *s, int64_t deadline)
+static const struct mountpath *hung_disk(struct store *s)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
+                if (store_mountpath_fault(s, i) == DISK_HUNG)
+                        return s->mp[i];
+        return NULL;
+}
+
+struct err *store__set_withdraw(struct store *s)
 {
         mutex_assert_held(&s->lock);
+        int64_t deadline = clock_mono_ns() + DRAIN_NS;
         struct mp_set *set = atomic_exchange(&s->set, NULL);
         while (set && atomic_load(&set->users)) { /* bounded by the longest single read or commit */
-                if (clock_mono_ns() > deadline) {
+                const struct mountpath *hung = clock_mono_ns() > deadline ? hung_disk(s) : NULL;
+                if (hung) {
                         atomic_store(&s->set, set);
-                        return false;
+                        return err_new(ERR_UNAVAILABLE, "requests are waiting for disk %s, which does not respond", hung->path);
                 }
                 clock_sleep_ns(50 * NS_PER_US);
         }
-        return true;
-}
-
-void store__set_withdraw(struct store *s)
-{
-        (void)store__set_withdraw_until(s, INT64_MAX);
+        return NULL;
 }
 
 void store__set_publish(struct store *s, struct mp_set *set)

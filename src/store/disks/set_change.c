@@ -26,7 +26,6 @@
 #include "store/upload/unfinished.h"
 #include "store/upload/upload.h"
 
-#define DRAIN_NS (3 * NS_PER_SEC) /* for requests to leave the set while a disk hangs */
 #define QUICK_RESUMES 3u
 #define PROBATION_NS (600 * NS_PER_SEC) /* before each further return */
 #define RESUME_PAUSE_MAX_NS (60 * NS_PER_SEC)
@@ -114,7 +113,7 @@ static struct err *join(struct store *s, struct mountpath *mp)
 /* Withdraws, joins, publishes; on error the old set goes on. */
 static struct err *join_withdrawn(struct store *s, struct mountpath *mp)
 {
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         struct err *e = join(s, mp);
         if (!atomic_load(&s->set))
                 atomic_store(&s->set, s->sets);
@@ -200,7 +199,7 @@ struct err *store_losses_mended(struct store *s, uint64_t losses)
         memcpy(p.mended, p.absent, sizeof p.mended);
         p.nmended = p.nabsent;
         p.doubt = 0;
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         TRY(peers__publish(s, &p));
         bool declared_lost = !atomic_load(&s->may_return);
         return declared_lost && atomic_load(&s->nreplicated) > 0 ? outdated__mark(s) : NULL;
@@ -217,7 +216,7 @@ static struct err *stop_placing(struct store *s, struct mountpath *mp)
 {
         struct peers p;
         LOCK_SCOPE(&s->lock);
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         atomic_store(&mp->state, MOUNTPATH_DISABLED);
         struct err *e = remember_change(s, NULL, &p);
         if (!e) {
@@ -249,7 +248,7 @@ static struct err *leave(struct store *s, struct mountpath *mp, bool emptied)
         LOCK_SCOPE(&s->lock);
         if (!atomic_load(&mp->open) || atomic_load(&mp->closing))
                 return NULL; /* somebody else took it out meanwhile */
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         atomic_store(&mp->closing, true);
         struct err *e = emptied ? forget_peers(mp) : NULL;
         if (!e)
@@ -273,9 +272,10 @@ static struct err *give_up(struct store *s, struct mountpath *mp)
 {
         struct peers p;
         LOCK_SCOPE(&s->lock);
-        if (!atomic_exchange(&mp->unopened, false))
+        if (!atomic_load(&mp->unopened))
                 return NULL;
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
+        atomic_store(&mp->unopened, false);
         struct err *e = remember_change(s, NULL, &p);
         if (!e)
                 e = peers__publish(s, &p);
@@ -291,8 +291,7 @@ static struct err *lose(struct store *s, struct mountpath *mp)
 {
         struct peers p;
         int state = atomic_load(&mp->state);
-        if (!store__set_withdraw_until(s, store_disk_hangs(s) ? clock_mono_ns() + DRAIN_NS : INT64_MAX))
-                return err_new(ERR_BUSY, "requests are waiting for a disk that does not respond");
+        TRY(err_recode(store__set_withdraw(s), ERR_BUSY, "mountpath %s stays in service", mp->path));
         atomic_store(&mp->closing, true);
         atomic_store(&mp->state, MOUNTPATH_DISABLED);
         atomic_store(&mp->unopened, true);
@@ -452,9 +451,23 @@ static void set_detached(struct store *s, struct mountpath *mp, bool detached)
                 store__note_detached(s, mp);
 }
 
+/* A disk that hangs can be neither emptied nor read for the names of its objects. */
+static struct err *abandon_if_hung(struct store *s, const char *path, bool give_up)
+{
+        const struct mountpath *mp = find(s, path);
+        if (!mp || store_mountpath_fault(s, mp->index) != DISK_HUNG)
+                return NULL;
+        if (!give_up)
+                return err_new(ERR_CONFLICT, "mountpath %s does not respond, so its objects cannot be moved: wait for it, or declare "
+                               "them lost with `orlop mountpath detach --give-up`", path);
+        return err_wrap(store_mountpath_abandon(s, mp->index), "mountpath %s does not respond, and cannot leave while the node runs: "
+                        "restart the node without it", path);
+}
+
 static struct err *take_out(struct store *s, const char *path, bool no_resilver, bool detach, bool *ret_changed)
 {
         ASSERT_MAY_BLOCK();
+        TRY(abandon_if_hung(s, path, no_resilver));
         mutex_lock(&s->lock);
         struct mountpath *mp = find(s, path);
         int state = mp ? atomic_load(&mp->state) : MOUNTPATH_DISABLED;
@@ -541,10 +554,13 @@ static struct err *reopen(struct mountpath *mp)
 static void revive(struct store *s, struct mountpath *mp)
 {
         struct peers p;
-        struct err *e = NULL;
         if (!store__reserve_revives(mp))
                 return;
-        store__set_withdraw(s);
+        struct err *e = store__set_withdraw(s);
+        if (e) { /* the next tick tries */
+                err_free(e);
+                return;
+        }
         atomic_store(&mp->closing, true);
         if (!atomic_load(&mp->users)) { /* else the next tick tries */
                 e = reopen(mp);

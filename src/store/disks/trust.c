@@ -70,6 +70,6 @@ struct err *store_doubt(struct store *s)
         LOCK_SCOPE(&s->lock);
         TRY(peers__load(s, &p));
         p.doubt = random_u64() | 1;
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         return peers__publish(s, &p);
 }

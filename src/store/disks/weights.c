@@ -72,7 +72,7 @@ struct err *store_weigh_disks(struct store *s, uint64_t *ret_size, bool *ret_mov
         memset(p.sizes, 0, sizeof(p.sizes));
         (void)peers__weigh(s, &p);
         p.mixed |= !peers__places_like(&p, set);
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         TRY(peers__publish(s, &p));
         *ret_size = store_size_of(paths, set->n);
         *ret_moves = p.mixed;

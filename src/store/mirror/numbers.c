@@ -128,15 +128,37 @@ static struct err *want(struct store *s, uint64_t bid, uint8_t copies)
         return change_row(s, row);
 }
 
+static bool wants(struct store *s, uint64_t bid, unsigned copies)
+{
+        LOCK_SCOPE(&s->lock);
+        const struct mirror_row *row = mirror__row(s->mirror, bid);
+        return copies == (row ? row->want : 1u);
+}
+
+/* A hang takes 20 s to be noticed. Waiting for it here, with a write that changes nothing, delays no request. */
+static struct err *await_disks(struct store *s)
+{
+        struct commit_row nothing = { RECORDS_META, STR("probe"), STR_NONE, true };
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                struct mountpath *mp = s->mp[i];
+                if (!mountpath_enter(mp))
+                        continue;
+                struct err *e = atomic_load(&mp->state) == MOUNTPATH_ACTIVE ? store__commit_rows(mp, &nothing, 1, false) : NULL;
+                mountpath_leave(mp);
+                TRY(e);
+        }
+        return NULL;
+}
+
 struct err *store_bucket_copies(struct store *s, uint64_t bid, unsigned copies)
 {
         ASSERT_MAY_BLOCK();
         copies = MIN(MAX(copies, 1u), MIRROR_MAX);
-        LOCK_SCOPE(&s->lock);
-        const struct mirror_row *old = mirror__row(s->mirror, bid);
-        if (old ? old->want == copies : copies == 1)
+        if (wants(s, bid, copies))
                 return NULL;
-        store__set_withdraw(s);
+        TRY(await_disks(s));
+        LOCK_SCOPE(&s->lock);
+        TRY(store__set_withdraw(s));
         struct err *e = want(s, bid, (uint8_t)copies);
         atomic_store(&s->set, s->sets);
         return e;
@@ -149,7 +171,7 @@ struct err *mirror__all_have(struct store *s, uint64_t bid, unsigned copies)
         if (!old || old->want != copies || (old->most == copies && old->least == copies))
                 return NULL; /* changed meanwhile: the next pass will */
         uint8_t least = is_complete(s->sets) ? old->want : MIN(old->least, old->want);
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         struct err *e = change_row(s, (struct mirror_row){ bid, old->want, old->want, least });
         atomic_store(&s->set, s->sets);
         return e;

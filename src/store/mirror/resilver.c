@@ -296,7 +296,7 @@ static struct err *settle(struct store *s, const struct mp_set *walked)
                 return NULL; /* the next resilver will */
         TRY(peers__load(s, &p));
         p.mixed = !peers__places_like(&p, walked); /* a change of weights may have failed halfway */
-        store__set_withdraw(s);
+        TRY(store__set_withdraw(s));
         return peers__publish(s, &p);
 }
 
