@@ -79,77 +79,96 @@ size_t placement_choose(const uint64_t *candidates, const uint32_t *weights, siz
         return best;
 }
 
-/* How many of its domain come before this one. */
-static unsigned rank_of(const uint64_t *candidates, const uint32_t *weights, const unsigned *domains, unsigned n, uint64_t digest, unsigned i)
+/* The best candidates of one round, in order. No two have the same domain. */
+struct round {
+        struct draw draws[PLACEMENT_SPREAD_MAX];
+        unsigned *at, n, want;
+};
+
+static bool is_among(const unsigned *at, unsigned n, unsigned i)
 {
-        struct draw mine = draw_of(candidates, weights, i, digest);
-        unsigned before = 0;
-        for (unsigned k = 0; k < n; k++) {
-                if (k == i || domains[k] != domains[i])
-                        continue;
-                struct draw d = draw_of(candidates, weights, k, digest);
-                before += k < i ? !beats(mine, d) : beats(d, mine);
-        }
-        return before;
+        for (unsigned k = 0; k < n; k++)
+                if (at[k] == i)
+                        return true;
+        return false;
 }
 
+/* The place that candidate i would take away: that of its domain, or else a free one, or else the last. */
+static unsigned rival_of(const struct round *r, const unsigned *domains, unsigned i)
+{
+        for (unsigned k = 0; domains && k < r->n; k++)
+                if (domains[r->at[k]] == domains[i])
+                        return k;
+        return MIN(r->n, r->want - 1);
+}
+
+static void enter(struct round *r, unsigned place, unsigned i, struct draw d)
+{
+        r->n += place == r->n;
+        for (; place > 0 && beats(d, r->draws[place - 1]); place--) {
+                r->draws[place] = r->draws[place - 1];
+                r->at[place] = r->at[place - 1];
+        }
+        r->draws[place] = d;
+        r->at[place] = i;
+}
+
+/* Each round is one pass, and takes the best remaining candidate of each domain. Of equal draws the first one wins. */
 unsigned placement_spread(const uint64_t *candidates, const uint32_t *weights, const unsigned *domains, unsigned n, uint64_t digest,
                           unsigned want, unsigned *ret)
 {
-        unsigned have = 0, ranks[PLACEMENT_SPREAD_MAX] = { 0 };
-        struct draw draws[PLACEMENT_SPREAD_MAX] = { { 0 } };
+        struct round r;
+        unsigned have = 0;
         ASSERT(want <= PLACEMENT_SPREAD_MAX);
-        for (unsigned i = 0; i < n; i++) {
-                struct draw d = draw_of(candidates, weights, i, digest);
-                unsigned rank = domains ? rank_of(candidates, weights, domains, n, digest, i) : 0, at = have;
-                while (at > 0 && (ranks[at - 1] > rank || (ranks[at - 1] == rank && beats(d, draws[at - 1]))))
-                        at--;
-                if (at >= want)
-                        continue;
-                have = MIN(have + 1, want);
-                for (unsigned k = have - 1; k > at; k--) {
-                        ranks[k] = ranks[k - 1];
-                        draws[k] = draws[k - 1];
-                        ret[k] = ret[k - 1];
+        for (want = MIN(want, n); have < want; have += r.n) {
+                r.at = ret + have;
+                r.n = 0;
+                r.want = want - have;
+                for (unsigned i = 0; i < n; i++) {
+                        struct draw d = draw_of(candidates, weights, i, digest);
+                        if (r.n == r.want && !beats(d, r.draws[r.n - 1]))
+                                continue;
+                        unsigned place = rival_of(&r, domains, i);
+                        if ((place == r.n || beats(d, r.draws[place])) && !is_among(ret, have, i))
+                                enter(&r, place, i, d);
                 }
-                ranks[at] = rank;
-                draws[at] = d;
-                ret[at] = i;
+                ASSERT(r.n > 0);
         }
         return have;
 }
 
-/* Members of i's domain: all, or those that are lost. */
-static unsigned domain_size(const unsigned *domains, const bool *lost, unsigned n, unsigned i)
-{
-        unsigned size = 0;
-        for (unsigned k = 0; k < n; k++)
-                size += (domains ? domains[k] == domains[i] : k == i) && (!lost || lost[k]);
-        return size;
-}
+#define DOMAINS_MAX 1024u /* as many as a cluster can have targets */
 
-/* Whether i is the first of its domain. */
-static bool is_first(const unsigned *domains, unsigned i)
+struct domain {
+        unsigned id;
+        uint16_t size, lost;
+};
+
+/* Counts the members of each domain in a hash table with 2 * n slots. */
+static void count_domains(const unsigned *domains, const bool *lost, unsigned n, struct domain *ret)
 {
-        for (unsigned k = 0; domains && k < i; k++)
-                if (domains[k] == domains[i])
-                        return false;
-        return true;
+        memset(ret, 0, 2 * (size_t)n * sizeof(*ret));
+        for (unsigned i = 0; i < n; i++) {
+                unsigned id = domains ? domains[i] : i, at = (unsigned)hash_mix(id) % (2 * n);
+                while (ret[at].size > 0 && ret[at].id != id)
+                        at = (at + 1) % (2 * n);
+                ret[at].id = id;
+                ret[at].size++;
+                ret[at].lost = (uint16_t)(ret[at].lost + (!lost || lost[i]));
+        }
 }
 
 unsigned placement_spread_lost(const unsigned *domains, const bool *lost, unsigned n, unsigned want)
 {
-        unsigned rounds = 0, reached = 0, sum = 0;
-        while (reached < MIN(want, n)) { /* so many come from each domain before they are enough */
-                rounds++;
-                reached = 0;
-                for (unsigned i = 0; i < n; i++)
-                        if (is_first(domains, i))
-                                reached += MIN(domain_size(domains, NULL, n, i), rounds);
-        }
-        for (unsigned i = 0; i < n; i++)
-                if (is_first(domains, i))
-                        sum += MIN(domain_size(domains, lost, n, i), rounds);
+        struct domain table[2 * DOMAINS_MAX];
+        unsigned rounds = 0, sum = 0;
+        ASSERT(n <= DOMAINS_MAX);
+        count_domains(domains, lost, n, table);
+        for (unsigned reached = 0; reached < MIN(want, n); rounds++) /* so many come from each domain before they are enough */
+                for (unsigned i = 0; i < 2 * n; i++)
+                        reached += table[i].size > rounds;
+        for (unsigned i = 0; i < 2 * n; i++)
+                sum += MIN((unsigned)table[i].lost, rounds);
         return sum;
 }
 
@@ -171,22 +190,20 @@ static double places_of_domain(const unsigned *sizes, unsigned domains, unsigned
 
 bool placement_shares(const unsigned *domains, const bool *gone, unsigned n, unsigned want, double *ret)
 {
-        unsigned count = 1, known_size = 0;
-        double known_share = 0;
+        unsigned count = 1;
         for (unsigned i = 0; domains != NULL && i < n; i++)
                 count = MAX(count, domains[i] + 1);
         AUTO_FREE unsigned *sizes = calloc(count, sizeof(*sizes));
-        if (sizes == NULL)
+        AUTO_FREE double *by_size = calloc((size_t)n + 1, sizeof(*by_size)); /* the share of each member of such a domain */
+        if (sizes == NULL || by_size == NULL)
                 return false;
         for (unsigned i = 0; i < n; i++)
                 sizes[domains != NULL ? domains[i] : 0] += gone == NULL || !gone[i];
         for (unsigned i = 0; i < n; i++) {
                 unsigned size = sizes[domains != NULL ? domains[i] : 0];
-                if (size != known_size && size > 0) {
-                        known_share = places_of_domain(sizes, count, size, want) / size;
-                        known_size = size;
-                }
-                ret[i] = gone != NULL && gone[i] ? 0 : known_share;
+                if (size > 0 && by_size[size] <= 0)
+                        by_size[size] = places_of_domain(sizes, count, size, want) / size;
+                ret[i] = gone != NULL && gone[i] ? 0 : by_size[size];
         }
         return true;
 }

@@ -167,6 +167,85 @@ static void test_shares_are_close_to_the_placement(void **state)
         }
 }
 
+/* Whether placement_choose() prefers candidate a to b. */
+static bool comes_first(const uint64_t *nodes, const uint32_t *weights, uint64_t digest, unsigned a, unsigned b)
+{
+        unsigned low = MIN(a, b), high = MAX(a, b);
+        const uint32_t pair[2] = { weights ? weights[low] : 1, weights ? weights[high] : 1 };
+        return (placement_choose((const uint64_t[]){ nodes[low], nodes[high] }, pair, 2, digest) == 0 ? low : high) == a;
+}
+
+/* The quadratic function of release 0.5.0, by which existing data was placed. */
+static unsigned reference_spread(const uint64_t *nodes, const uint32_t *weights, const unsigned *domains, unsigned n, uint64_t digest,
+                                 unsigned want, unsigned *ret)
+{
+        unsigned have = 0, ranks[PLACEMENT_SPREAD_MAX] = { 0 };
+        for (unsigned i = 0; i < n; i++) {
+                unsigned rank = 0, at = have;
+                for (unsigned k = 0; domains && k < n; k++)
+                        rank += k != i && domains[k] == domains[i] && comes_first(nodes, weights, digest, k, i);
+                while (at > 0 && (ranks[at - 1] > rank || (ranks[at - 1] == rank && comes_first(nodes, weights, digest, i, ret[at - 1]))))
+                        at--;
+                if (at >= want)
+                        continue;
+                have = MIN(have + 1, want);
+                for (unsigned k = have - 1; k > at; k--) {
+                        ranks[k] = ranks[k - 1];
+                        ret[k] = ret[k - 1];
+                }
+                ranks[at] = rank;
+                ret[at] = i;
+        }
+        return have;
+}
+
+/* A domain gives as many members as there are rounds, and the lost ones may be its best. */
+static unsigned reference_lost(const unsigned *domains, const bool *lost, unsigned n, unsigned want)
+{
+        for (unsigned rounds = 0;; rounds++) {
+                unsigned reached = 0, sum = 0;
+                for (unsigned i = 0; i < n; i++) {
+                        unsigned before = 0, lost_before = 0;
+                        for (unsigned k = 0; domains && k < i; k++) {
+                                before += domains[k] == domains[i];
+                                lost_before += domains[k] == domains[i] && lost[k];
+                        }
+                        reached += before < rounds;
+                        sum += lost[i] && lost_before < rounds;
+                }
+                if (reached >= MIN(want, n))
+                        return sum;
+        }
+}
+
+static void test_results_are_those_of_the_reference(void **state)
+{
+        (void)state;
+        enum { N = 1024 };
+        static uint64_t nodes[N];
+        static uint32_t weights[N];
+        static unsigned domains[N];
+        static bool lost[N];
+        uint64_t x = 1;
+        for (unsigned trial = 0; trial < 6000; trial++) {
+                unsigned n = trial < 6 ? N : (unsigned)(hash_mix(x++) % 40), zones = 1 + (unsigned)(hash_mix(x++) % (trial % 2 ? 5 : 50));
+                unsigned want = (unsigned)(hash_mix(x++) % (trial % 7 ? 8 : PLACEMENT_SPREAD_MAX + 1));
+                unsigned got[PLACEMENT_SPREAD_MAX], expected[PLACEMENT_SPREAD_MAX];
+                for (unsigned i = 0; i < n; i++) {
+                        nodes[i] = hash_mix(x++) % (trial % 11 == 10 ? 8 : UINT64_MAX); /* some trials have equal draws */
+                        weights[i] = 1 + (uint32_t)(hash_mix(x++) % (trial % 4 ? PLACEMENT_WEIGHT_MAX : 3));
+                        domains[i] = (unsigned)hash_mix(hash_mix(x++) % zones);
+                        lost[i] = hash_mix(x++) % 4 == 0;
+                }
+                const uint32_t *w = trial % 3 ? weights : NULL;
+                const unsigned *d = trial % 5 ? domains : NULL;
+                unsigned count = reference_spread(nodes, w, d, n, hash_mix(x), want, expected);
+                assert_int_equal(placement_spread(nodes, w, d, n, hash_mix(x), want, got), count);
+                assert_memory_equal(got, expected, count * sizeof(*got));
+                assert_int_equal(placement_spread_lost(d, lost, n, want), reference_lost(d, lost, n, want));
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -175,6 +254,7 @@ int main(void)
                 cmocka_unit_test(test_choice_is_even_and_stable),
                 cmocka_unit_test(test_without_domains_the_order_is_that_of_the_weights),
                 cmocka_unit_test(test_domains_are_used_evenly),
+                cmocka_unit_test(test_results_are_those_of_the_reference),
                 cmocka_unit_test(test_what_a_lost_domain_takes),
                 cmocka_unit_test(test_shares_are_close_to_the_placement),
         };
