@@ -38,6 +38,8 @@ bool flow_census_is_unprotected(const struct bucket *b);
  * error the objects that were not examined are CENSUS_UNCHECKED. */
 MUST_CHECK struct err *flow_census(struct node *n, const struct snapshot *s, const struct bucket *b, const struct census_options *o,
                                    struct census *ret);
+/* Whether this node is stopping. A count then ends as if its time had run out. */
+bool flow_census_must_end(struct node *n);
 /* Whether a list of IDs, separated by commas, has this one. Null is an empty list. */
 static inline bool flow_is_listed(const char *ids, const char *id)
 {

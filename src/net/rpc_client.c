@@ -21,6 +21,7 @@
 #include "os/trace.h"
 
 #define FAN_MAX 64u
+#define FAN_TURNS_MAX 32 /* a fan-out takes at most so many times the time of one call */
 #define IDLE_PER_PEER 2u
 #define IDLE_FILES_SHARE 64u /* a cluster port accepts four times as many (server.c), so idle connections cannot fill it */
 
@@ -310,7 +311,7 @@ struct fan {
         struct rpc_client *c;
         struct rpc_fan *calls; /* the caller's: not touched once `left` is 0 */
         size_t n;
-        int64_t deadline_ns;
+        int64_t begun_ns, deadline_ns;
         struct trace_context trace; /* the caller's */
         atomic_size_t next;  /* the first call that nobody makes yet */
         atomic_uint refs;
@@ -341,6 +342,15 @@ static void make_call(struct rpc_client *c, struct rpc_fan *call, int64_t deadli
         call->err = rpc_call_with(c, &call->peer, &rq, &call->body);
 }
 
+/* A call that has waited for a thread gets the same time as the first ones. Otherwise its peer would seem silent. */
+static int64_t deadline_of_next(int64_t begun_ns, int64_t deadline_ns)
+{
+        int64_t length = deadline_ns - begun_ns, waited = clock_mono_ns() - begun_ns;
+        if (length <= 0 || length > INT64_MAX / 2 / FAN_TURNS_MAX)
+                return deadline_ns;
+        return deadline_ns + MIN(waited, length * (FAN_TURNS_MAX - 1));
+}
+
 /* Makes calls until all are taken. */
 static void work(struct fan *f)
 {
@@ -348,7 +358,7 @@ static void work(struct fan *f)
                 size_t i = atomic_fetch_add(&f->next, 1);
                 if (i >= f->n)
                         return;
-                make_call(f->c, &f->calls[i], f->deadline_ns);
+                make_call(f->c, &f->calls[i], deadline_of_next(f->begun_ns, f->deadline_ns));
                 LOCK_SCOPE(&f->lock);
                 if (--f->left == 0)
                         cond_broadcast(&f->done);
@@ -415,6 +425,7 @@ void rpc_fanout_beside(struct rpc_client *c, struct rpc_fan *calls, size_t n, in
         f->c = c;
         f->calls = calls;
         f->n = f->left = n;
+        f->begun_ns = clock_mono_ns();
         f->deadline_ns = deadline_ns;
         f->trace = trace_current();
         atomic_init(&f->refs, 1);

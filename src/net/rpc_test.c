@@ -723,6 +723,28 @@ static void test_fanout(void **state)
         caller_fini(&k);
 }
 
+/* 17 threads make these calls of 100 ms each, so most begin late, and the last ones after the deadline. */
+static void test_fanout_gives_each_call_its_time(void **state)
+{
+        enum { N = 600 };
+        struct caller k;
+        struct rpc_client *pooled;
+        (void)state;
+        caller_init(&k, &node_b);
+        assert_ok(rpc_client_new(&(struct rpc_client_options){ .tls = k.tls, .pool = f.pool }, &pooled));
+        AUTO_FREE struct rpc_fan *calls = calloc(N, sizeof(*calls));
+        assert_non_null(calls);
+        for (size_t i = 0; i < N; i++)
+                calls[i] = (struct rpc_fan){ .peer = k.peer, .rq = { .method = "GET", .target = STR("/v1/slow?say=x") } };
+        rpc_fanout(pooled, calls, N, in_seconds(3));
+        for (size_t i = 0; i < N; i++) {
+                assert_ok(calls[i].err);
+                buf_fini(&calls[i].body);
+        }
+        rpc_client_free(pooled);
+        caller_fini(&k);
+}
+
 /* After a graceful restart the kept connections hold nothing but the session's end: a POST, which may not be sent
  * twice, must not be tried on them. */
 /* A peer that says only this, and then neither reads nor writes. */
@@ -902,6 +924,7 @@ int main(void)
                 cmocka_unit_test(test_cut), cmocka_unit_test(test_idle_connections_follow_the_cluster),
                 cmocka_unit_test(test_pushed), cmocka_unit_test(test_parts),
                 cmocka_unit_test(test_completed_elsewhere), cmocka_unit_test(test_fanout),
+                cmocka_unit_test(test_fanout_gives_each_call_its_time),
                 cmocka_unit_test(test_stream_upgrade), cmocka_unit_test(test_restart),
                 cmocka_unit_test(test_stuck_peers), cmocka_unit_test(test_two_apps),
         };

@@ -58,7 +58,6 @@ class Member:
         self.label: str | None = None
         self.env: dict[str, str] = {}
         self.binary = BINARY
-        self.nice = 0
 
     def args(self, *more: str) -> list[str]:
         """Its options; a subclass may have others."""
@@ -74,8 +73,6 @@ class Member:
         for d in [*self.dirs, self.dir / "state"]:
             d.mkdir(parents=True, exist_ok=True)
         prefix = ["ip", "netns", "exec", self.ns] if self.ns else []
-        if self.nice:
-            prefix += ["nice", "-n", str(self.nice)]
         self.node = Node(self.dirs, self.port, args=self.args(*more), host=self.host, prefix=prefix,
                          binary=self.binary, env=self.env if self.cluster.faults else {**LONG_LEASE, **self.env})
         self.node.access = self.cluster.access

@@ -13,11 +13,13 @@
 /* By enum census_class: the names in JSON and in metrics. */
 extern const char *const report_class_names[CENSUS_CLASSES];
 
+struct task;
 struct report_options {
         int64_t scan_ns;     /* how long each target may examine objects; 0: it reports only how many it stores */
         const char *without; /* as in census_options */
         const bool *lost;    /* by member: it is counted as lost; null: none is */
         bool brief;          /* for the metrics: buckets without objects have no row, and rows have the bucket's `id` */
+        const struct task *task; /* a background report, which is in no hurry, and ends when this task stops; or null */
 };
 
 /* This node's share: {version, full, uploads, disks: [{path, state, away}], disabled: [PATH], bad_links: [NODE],

@@ -109,7 +109,7 @@ static struct err *poll_once(void *arg)
         bool leads = cluster_is_leader(c), reports = leads && start >= m->report_due_ns;
         bool polls = self != NULL && self->proxy[0] != '\0' && s->member_count > 1 &&
                      (s->member_count <= POLLERS_MAX || cluster_member_votes(c, self));
-        const struct report_options o = { .scan_ns = reports ? SCAN_NS : 0, .brief = true };
+        const struct report_options o = { .scan_ns = reports ? SCAN_NS : 0, .brief = true, .task = &m->task };
         if (!leads)
                 publish(m, NULL);
         struct err *e = reports || polls ? report_gather(m->api, s, &o, &shares) : NULL;

@@ -15,6 +15,7 @@
 #include "flow/replica/health.h"
 #include "jobs/kinds/kinds.h"
 #include "orlop_version.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "store/lost.h"
@@ -27,6 +28,9 @@
 #define CALL_NS (2 * NS_PER_SEC) /* in addition to the time for the scan */
 #define DOWN_CALL_NS (NS_PER_SEC / 2)
 #define SCANS_LEAST 1000u        /* buckets that are examined even after that time */
+#define WAVE_MAX 64u             /* nodes that scan at once: as many as one fan-out calls at once */
+#define BACKGROUND_WAVE_MIN 6u
+#define BACKGROUND_WAVES 16u
 #define SHARE_MAX ((size_t)64 << 20)
 
 const char *const report_class_names[CENSUS_CLASSES] = {
@@ -164,7 +168,7 @@ static void add_buckets(struct api *a, const struct snapshot *s, const struct re
                                                         now + (end - now) / MAX(scans, 1),
                                                         &position };
                 buf_adds(&position, json_str(json_object_get(positions, id_text(b, id))));
-                bool in_time = i < SCANS_LEAST || now < end;
+                bool in_time = (i < SCANS_LEAST || now < end) && !flow_census_must_end(n);
                 reached += in_time;
                 bool scan = !flow_census_is_unprotected(b);
                 scans -= scan;
@@ -276,26 +280,58 @@ static json_t *take_share(struct rpc_fan *call)
         return share != NULL ? share : json_false();
 }
 
+/* A scan calls all targets. If all nodes scanned at once in the background, each would get a burst of calls, and at first of
+ * TLS handshakes, which delays heartbeats. */
+static size_t wave_size(const struct report_options *o, size_t others)
+{
+        if (o->scan_ns == 0)
+                return MAX(others, (size_t)1);
+        if (o->task == NULL)
+                return WAVE_MAX;
+        return MIN(MAX((others + BACKGROUND_WAVES - 1) / BACKGROUND_WAVES, (size_t)BACKGROUND_WAVE_MIN), (size_t)WAVE_MAX);
+}
+
+/* Makes this node's share beside the first wave. */
+static void call_in_waves(struct own_share *own, struct rpc_fan *calls, size_t n, size_t wave, int64_t wait_ns)
+{
+        const struct task *task = own->options->task;
+        if (n == 0)
+                make_own(own);
+        for (size_t at = 0; at < n; at += wave) {
+                if (at > 0 && (flow_census_must_end(own->api->node) || (task != NULL && task_is_stopping(task)))) {
+                        own->err = err_first(own->err, err_new(ERR_UNAVAILABLE, "this node is stopping"));
+                        for (; at < n; at++)
+                                calls[at].err = err_static(ERR_CANCELLED);
+                        return;
+                }
+                rpc_fanout_beside(cluster_rpc(own->api->node->cluster), calls + at, MIN(wave, n - at), clock_mono_ns() + wait_ns,
+                                  at == 0 ? make_own : NULL, own);
+        }
+}
+
 struct err *report_gather(struct api *a, const struct snapshot *s, const struct report_options *o, json_t **ret)
 {
         AUTO_FREE struct rpc_fan *calls = calloc((size_t)s->member_count + 1, sizeof(*calls));
         AUTO_JSON json_t *shares = json_array();
-        struct own_share own = { a, o, NULL, NULL };
+        struct report_options each = *o;
+        struct own_share own = { a, &each, NULL, NULL };
         AUTO_BUF struct buf target = BUF_INIT;
         size_t n = 0;
         if (calls == NULL || shares == NULL)
                 return err_static(ERR_NO_MEMORY);
-        buf_printf(&target, "/node/health?scan_ms=%lld&without=%s", (long long)((o->scan_ns + NS_PER_MS - 1) / NS_PER_MS),
-                   o->without != NULL ? o->without : "");
-        TRY(buf_err(&target));
-        const struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .max = SHARE_MAX, .idle_timeout_ns = o->scan_ns + CALL_NS };
         for (unsigned i = 0; i < s->member_count; i++)
                 if (s->members[i].up && strcmp(s->members[i].id, s->member_id) != 0)
-                        calls[n++] = (struct rpc_fan){ .peer = cluster_peer_of(&s->members[i]), .rq = rq };
-        if (n > 0)
-                rpc_fanout_beside(cluster_rpc(a->node->cluster), calls, n, clock_mono_ns() + o->scan_ns + CALL_NS, make_own, &own);
-        else
-                make_own(&own);
+                        calls[n++].peer = cluster_peer_of(&s->members[i]);
+        size_t wave = wave_size(o, n), waves = (n + wave - 1) / wave;
+        if (o->task == NULL && waves > 1) /* the client waits only for the time that it has asked for */
+                each.scan_ns = (o->scan_ns + (int64_t)waves - 1) / (int64_t)waves;
+        buf_printf(&target, "/node/health?scan_ms=%lld&without=%s", (long long)((each.scan_ns + NS_PER_MS - 1) / NS_PER_MS),
+                   o->without != NULL ? o->without : "");
+        TRY(buf_err(&target));
+        for (size_t i = 0; i < n; i++)
+                calls[i].rq = (struct rpc_request){ .method = "GET", .target = buf_str(&target), .max = SHARE_MAX,
+                                                    .idle_timeout_ns = each.scan_ns + CALL_NS };
+        call_in_waves(&own, calls, n, wave, each.scan_ns + CALL_NS);
         n = 0;
         for (unsigned i = 0; i < s->member_count; i++)
                 if (strcmp(s->members[i].id, s->member_id) == 0)

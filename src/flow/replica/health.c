@@ -170,7 +170,8 @@ static struct err *count_batch(void *arg, const struct walk_batch *batch)
                 if (copies[i] != NOT_COUNTED)
                         c->fn(c->arg, batch->names[i], copies[i]);
         c->covered += batch->held;
-        return batch->n < SURVEY_NAMES_MAX || clock_mono_ns() <= c->deadline ? NULL : err_static(ERR_TIMEOUT);
+        bool in_time = clock_mono_ns() <= c->deadline && !flow_census_must_end(c->node);
+        return batch->n < SURVEY_NAMES_MAX || in_time ? NULL : err_static(ERR_TIMEOUT);
 }
 
 struct err *flow_replica_count(struct node *n, const struct snapshot *s, const struct bucket *b,
