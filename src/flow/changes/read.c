@@ -11,6 +11,7 @@
 #include "flow/changes/gap.h"
 #include "flow/changes/peek.h"
 #include "flow/changes/record.h"
+#include "flow/list/scoped.h"
 #include "flow/own/bulk.h"
 #include "flow/replica/local.h"
 #include "os/clock.h"
@@ -114,7 +115,7 @@ static struct err *find_outcome(struct pass *p, struct recovery *r)
         const struct bucket *b = snapshot_bucket_by_id(p->snap, c->bid);
         struct flow_list_options o = { .prefix = c->name, .page_size = 1000, .versions = true, .full = true, .stop = has_passed };
         for (bool more = b != NULL; more && !r->passed;)
-                TRY(flow_list(p->node, b, &o, visit_version, r, r->arena, &more, &o.start_after));
+                TRY(flow_list_name(p->node, b, c->name, &o, visit_version, r, r->arena, &more, &o.start_after));
         if (b != NULL && (c->kind == CHANGE_DELETE || c->kind == CHANGE_DROP) && !r->still_there) {
                 r->found[r->count] = *c;
                 r->found[r->count++].sequence = r->intent->made.hlc;

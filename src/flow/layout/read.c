@@ -397,7 +397,8 @@ struct err *flow__slices_open(struct node *n, uint64_t bid, const struct layout_
         char *name = memcpy(&r->in[width], ref->name.p, ref->name.n);
         *r = (struct slice_reader){ .node = n, .bid = bid, .size = size, .ref = { { name, ref->name.n }, ref->layout },
                                     .data = layout_data(ref->layout), .width = width, .stripe = UINT64_MAX };
-        struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(b, ref->name), ref->layout);
+        r->pin.home = flow__pin_home(s, &(struct obj_key){ bid, ref->name }, width);
+        struct slice_targets t = flow__slice_targets(s, &s->placement, r->pin.home.digest, ref->layout);
         for (unsigned i = 0; i < t.n; i++)
                 assign(r, &r->in[i], s, t.at[i]);
         *ret = (struct flow_reader){ &ops, r };

@@ -36,6 +36,8 @@ struct part {
         char from[LIST_FROM_MAX]; /* more: where the next call begins */
         size_t from_n;
         size_t rows;            /* of the last call */
+        bool cur_thin, next_thin; /* how these pages were asked for (list_part.thin) */
+        bool needs_all;           /* the next call is not thin */
 };
 struct list_remotes {
         struct rpc_client *client;
@@ -77,8 +79,10 @@ static void ask(struct list_remotes *r, struct part *p)
 {
         unsigned i = r->ncalls;
         p->rows = expected(r, p->rows);
-        const struct page_query q = { .part = r->part, .replicated = r->part.owned || r->part.revisions,
-                                      .from = { p->from, p->from_n }, .rows = p->rows, .bytes = r->bytes };
+        struct page_query q = { .part = r->part, .replicated = r->part.owned || r->part.revisions,
+                                .from = { p->from, p->from_n }, .rows = p->rows, .bytes = r->bytes };
+        q.part.thin = p->next_thin = r->part.thin && !p->needs_all;
+        p->needs_all = false;
         r->calls[i] = (struct rpc_fan){ .peer = p->peer, .rq.max = BODY_MAX };
         p->failed = rpc_prepare(RPC_ARGS(&flow__list_spec, &q), &r->lines[i], &r->calls[i].rq);
         if (p->failed)
@@ -196,6 +200,7 @@ static struct err *open_page(struct part *p)
         struct buf b = p->cur;
         p->cur = p->next;
         p->next = b;
+        p->cur_thin = p->next_thin;
         p->ready = false;
         TRY_WRAP(flow__list_page_open(&p->page, buf_str(&p->cur)), "list of t[%s]", p->target);
         p->open = true;
@@ -261,28 +266,6 @@ static void raise_floor(struct list_remotes *r, struct str to)
         r->floor_n = to.n;
 }
 
-static struct err *next(struct list_source *s)
-{
-        char behind[LIST_FROM_MAX];
-        struct part *p = CONTAINER_OF(s, struct part, src);
-        if (p->held) {
-                p->held = false;
-                return NULL;
-        }
-        if (s->row)
-                raise_floor(p->all, (struct str){ behind, flow__list_behind(s->row->name, s->row->kind == LIST_DIR, behind) });
-        for (;;) {
-                s->row = NULL;
-                if (p->open)
-                        TRY_WRAP(flow__list_page_next(&p->page, &s->row), "list of t[%s]", p->target);
-                if (s->row || !p->more) {
-                        p->all->given += s->row != NULL;
-                        return NULL;
-                }
-                TRY(next_page(p));
-        }
-}
-
 /* Forgets all that was read; the next call begins at from. */
 static void forget(struct part *p, struct str from)
 {
@@ -297,6 +280,49 @@ static void forget(struct part *p, struct str from)
         p->rows = 0;
 }
 
+/* The directory of the current row, if its further rows may have been left out. Otherwise it is empty. */
+static struct str thinned(const struct part *p)
+{
+        const struct list_row *row = p->src.row;
+        if (!row || !p->cur_thin || row->kind != LIST_LIVE)
+                return STR_NONE;
+        return (struct str){ row->name.p, flow__list_dir_length(row->name, p->all->part.prefix.n) };
+}
+
+/* The directory's first live row has not decided it. That may be so for many rows, as on a target that has missed deletes. */
+static void ask_for_the_rest(struct part *p, struct str from)
+{
+        settle_round(p->all);
+        forget(p, from);
+        p->needs_all = true;
+}
+
+static struct err *next(struct list_source *s)
+{
+        char behind[LIST_FROM_MAX];
+        struct part *p = CONTAINER_OF(s, struct part, src);
+        if (p->held) {
+                p->held = false;
+                return NULL;
+        }
+        if (s->row) {
+                struct str from = { behind, flow__list_behind(s->row->name, s->row->kind == LIST_DIR, behind) };
+                raise_floor(p->all, from);
+                if (thinned(p).n > 0)
+                        ask_for_the_rest(p, from);
+        }
+        for (;;) {
+                s->row = NULL;
+                if (p->open)
+                        TRY_WRAP(flow__list_page_next(&p->page, &s->row), "list of t[%s]", p->target);
+                if (s->row || !p->more) {
+                        p->all->given += s->row != NULL;
+                        return NULL;
+                }
+                TRY(next_page(p));
+        }
+}
+
 /* Skips what is here; when that does not reach far enough, the next call begins there. */
 static struct err *seek(struct list_source *s, struct str from, size_t want)
 {
@@ -306,6 +332,10 @@ static struct err *seek(struct list_source *s, struct str from, size_t want)
         if (!p->open && !p->more)
                 return NULL;
         while (p->open && (!s->row || str_cmp(s->row->name, from) < 0)) {
+                if (thinned(p).n > 0 && str_starts(from, thinned(p))) {
+                        ask_for_the_rest(p, from);
+                        return NULL;
+                }
                 TRY_WRAP(flow__list_page_next(&p->page, &s->row), "list of t[%s]", p->target);
                 if (!s->row)
                         break;
@@ -410,7 +440,7 @@ static bool is_same_part(const struct list_part *a, const struct list_part *b)
 {
         return a->bid == b->bid && a->epoch == b->epoch && str_eq(a->prefix, b->prefix) && a->full == b->full && a->all == b->all &&
                a->versions == b->versions && a->dirs == b->dirs && a->owned == b->owned && a->revisions == b->revisions &&
-               a->strict == b->strict;
+               a->strict == b->strict && a->thin == b->thin && a->owner == b->owner;
 }
 
 bool flow__list_remotes_resume(struct list_remotes *r, const struct cluster_member *const *members, unsigned n,

@@ -7,13 +7,15 @@
  * it is under the new one. When a target that counts does not answer, the listing fails: it is never short.
  *
  * A directory is skipped, not walked: after "dir/" it goes on at the first name that does not begin with it. While
- * everything is settled each target folds by itself; else only the merged listing knows what is live below.
+ * everything is settled each target folds by itself; else only the merged listing knows what is live below. Each
+ * target then sends a directory's rows up to its first live one, which usually decides that.
  *
  * In a large cluster, a page continues with the rows that the listing's previous page has left (cursors.h). */
 #include <stdio.h>
 
 #include "flow/crypt/plaintext.h"
 #include "flow/list/cursors.h"
+#include "flow/list/scoped.h"
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
 #include "flow/own/damage.h"
@@ -45,6 +47,9 @@ void flow__list_start(struct lister *l, const struct flow_list_options *o,
         l->only = NULL;
         l->replicated = NULL;
         l->uncovered = false;
+        l->name = STR_NONE;
+        l->owned_epoch = 0;
+        l->owned_in = NULL;
         struct str after = { o->start_after.p, MIN(o->start_after.n, (size_t)OBJECT_KEY_MAX) };
         l->from_n = MIN(o->prefix.n, sizeof(l->from));
         if (l->from_n)
@@ -109,6 +114,8 @@ struct err *flow__list_run(struct lister *l, struct list_merge *m)
                                 return NULL;
                         target = l->placement->ids[placement_owner(l->placement, snapshot_digest(l->replicated, row->name))];
                 }
+                if (l->owned_in && !snapshot_owns(l->owned_in, snapshot_digest(l->bucket, row->name)))
+                        continue; /* some of its holders may have left it out */
                 if (take_row(l, row, target) && !l->stopped)
                         TRY(flow__list_merge_seek(m, (struct str){ l->from, l->from_n }, SEEK_WANT));
         }
@@ -121,6 +128,7 @@ struct err *flow__list_run(struct lister *l, struct list_merge *m)
 struct parts {
         const char *doubtful[64]; /* targets that have lost a disk or records */
         unsigned ndoubtful;
+        struct str name; /* not null: only its holders count */
         struct list_part part;
         bool local; /* this process is one of them */
         unsigned n; /* others */
@@ -144,16 +152,25 @@ static struct err *add_target(struct parts *p, const struct snapshot *s, const c
         return NULL;
 }
 
-static struct err *all_targets(struct parts *p, const struct snapshot *s, uint64_t bid)
+/* Adds the targets of a placement that may have rows: all, or the holders of `name` unless that is null. */
+static struct err *add_placement(struct parts *p, const struct snapshot *s, const struct placement *of, const struct bucket *b,
+                                 struct str name)
 {
-        for (unsigned i = 0; i < s->placement.n; i++)
-                TRY(add_target(p, s, s->placement.ids[i]));
-        for (unsigned k = 0; k < s->earlier_count; k++) {
-                const struct placement *earlier = &s->earlier[k];
-                for (unsigned i = 0; i < earlier->n && placement_concerns(earlier, bid); i++)
-                        if (earlier->pending[i])
-                                TRY(add_target(p, s, earlier->ids[i]));
+        struct holders h = name.p ? flow__holders(of, b, snapshot_digest(b, name)) : (struct holders){ .n = of->n };
+        for (unsigned k = 0; k < h.n; k++) {
+                unsigned i = name.p ? h.at[k] : k;
+                if (of == &s->placement || of->pending[i])
+                        TRY(add_target(p, s, of->ids[i]));
         }
+        return NULL;
+}
+
+static struct err *add_placements(struct parts *p, const struct snapshot *s, const struct bucket *b, struct str name)
+{
+        TRY(add_placement(p, s, &s->placement, b, name));
+        for (unsigned k = 0; k < s->earlier_count; k++)
+                if (placement_concerns(&s->earlier[k], b->bid))
+                        TRY(add_placement(p, s, &s->earlier[k], b, name));
         return NULL;
 }
 
@@ -165,12 +182,23 @@ static struct str up_to_version(struct str key)
 }
 
 /* A target that is up but silent may only be waiting for the epoch to open, so the survey is worth repeating. */
-static bool all_have_responded(const struct snapshot *s, const struct survey *census)
+static bool all_have_responded(const struct snapshot *s, const struct bucket *b, struct str name, const struct survey *census)
 {
+        AUTO_FREE bool *asked = name.p ? calloc(s->member_count + 1, sizeof(*asked)) : NULL;
         unsigned others = 0;
+        if (asked)
+                flow__mark_holders(s, b, snapshot_digest(b, name), asked);
         for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++)
-                others += m->up && m->target[0] != '\0' && strcmp(m->id, s->member_id) != 0;
+                others += m->up && m->target[0] != '\0' && strcmp(m->id, s->member_id) != 0 && (!asked || asked[m - s->members]);
         return census->targets == others + 1;
+}
+
+/* As flow__uncovered(), for the keys that are placed like one name. The name's own revision says nothing about the others. */
+static const char *missing_for(const struct snapshot *s, const struct bucket *b, struct str name, const struct survey *census)
+{
+        for (struct replica_report *r = census->reports; r < census->reports + census->targets; r++)
+                *r = (struct replica_report){ .target = r->target, .doubtful = r->doubtful, .disk_away = r->disk_away };
+        return flow__judge(s, b, snapshot_digest(b, name), census->reports, census->targets, 0).missing;
 }
 
 static struct err *check_witnesses(struct node *n, const struct snapshot *s, const struct bucket *b, struct lister *l,
@@ -179,10 +207,12 @@ static struct err *check_witnesses(struct node *n, const struct snapshot *s, con
         AUTO_ARENA struct arena a;
         struct survey census;
         arena_init(&a, 4096, 0);
-        TRY(flow__survey(n, s, b, &STR(""), 1, NULL, false, &a, &census));
-        const char *missing = s->placement.n > 0 ? flow__uncovered(s, b, census.reports, census.targets) : "any";
+        TRY(flow__survey(n, s, b, p->name.p ? &p->name : &STR(""), 1, NULL, false, &a, &census));
+        const char *missing = s->placement.n == 0 ? "any"
+                              : p->name.p         ? missing_for(s, b, p->name, &census)
+                                                  : flow__uncovered(s, b, census.reports, census.targets);
         if (missing) {
-                l->uncovered = all_have_responded(s, &census);
+                l->uncovered = all_have_responded(s, b, p->name, &census);
                 return err_new(ERR_UNAVAILABLE, "cannot list: target %s, or one of its disks, is unavailable, "
                                                 "and some objects may have no other copy", missing);
         }
@@ -223,6 +253,7 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
         TRY(flow__check_usable(b));
         bool replicated = flow__is_replicated(s, b), doubtful = false;
         l->replicated = NULL;
+        p->name = b->coding.id == 0 && s->placement.n > 0 ? l->name : STR_NONE; /* old slices can stand in for an owner */
         if (replicated && !o->local && (unsettled || retry)) {
                 TRY(list_by_revision(n, s, b, l, p, &doubtful));
                 unsettled = true;
@@ -231,8 +262,10 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
                 p->local = true;
         } else if (o->target && !unsettled) { /* nobody else has anything under these names */
                 TRY(add_target(p, s, o->target));
+        } else if (l->name.p && !unsettled && s->placement.n > 0) {
+                TRY(add_target(p, s, s->placement.ids[placement_owner(&s->placement, snapshot_digest(b, l->name))]));
         } else {
-                TRY(all_targets(p, s, b->bid));
+                TRY(add_placements(p, s, b, p->name));
                 l->only = o->target;
         }
         for (unsigned i = 0; i < s->member_count; i++)
@@ -253,6 +286,10 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
                 p->part.dirs = false;
                 p->part.prefix = up_to_version(o->prefix);
         }
+        l->owned_in = l->owned_epoch != 0 && l->owned_epoch == s->placement.epoch && s->target && !p->part.dirs ? s : NULL;
+        l->bucket = b;
+        p->part.owner = l->owned_in ? s->target->digest : 0;
+        p->part.thin = o->no_recursion && !o->versions && !p->part.dirs && !l->owned_in;
         return NULL;
 }
 
@@ -387,16 +424,48 @@ static struct err *list_all(struct node *n, const struct bucket *b, struct liste
         }
 }
 
+static struct err *list_page(struct node *n, const struct bucket *b, struct lister *l, struct arena *a, bool *ret_more,
+                             struct str *ret_last)
+{
+        TRY(list_all(n, b, l));
+        *ret_more = l->stopped;
+        *ret_last = l->stopped ? str_arena(a, flow__list_last(l)) : STR_NONE;
+        return NULL;
+}
+
 struct err *flow__list_unaliased(struct node *n, const struct bucket *b, const struct flow_list_options *o,
                                  void (*visit)(void *arg, const struct flow_list_entry *e), void *arg, struct arena *a, bool *ret_more,
                                  struct str *ret_last)
 {
         struct lister l;
         flow__list_start(&l, o, visit, arg);
-        TRY(list_all(n, b, &l));
-        *ret_more = l.stopped;
-        *ret_last = l.stopped ? str_arena(a, flow__list_last(&l)) : STR_NONE;
-        return NULL;
+        return list_page(n, b, &l, a, ret_more, ret_last);
+}
+
+struct err *flow_list_name(struct node *n, const struct bucket *b, struct str name, const struct flow_list_options *o,
+                           void (*visit)(void *arg, const struct flow_list_entry *e), void *arg, struct arena *a, bool *ret_more,
+                           struct str *ret_last)
+{
+        struct lister l;
+        ASSERT(o->page_size > 0 && o->listing == 0 && !o->target);
+        if (name.n == 0 || bck_is_hub(&b->bck) || bck_is_remote(&b->bck))
+                return flow_list(n, b, o, visit, arg, a, ret_more, ret_last);
+        flow__list_start(&l, o, visit, arg);
+        l.name = name;
+        return list_page(n, b, &l, a, ret_more, ret_last);
+}
+
+struct err *flow_list_owned(struct node *n, const struct snapshot *s, const struct bucket *b, const struct flow_list_options *o,
+                            void (*visit)(void *arg, const struct flow_list_entry *e), void *arg, struct arena *a, bool *ret_more,
+                            struct str *ret_last)
+{
+        struct lister l;
+        ASSERT(o->page_size > 0 && !o->target);
+        if (bck_is_hub(&b->bck) || (bck_is_remote(&b->bck) && !o->present))
+                return flow_list(n, b, o, visit, arg, a, ret_more, ret_last);
+        flow__list_start(&l, o, visit, arg);
+        l.owned_epoch = s->placement.epoch;
+        return list_page(n, b, &l, a, ret_more, ret_last);
 }
 
 struct err *flow_list(struct node *n, const struct bucket *b, const struct flow_list_options *o,
@@ -450,7 +519,9 @@ struct err *flow_summary_by_list(struct node *n, const struct bucket *b, struct 
                 struct flow_list_options o = { .prefix = prefix, .start_after = buf_str(&position), .page_size = 4096 };
                 struct str last;
                 arena_init(&a, 0, 0);
-                TRY(flow_list(n, b, &o, count_if_owned, &(struct share){ owned_in, b, &sum }, &a, &more, &last));
+                struct share share = { owned_in, b, &sum };
+                TRY(owned_in ? flow_list_owned(n, owned_in, b, &o, count_if_owned, &share, &a, &more, &last)
+                             : flow_list(n, b, &o, count_if_owned, &share, &a, &more, &last));
                 buf_clear(&position);
                 buf_adds(&position, last);
                 TRY(buf_err(&position));

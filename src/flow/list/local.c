@@ -15,16 +15,18 @@
 /* Among deleted names, one in so many becomes a row. A page of rows is then a bounded amount of work, and no call
  * times out, however many there are. */
 #define PROGRESS_EVERY 32u
+#define FOREIGN_EVERY 256u /* the same among the names of other owners */
 
 struct local {
         struct list_source src;
         struct node *n;
         struct list_part part;
         struct scan *scan;    /* null: ended */
-        const struct snapshot *snap; /* of the scan's moment, a reference; only with part.owned */
+        const struct snapshot *snap; /* of the scan's moment, a reference; only with part.owned or part.owner */
         const struct bucket *bucket; /* in it */
         struct list_row row;
         uint64_t listed; /* rows so far */
+        unsigned foreign; /* names of other owners so far */
         size_t dir;           /* > 0: the row is a directory of this length, and the scan stands inside it */
         char name[OBJECT_KEY_MAX]; /* of a directory */
         char target[NODE_ID_MAX + 1];
@@ -57,9 +59,10 @@ static struct err *check_moment(struct local *l)
                 TRY(flow__check_usable(b));
         if (l->part.strict && flow__is_doubtful(l->n))
                 return err_new(ERR_CONFLICT, "this target has lost a disk");
-        if (l->part.owned && b == NULL)
+        bool filters = l->part.owned || l->part.owner != 0;
+        if (filters && b == NULL)
                 return err_new(ERR_CONFLICT, "this target does not know the bucket");
-        if (l->part.owned) {
+        if (filters) {
                 cluster_unpin(l->snap);
                 l->snap = snapshot_ref(s);
                 l->bucket = b;
@@ -130,8 +133,16 @@ static bool is_gone(const struct local *l)
         return l->row.meta.tombstone || (l->row.meta.marker && !l->part.versions);
 }
 
-static bool is_wanted(const struct local *l)
+static bool is_foreign(const struct local *l)
 {
+        const struct placement *p = l->part.owner != 0 ? &l->snap->placement : NULL;
+        return p != NULL && p->n > 0 && p->digests[placement_owner(p, snapshot_digest(l->bucket, l->row.name))] != l->part.owner;
+}
+
+static bool is_wanted(struct local *l)
+{
+        if (is_foreign(l) && (object_is_older(l->row.name) || ++l->foreign % FOREIGN_EVERY != 0))
+                return false;
         /* The row of its directory may still follow, and would be out of order. */
         if (!l->part.all && l->part.dirs && is_gone(l) &&
             flow__list_dir_length(l->row.name, l->part.prefix.n) > 0)
@@ -151,6 +162,8 @@ static struct err *next(struct list_source *s)
                 if (!store_scan_next(l->scan, l->part.full, &l->row.name, m))
                         return end_scan(l);
         } while (!is_wanted(l));
+        if (is_foreign(l)) /* it only shows progress */
+                *m = (struct obj_meta){ .stamp = { .hlc = 1 }, .tombstone = true, .mountpath = m->mountpath };
         if (flow__is_placeholder(m))
                 TRY(flow__placeholder_check_list(l->n, l->part.bid, l->row.name, !l->part.strict));
         if (!l->part.revisions)

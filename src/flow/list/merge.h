@@ -79,6 +79,11 @@ struct lister {
         const struct bucket *replicated;
         const struct placement *placement;
         bool uncovered;           /* the last attempt failed because some names have no witness */
+        /* See scoped.h. */
+        struct str name;          /* not null: only its holders are asked */
+        uint64_t owned_epoch;     /* not 0: while this epoch lasts, only the names of this node are wanted */
+        const struct snapshot *owned_in; /* of the current attempt, if it is in that epoch */
+        const struct bucket *bucket;     /* with owned_in */
 };
 /* At the first position that options ask for. */
 void flow__list_start(struct lister *l, const struct flow_list_options *o,
@@ -104,6 +109,8 @@ struct list_part {
         bool all;          /* tombstones and moved markers too */
         bool versions;     /* older versions and delete markers too */
         bool dirs;         /* names below the first '/' behind the prefix are folded into DIR rows */
+        bool thin;         /* without dirs: of such a directory, the rows behind the first live one may be left out */
+        uint64_t owner;    /* not 0: names that the target with this digest does not own may be left out */
         /* Replicated buckets: */
         bool owned;        /* only the names that the target owns */
         bool revisions;    /* rows carry the epochs of their revisions */

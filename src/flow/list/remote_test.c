@@ -208,7 +208,7 @@ static struct err *list(const struct flow_list_options *o, bool local, uint64_t 
 {
         const struct cluster_member *members[TARGETS];
         struct list_part part = { .bid = BID, .epoch = epoch, .prefix = o->prefix, .full = o->full,
-                                  .dirs = o->no_recursion && !fold };
+                                  .dirs = o->no_recursion && !fold, .thin = o->no_recursion && fold };
         struct list_source *src[TARGETS], *own = NULL;
         struct list_remotes *remotes;
         struct lister l;
@@ -262,6 +262,34 @@ static void test_whole(void **state)
                         check_whole(sizes[i], k & 1, k & 2);
                 }
         want = 0;
+}
+
+/* A thin page leaves rows out, but a merge that needs them still gets them: by reading on, or by a seek into a directory. */
+static void test_thin_pages_hide_nothing(void **state)
+{
+        (void)state;
+        struct list_part part = { .bid = BID, .epoch = targets[0].epoch, .prefix = STR(""), .thin = true };
+        struct list_remote_options o = { .part = &part, .from = STR(""), .want = 1, .targets = 1, .timeout_ns = 5 * NS_PER_SEC };
+        const struct cluster_member *m = &targets[2].member;
+        for (unsigned skipped = 0; skipped < 2; skipped++) {
+                struct list_remotes *remotes;
+                struct str from = skipped ? STR("d07/o00750") : STR("");
+                unsigned expected = 0, rows = 0;
+                for (unsigned i = 0; i < NAMES; i++) {
+                        char name[32];
+                        name_at(i, name);
+                        expected += owner_of(i) == 2 && str_cmp(str_of(name), from) >= 0;
+                }
+                assert_ok(flow__list_remotes_open(client, &m, 1, &o, &remotes));
+                struct list_source *s = flow__list_remote(remotes, 0);
+                assert_ok(s->ops->next(s));
+                assert_ok(s->ops->seek(s, from, 1));
+                do
+                        assert_ok(s->ops->next(s));
+                while (s->row && ++rows);
+                assert_int_equal(rows, expected);
+                flow__list_remotes_close(remotes);
+        }
 }
 
 /* Everything that was read is given up, also what a call under way brings. */
@@ -356,6 +384,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_whole),
+                cmocka_unit_test(test_thin_pages_hide_nothing),
                 cmocka_unit_test(test_restart),
                 cmocka_unit_test(test_dirs),
                 cmocka_unit_test(test_prefix),

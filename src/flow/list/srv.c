@@ -18,6 +18,8 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct page_query, "owned", part.owned), RPC_IF(struct page_query, replicated) },
         { RPC_FIELD(struct page_query, "revisions", part.revisions), RPC_IF(struct page_query, replicated) },
         { RPC_FIELD(struct page_query, "strict", part.strict), RPC_IF(struct page_query, replicated) },
+        { RPC_FIELD(struct page_query, "thin", part.thin), .optional = true },
+        { RPC_FIELD(struct page_query, "owner", part.owner), .optional = true },
         { RPC_FIELD(struct page_query, "prefix", part.prefix) },
         { RPC_FIELD(struct page_query, "from", from) },
         { NULL },
@@ -25,6 +27,16 @@ static const struct rpc_field fields[] = {
 const struct rpc_spec flow__list_spec = {
         RPC_SPEC("GET", "/data/list", struct page_query, fields),
 };
+
+/* In a thin page, a live row is the last one of its directory. */
+static struct err *skip_directory(const struct page_query *q, struct list_source *s)
+{
+        char behind[LIST_FROM_MAX];
+        size_t dir = q->part.thin && s->row->kind == LIST_LIVE ? flow__list_dir_length(s->row->name, q->part.prefix.n) : 0;
+        if (dir == 0)
+                return NULL;
+        return s->ops->seek(s, (struct str){ behind, flow__list_behind((struct str){ s->row->name.p, dir }, true, behind) }, 0);
+}
 
 /* Rows until the page is full; one more is looked at, to know whether there are more. */
 static struct err *fill(const struct page_query *q, struct list_source *s, struct list_page_writer *w)
@@ -35,6 +47,7 @@ static struct err *fill(const struct page_query *q, struct list_source *s, struc
         while (s->row && w->count < q->rows && w->b->n < end) {
                 flow__list_page_add(w, s->row, s->row->meta.mountpath);
                 behind_n = flow__list_behind(s->row->name, s->row->kind == LIST_DIR, behind);
+                TRY(skip_directory(q, s));
                 TRY(s->ops->next(s));
         }
         flow__list_page_end(w, s->row != NULL, (struct str){ behind, behind_n });

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "flow/list/scoped.h"
 #include "flow/own/call.h"
 #include "flow/write/commit.h"
 #include "flow/object/upload_sweep.h"
@@ -356,6 +357,7 @@ static bool has_all_it_owns(struct node *n, const struct listing *l)
         return n->store != NULL && snapshot_bucket_is_settled(l->snap, l->uploads->bid) && !flow__is_doubtful(n);
 }
 
+/* Unless the listing is local, the prefix is that of one upload's parts. */
 static struct err *list(struct node *n, struct listing *l, struct flow_list_options o,
                         void (*visit)(void *arg, const struct flow_list_entry *e))
 {
@@ -363,7 +365,8 @@ static struct err *list(struct node *n, struct listing *l, struct flow_list_opti
         o.full = true;
         for (bool more = true; more;) {
                 struct str last;
-                TRY(flow_list(n, l->uploads, &o, visit, l, l->arena, &more, &last));
+                TRY(o.local ? flow_list(n, l->uploads, &o, visit, l, l->arena, &more, &last)
+                            : flow_list_name(n, l->uploads, o.prefix, &o, visit, l, l->arena, &more, &last));
                 o.start_after = last;
                 if (more && last.p == NULL)
                         return err_static(ERR_NO_MEMORY);

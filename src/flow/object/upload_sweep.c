@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "cluster/buckets.h"
+#include "flow/list/scoped.h"
 #include "flow/object/upload_records.h"
 #include "flow/own/claim.h"
 #include "flow/work.h"
@@ -134,14 +135,14 @@ static void note_newest(void *arg, const struct flow_list_entry *e)
         *newest_ns = MAX(*newest_ns, e->meta->mtime_ns);
 }
 
-/* The pieces are listed on all targets, because this one may not have them yet. */
+/* The pieces are listed on all holders, because this one may not have them yet. */
 static struct err *delete_if_idle(struct page *p, struct str record, struct str pieces, struct arena *a)
 {
         struct flow_list_options o = { .prefix = pieces, .page_size = 10000, .full = true };
         int64_t newest_ns = 0;
         for (bool more = true; more;) {
                 struct str last;
-                TRY(flow_list(p->node, p->uploads, &o, note_newest, &newest_ns, a, &more, &last));
+                TRY(flow_list_name(p->node, p->uploads, pieces, &o, note_newest, &newest_ns, a, &more, &last));
                 o.start_after = last;
         }
         if (newest_ns >= abandoned_before(p->node))

@@ -1,6 +1,7 @@
 /* flow/object/version_id.c: see version_id.h. */
 #include "flow/object/version_id.h"
 
+#include "flow/list/scoped.h"
 #include "flow/object/versions.h"
 #include "meta/imported.h"
 
@@ -43,15 +44,12 @@ static bool is_over(void *arg)
 /* Unlike a read, a listing shows delete markers to any node. */
 static struct err *search_list(struct node *n, const struct bucket *b, struct str prefix, size_t page, struct arena *a, struct search *s)
 {
-        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(n->cluster);
         struct flow_list_options o = { .prefix = prefix, .page_size = page, .full = true, .versions = true, .stop = is_over };
         struct str last;
         bool more = true;
-        if (now->earlier_count == 0 && now->target != NULL && snapshot_owns(now, snapshot_digest(b, s->name)))
-                o.target = now->target->id;
         s->over = false;
         do {
-                TRY(flow_list(n, b, &o, visit, s, a, &more, &last));
+                TRY(flow_list_name(n, b, s->name, &o, visit, s, a, &more, &last));
                 o.start_after = last;
         } while (more && !s->over && page > 1);
         return NULL;

@@ -6,6 +6,7 @@
 #include "flow/object/versions.h"
 
 #include "flow/changes/record.h"
+#include "flow/list/scoped.h"
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
 #include "os/clock.h"
@@ -59,16 +60,13 @@ static bool found_enough(void *arg)
 
 static struct err *list_older(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct older *o)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         struct str prefix = str_printf(a, STR_FMT "%c", STR_ARG(name), '\0'), last;
         bool more = true;
         struct flow_list_options options = { .prefix = prefix, .page_size = 1000, .versions = true, .stop = found_enough };
         if (prefix.p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        if (s->earlier_count == 0 && s->target != NULL && snapshot_owns(s, snapshot_digest(b, name)))
-                options.target = s->target->id;
         while (more && !found_enough(o)) {
-                TRY(flow_list(n, b, &options, note_older, o, a, &more, &last));
+                TRY(flow_list_name(n, b, name, &options, note_older, o, a, &more, &last));
                 options.start_after = last;
         }
         return buf_err(&o->b);

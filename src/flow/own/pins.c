@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include "flow/work.h"
+#include "meta/placement.h"
 #include "os/background.h"
 #include "os/clock.h"
 #include "os/lane.h"
@@ -227,9 +228,34 @@ static void release_due(struct flow_pins *p, int64_t now)
 
 /* ---- the reader's side ---- */
 
-static uint64_t bit_of(const struct cluster_member *m)
+static uint64_t bit_of(const char *target)
 {
-        return UINT64_C(1) << hash_xxh64(m->id, strlen(m->id), 0) % 64;
+        return UINT64_C(1) << hash_xxh64(target, strlen(target), 0) % 64;
+}
+
+struct flow_pin_home flow__pin_home(const struct snapshot *s, const struct obj_key *key,
+                                    unsigned slices)
+{
+        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
+        if (b == NULL)
+                return (struct flow_pin_home){ .width = 0 };
+        return (struct flow_pin_home){ snapshot_digest(b, key->name),
+                                       MAX(slices, bucket_copies(&b->props)) };
+}
+
+/* The targets that a rebalance can have given the data. */
+static uint64_t homes_in(const struct snapshot *s, struct flow_pin_home home)
+{
+        uint64_t targets = home.width == 0 ? UINT64_MAX : 0;
+        for (unsigned k = 0; k <= s->earlier_count; k++) {
+                const struct placement *p = k == 0 ? &s->placement : &s->earlier[k - 1];
+                unsigned at[PLACEMENT_SPREAD_MAX];
+                unsigned n = placement_spread(p->digests, p->weights, p->domains, p->n, home.digest,
+                                              home.width, at);
+                for (unsigned i = 0; i < n; i++)
+                        targets |= bit_of(p->ids[at[i]]);
+        }
+        return targets;
 }
 
 void flow__pin(struct node *n, struct flow_pin *pin, uint64_t id, const struct cluster_member *at)
@@ -239,14 +265,15 @@ void flow__pin(struct node *n, struct flow_pin *pin, uint64_t id, const struct c
         unsigned shard = pin->targets == 0 ? lane_self() : pin->shard;
         LOCK_SCOPE(&p->shards[shard].lock);
         if (pin->targets == 0) {
-                *pin = (struct flow_pin){ .epoch = epoch,
+                *pin = (struct flow_pin){ .home = pin->home,
+                                          .epoch = epoch,
                                           .since_ns = clock_mono_ns(),
                                           .shard = shard };
                 list_append(&p->shards[shard].readers, &pin->link);
                 run_soon(p);
         }
         pin->id = id;
-        pin->targets |= bit_of(at);
+        pin->targets |= bit_of(at->target);
 }
 
 void flow__unpin(struct node *n, struct flow_pin *pin)
@@ -268,8 +295,9 @@ static uint64_t collect(struct shard *shard, const struct snapshot *s, struct bu
                 if (pin->since_ns > before)
                         break;
                 buf_add_u64(ids, pin->id);
-                targets |= pin->epoch == s->placement.epoch && s->earlier_count == 0 ? pin->targets
-                                                                                     : UINT64_MAX;
+                targets |= pin->targets;
+                if (pin->epoch != s->placement.epoch || s->earlier_count > 0)
+                        targets |= homes_in(s, pin->home);
         }
         return targets;
 }
@@ -289,15 +317,15 @@ static struct err *renew(struct node *n)
                 return err_static(ERR_NO_MEMORY);
         TRY(set_lease(p, "", buf_str(&ids)));
         for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++) {
-                if (!m->up || m->target[0] == '\0' || !((targets | p->told) & bit_of(m)) ||
+                if (!m->up || m->target[0] == '\0' || !((targets | p->told) & bit_of(m->target)) ||
                     strcmp(m->id, s->member_id) == 0)
                         continue;
                 calls[count].peer = cluster_peer_of(m);
                 calls[count++].rq =
                         (struct rpc_request){ .method = "PUT",
                                               .target = STR("/data/pins"),
-                                              .body = targets & bit_of(m) ? buf_str(&ids)
-                                                                          : STR("") };
+                                              .body = targets & bit_of(m->target) ? buf_str(&ids)
+                                                                                  : STR("") };
         }
         p->told = targets;
         if (count > 0)

@@ -22,12 +22,21 @@ extern const struct rpc_route flow__pin_routes[];
 
 /* ---- the reader's side ---- */
 
+/* Where a rebalance can move the data: to the first `width` targets of this digest. A width of 0 means any target. */
+struct flow_pin_home {
+        uint64_t digest;
+        unsigned width;
+};
+/* The home of an object's copies and of so many slices. */
+struct flow_pin_home flow__pin_home(const struct snapshot *s, const struct obj_key *key, unsigned slices);
+
 /* Part of a reader. It starts as zeros. */
 struct flow_pin {
+        struct flow_pin_home home; /* the reader sets it before the first flow__pin() */
         struct list link;
         uint64_t id;      /* a layout, or flow__pin_id() */
         uint64_t targets; /* one bit for each, by its hash */
-        uint64_t epoch;   /* after it, the data may have moved to any target */
+        uint64_t epoch;   /* after it, the data may have moved */
         int64_t since_ns;
         unsigned shard;
 };

@@ -45,6 +45,11 @@ static void set_row(struct reader *r, const struct parcel *row)
 static void pin(struct reader *r, const struct cluster_member *at)
 {
         const struct obj_meta *m = &r->stream.row.meta;
+        if (r->pin.targets == 0) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->stream.node->cluster);
+                const struct obj_key key = { r->stream.row.bid, r->stream.row.name };
+                r->pin.home = flow__pin_home(s, &key, 0);
+        }
         flow__pin(r->stream.node, &r->pin, flow_is_arriving(m) ? m->born : flow__pin_id(m->stamp),
                   at);
 }

@@ -9,6 +9,7 @@
 #include "flow/changes/record.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/list/scoped.h"
 #include "flow/object/etag.h"
 #include "flow/object/rekey.h"
 #include "flow/object/retention.h"
@@ -457,13 +458,10 @@ static void visit_version(void *arg, const struct flow_list_entry *e)
 /* One page is one state of the name. If its versions change between pages, that change is replicated afterwards. */
 static struct err *list_kept(struct applying *v)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(v->node->cluster);
         struct listing l = { v->t->name, v->out, 1 };
         struct flow_list_options o = { .prefix = l.name, .page_size = 1000, .versions = true, .full = true, .stop = is_complete };
-        if (s->earlier_count == 0 && s->target != NULL && snapshot_owns(s, snapshot_digest(v->bucket, l.name)))
-                o.target = s->target->id;
         for (bool more = true; more && !is_complete(&l);)
-                TRY(flow_list(v->node, v->bucket, &o, visit_version, &l, &v->arena, &more, &o.start_after));
+                TRY(flow_list_name(v->node, v->bucket, l.name, &o, visit_version, &l, &v->arena, &more, &o.start_after));
         return NULL;
 }
 

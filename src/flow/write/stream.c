@@ -58,8 +58,11 @@ static struct err *begin(struct write_stream *x)
                 TRY(flow__call_open(x->node, x->owner, x->snap->placement.epoch, x->subject,
                                     &x->ref.layout));
         x->placed.id = x->ref.layout;
+        bool sliced = (x->ref.layout & LAYOUT_SHAPE_MASK) != 0;
+        x->pin.home = flow__pin_home(x->snap, &x->subject->key,
+                                     sliced ? layout_width(x->ref.layout) : 0);
         flow__pin(x->node, &x->pin, x->ref.layout, x->owner);
-        if ((x->ref.layout & LAYOUT_SHAPE_MASK) == 0)
+        if (!sliced)
                 return begin_copies(x, into);
         return flow__slice_stream_begin(x->node, x->snap, into, &x->ref, x->size, &x->slices);
 }

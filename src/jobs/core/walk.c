@@ -5,8 +5,9 @@
  * the next page starts after the last name of the page before.
  *
  * While a target is down or a rebalance runs, this node may own names of which it has no record. A page then comes from
- * the cluster's listing, which is complete or fails. */
+ * the cluster's listing of this node's names, which is complete or fails. */
 #include "flow/object/condition.h"
+#include "flow/list/scoped.h"
 #include "flow/replica/health.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/names.h"
@@ -136,7 +137,9 @@ static struct err *list_page(struct node *n, struct page *p)
         if (bck_is_hub(&p->bucket->bck)) /* its listing does not have the stored names */
                 return err_new(ERR_UNAVAILABLE, "the rebalance has not moved all cached files yet");
         p->n = 0;
-        return flow_list(n, p->bucket, &o, add_name, p, p->arena, &p->more, &p->last);
+        if (p->walk->held)
+                return flow_list(n, p->bucket, &o, add_name, p, p->arena, &p->more, &p->last);
+        return flow_list_owned(n, p->snap, p->bucket, &o, add_name, p, p->arena, &p->more, &p->last);
 }
 
 /* A job on a cache does not wait for a target that is down. */

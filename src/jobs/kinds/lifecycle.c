@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "cluster/buckets.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/list/scoped.h"
 #include "flow/own/bulk.h"
 #include "flow/own/cause.h"
 #include "flow/replica/health.h"
@@ -305,7 +306,7 @@ static struct err *listed_page(struct life *l, struct buf *after, bool *ret_more
         struct err *e;
         do {
                 p->n = 0;
-                e = flow_list(job_node(l->job), l->bucket, &o, add_listed, p, &a, ret_more, &last);
+                e = flow_list_owned(job_node(l->job), l->snap, l->bucket, &o, add_listed, p, &a, ret_more, &last);
         } while (job__try_again(l->job, &e, &tries));
         TRY(e);
         if (p->no_memory)
