@@ -1,6 +1,7 @@
 /* flow/census.c: see census.h. */
 #include "flow/census.h"
 
+#include "cluster/handover.h"
 #include "flow/cloud/cache.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/spare.h"

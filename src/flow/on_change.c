@@ -483,8 +483,6 @@ static void follow_copies(struct node *n, const struct snapshot *before, const s
         if (old != NULL && old->props.mirror.enabled == p->mirror.enabled && old->props.mirror.copies == p->mirror.copies)
                 return;
         unsigned copies = p->mirror.enabled ? (unsigned)MAX(p->mirror.copies, 1) : 1;
-        if (before != NULL && old == NULL && copies == 1) /* the default */
-                return;
         /* At the start nothing is served yet, so there is no hurry. */
         flow__bucket_changes_apply(before != NULL ? changes_of(n) : NULL, n->store, (struct bucket_change){ b->bid, copies, old == NULL });
 }

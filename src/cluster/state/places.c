@@ -224,7 +224,7 @@ static void copy_to(struct places *p, int from, int dir, unsigned names)
         while (i < p->n && p->list[i].dir != dir)
                 i++;
         bool hangs = i < p->n && hangs_locked(p, p->list[i].path);
-        if (hangs)
+        if (hangs && !p->list[0].behind) /* otherwise it may have the last current set */
                 p->list[i].behind = true;
         bool all = i < p->n && p->list[i].behind;
         int to = i < p->n && !hangs && !(all && p->list[0].behind) ? dup(dir) : -1;
