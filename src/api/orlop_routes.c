@@ -3,6 +3,7 @@
 #include "api/admin/admin.h"
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
+#include "api/admin/shares.h"
 #include "api/admin/weights.h"
 #include "api/authn/authn.h"
 #include "api/backup/backup.h"
@@ -85,7 +86,12 @@ static struct err *get_cluster(struct api_req *r)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         const struct snapshot *s = r->snap;
+        AUTO_JSON json_t *shares = NULL;
         struct json_w w;
+        bool with_shares;
+        TRY(api_param_bool(r, "shares", &with_shares));
+        if (with_shares)
+                TRY(shares_describe(s, &shares));
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_cstr(&w, "uuid", s->uuid);
@@ -99,6 +105,8 @@ static struct err *get_cluster(struct api_req *r)
         write_placement(&w, &s->placement, false);
         jw_object_end(&w);
         jw_bool(&w, "by_size", s->by_size);
+        if (shares != NULL)
+                jw_json(&w, "shares", shares);
         write_renamed(&w, s);
         jw_u64s(&w, "open_epoch", cluster_open_epoch(r->node->cluster));
         jw_array(&w, "earlier");

@@ -674,7 +674,10 @@ static const struct cli_command commands[] = {
                      "for nodes that are down until they return or are removed. Existing join tokens become invalid.",
           .examples = "  orlop cluster rotate-ca",
           .options = rotate_options, .run = cli__run_rotate_ca },
-        { .name = "cluster placement", .synopsis = "", .summary = "show the weight of each target, and the share of the objects that it owns",
+        { .name = "cluster placement", .synopsis = "", .summary = "show the weight of each target, and its share of the objects",
+          .details = "OWNS is the share of the names that the target owns. For each redundancy in use, STORES estimates\n"
+                     "the share of the objects of which it has a copy or slice. The last line says how much of the\n"
+                     "cluster's capacity is in use when the first target is full.",
           .examples = "  orlop cluster placement",
           .run = cli__run_placement },
         { .name = "cluster placement set", .synopsis = "size|equal|NODE=WEIGHT...", .summary = "change how much data each target gets",

@@ -18,6 +18,28 @@ static double share_of(const json_t *placement, const char *target)
         return all > 0 ? own / all : 0;
 }
 
+/* By redundancy: the target's share of the objects or, without a target, the usable part of the capacity. */
+static json_t *by_redundancy(const json_t *state, const char *target)
+{
+        const json_t *shares = json_object_get(state, "shares");
+        json_t *parts = json_object();
+        for (size_t i = 0; i < json_array_size(shares); i++) {
+                const json_t *row = json_array_get(shares, i);
+                const json_t *part =
+                        target != NULL ? json_object_get(json_object_get(row, "targets"), target)
+                                       : json_object_get(row, "usable");
+                json_object_set_new(parts, cli__field(row, "redundancy"),
+                                    json_real(json_number_value(part)));
+        }
+        return parts;
+}
+
+static void print_parts(struct cli *c, json_t *parts)
+{
+        for (void *at = json_object_iter(parts); at != NULL; at = json_object_iter_next(parts, at))
+                cli__say(c, " %11.1f%%", 100 * json_number_value(json_object_iter_value(at)));
+}
+
 static json_t *describe(const json_t *state)
 {
         const json_t *members = json_object_get(state, "members");
@@ -32,17 +54,19 @@ static json_t *describe(const json_t *state)
                 if (target[0] != '\0')
                         json_array_append_new(
                                 targets,
-                                json_pack("{s:s, s:s, s:I, s:f}", "node", cli__field(m, "id"),
+                                json_pack("{s:s, s:s, s:I, s:f, s:o}", "node", cli__field(m, "id"),
                                           "target", target, "weight", (json_int_t)weight, "owns",
-                                          share_of(json_object_get(state, "placement"), target)));
+                                          share_of(json_object_get(state, "placement"), target),
+                                          "stores", by_redundancy(state, target)));
         }
-        return json_pack("{s:s, s:o}", "weights", mode, "targets", targets);
+        return json_pack("{s:s, s:o, s:o}", "weights", mode, "targets", targets, "usable",
+                         by_redundancy(state, NULL));
 }
 
 static int fetch(struct cli *c, json_t **ret)
 {
         AUTO_JSON json_t *state = NULL;
-        int code = cli__get_json(c, "/v1/orlop/cluster", NULL, NULL, NULL, &state);
+        int code = cli__get_json(c, "/v1/orlop/cluster", "shares=true", NULL, NULL, &state);
         if (code != CLI_OK)
                 return code;
         *ret = describe(state);
@@ -62,18 +86,29 @@ int cli__run_placement(struct cli *c, const struct cli_args *a)
         }
         const json_t *targets = json_object_get(view, "targets");
         bool sizes = strcmp(cli__field(view, "weights"), "size") == 0;
-        cli__say(c, "weights: %s\n%-20s %14s %7s\n", cli__field(view, "weights"), "NODE", "WEIGHT",
+        cli__say(c, "weights: %s\n%-20s %14s %7s", cli__field(view, "weights"), "NODE", "WEIGHT",
                  "OWNS");
+        json_t *usable = json_object_get(view, "usable");
+        for (void *at = json_object_iter(usable); at != NULL;
+             at = json_object_iter_next(usable, at))
+                cli__say(c, " %*s %s", 11 - (int)strlen(json_object_iter_key(at)), "STORES",
+                         json_object_iter_key(at));
+        cli__say(c, "\n");
         for (size_t i = 0; i < json_array_size(targets); i++) {
                 const json_t *t = json_array_get(targets, i);
                 uint64_t weight = cli__number(t, "weight");
                 char text[32];
                 const char *shown = sizes || weight % (1u << 20) == 0 ? cli__bytes(weight, text)
                                                                       : cli__count(weight, text);
-                cli__say(c, "%-20s %14s %6.1f%%%s\n", cli__field(t, "node"),
-                         weight != 0 ? shown : "-",
-                         100 * json_number_value(json_object_get(t, "owns")),
-                         cli_hosts_in(c, cli__field(t, "node")));
+                cli__say(c, "%-20s %14s %6.1f%%", cli__field(t, "node"), weight != 0 ? shown : "-",
+                         100 * json_number_value(json_object_get(t, "owns")));
+                print_parts(c, json_object_get(t, "stores"));
+                cli__say(c, "%s\n", cli_hosts_in(c, cli__field(t, "node")));
+        }
+        if (json_object_size(usable) > 0) {
+                cli__say(c, "%-43s", "usable capacity");
+                print_parts(c, usable);
+                cli__say(c, "\n");
         }
         return CLI_OK;
 }

@@ -14,6 +14,7 @@
 #include "api/admin/report_crash.h"
 #include "api/admin/report_metadata.h"
 #include "api/admin/report_time.h"
+#include "api/admin/shares.h"
 #include "api/admin/unused_uploads.h"
 #include "api/request/access.h"
 #include "api/request/capacity.h"
@@ -514,8 +515,10 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         }
         gateway_list_judge(shares, warnings);
         AUTO_JSON json_t *majority = o->lost != NULL ? add_majority(&r) : NULL;
-        if (detailed)
+        if (detailed) {
                 report_domains(a->node->cluster, s, notes);
+                TRY(shares_warn(s, warnings));
+        }
         AUTO_JSON json_t *replication = NULL;
         if (o->scan_ns > 0) {
                 add_buckets(&r);
