@@ -90,7 +90,8 @@ static bool enqueue_and_wait(struct bucket_changes *q, struct bucket_change chan
         return true;
 }
 
-void flow__bucket_changes_apply(struct bucket_changes *q, struct store *s, struct bucket_change change)
+void flow__bucket_changes_apply(struct bucket_changes *q, struct store *s,
+                                struct bucket_change change)
 {
         if (q == NULL || !q->has_thread || !enqueue_and_wait(q, change))
                 log_err(LOG_ERROR, LOG_FOLDER, write_change(s, change),

@@ -26,7 +26,8 @@ void flow__bucket_changes_stop(struct bucket_changes *q);
 void flow__bucket_changes_free(struct bucket_changes *q);
 /* Returns when the store has the change, or when a disk has delayed it for seconds. Without a
  * queue, it waits for the disks. */
-void flow__bucket_changes_apply(struct bucket_changes *q, struct store *s, struct bucket_change change);
+void flow__bucket_changes_apply(struct bucket_changes *q, struct store *s,
+                                struct bucket_change change);
 /* Whether a disk delays a change. */
 bool flow__bucket_changes_are_late(struct bucket_changes *q);
 /* The same for a node's queue. */

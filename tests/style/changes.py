@@ -40,6 +40,7 @@ ALLOWED = {
     "flow/single/release.c": "copies that another target has taken over",
     "flow/repair/single.c": "copies that another target has taken over",
     "flow/answer.c": "objects that a rebalance brings",
+    "flow/bucket_changes.c": "removed buckets",
     "flow/on_change.c": "tombstones and removed buckets",
     "flow/cloud/pieces.c": "cached ranges, which are no objects",
     "flow/own/kept_index.c": "shard indexes, which are no objects",

@@ -253,7 +253,7 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
         TRY(flow__check_usable(b));
         bool replicated = flow__is_replicated(s, b), doubtful = false;
         l->replicated = NULL;
-        p->name = b->coding.id == 0 && s->placement.n > 0 ? l->name : STR_NONE; /* old slices can stand in for an owner */
+        p->name = s->placement.n > 0 && !flow__needs_old_slices(s, b) ? l->name : STR_NONE; /* any target can have those */
         if (replicated && !o->local && (unsettled || retry)) {
                 TRY(list_by_revision(n, s, b, l, p, &doubtful));
                 unsettled = true;
@@ -286,10 +286,11 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
                 p->part.dirs = false;
                 p->part.prefix = up_to_version(o->prefix);
         }
-        l->owned_in = l->owned_epoch != 0 && l->owned_epoch == s->placement.epoch && s->target && !p->part.dirs ? s : NULL;
+        bool filters = s->feature_level >= FEATURE_LEVEL_12 && !p->part.dirs;
+        l->owned_in = filters && l->owned_epoch != 0 && l->owned_epoch == s->placement.epoch && s->target ? s : NULL;
         l->bucket = b;
         p->part.owner = l->owned_in ? s->target->digest : 0;
-        p->part.thin = o->no_recursion && !o->versions && !p->part.dirs && !l->owned_in;
+        p->part.thin = filters && o->no_recursion && !o->versions && !l->owned_in;
         return NULL;
 }
 
@@ -424,6 +425,11 @@ static struct err *list_all(struct node *n, const struct bucket *b, struct liste
         }
 }
 
+static bool asks_the_cloud(const struct bucket *b, const struct flow_list_options *o)
+{
+        return bck_is_remote(&b->bck) && (!o->present || o->diff) && !o->local && o->target == NULL;
+}
+
 static struct err *list_page(struct node *n, const struct bucket *b, struct lister *l, struct arena *a, bool *ret_more,
                              struct str *ret_last)
 {
@@ -448,7 +454,7 @@ struct err *flow_list_name(struct node *n, const struct bucket *b, struct str na
 {
         struct lister l;
         ASSERT(o->page_size > 0 && o->listing == 0 && !o->target);
-        if (name.n == 0 || bck_is_hub(&b->bck) || bck_is_remote(&b->bck))
+        if (name.n == 0 || bck_is_hub(&b->bck) || asks_the_cloud(b, o))
                 return flow_list(n, b, o, visit, arg, a, ret_more, ret_last);
         flow__list_start(&l, o, visit, arg);
         l.name = name;
@@ -461,7 +467,7 @@ struct err *flow_list_owned(struct node *n, const struct snapshot *s, const stru
 {
         struct lister l;
         ASSERT(o->page_size > 0 && !o->target);
-        if (bck_is_hub(&b->bck) || (bck_is_remote(&b->bck) && !o->present))
+        if (bck_is_hub(&b->bck) || asks_the_cloud(b, o))
                 return flow_list(n, b, o, visit, arg, a, ret_more, ret_last);
         flow__list_start(&l, o, visit, arg);
         l.owned_epoch = s->placement.epoch;
@@ -475,7 +481,7 @@ struct err *flow_list(struct node *n, const struct bucket *b, const struct flow_
         ASSERT(o->page_size > 0);
         if (bck_is_hub(&b->bck) && !o->local)
                 return flow__aliases(n)->list(n, b, o, true, visit, arg, a, ret_more, ret_last);
-        if (bck_is_remote(&b->bck) && (!o->present || o->diff) && !o->local && o->target == NULL)
+        if (asks_the_cloud(b, o))
                 return flow__cloud_list(n, b, o, visit, arg, a, ret_more, ret_last);
         return flow__list_unaliased(n, b, o, visit, arg, a, ret_more, ret_last);
 }

@@ -44,7 +44,7 @@ static bool is_over(void *arg)
 /* Unlike a read, a listing shows delete markers to any node. */
 static struct err *search_list(struct node *n, const struct bucket *b, struct str prefix, size_t page, struct arena *a, struct search *s)
 {
-        struct flow_list_options o = { .prefix = prefix, .page_size = page, .full = true, .versions = true, .stop = is_over };
+        struct flow_list_options o = { .prefix = prefix, .page_size = page, .present = true, .full = true, .versions = true, .stop = is_over };
         struct str last;
         bool more = true;
         s->over = false;

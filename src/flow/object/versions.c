@@ -62,7 +62,7 @@ static struct err *list_older(struct node *n, const struct bucket *b, struct str
 {
         struct str prefix = str_printf(a, STR_FMT "%c", STR_ARG(name), '\0'), last;
         bool more = true;
-        struct flow_list_options options = { .prefix = prefix, .page_size = 1000, .versions = true, .stop = found_enough };
+        struct flow_list_options options = { .prefix = prefix, .page_size = 1000, .present = true, .versions = true, .stop = found_enough };
         if (prefix.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         while (more && !found_enough(o)) {

@@ -28,7 +28,8 @@ struct flow_pin_home {
         unsigned width;
 };
 /* The home of an object's copies and of so many slices. */
-struct flow_pin_home flow__pin_home(const struct snapshot *s, const struct obj_key *key, unsigned slices);
+struct flow_pin_home flow__pin_home(const struct snapshot *s, const struct obj_key *key,
+                                    unsigned slices);
 
 /* Part of a reader. It starts as zeros. */
 struct flow_pin {

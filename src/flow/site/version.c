@@ -459,7 +459,7 @@ static void visit_version(void *arg, const struct flow_list_entry *e)
 static struct err *list_kept(struct applying *v)
 {
         struct listing l = { v->t->name, v->out, 1 };
-        struct flow_list_options o = { .prefix = l.name, .page_size = 1000, .versions = true, .full = true, .stop = is_complete };
+        struct flow_list_options o = { .prefix = l.name, .page_size = 1000, .present = true, .versions = true, .full = true, .stop = is_complete };
         for (bool more = true; more && !is_complete(&l);)
                 TRY(flow_list_name(v->node, v->bucket, l.name, &o, visit_version, &l, &v->arena, &more, &o.start_after));
         return NULL;

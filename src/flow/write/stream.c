@@ -59,8 +59,8 @@ static struct err *begin(struct write_stream *x)
                                     &x->ref.layout));
         x->placed.id = x->ref.layout;
         bool sliced = (x->ref.layout & LAYOUT_SHAPE_MASK) != 0;
-        x->pin.home = flow__pin_home(x->snap, &x->subject->key,
-                                     sliced ? layout_width(x->ref.layout) : 0);
+        x->pin.home =
+                flow__pin_home(x->snap, &x->subject->key, sliced ? layout_width(x->ref.layout) : 0);
         flow__pin(x->node, &x->pin, x->ref.layout, x->owner);
         if (!sliced)
                 return begin_copies(x, into);
