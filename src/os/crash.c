@@ -131,7 +131,8 @@ static void limit_report_time(int sig)
         cause = sig;
         sigfillset(&all);
         (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the thread inherits it */
-        int flags = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD | CLONE_SYSVSEM;
+        int flags =
+                CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD | CLONE_SYSVSEM;
         if (clone(exit_later, stack + sizeof(stack), flags, &cause) < 0)
                 die(sig);
         (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
