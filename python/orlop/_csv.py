@@ -30,6 +30,8 @@ _QUOTE = ord('"')
 _OFTEN_UNQUOTED = "\t|"
 _PROBED_RECORDS = 200
 _LONGEST_NAME = 100
+# Each column costs as much as tens of values whenever it is parsed, so the short blocks of a wide table are parsed together.
+_WIDE, _WIDE_ROWS, _WIDE_BYTES = 256, 64, 16 << 20
 
 # Values that a number would not give back: -007 and 01.5, identifiers such as 12E3, more digits than numpy.savetxt()
 # writes, and exponents beyond those of a float.
@@ -37,6 +39,8 @@ _NO_NUMBER = r"^\s*([-+]?0\d|\d+[eE]\d+\s*$|[-+]?[0.]*[1-9](\.?\d){19})|[eE][-+]
 _PADDED = r"\.\d+0\s*$"
 _PLAIN_NUMBER = r"^\s*[-+]?((\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|inf)\s*$"
 _NULL = r"^(|#?N/A|n/a|#?NA|NULL|null|-?NaN|-?nan)$"
+_NUMBER_OR_NULL = f"{_PLAIN_NUMBER}|{_NULL}"
+_NUMERIC = "int64", "double", "null"
 _NUMBERS_PER_ODD_VALUE = 4  # With fewer, the column is probably meant as text.
 QUOTINGS = "double", "backslash", "none"
 TYPES = {"str": "string", "int": "int64", "float": "double", "bool": "bool", "date": "date32[day]"}
@@ -184,6 +188,47 @@ def common_type(a: str, b: str) -> str:
     return kinds.pop() if len(kinds) == 1 else "string"
 
 
+class _Columns:
+    """Some columns of a block, as text. A pattern is compiled and matched once for all of them, because there can be thousands."""
+
+    def __init__(self, table: Any, indices: list[int]) -> None:
+        self._compute = require("pyarrow.compute", "CSV")
+        chunks = [chunk for i in indices for chunk in table.column(i).chunks]
+        self._texts = require("pyarrow", "CSV").concat_arrays(chunks) if chunks else None
+        self._ranges = {i: (k * len(table), (k + 1) * len(table)) for k, i in enumerate(indices)}
+        self._matches: dict[str, bytes] = {}
+        self._decimals: list[int | None] | None = None
+
+    def _match(self, pattern: str) -> bytes:
+        """A byte for each value: 1 if it matches."""
+        if pattern not in self._matches:
+            found = self._compute.match_substring_regex(self._texts, pattern).cast("uint8")
+            self._matches[pattern] = found.buffers()[1].slice(found.offset, len(found)).to_pybytes()
+        return self._matches[pattern]
+
+    def has(self, i: int, pattern: str) -> bool:
+        return self._match(pattern).find(1, *self._ranges[i]) >= 0
+
+    def count(self, i: int, pattern: str) -> int:
+        return self._match(pattern).count(1, *self._ranges[i])
+
+    def first_without(self, i: int, pattern: str) -> int:
+        """The first row that does not match."""
+        return self._match(pattern).index(0, *self._ranges[i]) - self._ranges[i][0]
+
+    def decimals(self, i: int) -> set[int]:
+        """How many decimals the values with a digit have."""
+        compute = self._compute
+        if self._decimals is None:
+            has_digit = compute.match_substring_regex(self._texts, r"\d")
+            if compute.any(compute.match_substring(self._texts, ".")).as_py():
+                counts = compute.binary_length(compute.replace_substring_regex(self._texts, r"^[^.]*\.?(\d*).*$", r"\1"))
+            else:
+                counts = 0
+            self._decimals = compute.if_else(has_digit, counts, None).to_pylist()
+        return {count for count in set(self._decimals[slice(*self._ranges[i])]) if count is not None}
+
+
 class _Typer:
     """Finds the types of one file's columns, block by block.
 
@@ -194,51 +239,40 @@ class _Typer:
         self._file, self._is_strict, self._notes = file, method > 2, notes
         written = _aliases.accepted(file)
         self._declared = {written[name]: TYPES[kind] for name, kind in declared.items() if name in written}
-        self._compute = require("pyarrow.compute", "CSV")
         self._decimals: dict[str, set[int]] = {}
         self._padded: set[str] = set()
         self._rows, self._numbers, self._odd = 0, Counter[str](), Counter[str]()
         self._first_odd: dict[str, str] = {}
         self.filled: set[str] = set()  # the columns that have a value
 
-    def _has(self, texts: Any, pattern: str) -> bool:
-        return bool(self._compute.any(self._compute.match_substring_regex(texts, pattern)).as_py())
-
-    def _loses_zeros(self, name: str, texts: Any) -> bool:
+    def _loses_zeros(self, name: str, i: int, texts: _Columns) -> bool:
         """1.10 is a number among values with two decimals, but beside 1.9 it may be a version, and 1.200 beside 640 may be 1200."""
-        compute = self._compute
-        texts = texts.filter(compute.match_substring_regex(texts, r"\d"))
-        decimals = compute.binary_length(compute.replace_substring_regex(texts, r"^[^.]*\.?(\d*).*$", r"\1"))
-        self._decimals.setdefault(name, set()).update(compute.unique(decimals).to_pylist())
-        if self._has(texts, _PADDED):
+        self._decimals.setdefault(name, set()).update(texts.decimals(i))
+        if texts.has(i, _PADDED):
             self._padded.add(name)
         return name in self._padded and len(self._decimals[name]) > 1
 
-    def _exact(self, name: str, kind: str, texts: Any) -> str:
+    def _exact(self, name: str, i: int, kind: str, texts: _Columns) -> str:
         if kind in ("int64", "double"):
-            if self._has(texts, _IDENTIFIER):
+            if texts.has(i, _IDENTIFIER):
                 return "string"
-            if self._is_strict and (self._has(texts, _NO_NUMBER) or self._loses_zeros(name, texts)):
+            if self._is_strict and (texts.has(i, _NO_NUMBER) or self._loses_zeros(name, i, texts)):
                 note = f"the column {name!r} remains text, because it has values such as 1.10 or 12E3 that a number would change"
                 self._notes.append(f"{note}: for numbers, pass types={{{name!r}: float}} (--type)")
                 return "string"
-            if self._has(texts, _NO_FLOAT):
+            if texts.has(i, _NO_FLOAT):
                 return "long" if kind == "int64" else "string"
-        if kind == "null" and self._is_strict and self._has(texts, "."):
+        if kind == "null" and self._is_strict and texts.has(i, "."):
             return "marks"
         return kind if kind in ("null", "bool", "int64", "double", "date32[day]") else "string"
 
-    def _count_numbers(self, name: str, values: Any, texts: Any) -> None:
-        compute = self._compute
-        if str(values.type) in ("int64", "double", "null"):
-            self._numbers[name] += len(values) - values.null_count
-            return
-        are_numbers = compute.match_substring_regex(texts, _PLAIN_NUMBER)
-        odd = compute.indices_nonzero(compute.invert(compute.or_(are_numbers, compute.match_substring_regex(texts, _NULL))))
-        self._numbers[name] += compute.sum(are_numbers).as_py()
-        self._odd[name] += len(odd)
-        if len(odd) and name not in self._first_odd:
-            self._first_odd[name] = f"{texts[odd[0].as_py()].as_py()!r:.80} in row {self._rows + odd[0].as_py() + 1}"
+    def _count_odd(self, name: str, i: int, texts: _Columns, table: Any) -> None:
+        odd = len(table) - texts.count(i, _NUMBER_OR_NULL)
+        self._numbers[name] += texts.count(i, _PLAIN_NUMBER)
+        self._odd[name] += odd
+        if odd and name not in self._first_odd:
+            row = texts.first_without(i, _NUMBER_OR_NULL)
+            self._first_odd[name] = f"{table.column(i)[row].as_py()!r:.80} in row {self._rows + row + 1}"
 
     def note_odd_values(self) -> None:
         for name, column in _aliases.shown(self._file).items():
@@ -249,20 +283,33 @@ class _Typer:
                     f"{self._first_odd[column]}: correct or empty those values, or pass types={{{name!r}: str}} (--type)"
                 )
 
-    def add(self, rows: list[bytes]) -> Any:
-        """Returns the rows as a table of text."""
-        file, declared = self._file, self._declared
+    def _mixed_booleans(self, blocks: list[list[bytes]], names: list[str]) -> set[str]:
+        """Types are decided by block. A column with only 0 and 1 in one block, and true in another, is text."""
+        if len(blocks) == 1 or not names:
+            return set()
+        return {field.name for rows in blocks for field in _parse(rows, self._file, include_columns=names).schema if field.type == "int64"}
+
+    def add(self, blocks: list[list[bytes]]) -> Any:
+        """Returns the rows of the blocks as a table of text."""
+        file, declared, rows = self._file, self._declared, list(chain.from_iterable(blocks))
         texts = _parse(rows, file, column_types=dict.fromkeys(file["columns"], "string"))
         try:
             table = _parse(rows, file, column_types=declared)
         except ValueError as e:
             raise WrongType(re.sub(r"#(\d+)(: Row #\d+)?", lambda m: repr(file["columns"][int(m[1])]), str(e), count=1)) from None
-        for i, name in enumerate(file["columns"]):
-            kind = declared.get(name) or self._exact(name, str(table[name].type), texts[name])
-            file["types"][i] = common_type(file["types"][i], kind)
-            if name not in declared:
-                self._count_numbers(name, table[name], texts[name])
-            if name not in self.filled and self._has(texts[name], r"[^ \t]"):
+        names, kinds = file["columns"], [str(kind) for kind in table.schema.types]
+        mixed = self._mixed_booleans(blocks, [name for name, kind in zip(names, kinds) if kind == "bool" and name not in declared])
+        kinds = ["string" if name in mixed else kind for name, kind in zip(names, kinds)]
+        numeric = _Columns(texts, [i for i, kind in enumerate(kinds) if kind in _NUMERIC and names[i] not in declared])
+        other = _Columns(texts, [i for i, kind in enumerate(kinds) if kind not in _NUMERIC and names[i] not in declared])
+        unfilled = _Columns(texts, [i for i, name in enumerate(names) if name not in self.filled])
+        for i, name in enumerate(names):
+            file["types"][i] = common_type(file["types"][i], declared.get(name) or self._exact(name, i, kinds[i], numeric))
+            if name not in declared and kinds[i] in _NUMERIC:
+                self._numbers[name] += len(rows) - table.column(i).null_count
+            elif name not in declared:
+                self._count_odd(name, i, other, texts)
+            if name not in self.filled and unfilled.has(i, r"[^ \t]"):
                 self.filled.add(name)
         self._rows += len(rows)
         return texts
@@ -368,19 +415,28 @@ def _scan(
         size += 8 * rows * len(file["columns"])
         return Block(0, start, stop, rows, _formats._chunk_rows(rows, size)), size
 
+    def parse_waiting() -> None:
+        texts = typer.add(waiting)
+        if method > 2:
+            keys.extend(map(key_of, map(data_of, texts.to_pylist())))
+        waiting.clear()
+
+    waiting: list[list[bytes]] = []
     rest, start, total = chain(first[file["skip"] - skipped :], rest), 0, 0
     for row, stop in rest:
         rows = [row]
         while stop - start < target and (following := next(rest, None)):
             row, stop = following
             rows.append(row)
-        texts = typer.add(rows)
-        if method > 2:
-            keys.extend(map(key_of, map(data_of, texts.to_pylist())))
+        waiting.append(rows)
+        if len(file["columns"]) < _WIDE or sum(map(len, waiting)) >= _WIDE_ROWS or len(waiting) * (stop - start) >= _WIDE_BYTES:
+            parse_waiting()
         if file["codec"] is None:
             yield block(start, stop, len(rows), stop - start)
         start, total = stop, total + len(rows)
         found(total)
+    if waiting:
+        parse_waiting()
     if has_aliases:
         _find_aliases(file, typer.filled)
     typer.note_odd_values()

@@ -33,6 +33,7 @@ _PROBE_BYTES = 4096
 _LINE_OVERHEAD = 48  # of a bytes object in a list
 _PARSED_BYTES = 2048  # Each block of a group holds so many bytes of lines as Python objects.
 _MOST_KEYS = 1000
+_DEEPEST = 400  # levels of JSON that fit Python's default recursion limit in every version
 _MOST_REQUESTS = 4  # for the windows of one block
 _RUN_WINDOWS = 8
 _CHUNK_ROWS = 65_536
@@ -216,7 +217,10 @@ def index_lines(
                     row = text.decode() if is_text else json.loads(text.decode())
                     if row_keys is not None:
                         row_keys.append(key_of(data_of({"text": row} if is_text else row)))
-                except (ValueError, RecursionError) as e:
+                except RecursionError:
+                    why = f"arrays and objects can be nested up to {_DEEPEST} levels: flatten the value, or store it as a string"
+                    raise Invalid(f"{version.uri}, line {number + i} is nested too deeply; {why}") from None
+                except ValueError as e:
                     why = f"{e.msg} (column {e.colno})" if isinstance(e, json.JSONDecodeError) else e
                     kind = "UTF-8" if is_text else "JSON"
                     hint = "" if is_text or total else '; plain text requires the unit "text", and CSV the unit "rows"'

@@ -11,12 +11,13 @@ import sys
 
 import numpy
 import pyarrow
+import pyarrow.compute
 import pytest
 from corpora import bytes_sent, frozen, jsonl, parquet
 
 import orlop
 from lib.orlop import ROOT, Node
-from orlop import _formats
+from orlop import _csv, _formats
 from orlop.__main__ import main
 from orlop.corpus import load
 
@@ -282,3 +283,31 @@ def test_2500_files_of_1000_row_groups(node, bucket):
     ratio = (bytes_sent(node) - before) / (file.tell() * count / len(one))
     print(f"{count} rows: {ratio:.2f} times their bytes, {peak_kib >> 10} MiB")
     assert count > 10_000 and 0.9 < ratio < 1.2 and peak_kib < 500 << 10
+
+
+def test_the_columns_of_a_wide_table_share_each_pattern(bucket, monkeypatch):
+    """Compiling a pattern for each column took most of the time."""
+    match, calls = pyarrow.compute.match_substring_regex, []
+    monkeypatch.setattr(pyarrow.compute, "match_substring_regex", lambda *args: calls.append(1) or match(*args))
+    columns = [["1", "2"], ["1.5", ""], ["007", "1"], ["1.10", "1.9"], ["a", "1"], ["", ""]] * 200
+    lines = [[f"c{i}" for i in range(len(columns))], *zip(*columns)]
+    first, _ = load(frozen(bucket, "rows", {"a.csv": "\n".join(map(",".join, lines)).encode()}, header=True))
+    assert list(first.values()) == [1, 1.5, "007", "1.10", "a", None] * 200
+    assert 0 < len(calls) < 20
+
+
+def test_json_that_is_too_deep_is_not_called_invalid(bucket):
+    assert len(load(frozen(bucket, "lines", {"a.jsonl": b'{"a":' * 400 + b"1" + b"}" * 400}))) == 1
+    for depth in 1000, 100_000:
+        with pytest.raises(orlop.Invalid, match="line 1 is nested too deeply.* 400 levels"):
+            frozen(bucket, "lines", {"a.jsonl": b'{"a":' * depth + b"1" + b"}" * depth}, "g")
+
+
+def test_blocks_of_a_wide_table_are_parsed_together_with_the_same_types(bucket, monkeypatch):
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 1)
+    columns = [["1", "2", "3"], ["1", "", "2.5"], ["1", "true", "0"], ["true", "", "false"], ["1.10", "NA", "1.9"]] * 60
+    data = "\n".join(map(",".join, [[f"c{i}" for i in range(len(columns))], *zip(*columns)])).encode()
+    together = list(load(frozen(bucket, "rows", {"a.csv": data}, header=True)))
+    monkeypatch.setattr(_csv, "_WIDE_ROWS", 1)
+    assert together == list(load(frozen(bucket, "rows", {"a.csv": data}, "g", header=True)))
+    assert list(together[0].values())[:5] == [1, 1.0, "1", True, "1.10"]
