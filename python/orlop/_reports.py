@@ -10,17 +10,13 @@ from posixpath import commonprefix
 
 from . import _inventory
 from ._differences import Comparison
+from ._printable import visible
 from ._sample_list import SampleList
 from ._templates import split_uri
 from .errors import Invalid
 
 FINDINGS = 4  # the exit code if objects are unreadable, a copy needs its original, or the data sets differ
 _SHOWN_COUNTS = 10
-
-
-def visible(text: str) -> str:
-    """Names and columns cannot send control characters to the terminal."""
-    return text if text.isprintable() else "".join(c if c.isprintable() else ascii(c)[1:-1] for c in text)
 
 
 def _text(value: object) -> str:

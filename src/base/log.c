@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/printable.h"
 #include "base/redact.h"
 #include "base/fork_guard.h"
 
@@ -181,13 +182,15 @@ static size_t log_time(char *out, size_t size)
         return n + (size_t)snprintf(out + n, size - n, ".%06ldZ", ts.tv_nsec / 1000);
 }
 
-/* Appends text with control bytes as \xNN, up to `end`. */
+/* Appends text with the bytes of unprintable characters as \xNN, up to `end`. */
 static char *log_escape(char *p, const char *end, struct str s)
 {
         for (size_t i = 0; i < s.n && end - p >= 4; i++) {
                 unsigned char c = (unsigned char)s.p[i];
-                if (c >= 0x20 && c != 0x7f) {
-                        *p++ = (char)c;
+                size_t length = printable_length(str_skip(s, i));
+                if (length > 0) {
+                        p = mempcpy(p, s.p + i, length);
+                        i += length - 1;
                 } else {
                         *p++ = '\\';
                         *p++ = 'x';
@@ -213,12 +216,27 @@ static size_t log_line_text(char *out, enum log_level level, const char *folder,
         return (size_t)(p - out);
 }
 
+/* JSON requires escapes only for C0. Copies a line to `out`, with \uNNNN for the other unprintable characters. */
+static void log_escape_json(struct buf *out, struct str line)
+{
+        for (size_t i = 0, length; i < line.n; i += length) {
+                struct str rest = str_skip(line, i);
+                char escape[16];
+                length = MAX(str_utf8_len(rest), (size_t)1);
+                if (printable_length(rest) > 0)
+                        buf_add(out, rest.p, length);
+                else
+                        buf_add(out, escape, (size_t)snprintf(escape, sizeof(escape), "\\u%04x", printable_code_point(rest.p, length)));
+        }
+}
+
 static size_t log_line_json(char *out, enum log_level level, const char *folder, struct str msg)
 {
-        char when[40];
+        char when[40], plain[LOG_LINE_MAX];
         log_time(when, sizeof(when));
-        /* A buffer over the caller's array: full to its capacity, it never reaches for the heap. */
-        struct buf b = { out, 0, LOG_LINE_MAX - 8, LOG_LINE_MAX - 8, false };
+        /* Buffers over arrays: full to their capacity, they never reach for the heap. */
+        struct buf b = { plain, 0, LOG_LINE_MAX - 8, LOG_LINE_MAX - 8, false };
+        struct buf line = { out, 0, LOG_LINE_MAX - 8, LOG_LINE_MAX - 8, false };
         struct json_w w;
         for (;;) {
                 buf_clear(&b);
@@ -229,12 +247,14 @@ static size_t log_line_json(char *out, enum log_level level, const char *folder,
                 jw_cstr(&w, "folder", folder);
                 jw_str(&w, "msg", msg);
                 jw_object_end(&w);
-                if (!b.bad || msg.n == 0)
+                buf_clear(&line);
+                log_escape_json(&line, buf_str(&b));
+                if ((!b.bad && !line.bad) || msg.n == 0)
                         break;
                 msg.n /= 2; /* escaping made it longer than a line */
         }
-        out[b.n] = '\n';
-        return b.n + 1;
+        out[line.n] = '\n';
+        return line.n + 1;
 }
 
 static void log_text(enum log_level level, const char *folder, struct str msg, bool cut)

@@ -6,25 +6,12 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The length of the printable character at p; 0: there is none. */
-static size_t printable(const unsigned char *p, size_t n)
-{
-        if (p[0] < 0x80)
-                return p[0] >= 0x20 && p[0] != 0x7f;
-        size_t length = p[0] < 0xc2 || p[0] > 0xf4 ? 0 : p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
-        if (length == 0 || length > n)
-                return 0;
-        for (size_t i = 1; i < length; i++)
-                if ((p[i] & 0xc0) != 0x80)
-                        return 0;
-        bool overlong = (p[0] == 0xe0 && p[1] < 0xa0) || (p[0] == 0xf0 && p[1] < 0x90), c1 = p[0] == 0xc2 && p[1] < 0xa0;
-        return overlong || c1 ? 0 : length;
-}
+#include "base/printable.h"
 
 void cli__filter(char *text, size_t n)
 {
         for (size_t i = 0; i < n;) {
-                size_t length = printable((const unsigned char *)text + i, n - i);
+                size_t length = printable_length((struct str){ text + i, n - i });
                 if (length == 0)
                         text[i] = '?';
                 i += MAX(length, (size_t)1);
@@ -91,7 +78,7 @@ void cli__write_lines(const char *text, size_t n)
                 return;
         }
         for (size_t i = 0; i < n;) {
-                size_t length = printable((const unsigned char *)text + i, n - i);
+                size_t length = printable_length((struct str){ text + i, n - i });
                 if (length > 0)
                         fwrite(text + i, 1, length, stdout);
                 else
