@@ -3,6 +3,7 @@
  * A small content is one request, which is the commit. A larger one is uploaded in parts before, which nobody sees; the commit completes the upload. So a commit is
  * short, whatever the size. An upload that is not completed is aborted; if that fails too, or this node dies, the other side's own rules for unfinished uploads end it. */
 #include "backend/common/common.h"
+#include "base/log_limit.h"
 #include "os/crew.h"
 
 #define ONE_REQUEST ((uint64_t)16 << 20)
@@ -137,7 +138,7 @@ void backend_put_end(struct backend_put *p)
         if (p == NULL)
                 return;
         if (p->upload.p != NULL)
-                log_err(LOG_WARN, LOG_FOLDER, p->ops->abort(p), "%s: a failed multipart upload could not be aborted, and remains in the cloud", p->bucket->bck.name);
+                log_err_limited(LOG_WARN, LOG_FOLDER, p->ops->abort(p), "%s: a failed multipart upload could not be aborted, and remains in the cloud", p->bucket->bck.name);
         for (unsigned i = 0; p->etags != NULL && i < p->nparts; i++)
                 free((char *)p->etags[i].p);
         free(p->etags);

@@ -7,7 +7,7 @@
 
 #define LOG_FOLDER "base"
 #include "base/json.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 
 static struct {
         char line[8192];
@@ -111,12 +111,47 @@ static void test_err(void **state)
         assert_int_equal(seen.count, before);
 }
 
+static void test_unprintable(void **state)
+{
+        (void)state;
+        static const char text[] = "\xc2\x9b \x9b \xe2\x80\xae \xe2\x80\xac \xc3\xa9";
+        log_info("%s", text);
+        assert_non_null(strstr(seen.line, ": \\xc2\\x9b \\x9b \\xe2\\x80\\xae \\xe2\\x80\\xac \xc3\xa9\n"));
+        log_set_json(true);
+        log_info("%s", text);
+        assert_non_null(strstr(seen.line, "\"\\u009b "));
+        assert_non_null(strstr(seen.line, " \\u202e \\u202c \xc3\xa9\""));
+}
+
+static void flood(enum err_code code)
+{
+        for (unsigned i = 0; i < 100; i++)
+                log_limited(LOG_WARN, code, "refused");
+}
+
+static void test_limit(void **state)
+{
+        (void)state;
+        flood(ERR_OVERLOAD);
+        assert_int_equal(seen.count, LOG_LIMIT_LINES + 1);
+        flood(ERR_IO);
+        assert_int_equal(seen.count, 2 * (LOG_LIMIT_LINES + 1));
+        struct log_limit last_minute = { .lines = 50 };
+        assert_true(log_limit_admits(&last_minute, 10, LOG_WARN, LOG_FOLDER));
+        assert_non_null(strstr(seen.line, "40 lines like the next one were omitted"));
+        assert_null(log_set_levels(STR("debug")));
+        seen.count = 0;
+        flood(ERR_IO);
+        assert_int_equal(seen.count, 100);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup(test_levels, setup), cmocka_unit_test_setup(test_text, setup),
                 cmocka_unit_test_setup(test_cut, setup),    cmocka_unit_test_setup(test_json, setup),
-                cmocka_unit_test_setup(test_err, setup),
+                cmocka_unit_test_setup(test_err, setup),    cmocka_unit_test_setup(test_unprintable, setup),
+                cmocka_unit_test_setup(test_limit, setup),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/digest.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "cluster/control.h"
 #include "etl/transformer.h"
 
@@ -149,7 +149,7 @@ struct flow_spool *etl__kept_find(const struct transformer *t, const char *name,
                 flow_object_close(&o);
         }
         if (err_code(e) != ERR_NOT_FOUND)
-                log_err(LOG_WARN, "etl", e, "a cached result cannot be read and is computed again");
+                log_err_limited(LOG_WARN, "etl", e, "a cached result cannot be read and is computed again");
         else
                 err_free(e);
         return found;
@@ -168,5 +168,5 @@ void etl__kept_add(const struct transformer *t, const char *name, const struct f
         struct err *e = b == NULL ? err_new(ERR_BUCKET_NOT_FOUND, "bucket " STR_FMT " was deleted, renamed or replaced: "
                                                                  "stop and start the ETL to use the present bucket of that name", STR_ARG(t->spec.results)) :
                                     flow_spool_store(n, result, b, str_of(name), pairs.bad ? STR_NONE : buf_str(&pairs), &(uint64_t){ 0 });
-        log_err(LOG_WARN, "etl", e, "a result cannot be cached");
+        log_err_limited(LOG_WARN, "etl", e, "a result cannot be cached");
 }

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <sys/uio.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "net/http_forward.h"
 #include "net/processing.h"
 #include "net/priv.h"
@@ -434,7 +434,7 @@ static enum net_sent body_failed(struct conn *c, struct err *e)
 {
         if (c->x->out.head_off == 0)
                 return answer_error(c, e);
-        log_err(LOG_WARN, LOG_FOLDER, e, "request %llu: body ends early", (unsigned long long)c->x->rq.id);
+        log_err_limited(LOG_WARN, LOG_FOLDER, e, "request %llu: body ends early", (unsigned long long)c->x->rq.id);
         return NET_SENT_LOST;
 }
 

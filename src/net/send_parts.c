@@ -13,7 +13,7 @@
 #include <sys/sendfile.h>
 #include <sys/uio.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "net/http_forward.h"
 #include "net/priv.h"
 #include "net/raw.h"
@@ -94,7 +94,7 @@ static enum net_sent send_file(struct conn *c, const struct body_part *part, boo
         if (k < 0)
                 return errno == EAGAIN ? NET_SENT_FULL : NET_SENT_LOST;
         if (k == 0) {
-                log_warn("request %llu: file is shorter than its announced body", (unsigned long long)x->rq.id);
+                log_limited(LOG_WARN, 0, "request %llu: file is shorter than its announced body", (unsigned long long)x->rq.id);
                 return NET_SENT_LOST;
         }
         x->out.wire += (uint64_t)k;
@@ -225,7 +225,7 @@ static ssize_t read_part(struct conn *c, const struct body_part *part, char *p, 
                 struct err *e = guard->read(guard, (uint64_t)(part->offset + off), p, iov.iov_len);
                 if (!e)
                         return (ssize_t)iov.iov_len;
-                log_err(LOG_WARN, LOG_FOLDER, e, "read the body of a response");
+                log_err_limited(LOG_WARN, LOG_FOLDER, e, "read the body of a response");
                 return -1;
         }
         int flags = on_worker || c->cold_ok ? 0 : RWF_NOWAIT;
@@ -266,7 +266,7 @@ static enum net_sent fill_piece(struct conn *c, bool on_worker)
                 else
                         k = read_part(c, p, to + n, most - n, on_worker);
                 if (k < 0) {
-                        log_warn("request %llu: file body cannot be read", (unsigned long long)x->rq.id);
+                        log_limited(LOG_WARN, 0, "request %llu: file body cannot be read", (unsigned long long)x->rq.id);
                         return NET_SENT_LOST;
                 }
                 if (k == 0)

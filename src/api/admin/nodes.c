@@ -6,7 +6,7 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "flow/accounts/holders.h"
 
 struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
@@ -133,7 +133,7 @@ static void drop_own(json_t *config, enum config_scope scope)
         if (scope == CONFIG_SCOPE_NODE)
                 return;
         if (json_is_true(json_object_get(proxy, "non_electable")))
-                log_warn("proxy.non_electable has no effect on the whole cluster: set it for one node");
+                log_limited(LOG_WARN, 0, "proxy.non_electable has no effect on the whole cluster: set it for one node");
         json_object_del(proxy, "non_electable");
 }
 

@@ -11,6 +11,7 @@
 #include "api/request/request.h"
 #include "api/route.h"
 #include "api/users/people.h"
+#include "base/log_limit.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -193,7 +194,7 @@ static struct err *start(struct api_req *r, struct etl_record *record, int64_t p
         if (e == NULL)
                 e = wait_ready(r, record, patience_ns);
         if (e != NULL) {
-                log_err(LOG_WARN, "api", stop(r, record, "it could not be started"), "ETL " STR_FMT, STR_ARG(record->name));
+                log_err_limited(LOG_WARN, "api", stop(r, record, "it could not be started"), "ETL " STR_FMT, STR_ARG(record->name));
                 return e;
         }
         api_reply_text(r, 200, record->job);

@@ -17,7 +17,7 @@
 #include "api/request/rate.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "base/msgpack.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/inventory.h"
@@ -104,8 +104,8 @@ static struct err *ask_clouds(struct api_req *r, const struct wanted *w, struct 
         for (int p = PROVIDER_AIS + 1; p < PROVIDER_COUNT; p++) {
                 of.provider = (enum provider)p;
                 if (api__cloud_reaches(r, &of))
-                        log_err(LOG_WARN, "api", api__cloud_buckets(r, &of, r->env.name, &list[p], &count[p]),
-                                "buckets of %s are not listed", provider_name(of.provider));
+                        log_err_limited(LOG_WARN, "api", api__cloud_buckets(r, &of, r->env.name, &list[p], &count[p]),
+                                        "buckets of %s are not listed", provider_name(of.provider));
                 n += count[p];
         }
         *ret = arena_alloc(r->arena, (n + 1) * sizeof(**ret));

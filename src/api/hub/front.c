@@ -13,7 +13,7 @@
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 
 #define TOKEN_MAX 8192u
 #define THROTTLED_S 10u
@@ -193,7 +193,7 @@ static void reply_error(struct hub_req *q, const struct err *e)
         struct json_w w;
         err_text(e, message, sizeof(message));
         if (status == 500 || status == 503)
-                log_warn("request %lu: " STR_FMT ": %s", (unsigned long)r->rq->id, STR_ARG(r->rq->path), message);
+                log_limited(LOG_WARN, e->code, "request %lu: " STR_FMT ": %s", (unsigned long)r->rq->id, STR_ARG(r->rq->path), message);
         http_resp_reset(r->rs);
         r->rs->close = close;
         http_resp_status(r->rs, status);

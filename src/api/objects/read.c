@@ -15,7 +15,7 @@
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/read/heat.h"
 #include "flow/object/protection.h"
@@ -194,7 +194,7 @@ struct err *api__object_get(struct api_req *r)
         struct err *e = flow_open(r->node, r->bucket, r->object, &options, r->arena, &o);
         if (e == NULL) {
                 if (how.above > 0 && !away)
-                        log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
+                        log_err_limited(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
                 e = get(r, &o);
                 flow_object_close(&o);
         }

@@ -13,7 +13,7 @@
 #include "api/request/author.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "net/rpc.h"
 #include "os/backoff.h"
 #include "os/clock.h"
@@ -165,8 +165,8 @@ static struct err *pass_on(struct api_req *r, const struct cluster_member *m, st
         *ret_answered = false;
         if (c == NULL)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
-        copy_headers(r->rq->head, &head);
         api__add_client(r, &head);
+        copy_headers(r->rq->head, &head);
         if (r->api->is_gateway)
                 buf_adds(&head, STR("Orlop-Client: yes\r\n"));
         struct str path = str_printf(r->arena, "/api" STR_FMT, STR_ARG(target));
@@ -252,9 +252,9 @@ void api__wait_change(struct api_req *r, uint64_t index)
         if (index > r->snap->index && r->api->is_gateway) /* nobody tells it */
                 err_free(cluster_sync(r->node->cluster, clock_mono_ns() + VISIBLE_NS));
         if (index > 0)
-                log_err(LOG_WARN, LOG_FOLDER,
-                        api__wait_index(r->api, index, clock_mono_ns() + VISIBLE_NS),
-                        "forward the change to the primary");
+                log_err_limited(LOG_WARN, LOG_FOLDER,
+                                api__wait_index(r->api, index, clock_mono_ns() + VISIBLE_NS),
+                                "forward the change to the primary");
 }
 
 struct asking_primary {
@@ -322,7 +322,7 @@ struct err *api__relay_member(struct api_req *r, const struct cluster_member *m,
         struct err *e = pass_on(r, m, target, &answered, &index);
         if (e == NULL || answered)
                 return e;
-        log_err(LOG_WARN, LOG_FOLDER, e, "request %lu for node %s", (unsigned long)r->rq->id, m->id);
+        log_err_limited(LOG_WARN, LOG_FOLDER, e, "request %lu for node %s", (unsigned long)r->rq->id, m->id);
         http_resp_reset(r->rs);
         api_reply_empty(r, 502);
         return NULL;

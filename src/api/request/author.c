@@ -3,7 +3,7 @@
 #include "api/request/author.h"
 
 #include "auth/grant.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 
 struct str api__bare_address(struct str peer)
 {
@@ -73,6 +73,9 @@ void api__log_done(struct api_req *r, const struct bck *b, const char *done)
         AUTO_BUF struct buf line = BUF_INIT;
         struct cluster_author by;
         char text[192];
+        static struct log_limit removals, others; /* no flood of other changes hides a removal */
+        if (!log_limit_admits(strstr(done, "removed") ? &removals : &others, LOG_LIMIT_CHANGES, LOG_INFO, LOG_FOLDER))
+                return;
         api__author(r, &by);
         buf_printf(&line, "bucket %s was %s by user ", bck_text(b, text), done);
         json_quote(&line, str_of(by.user));

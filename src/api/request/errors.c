@@ -9,7 +9,7 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "backend/backend.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 
 static const struct api_error_row error_rows[ERR_CODE_COUNT] = {
         [ERR_INTERNAL] = { 500, "", "InternalError" },
@@ -125,9 +125,9 @@ void api_reply_err(struct api_req *r, struct err *e)
         char message[2048];
         err_text(e, message, sizeof(message));
         if (row->status >= 500 && row->status != 501 && row->status != 507)
-                log_warn("request %lu: " STR_FMT " " STR_FMT ": %s (%s)", (unsigned long)r->rq->id,
-                         STR_ARG(r->rq->head ? r->rq->head->method_text : STR("?")), STR_ARG(r->rq->path), message,
-                         err_code_name(e->code));
+                log_limited(LOG_WARN, e->code, "request %lu: " STR_FMT " " STR_FMT ": %s (%s)", (unsigned long)r->rq->id,
+                            STR_ARG(r->rq->head ? r->rq->head->method_text : STR("?")), STR_ARG(r->rq->path), message,
+                            err_code_name(e->code));
         bool keep_range = e->code == ERR_RANGE; /* its handler has set Content-Range */
         char range[64] = "";
         if (keep_range && r->rs->head.n < sizeof(range))

@@ -14,7 +14,7 @@
 #include "api/users/external.h"
 #include "api/users/issuer_keys.h"
 #include "api/users/people.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "net/http_proxy.h"
 #include "os/clock.h"
 #include "os/thread.h"
@@ -415,8 +415,8 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
                 return AUTH_DISABLED;
         if ((e = people_check_id(c, description)) != NULL)
                 return err_code(e) == ERR_EXISTS ? AUTH_NAMESAKE : AUTH_CLAIMS;
-        log_err(LOG_WARN, LOG_FOLDER, people_record(c, description, PEOPLE_REQUEST),
-                "cannot record the claims of an issuer's user");
+        log_err_limited(LOG_WARN, LOG_FOLDER, people_record(c, description, PEOPLE_REQUEST),
+                        "cannot record the claims of an issuer's user");
         if ((e = people_update(c, description)) != NULL)
                 return AUTH_ENDED;
         if ((e = credentials_grant(c, description, ret)) != NULL)

@@ -7,7 +7,7 @@
 #include "api/s3/ops.h"
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "s3/cors.h"
 
 #define CORS_MAX ((size_t)64 << 10)
@@ -165,7 +165,7 @@ void s3_cors_response_lines(struct s3_req *q, struct buf *ret)
         if (origin.n == 0 || q->t.bucket.n == 0 || q->t.op == S3_OP_PREFLIGHT)
                 return;
         const struct s3_cors_rule *rule;
-        log_err(LOG_WARN, "api", find_rule(q, q->t.bucket, q->r->rq->method, &rule), "a response has no CORS headers");
+        log_err_limited(LOG_WARN, "api", find_rule(q, q->t.bucket, q->r->rq->method, &rule), "a response has no CORS headers");
         if (rule != NULL)
                 s3_cors_lines(ret, rule, origin, STR_NONE);
 }

@@ -14,7 +14,7 @@
 #include "api/users/credentials.h"
 #include "api/users/s3_keys.h"
 #include "base/json.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/secret.h"
@@ -243,7 +243,7 @@ bool api__s3_keys_find(struct s3_keys *k, struct cluster *c, struct arena *a, st
         *ret = (struct s3_key_found){ .bound = false };
         struct err *e = i < k->n ? find_own(&k->list[i], c, ret) : find_stored(k, c, a, access, ret);
         bool found = e == NULL && ret->secret.n > 0 && ret->user.n > 0;
-        log_err(LOG_WARN, LOG_FOLDER, e, "access key " STR_FMT, STR_ARG(access));
+        log_err_limited(LOG_WARN, LOG_FOLDER, e, "access key " STR_FMT, STR_ARG(access));
         return found;
 }
 

@@ -6,7 +6,7 @@
 #include "api/request/reply.h"
 #include "api/s3/request.h"
 #include "api/s3/sts_xml.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 
 struct s3_req *s3_request_new(struct api_req *r)
 {
@@ -95,8 +95,8 @@ static void fault_of(struct s3_req *q, const struct err *e)
                 s3_fault_set(&q->fault, code, "%s: %s", s3_code_text(code), text);
         else
                 s3_fault_set(&q->fault, code, NULL);
-        if (s3_code_status(code) >= 500 && code != S3_NOT_IMPLEMENTED)
-                log_warn("request %s: %s " STR_FMT ": %s", q->id, s3_op_name(q->t.op), STR_ARG(q->r->rq->path), text);
+        if (s3_code_status(code) >= 500 && code != S3_NOT_IMPLEMENTED && api_error_row(e->code)->status != 429)
+                log_limited(LOG_WARN, e->code, "request %s: %s " STR_FMT ": %s", q->id, s3_op_name(q->t.op), STR_ARG(q->r->rq->path), text);
 }
 
 void s3_reply_err(struct s3_req *q, struct err *e)

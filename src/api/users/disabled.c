@@ -6,7 +6,7 @@
 #include "api/users/external.h"
 #include "api/users/index.h"
 #include "api/users/people.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "cluster/document.h"
 #include "flow/accounts/holders.h"
 #include "flow/accounts/mark.h"
@@ -141,8 +141,8 @@ static struct err *check_mark(const struct search *s, struct str id)
         const struct disabled_mark m = flow_mark_decode(id, doc);
         TRY(means_login(s, &m, &by_login));
         if (by_login)
-                log_err(LOG_WARN, LOG_FOLDER, bind_subject(s, &m),
-                        "cannot record who has a blocked login name");
+                log_err_limited(LOG_WARN, LOG_FOLDER, bind_subject(s, &m),
+                                "cannot record who has a blocked login name");
         if (by_login || (covers(s->issuers, s->issuer, &m) &&
                          (flow_mark_has_subject(&m, json_str(json_object_get(s->claims, "sub"))) ||
                           str_eq(m.name, json_str(s3_claim(s->claims, m.claim))))))

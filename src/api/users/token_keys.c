@@ -6,7 +6,7 @@
 
 #include "api/users/credentials.h"
 #include "api/users/external.h"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/key_pair.h"
@@ -193,7 +193,7 @@ static enum auth_fault check_parts(struct token_keys *k, struct cluster *c,
         }
         AUTO_ERR struct err *disabled = credentials_check_enabled(c, str_of(g->user));
         auth_grant_unref(g);
-        log_err(err_code(e) == ERR_UNAUTHORIZED ? LOG_DEBUG : LOG_WARN, LOG_FOLDER, e, "a token");
+        log_err_limited(err_code(e) == ERR_UNAUTHORIZED ? LOG_DEBUG : LOG_WARN, LOG_FOLDER, e, "a token");
         return disabled != NULL ? AUTH_DISABLED : AUTH_ENDED;
 }
 

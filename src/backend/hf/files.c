@@ -5,6 +5,7 @@
 #include "backend/hf/hf.h"
 
 #include "base/hash_git.h"
+#include "base/log_limit.h"
 #include "os/clock.h"
 
 #define FETCHING_NS (3600 * NS_PER_SEC)
@@ -113,7 +114,7 @@ struct err *backend_hub_verify(struct backends *be, const struct bucket *b, stru
         cksum_final(sum, hex);
         if (str_eq(str_of(hex), hash_of(name)))
                 return NULL;
-        log_warn("hf://%s/" STR_FMT ": the hub sent data with the hash %s; it was discarded", b->bck.name, STR_ARG(name), hex);
+        log_limited(LOG_WARN, 0, "hf://%s/" STR_FMT ": the hub sent data with the hash %s; it was discarded", b->bck.name, STR_ARG(name), hex);
         LOCK_SCOPE(&be->hf->lock);
         struct hf_source *s = find_locked(be->hf, b, name);
         if (s != NULL)

@@ -6,7 +6,7 @@
 #define LOG_FOLDER "flow"
 #include "flow/batch/batch_priv.h"
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -157,7 +157,7 @@ static struct err *replace_stream(struct flow_batch *b, struct err *e)
         if (b->work.again >= b->o.again)
                 return e;
         b->work.again++;
-        log_err(LOG_WARN, LOG_FOLDER, e, "batch: retrying the request to %s", s->peer.id);
+        log_err_limited(LOG_WARN, LOG_FOLDER, e, "batch: retrying the request to %s", s->peer.id);
         for (unsigned i = b->cur; i < b->count; i++) {
                 struct batch_entry *x = &b->entries[i];
                 if (x->stream != s)
@@ -174,7 +174,7 @@ static struct err *replace_stream(struct flow_batch *b, struct err *e)
 static struct err *withdraw_offer(struct flow_batch *b, struct err *e)
 {
         struct batch_entry *x = &b->entries[b->cur];
-        log_err(LOG_INFO, LOG_FOLDER, e, "batch: requesting an item from its owner");
+        log_err_limited(LOG_INFO, LOG_FOLDER, e, "batch: requesting an item from its owner");
         x->failed_copy = x->content ? content_ref(x->content) : NULL;
         flow__batch_release(b, x);
         x->place.object_size = 0;

@@ -7,6 +7,7 @@
  *   POST /data/hub/document?bid&name=REPO&kind&what&age&brief&offline&pinned, with the seed → a document as it is stored */
 #include "flow/hub/priv.h"
 
+#include "base/log_limit.h"
 #include "flow/cloud/fill.h"
 #include "flow/cloud/copy.h"
 #include "flow/own/claim.h"
@@ -190,7 +191,7 @@ static struct err *revalidate(struct node *n, const struct bucket *b, struct str
         struct hub_document *fresh = NULL;
         struct err *e = fetch(n, b, ask, *d != NULL, &fresh);
         if (e == NULL) {
-                log_err(LOG_WARN, LOG_FOLDER, save(n, b, name, fresh), "a response of the hub could not be cached");
+                log_err_limited(LOG_WARN, LOG_FOLDER, save(n, b, name, fresh), "a response of the hub could not be cached");
                 hub__document_unref(*d);
                 *d = fresh;
                 return NULL;

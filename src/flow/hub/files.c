@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 
+#include "base/log_limit.h"
 #include "flow/cloud/copy.h"
 #include "flow/cloud/fill.h"
 #include "flow/cloud/open.h"
@@ -86,7 +87,7 @@ static void copying_free(struct copying *c)
 static void run_copy(struct pool_task *t)
 {
         struct copying *c = CONTAINER_OF(t, struct copying, task);
-        log_err(LOG_INFO, LOG_FOLDER, copy(c), "hf://%s/%s was not copied to this target", c->bucket->bck.name, c->name);
+        log_err_limited(LOG_INFO, LOG_FOLDER, copy(c), "hf://%s/%s was not copied to this target", c->bucket->bck.name, c->name);
         flow__unclaim(c->node, &c->claim);
         copying_free(c);
 }

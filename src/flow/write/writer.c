@@ -4,7 +4,7 @@
  * it from body.h, in the loop of repeat(). */
 #include "flow/write/writer.h"
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "cluster/gateway.h"
 #include "flow/cloud/forward.h"
 #include "flow/own/begin.h"
@@ -169,7 +169,7 @@ struct err *flow__writer_write(void *writer, const void *p, size_t n)
         struct err *e = flow__write_stream_add(w->stream, p, n, flow__body_is_here(&w->body));
         if (e == NULL || !has_lost_copy(w) || !flow__write_stream_drop_copy(w->stream))
                 return e;
-        log_err(LOG_INFO, "flow", e, "a write continues at its other holders");
+        log_err_limited(LOG_INFO, "flow", e, "a write continues at its other holders");
         return NULL;
 }
 

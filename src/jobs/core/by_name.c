@@ -1,7 +1,7 @@
 /* jobs/core/by_name.c: starts a job by the name of its kind, after checking the arguments against
  * those that the kind takes. */
 #define LOG_FOLDER "jobs"
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "jobs/core/launch.h"
 
 struct err *jobs__start_plain(struct jobs *js, const struct job_start_args *a,
@@ -28,7 +28,7 @@ static struct err *lacks_limit(const struct job_start_args *a, const char *limit
                 return err_new(ERR_INVALID,
                                "%s was not started: it covers all %s, and %s cannot limit it",
                                a->kind->name, scope, limit);
-        log_warn("%s covers all %s; %s has no effect", a->kind->name, scope, limit);
+        log_limited(LOG_WARN, 0, "%s covers all %s; %s has no effect", a->kind->name, scope, limit);
         return NULL;
 }
 
@@ -61,7 +61,7 @@ struct err *job_start_kind(struct jobs *js, const struct job_start_args *a, char
         if (a->node.n > 0)
                 TRY(takes->node ? check_target(js, a->node) : lacks_limit(a, "a node", "targets"));
         if (a->flags & ~takes->flags)
-                log_warn("%s: the flags %llu have no effect", k->name,
-                         (unsigned long long)(a->flags & ~takes->flags));
+                log_limited(LOG_WARN, 0, "%s: the flags %llu have no effect", k->name,
+                            (unsigned long long)(a->flags & ~takes->flags));
         return k->work->start(js, a, ret_id);
 }

@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/supervisor.h"
@@ -141,7 +141,8 @@ static void job_end(struct job *j, struct err *e)
 
         if (e)
                 err_text(e, text, sizeof(text));
-        if (e && err_code(e) != ERR_CANCELLED)
+        static struct log_limit failures;
+        if (e && err_code(e) != ERR_CANCELLED && log_limit_admits(&failures, LOG_LIMIT_CHANGES, LOG_WARN, LOG_FOLDER))
                 log_warn("%s[%s]: %s", j->snap.kind->name, j->snap.id, text);
         else
                 log_debug("%s[%s] ended", j->snap.kind->name, j->snap.id);

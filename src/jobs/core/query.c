@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -190,7 +190,7 @@ struct err *jobs_abort(struct jobs *js, const struct job_query *q, const char *w
                         snprintf(j->snap.abort_err + n, sizeof(j->snap.abort_err) - n, ": %s", why);
                 j->snap.aborted = true;
                 atomic_store(&j->abort, true);
-                log_info("%s[%s] is stopping: %s", j->snap.kind->name, j->snap.id, why);
+                log_limited(LOG_INFO, 0, "%s[%s] is stopping: %s", j->snap.kind->name, j->snap.id, why);
         }
         return NULL;
 }
