@@ -13,16 +13,23 @@ static unsigned client_of(struct str address)
         return (unsigned)(hash_xxh3(address.p ? address.p : "", address.n) % HTTP_BUDGET_CLIENTS);
 }
 
+/* Repeating a request does not help if it needs more than the whole budget. */
+static struct err *check_could_fit(const struct http_charge *c, size_t n, size_t max)
+{
+        if (n <= max && c->used <= max - n)
+                return NULL;
+        return err_new(ERR_TOO_LARGE,
+                       "the request needs %zu bytes of memory, more than the limit for all "
+                       "requests (%zu; see orlopd --memory)",
+                       c->used + n, max);
+}
+
 struct err *http_budget_take(struct http_budget *b, struct http_charge *c, size_t n)
 {
         size_t max = atomic_load_explicit(&b->max, memory_order_relaxed);
         if (max == 0 || n == 0)
                 return NULL;
-        if (n > max)
-                return err_new(ERR_TOO_LARGE,
-                               "the request needs %zu bytes of memory, more than the limit for all "
-                               "requests (%zu; see orlopd --memory)",
-                               n, max);
+        TRY(check_could_fit(c, n, max));
         size_t before = atomic_fetch_add_explicit(&b->used, n, memory_order_relaxed);
         if (before + n > max) {
                 atomic_fetch_sub_explicit(&b->used, n, memory_order_relaxed);
@@ -44,6 +51,7 @@ static struct err *hold(struct http_budget *b, struct http_charge *c, struct str
         size_t max = atomic_load_explicit(&b->max, memory_order_relaxed);
         if (max == 0 || n == 0)
                 return NULL;
+        TRY(check_could_fit(c, n, max));
         unsigned client = c->held > 0 ? c->client : client_of(address);
         size_t used = atomic_load_explicit(&b->used, memory_order_relaxed),
                own = atomic_load_explicit(&b->held_by[client], memory_order_relaxed);

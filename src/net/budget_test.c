@@ -12,6 +12,8 @@ static void test_limit(void **state)
         assert_err(http_budget_take(&budget, &one, 101), ERR_TOO_LARGE);
         assert_ok(http_budget_take(&budget, &one, 30));
         assert_ok(http_budget_take(&budget, &one, 30));
+        assert_err(http_budget_take(&budget, &one, 41), ERR_TOO_LARGE); /* with its own 60 */
+        assert_err(http_budget_hold(&budget, &one, STR("a"), 41), ERR_TOO_LARGE);
         assert_err(http_budget_take(&budget, &other, 41), ERR_OVERLOAD);
         assert_ok(http_budget_take(&budget, &other, 40)); /* a refusal is not counted */
         http_budget_release(&one);
