@@ -1,10 +1,13 @@
 /* Making an index: one pass over the archive. What it gathers is bounded: too many members are an error; places where unpacking can begin are thinned out, every second
  * one, when they come to more than a few MiB. */
 #include "archive/index_priv.h"
+#include "archive/index_some.h"
+#include "archive/zip_name.h"
 #include "base/hash.h"
 
 enum {
         WINDOWS_MAX = 8 << 20,
+        WINDOWS_EACH = 128 * 1024, /* for each name of a partial index: then all are unpacked in about one pass */
         NEAR = 128 * 1024,      /* least distance of places that need nothing from before, */
         FAR = 2 * 1024 * 1024,  /* and of those that need a window */
         SUMMED_MAX = 64 * 1024, /* the store reads such a member anyway, with the headers around it */
@@ -14,7 +17,9 @@ struct builder {
         struct buf members, names;
         struct archive__point *points; /* windows on the heap */
         uint32_t npoints, cap;
-        size_t windows_n;
+        size_t windows_n, windows_max;
+        uint64_t *wanted;              /* sorted keys of names; null: all members */
+        size_t nwanted;
         uint64_t stretch;              /* doubles with each thinning */
 };
 
@@ -25,6 +30,7 @@ static void builder_fini(struct builder *b)
         for (uint32_t i = 0; i < b->npoints; i++)
                 free((void *)(uintptr_t)b->points[i].window.p);
         free(b->points);
+        free(b->wanted);
 }
 
 static void thin_out(struct builder *b)
@@ -65,7 +71,7 @@ static struct err *take_point(void *arg, const struct archive__point *p)
         b->points[b->npoints] = *p;
         b->points[b->npoints++].window.p = window;
         b->windows_n += p->window.n;
-        if (b->windows_n + b->npoints * sizeof(*p) > WINDOWS_MAX)
+        if (b->windows_n + b->npoints * sizeof(*p) > b->windows_max)
                 thin_out(b);
         return NULL;
 }
@@ -182,6 +188,45 @@ static struct err *sum_member(struct archive_reader *r, uint32_t *ret)
         return NULL;
 }
 
+/* Equal for names that differ only in how they begin. */
+static uint64_t key_of(struct str name)
+{
+        while (str_starts(name, STR("./")) || str_starts(name, STR("/")))
+                name = str_skip(name, name.p[0] == '.' ? 2 : 1);
+        return hash_xxh3(name.p ? name.p : "", name.n);
+}
+
+static int by_key(const void *x, const void *y)
+{
+        uint64_t a = *(const uint64_t *)x, b = *(const uint64_t *)y;
+
+        return (a > b) - (a < b);
+}
+
+static bool is_wanted(const struct builder *b, struct str name)
+{
+        return !b->wanted || bsearch(&(uint64_t){ key_of(name) }, b->wanted, b->nwanted, sizeof(*b->wanted), by_key);
+}
+
+static struct err *want(struct builder *b, enum archive_format f, const struct str *names, size_t n)
+{
+        b->wanted = malloc((2 * n + 1) * sizeof(*b->wanted));
+        if (!b->wanted)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i < n; i++) {
+                AUTO_BUF struct buf text = BUF_INIT;
+
+                b->wanted[b->nwanted++] = key_of(names[i]);
+                if (f != ARCHIVE_ZIP || str_is_utf8(names[i]))
+                        continue;
+                archive__zip_name(&text, names[i]);
+                TRY(buf_err(&text));
+                b->wanted[b->nwanted++] = key_of(buf_str(&text));
+        }
+        qsort(b->wanted, b->nwanted, sizeof(*b->wanted), by_key);
+        return NULL;
+}
+
 static struct err *gather(struct builder *b, enum archive_format f, struct archive_reader *r)
 {
         for (;;) {
@@ -192,22 +237,39 @@ static struct err *gather(struct builder *b, enum archive_format f, struct archi
                 TRY(archive__reader_next(r, &m, &place, &end));
                 if (end)
                         return NULL;
+                if (!is_wanted(b, m.name))
+                        continue;
                 bool summed = f == ARCHIVE_TAR && m.plain && m.size > 0 && m.size <= SUMMED_MAX;
                 if (summed)
                         TRY(sum_member(r, &place.crc));
                 TRY(add_member(b, &m, &place, summed));
                 if (b->members.n + b->names.n > ARCHIVE_INDEX_MAX)
-                        return err_new(ERR_TOO_LARGE, "archive has too many members for an index");
+                        return err_new(ERR_TOO_LARGE, "the archive has too many members for an index of %u MiB", ARCHIVE_INDEX_MAX >> 20);
         }
+}
+
+static struct err *build(struct builder *b, enum archive_format f, const struct archive_source *src, struct archive_index **ret)
+{
+        AUTO_ARCHIVE_READER struct archive_reader *r = NULL;
+
+        TRY(archive_reader_new(f, src, &r));
+        archive__reader_tell_points(r, take_point, b);
+        TRY(gather(b, f, r));
+        return put_together(b, f, ret);
 }
 
 struct err *archive_index_build(enum archive_format f, const struct archive_source *src, struct archive_index **ret)
 {
-        AUTO_ARCHIVE_READER struct archive_reader *r = NULL;
-        __attribute__((cleanup(builder_fini))) struct builder b = { .stretch = 1 };
+        __attribute__((cleanup(builder_fini))) struct builder b = { .stretch = 1, .windows_max = WINDOWS_MAX };
 
-        TRY(archive_reader_new(f, src, &r));
-        archive__reader_tell_points(r, take_point, &b);
-        TRY(gather(&b, f, r));
-        return put_together(&b, f, ret);
+        return build(&b, f, src, ret);
+}
+
+struct err *archive_index_build_some(enum archive_format f, const struct archive_source *src, const struct str *names, size_t n,
+                                     struct archive_index **ret)
+{
+        __attribute__((cleanup(builder_fini))) struct builder b = { .stretch = 1, .windows_max = MIN((n + 1) * WINDOWS_EACH, (size_t)WINDOWS_MAX) };
+
+        TRY(want(&b, f, names, n));
+        return build(&b, f, src, ret);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "archive/archive.h"
+#include "archive/index.h"
 #include "base/hash.h"
 #include "cli/guard.h"
 #include "cli/settings.h"
@@ -379,6 +379,32 @@ static int list_page(struct cli *c, const struct cli_uri *u, json_t **ret)
         return cli__get_json(c, t.path, buf_cstr(&t.query), NULL, buf_cstr(&body), ret);
 }
 
+/* A listing does not say why it lacks the members. A request for one does: if it is merely not found, the archive is
+ * intact but has no index. */
+static int explain_unlisted(struct cli *c, const struct cli_uri *u, const char *uri)
+{
+        AUTO_TARGET struct cli_target t = { .path = "" };
+        struct orlop_error e;
+        enum orlop_code code = ORLOP_INVALID;
+        AUTO_BUF struct buf path = BUF_INIT;
+        cli__target_of("objects", &u->bucket, "", NULL, &t);
+        buf_printf(&path, "%s/", t.path);
+        buf_add_percent(&path, str_of(u->object), true);
+        cli__target_add(&t, "archpath", "no such member");
+        const struct orlop_call call = { .method = "GET", .path = buf_cstr(&path), .query = buf_cstr(&t.query) };
+        if (call.path && call.query && archive_format_of_name(str_of(u->object)) != ARCHIVE_NONE)
+                code = orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e);
+        if (code == ORLOP_NOT_FOUND && strstr(e.message, "not found in archive"))
+                cli__error("%s has too many members to be listed: the index of a shard is limited to %u MiB, "
+                           "at 48 bytes and the name for each member; download it and list it with tar or unzip",
+                           uri, ARCHIVE_INDEX_MAX >> 20);
+        else if (code != ORLOP_OK && code != ORLOP_INVALID)
+                return cli__fail(&e, "list the members of %s", uri);
+        else
+                cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive", uri);
+        return CLI_FAILED;
+}
+
 int cli__run_shard_ls(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *page = NULL;
@@ -394,11 +420,8 @@ int cli__run_shard_ls(struct cli *c, const struct cli_args *a)
                 return code;
         const json_t *entries = json_object_get(page, "entries"),
                      *shard = json_array_get(entries, 0);
-        if (!(cli__number(shard, "flags") & ENTRY_ARCHIVE)) {
-                cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive",
-                           a->pos[0]);
-                return CLI_FAILED;
-        }
+        if (!(cli__number(shard, "flags") & ENTRY_ARCHIVE))
+                return explain_unlisted(c, &u, a->pos[0]);
         size_t skip = strlen(cli__field(shard, "name")) + 1;
         bool details = cli_has(a, "long");
         if (details && !c->json && c->tty_out)

@@ -5,6 +5,7 @@
 #include "api/request/count.h"
 #include "api/request/request.h"
 #include "archive/match.h"
+#include "flow/shard/select.h"
 #include "flow/shard/shard.h"
 #include "os/clock.h"
 
@@ -71,10 +72,13 @@ static struct err *send_one(struct api_req *r, struct flow_shard **s, struct str
         AUTO_ARCHIVE_READER struct archive_reader *reader = NULL;
         struct archive_member m;
         char text[192];
+        bool as_listed = str_starts(name, r->object) && str_starts(str_skip(name, r->object.n), STR("/"));
+        const struct str names[] = { name, as_listed ? str_skip(name, r->object.n + 1) : name };
+        TRY(flow_shard_select(*s, names, ARRAY_LEN(names)));
         struct err *e = flow_shard_member(*s, name, &m, &reader);
-        if (err_code(e) == ERR_NOT_FOUND && str_starts(name, r->object) && str_starts(str_skip(name, r->object.n), STR("/"))) { /* wire: as it is listed */
+        if (err_code(e) == ERR_NOT_FOUND && as_listed) {
                 err_free(e);
-                e = flow_shard_member(*s, str_skip(name, r->object.n + 1), &m, &reader);
+                e = flow_shard_member(*s, names[1], &m, &reader);
         }
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);

@@ -12,6 +12,7 @@
 #include "etl/samples.h"
 #include "flow/crypt/data_key.h"
 #include "flow/object/input.h"
+#include "flow/shard/select.h"
 #include "flow/shard/shard.h"
 #include "os/clock.h"
 
@@ -93,6 +94,7 @@ static struct err *transform_member(struct api_req *r, struct str names, const s
         if (q->path.n == 0)
                 return err_new(ERR_INVALID, "an ETL applies to one member (archpath), and cannot be combined with archregx");
         TRY(flow_shard_open(r->node, r->bucket, r->object, q->mime, r->arena, &shard));
+        TRY(flow_shard_select(shard, &q->path, 1));
         TRY_WRAP(flow_shard_member(shard, q->path, &m, &reader), "member \"" STR_FMT "\"", STR_ARG(q->path));
         struct encryption encryption = flow_object_encryption(shard->object.meta.custom);
         struct range range = { &shard->source, m.offset };

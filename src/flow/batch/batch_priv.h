@@ -76,6 +76,7 @@ struct flow_batch {
                 const struct flow_batch_item *item;
         } kept[64];
         unsigned nkept;
+        struct batch_selection *selections; /* member.c */
         struct {                       /* the shard that was used last, and the member that is being unpacked from it */
                 struct flow_shard *open;
                 const struct flow_batch_item *item;

@@ -2,8 +2,20 @@
  *
  * A member that lies in its shard as it is (TAR, stored in ZIP) is a range of that object. Others are unpacked when they are due.
  * The shard that was used last stays open: members of one shard that follow each other, as training asks for them, cost one
- * look-up each. */
+ * look-up each. A shard that is too large for an index is read once, for all the members that the batch names. */
 #include "flow/batch/batch_priv.h"
+#include "flow/shard/select.h"
+
+#define SELECTED_MAX (4 * (size_t)ARCHIVE_INDEX_MAX) /* bytes of all selections of a batch */
+
+/* The index of the batch's members in one version of such a shard. */
+struct batch_selection {
+        struct batch_selection *next;
+        const struct flow_batch_item *item;
+        struct stamp stamp;
+        struct archive_index *index;
+        struct err *failed; /* in place of the index */
+};
 
 static void leave_shard(struct flow_batch *b)
 {
@@ -18,11 +30,55 @@ void flow__batch_shard_end(struct flow_batch *b)
         leave_shard(b);
         while (b->nkept > 0)
                 flow_shard_close(b->kept[--b->nkept].open);
+        while (b->selections) {
+                AUTO_FREE struct batch_selection *x = b->selections;
+                b->selections = x->next;
+                archive_index_unref(x->index);
+                err_free(x->failed);
+        }
 }
 
 static bool same_shard(const struct flow_batch_item *a, const struct flow_batch_item *b)
 {
         return a->bucket == b->bucket && str_eq(a->name, b->name);
+}
+
+static struct err *scan(const struct flow_batch *b, const struct flow_batch_item *it, struct flow_shard *s)
+{
+        AUTO_FREE struct str *names = malloc(b->count * sizeof(*names));
+        size_t n = 0;
+        if (!names)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0; i < b->count; i++)
+                if (b->items[i].member.n > 0 && same_shard(&b->items[i], it))
+                        names[n++] = b->items[i].member;
+        return flow_shard_select(s, names, n);
+}
+
+/* Gives an index to a shard that has none. */
+static struct err *select_members(struct flow_batch *b, const struct flow_batch_item *it, struct flow_shard *s)
+{
+        struct batch_selection *x = b->selections;
+        size_t bytes = 0;
+        for (; x && !(same_shard(x->item, it) && stamp_cmp(x->stamp, s->object.meta.stamp) == 0); x = x->next)
+                bytes += x->index ? archive_index_bytes(x->index).n : 0;
+        if (!x && bytes > SELECTED_MAX)
+                return err_new(ERR_TOO_LARGE, "the batch names too many shards that are too large for an index; split the batch or the shards");
+        if (!x) {
+                struct err *e = scan(b, it, s);
+                if (e && (s->unreadable || e->code == ERR_NO_MEMORY)) /* another attempt may succeed */
+                        return e;
+                x = malloc(sizeof(*x));
+                if (!x)
+                        return e ? e : err_static(ERR_NO_MEMORY);
+                *x = (struct batch_selection){ b->selections, it, s->object.meta.stamp, s->index, e };
+                b->selections = x;
+        }
+        char why[256];
+        if (x->failed)
+                return err_new(x->failed->code, STR_FMT ": %s", STR_ARG(it->name), err_text(x->failed, why, sizeof(why)));
+        s->index = archive_index_ref(x->index);
+        return NULL;
 }
 
 static struct err *open_shard(struct flow_batch *b, const struct flow_batch_item *it, const struct batch_entry *x)
@@ -35,7 +91,13 @@ static struct err *open_shard(struct flow_batch *b, const struct flow_batch_item
                 if (same_shard(b->kept[i].item, it))
                         b->shard.open = b->kept[i].open;
         b->shard.kept = b->shard.open != NULL;
-        return b->shard.kept ? NULL : flow_shard_open_as(b->node, it->bucket, it->name, STR_NONE, flow__batch_how(x), &b->scratch, &b->shard.open);
+        if (b->shard.kept)
+                return NULL;
+        TRY(flow_shard_open_as(b->node, it->bucket, it->name, STR_NONE, flow__batch_how(x), &b->scratch, &b->shard.open));
+        struct err *e = b->shard.open->index ? NULL : select_members(b, it, b->shard.open);
+        if (e)
+                leave_shard(b);
+        return e;
 }
 
 static struct err *explain(const struct flow_batch_item *it, struct err *e)

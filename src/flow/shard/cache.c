@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "flow/object/decrypt.h"
 #include "flow/work.h"
 #include "os/sysinfo.h"
@@ -313,5 +313,9 @@ struct err *flow__shard_index(struct node *n, const struct bucket *b, struct str
         if (e == NULL)
                 return err_static(ERR_NO_MEMORY);
         struct err *failed = make(n, b, name, s, &ix);
+        char text[192];
+        if (err_code(failed) == ERR_TOO_LARGE)
+                log_limited(LOG_WARN, 0, "shard %s/" STR_FMT " has no index, so each request for its members reads all of it; split it into smaller shards: %s",
+                            bck_text(&b->bck, text), STR_ARG(name), failed->msg);
         return made(c, e, ix, failed, is_final(err_code(failed)) && !s->unreadable, ret);
 }

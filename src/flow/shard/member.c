@@ -1,41 +1,22 @@
-/* flow/shard/member.c: one member of a shard, by name: by the index, or where there is none by reading through. */
-#include "flow/shard/shard.h"
+/* flow/shard/member.c: one member of a shard, by name. */
+#define LOG_FOLDER "flow"
+#include "archive/index_some.h"
+#include "base/log.h"
+#include "flow/shard/cache.h"
+#include "flow/shard/select.h"
 
-/* The last one of this name; *ret_reader stands at it. */
-static struct err *search(struct flow_shard *s, struct str name, struct archive_member *ret, struct archive_reader **ret_reader)
+struct err *flow_shard_select(struct flow_shard *s, const struct str *names, size_t n)
 {
-        uint64_t last = 0, at = 0;
-        for (unsigned pass = 0; pass < 2; pass++, at = 0) {
-                AUTO_ARCHIVE_READER struct archive_reader *r = NULL;
-                bool end = false;
-                TRY(archive_reader_new(s->format, &s->source, &r));
-                while (pass == 0 || at < last) {
-                        TRY(archive_reader_next(r, ret, &end));
-                        if (end)
-                                break;
-                        at++;
-                        if (pass == 0 && str_eq(ret->name, name))
-                                last = at;
-                }
-                if (last == 0)
-                        return err_static(ERR_NOT_FOUND);
-                if (pass == 1) {
-                        *ret_reader = r;
-                        r = NULL;
-                }
-        }
-        return NULL;
+        if (s->index != NULL)
+                return NULL;
+        log_debug("reading a whole shard to find %zu members", n);
+        return flow__archive_err(archive_index_build_some(s->format, &s->source, names, n, &s->index), s);
 }
 
 struct err *flow_shard_find(struct flow_shard *s, struct str name, struct archive_member *ret)
 {
-        AUTO_ARCHIVE_READER struct archive_reader *reader = NULL;
         uint32_t i;
-        if (s->index == NULL) {
-                TRY(search(s, name, ret, &reader));
-                ret->plain = false;
-                return NULL;
-        }
+        ASSERT(s->index != NULL);
         if (!archive_index_find(s->index, name, &i))
                 return err_static(ERR_NOT_FOUND);
         archive_index_member(s->index, i, ret);
@@ -47,8 +28,7 @@ struct err *flow_shard_member(struct flow_shard *s, struct str name, struct arch
         AUTO_ARCHIVE_READER struct archive_reader *before = *io_reader;
         uint32_t i;
         *io_reader = NULL;
-        if (s->index == NULL)
-                return search(s, name, ret, io_reader);
+        ASSERT(s->index != NULL);
         if (!archive_index_find(s->index, name, &i))
                 return err_static(ERR_NOT_FOUND);
         archive_index_member(s->index, i, ret);
