@@ -302,11 +302,10 @@ static PyObject *bucket_get_many(PyObject *self, PyObject *args)
 
 /* ---- facts ---- */
 
-static PyObject *info_dict(const struct orlop_info *info)
+static PyObject *info_dict(const struct orlop_info *info, const char *text)
 {
         PyObject *custom = PyDict_New();
-        const char *text = info->custom;
-        for (unsigned i = 0; custom && i < info->ncustom; i++, text += strlen(text) + 1) {
+        for (; custom && text[0]; text += strlen(text) + 1) {
                 const char *eq = strchr(text, '=');
                 PyObject *key = PyUnicode_DecodeUTF8(
                         text, eq ? eq - text : (Py_ssize_t)strlen(text), "surrogateescape");
@@ -334,10 +333,13 @@ static PyObject *bucket_head(PyObject *self, PyObject *args)
         struct orlop_info info;
         struct orlop_error e;
         enum orlop_code code;
+        char *custom = NULL;
         if (!PyArg_ParseTuple(args, "y:head", &object))
                 return NULL;
-        WAITING(code = orlop_head(b->h, &b->b, object, &info, &e));
-        return code ? core__raise(&e) : info_dict(&info);
+        WAITING(code = orlop_head_custom(b->h, &b->b, object, &info, &custom, &e));
+        PyObject *dict = code ? core__raise(&e) : info_dict(&info, custom);
+        free(custom);
+        return dict;
 }
 
 struct page {

@@ -614,11 +614,11 @@ static int remote_item(struct cli_work *w, struct cli_item *item)
 static bool is_in_cloud(struct orlop *h, const struct orlop_bucket *b, const char *object)
 {
         struct orlop_info info;
-        enum orlop_code code = orlop_head(h, b, object, &info, NULL);
+        AUTO_FREE char *custom = NULL;
+        enum orlop_code code = orlop_head_custom(h, b, object, &info, &custom, NULL);
         if (code)
                 return code != ORLOP_NOT_FOUND && code != ORLOP_DENIED;
-        const char *pair = info.custom;
-        for (unsigned i = 0; i < info.ncustom; i++, pair += strlen(pair) + 1)
+        for (const char *pair = custom; pair[0]; pair += strlen(pair) + 1)
                 if (str_starts(str_of(pair), STR("source=")))
                         return true;
         return false;

@@ -151,7 +151,7 @@ static void read_redundancy(const struct cli *c, const struct orlop_bucket *b, s
         str_copy(r->text, sizeof(r->text), str_of(cli__field(props, "redundancy")));
 }
 
-static void head_json(const struct cli *c, const char *uri, const struct orlop_info *i, const char *redundancy)
+static void head_json(const struct cli *c, const char *uri, const struct orlop_info *i, const char *custom, const char *redundancy)
 {
         struct buf b = BUF_INIT;
         struct json_w w;
@@ -169,8 +169,7 @@ static void head_json(const struct cli *c, const char *uri, const struct orlop_i
                 jw_cstr(&w, "redundancy", redundancy);
         jw_cstr(&w, "location", i->location);
         jw_object(&w, "custom");
-        const char *kv = i->custom;
-        for (unsigned k = 0; k < i->ncustom; k++, kv += strlen(kv) + 1) {
+        for (const char *kv = custom; kv[0]; kv += strlen(kv) + 1) {
                 struct str rest = str_of(kv), key = str_cut(&rest, '=');
                 AUTO_FREE char *name = str_dup(key);
                 if (name)
@@ -180,7 +179,7 @@ static void head_json(const struct cli *c, const char *uri, const struct orlop_i
         cli__json_end(&w);
 }
 
-static void head_text(const char *uri, const struct orlop_info *i, const char *redundancy)
+static void head_text(const char *uri, const struct orlop_info *i, const char *custom, const char *redundancy)
 {
         char size[32], when[32], written[32];
         printf("uri            %s\n", uri);
@@ -195,8 +194,7 @@ static void head_text(const char *uri, const struct orlop_info *i, const char *r
         if (spread)
                 printf("redundancy     %s %s across nodes (bucket setting)\n", redundancy, strchr(redundancy, '+') ? "erasure coding" : "copies");
         printf("location       %s\n", i->location[0] ? i->location : "-");
-        const char *kv = i->custom;
-        for (unsigned k = 0; k < i->ncustom; k++, kv += strlen(kv) + 1)
+        for (const char *kv = custom; kv[0]; kv += strlen(kv) + 1)
                 printf("custom         %s\n", kv);
 }
 
@@ -210,13 +208,14 @@ static int head_one(struct cli *c, const char *text, struct redundancy *r)
         if (code)
                 return code;
         orlop_uri_text(&u.bucket, u.object, uri, sizeof(uri));
-        if (orlop_head(c->h, &u.bucket, u.object, &info, &e))
+        AUTO_FREE char *custom = NULL;
+        if (orlop_head_custom(c->h, &u.bucket, u.object, &info, &custom, &e))
                 return cli__fail(&e, "head %s", uri);
         read_redundancy(c, &u.bucket, r);
         if (c->json)
-                head_json(c, uri, &info, r->text);
+                head_json(c, uri, &info, custom, r->text);
         else if (!c->quiet)
-                head_text(uri, &info, r->text);
+                head_text(uri, &info, custom, r->text);
         return CLI_OK;
 }
 

@@ -64,8 +64,24 @@ enum orlop_code orlop_put(struct orlop *h, const struct orlop_bucket *b, const c
         return ORLOP_OK;
 }
 
-enum orlop_code orlop_head(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_info *ret_info,
-                           struct orlop_error *ret_error)
+/* Null: out of memory. */
+static char *all_custom(const struct http_reply *r)
+{
+        AUTO_BUF struct buf all = BUF_INIT;
+        struct str name, value;
+        size_t size;
+        for (unsigned i = 0; http_reply_header_at(r, i, &name, &value); i++) {
+                if (value.n == 0 || !str_eq_nocase(name, STR("Ais-Custom-Md")))
+                        continue;
+                buf_adds(&all, value);
+                buf_addc(&all, '\0');
+        }
+        buf_addc(&all, '\0');
+        return all.bad ? NULL : buf_take(&all, &size);
+}
+
+enum orlop_code orlop_head_custom(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_info *ret_info,
+                                  char **ret_custom, struct orlop_error *ret_error)
 {
         AUTO_REQUEST struct client_request rq;
         object_request(&rq, "HEAD", b, object);
@@ -80,8 +96,16 @@ enum orlop_code orlop_head(struct orlop *h, const struct orlop_bucket *b, const 
         if (code)
                 return code;
         client__info(r, ret_info);
+        if (ret_custom && !(*ret_custom = all_custom(r)))
+                code = client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         http_reply_close(r);
-        return ORLOP_OK;
+        return code;
+}
+
+enum orlop_code orlop_head(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_info *ret_info,
+                           struct orlop_error *ret_error)
+{
+        return orlop_head_custom(h, b, object, ret_info, NULL, ret_error);
 }
 
 enum orlop_code orlop_remove(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_error *ret_error)

@@ -228,7 +228,7 @@ struct orlop_info {
         unsigned copies;
         bool present;
         unsigned ncustom;
-        char custom[2560]; /* "key=value" strings, each terminated by NUL */
+        char custom[2560]; /* "key=value" strings, each terminated by NUL; those that do not fit are left out */
 };
 
 /* A body to send. read() fills up to n bytes and sets *ret_n (0: end) and returns false to cancel. rewind() goes back to the start for a redirect or a
@@ -271,6 +271,10 @@ enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const c
 /* Gets the size, checksum, version and metadata of an object. */
 enum orlop_code orlop_head(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_info *ret_info,
                            struct orlop_error *ret_error);
+/* The same, with all custom metadata in *ret_custom: "key=value" strings, each terminated by NUL, and then an empty one. Free it
+ * with free(). */
+enum orlop_code orlop_head_custom(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_info *ret_info,
+                                  char **ret_custom, struct orlop_error *ret_error);
 /* Removes an object; NOT_FOUND if absent. */
 enum orlop_code orlop_remove(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_error *ret_error);
 /* The next two calls change an object only if it still has `etag`, from orlop_head(). Otherwise they return CONFLICT with

@@ -44,6 +44,7 @@ static bool asks_first(const struct gateway_req *r, const struct gateway_attempt
 static void write_head(const struct gateway_req *r, const struct gateway_attempt *a, struct buf *b)
 {
         const struct http_head *h = r->rq->head;
+        gateway_mark_write(b, &r->mark); /* first: see HTTP_HEADERS_MAX */
         for (const struct http_header *x = h->headers; x < h->headers + h->nheaders; x++) {
                 if (!is_forwarded(r->rq, x->name))
                         continue;
@@ -63,7 +64,6 @@ static void write_head(const struct gateway_req *r, const struct gateway_attempt
                                           : STR("Via: 1.1 " GATEWAY_VIA "\r\n"));
         if (a->relay)
                 buf_adds(b, STR("Orlop-Relay: always\r\n"));
-        gateway_mark_write(b, &r->mark);
         buf_adds(b, a->lines);
 }
 

@@ -69,6 +69,8 @@ bool gateway__is_request_hop(const struct http_head *h, struct str name)
 
 bool gateway__is_response_hop(const struct http_reply *reply, struct str name)
 {
+        if (str_eq(name, STR("Ais-Custom-Md"))) /* there can be thousands */
+                return false;
         return is_always_hop(name) || response_lists(reply, STR("Connection"), name);
 }
 

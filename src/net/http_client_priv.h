@@ -113,6 +113,8 @@ struct http_reply {
         size_t in_at;      /* consumed */
         size_t resume;
         struct http_response_head head;
+        struct http_header *more; /* the headers that `head` has no room for */
+        unsigned nmore;
         enum reply_body body;
         uint64_t left;     /* REPLY_LENGTH */
         struct http_chunked chunked;

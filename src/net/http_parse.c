@@ -8,6 +8,13 @@
 #include <strings.h>
 
 #include "net/chars.h"
+#include "net/http_more.h"
+
+#define CLIENT_HEADERS_MAX 100u
+/* A request that a gateway or node has forwarded has room for the headers that they add. It is recognized by one of those, which
+ * they put before the client's. */
+#define FORWARDED_HEAD_MAX (HTTP_HEAD_MAX + 8 * 1024)
+#define FORWARDED_WITHIN (HTTP_REQUEST_LINE_MAX + 2048) /* bytes from the start of a request */
 
 const char http_bad_version[] = "HTTP version is not supported";
 
@@ -43,7 +50,7 @@ enum end { END_FOUND, END_MORE, END_BARE_LF, END_LINE_TOO_LONG, END_HEAD_TOO_LON
 
 /* Finds the empty line after in.p[base]. *resume: bytes that hold no end, kept between calls. *ret_first: the length of
  * the first line without its LF, as soon as that LF is here (or SIZE_MAX). */
-static enum end head_end(struct str in, size_t base, size_t *resume, size_t *ret_len, size_t *ret_first)
+static enum end head_end(struct str in, size_t base, size_t max, size_t *resume, size_t *ret_len, size_t *ret_first)
 {
         size_t i = MAX(*resume, base);
         *ret_first = SIZE_MAX;
@@ -58,14 +65,14 @@ static enum end head_end(struct str in, size_t base, size_t *resume, size_t *ret
                         return END_BARE_LF;
                 if (at == base + 1 || in.p[at - 2] == '\n') {
                         *ret_len = at + 1;
-                        return at + 1 - base > HTTP_HEAD_MAX ? END_HEAD_TOO_LONG : END_FOUND;
+                        return at + 1 - base > max ? END_HEAD_TOO_LONG : END_FOUND;
                 }
                 i = at + 1;
         }
         *resume = in.n;
         if (in.n - base > HTTP_REQUEST_LINE_MAX && !memchr(in.p + base, '\n', HTTP_REQUEST_LINE_MAX))
                 return END_LINE_TOO_LONG;
-        return in.n - base > HTTP_HEAD_MAX ? END_HEAD_TOO_LONG : END_MORE;
+        return in.n - base > max ? END_HEAD_TOO_LONG : END_MORE;
 }
 
 /* Cuts the next line off *rest, without its CRLF. False for a bare CR or LF. */
@@ -202,20 +209,20 @@ static bool take_field(struct framing *f, const struct http_header *h, struct ve
         }
 }
 
-/* All field lines up to the empty line, and the rules that hold for the framing fields together (RFC 9112 §6.3). */
+/* All field lines up to the empty line, and the rules that hold for the framing fields together (RFC 9112 §6.3). All are
+ * counted, and the first HTTP_HEADERS_MAX are returned. */
 static bool parse_fields(struct str rest, unsigned minor, struct http_header *ret, unsigned *ret_n,
                          struct framing *ret_f, struct verdict *v)
 {
         unsigned n = 0;
         for (;;) {
+                struct http_header unused, *h = n < HTTP_HEADERS_MAX ? &ret[n] : &unused;
                 struct str line;
                 if (!cut_line(&rest, &line))
                         return bad(v, ERR_MALFORMED, "bare CR or LF in the head");
                 if (line.n == 0)
                         break;
-                if (n == HTTP_HEADERS_MAX)
-                        return bad(v, ERR_HEADERS_TOO_LARGE, "too many header lines");
-                if (!parse_field(line, &ret[n], v) || !take_field(ret_f, &ret[n], v))
+                if (!parse_field(line, h, v) || !take_field(ret_f, h, v))
                         return false;
                 n++;
         }
@@ -290,15 +297,24 @@ static bool parse_request_line(struct str line, struct http_head *h, struct str 
                parse_target((struct str){ rest.p, (size_t)second }, h, ret_authority, v);
 }
 
+static bool was_forwarded(struct str head)
+{
+        return str_find_str(head, STR("\r\nOrlop-Gateway: ")) >= 0 || str_find_str(head, STR("\r\nOrlop-From: ")) >= 0 ||
+               str_find_str(head, STR("\r\nOrlop-S3-From: ")) >= 0;
+}
+
 static bool parse_request_head(struct str head, struct http_head *h, struct verdict *v)
 {
         struct str rest = head, line, authority;
         if (!cut_line(&rest, &line))
                 return bad(v, ERR_MALFORMED, "bare CR or LF in the head");
         struct framing f = { 0 };
-        if (!parse_request_line(line, h, &authority, v) ||
-            !parse_fields(rest, h->minor, h->headers, &h->nheaders, &f, v))
+        unsigned n;
+        if (!parse_request_line(line, h, &authority, v) || !parse_fields(rest, h->minor, h->headers, &n, &f, v))
                 return false;
+        if (n > CLIENT_HEADERS_MAX && (n > HTTP_HEADERS_MAX || !was_forwarded(head)))
+                return bad(v, ERR_HEADERS_TOO_LARGE, "too many header lines");
+        h->nheaders = n;
         /* RFC 9112 §3.2: a 1.1 request has exactly one Host. An absolute-form with another authority is ambiguous:
          * refused rather than resolved. */
         if (f.hosts == 0 && h->minor > 0)
@@ -333,7 +349,8 @@ enum http_parse_result http_parse_request(struct str in, size_t *resume, struct 
         size_t len = 0, first;
         struct verdict v = { ERR_NONE, NULL };
         bool good = true;
-        switch (head_end(in, base, resume, &len, &first)) {
+        bool has_room = in.n > HTTP_HEAD_MAX && was_forwarded((struct str){ in.p, FORWARDED_WITHIN });
+        switch (head_end(in, base, has_room ? FORWARDED_HEAD_MAX : HTTP_HEAD_MAX, resume, &len, &first)) {
         case END_MORE:
                 good = first == SIZE_MAX || early_request_line(in, base, first, &v, ret);
                 if (good)
@@ -393,8 +410,10 @@ static bool parse_response_head(struct str head, struct http_response_head *h, s
         if (!cut_line(&rest, &line))
                 return bad(v, ERR_MALFORMED, "bare CR or LF in the head");
         struct framing f = { 0 };
-        if (!parse_status_line(line, h, v) || !parse_fields(rest, h->minor, h->headers, &h->nheaders, &f, v))
+        unsigned n;
+        if (!parse_status_line(line, h, v) || !parse_fields(rest, h->minor, h->headers, &n, &f, v))
                 return false;
+        h->nheaders = MIN(n, (unsigned)HTTP_HEADERS_MAX);
         h->keep_alive = !f.close && (h->minor > 0 || f.keep_alive);
         h->chunked = f.chunked;
         h->has_length = f.lengths > 0;
@@ -407,7 +426,7 @@ enum http_parse_result http_parse_response(struct str in, size_t *resume, struct
 {
         size_t len = 0, first;
         struct verdict v = { ERR_NONE, NULL };
-        switch (head_end(in, 0, resume, &len, &first)) {
+        switch (head_end(in, 0, HTTP_RESPONSE_HEAD_MAX, resume, &len, &first)) {
         case END_MORE:
                 return HTTP_PARSE_MORE;
         case END_BARE_LF:
@@ -426,4 +445,19 @@ enum http_parse_result http_parse_response(struct str in, size_t *resume, struct
         }
         *ret_len = len;
         return HTTP_PARSE_OK;
+}
+
+unsigned http_response_more(struct str head, struct http_header *ret)
+{
+        unsigned n = 0;
+        struct str line;
+        struct verdict v;
+        for (unsigned i = 0; cut_line(&head, &line) && line.n > 0; i++) {
+                if (i <= HTTP_HEADERS_MAX) /* with the status line */
+                        continue;
+                bool is_valid = !ret || parse_field(line, &ret[n], &v);
+                ASSERT(is_valid);
+                n++;
+        }
+        return n;
 }

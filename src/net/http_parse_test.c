@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
-#include "net/http_parse.h"
+#include "net/http_more.h"
 
 static struct http_head head; /* large: not on the stack */
 static struct http_response_head response;
@@ -147,7 +147,17 @@ static void test_response(void **state)
         for (size_t i = 0; i < ARRAY_LEN(refused); i++)
                 assert_int_equal(parse_resp(refused[i], &len), HTTP_PARSE_BAD);
         assert_int_equal(parse_resp("HTTP/1.1 200 OK\r\nA: b\r\n", &len), HTTP_PARSE_MORE);
-        static char big[HTTP_HEAD_MAX + 100];
+        AUTO_BUF struct buf keys = BUF_INIT; /* as many as the largest record has */
+        static struct http_header more[14000];
+        buf_adds(&keys, STR("HTTP/1.1 200 OK\r\n"));
+        for (unsigned i = 0; i < ARRAY_LEN(more); i++)
+                buf_printf(&keys, "Ais-Custom-Md: %u=v\r\n", i);
+        buf_adds(&keys, STR("Content-Length: 7\r\n\r\n"));
+        assert_int_equal(parse_resp(buf_cstr(&keys), &len), HTTP_PARSE_OK);
+        unsigned nmore = http_response_more(buf_str(&keys), more);
+        assert_true(response.length == 7 && response.nheaders + nmore == ARRAY_LEN(more) + 1);
+        assert_true(str_eq(more[nmore - 2].value, STR("13999=v")));
+        static char big[HTTP_RESPONSE_HEAD_MAX + 100];
         memset(big, 'a', sizeof(big) - 1);
         memcpy(big, "HTTP/1.1 200 OK\r\nX: ", 20);
         assert_int_equal(parse_resp(big, &len), HTTP_PARSE_BAD);

@@ -12,6 +12,7 @@
 
 #include "net/http_client_priv.h"
 #include "net/http_forward.h"
+#include "net/http_more.h"
 #include "net/processing.h"
 #include "net/spans.h"
 #include "os/clock.h"
@@ -55,6 +56,19 @@ static enum reply_body body_of(const struct http_reply *r)
         return r->head.has_length ? REPLY_LENGTH : REPLY_UNTIL_CLOSE;
 }
 
+static struct err *take_more_headers(struct http_reply *r, struct str head)
+{
+        unsigned n = r->head.nheaders == HTTP_HEADERS_MAX ? http_response_more(head, NULL) : 0;
+
+        if (n == 0)
+                return NULL;
+        r->more = malloc(n * sizeof(*r->more));
+        if (!r->more)
+                return err_static(ERR_NO_MEMORY);
+        r->nmore = http_response_more(head, r->more);
+        return NULL;
+}
+
 struct err *client__reply_advance(struct http_reply *r, bool *ret_continue)
 {
         while (!r->have_head) {
@@ -70,6 +84,7 @@ struct err *client__reply_advance(struct http_reply *r, bool *ret_continue)
                         break;
                 }
                 if (r->head.status >= 200 || (r->head.status == 101 && r->upgrades)) {
+                        TRY(take_more_headers(r, (struct str){ r->in.p, len }));
                         r->have_head = true;
                         r->in_at = len;
                         break;
@@ -101,18 +116,21 @@ int http_reply_status(const struct http_reply *r)
 
 bool http_reply_header_at(const struct http_reply *r, unsigned i, struct str *ret_name, struct str *ret_value)
 {
-        if (i >= r->head.nheaders)
+        if (i >= r->head.nheaders + r->nmore)
                 return false;
-        *ret_name = r->head.headers[i].name;
-        *ret_value = r->head.headers[i].value;
+        const struct http_header *h = i < r->head.nheaders ? &r->head.headers[i] : &r->more[i - r->head.nheaders];
+        *ret_name = h->name;
+        *ret_value = h->value;
         return true;
 }
 
 struct str http_reply_header(const struct http_reply *r, struct str name)
 {
-        for (unsigned i = 0; i < r->head.nheaders; i++)
-                if (str_eq_nocase(r->head.headers[i].name, name))
-                        return r->head.headers[i].value;
+        struct str other, value;
+
+        for (unsigned i = 0; http_reply_header_at(r, i, &other, &value); i++)
+                if (str_eq_nocase(other, name))
+                        return value;
         return STR_NONE;
 }
 
@@ -284,6 +302,7 @@ void http_reply_close(struct http_reply *r)
                 }
         }
         client__conn_close(r->conn);
+        free(r->more);
         buf_fini(&r->in);
         buf_fini(&r->raw);
         buf_fini(&r->out);

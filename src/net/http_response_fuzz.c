@@ -1,7 +1,7 @@
 /* Response heads: nothing is read out of bounds, and what is accepted obeys the framing rules. */
 #include <stdlib.h>
 
-#include "net/http_parse.h"
+#include "net/http_more.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -26,6 +26,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 ASSERT(!(head.chunked && head.has_length) && head.length <= INT64_MAX);
                 for (unsigned i = 0; i < head.nheaders; i++)
                         ASSERT(head.headers[i].name.n > 0 && str_find(head.headers[i].value, (char)10) < 0);
+                struct http_header *more = malloc((http_response_more((struct str){ copy, len }, NULL) + 1) * sizeof(*more));
+                ASSERT(more);
+                http_response_more((struct str){ copy, len }, more);
+                free(more);
         }
         free(copy);
         return 0;

@@ -158,6 +158,16 @@ static void test_custom(void **state)
         assert_ok(test_put_attrs(t.s, "c", STR("x2"), &a, &r));
         assert_ok(store_head(t.s, &key, &ar, &m));
         assert_true(str_eq(m.custom, STR("\001y\0018\001z\0019")));
+        /* An object that is above the limit can shrink and get tags, but cannot grow. */
+        AUTO_BUF struct buf large = BUF_INIT;
+        buf_add_lstr(&large, STR("a"));
+        buf_add_lstr(&large, STR("12"));
+        buf_add_lstr(&large, STR("b"));
+        buf_add_lstr(&large, str_printf(&ar, "%020000d", 1));
+        assert_ok(store_set_custom(t.s, &key, buf_str(&large), true, false));
+        assert_err(store_set_custom(t.s, &key, STR("\001c\0013"), false, false), ERR_INVALID);
+        assert_ok(store_set_custom(t.s, &key, STR("\001a\0011"), false, false));
+        assert_ok(store_set_custom(t.s, &key, STR("\007s3:tags\003k=v"), false, false));
         key = test_key("absent");
         assert_err(store_set_custom(t.s, &key, STR(""), true, false), ERR_NOT_FOUND);
         assert_err(store_set_custom(t.s, &key, STR("\005"), true, false), ERR_INVALID);

@@ -10,6 +10,7 @@
 #include "api/request/request.h"
 #include "api/request/write_headers.h"
 #include "api/route.h"
+#include "store/custom_limit.h"
 
 static struct err *delete_object(struct api_req *r)
 {
@@ -89,8 +90,8 @@ struct err *api__object_patch(struct api_req *r)
                 buf_add_lstr(&packed, str_of(key));
                 buf_add_lstr(&packed, json_str(value));
         }
-        if (packed.n > 8192)
-                return err_new(ERR_INVALID, "custom metadata is too large (%zu bytes, at most 8192)", packed.n);
+        if (packed.n > CUSTOM_USER_MAX)
+                return err_new(ERR_INVALID, "custom metadata is too large (%zu bytes, at most %u)", packed.n, CUSTOM_USER_MAX);
         TRY(buf_err(&packed));
         TRY(flow_set_custom(r->node, r->bucket, r->object, buf_str(&packed), replace));
         api_reply_empty(r, 200);

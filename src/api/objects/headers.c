@@ -5,8 +5,7 @@
 #include "flow/crypt/plaintext.h"
 #include "os/clock.h"
 #include "s3/when.h"
-
-#define CUSTOM_MAX 8192 /* bytes of packed pairs */
+#include "store/custom_limit.h"
 
 static void line(struct buf *out, const char *name, struct str value)
 {
@@ -120,8 +119,8 @@ struct err *api__custom_headers(struct api_req *r, bool *ret_has, struct str *re
                 buf_add_lstr(&b, str_trim(value));
                 n++;
         }
-        if (b.n > CUSTOM_MAX)
-                return err_new(ERR_INVALID, "custom metadata is too large (%zu bytes, at most %d)", b.n, CUSTOM_MAX);
+        if (b.n > CUSTOM_USER_MAX)
+                return err_new(ERR_INVALID, "custom metadata is too large (%zu bytes, at most %u)", b.n, CUSTOM_USER_MAX);
         TRY(buf_err(&b));
         *ret_has = n > 0;
         *ret_packed = n > 0 ? str_arena(r->arena, buf_str(&b)) : STR_NONE;

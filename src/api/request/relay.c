@@ -52,12 +52,12 @@ static void write_head(const struct api_req *r, struct buf *b)
 {
         const struct http_head *h = r->rq->head;
         bool of_hub = r->nitems == 0; /* its Authorization has the client's token for the hub */
+        api__add_client(r, b);
         for (unsigned i = 0; i < h->nheaders; i++)
                 if (of_hub ? str_eq_nocase(h->headers[i].name, STR("Range"))
                            : goes_along(h->headers[i].name))
                         buf_printf(b, STR_FMT ": " STR_FMT "\r\n", STR_ARG(h->headers[i].name),
                                    STR_ARG(h->headers[i].value));
-        api__add_client(r, b);
         if (r->rq->method == HTTP_GET)
                 api__forwarded_ask(r, b);
         buf_printf(b, "Orlop-Epoch: %llu\r\n", (unsigned long long)r->snap->placement.epoch);

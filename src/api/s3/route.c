@@ -70,12 +70,12 @@ static void call_head(struct s3_req *q, struct buf *b)
         const struct http_head *head = q->r->rq->head;
         const struct http_header *h = q->form != NULL ? q->t.headers : head->headers;
         unsigned n = q->form != NULL ? q->t.nheaders : head->nheaders;
+        s3_add_asker(q, b);
         for (unsigned i = 0; i < n; i++)
                 if (goes_along(q, h[i].name))
                         buf_printf(b, STR_FMT ": " STR_FMT "\r\n", STR_ARG(h[i].name), STR_ARG(h[i].value));
         if (q->copy_source.p != NULL)
                 buf_printf(b, S3_COPY_SOURCE ": " STR_FMT "\r\n", STR_ARG(q->copy_source));
-        s3_add_asker(q, b);
         if (q->r->bucket != NULL && s3_ops[q->t.op].where == S3_AT_OWNER)
                 buf_printf(b, "Orlop-S3-Bucket-Id: %lu\r\n", (unsigned long)q->r->bucket->bid);
         if (q->form != NULL)

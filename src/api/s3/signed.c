@@ -148,8 +148,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         struct http_reply *reply;
         bool answered = false;
         TRY(s3_find_peer(q, m, &c, &peer));
-        add_headers(q, false, &head);
         s3_add_asker(q, &head);
+        add_headers(q, false, &head);
         buf_adds(&target, STR(S3_SIGNED_MOUNT "/"));
         buf_add_percent(&target, q->t.bucket, true);
         buf_addc(&target, '/');

@@ -3,6 +3,7 @@
  * An object is told from what it was before by its checksum, or without one by its version and size: that is its entity tag here. Its own pairs are kept as they are. */
 #include "backend/ais/ais.h"
 
+#include "backend/common/many_pairs.h"
 #include "meta/edit.h"
 #include "s3/when.h"
 
@@ -116,11 +117,17 @@ static struct err *list(struct backends *be, const struct bucket *b, const struc
 
 /* ---- objects ---- */
 
+static void add_pair(struct buf *list, struct str key, struct str value)
+{
+        if (key.n > 0 && value.n > 0)
+                buf_add(list, &(struct pair){ key, value }, sizeof(struct pair));
+}
+
 /* All but the size, from the response's headers. `sent` is the metadata of a write, whose response has none. */
 static struct err *describe(const struct http_reply *r, struct str sent, struct arena *a,
                             struct backend_object *ret)
 {
-        struct pairs p = { .n = 0 };
+        AUTO_BUF struct buf p = BUF_INIT; /* of struct pair */
         struct str name, value, version = http_reply_header(r, STR("Ais-Version")), type = http_reply_header(r, STR("Ais-Checksum-Type"));
         ret->mtime_ns = 0; /* the wire does not tell */
         ret->cksum = str_arena(a, http_reply_header(r, STR("Ais-Checksum-Value")));
@@ -131,18 +138,19 @@ static struct err *describe(const struct http_reply *r, struct str sent, struct 
                 if (str_eq_nocase(name, STR("Ais-Custom-Md"))) {
                         struct str key = str_cut(&value, '=');
                         if (!backend__is_theirs(key))
-                                pairs_add(&p, key, value);
+                                add_pair(&p, key, value);
                 }
         for (struct buf_reader own = buf_reader_of(sent); own.p < own.end && !own.bad;) {
                 name = buf_get_lstr(&own);
                 value = buf_get_lstr(&own);
                 if (!backend__is_theirs(name))
-                        pairs_add(&p, name, value);
+                        add_pair(&p, name, value);
         }
-        pairs_add(&p, STR("ETag"), ret->etag);
-        pairs_add(&p, STR("source"), STR("ais"));
-        pairs_add(&p, STR("version"), version);
-        return pairs_pack(&p, a, &ret->custom);
+        add_pair(&p, STR("ETag"), ret->etag);
+        add_pair(&p, STR("source"), STR("ais"));
+        add_pair(&p, STR("version"), version);
+        TRY(buf_err(&p));
+        return pairs_pack_list((void *)p.p, p.n / sizeof(struct pair), a, &ret->custom);
 }
 
 static struct err *open_object(const struct ais_call *c, struct arena *a, struct backend_object *ret, struct http_reply **ret_reply)

@@ -1,5 +1,5 @@
 /* backend/common/pairs.c: metadata of an object elsewhere, as it is kept beside the object here. */
-#include "backend/common/common.h"
+#include "backend/common/many_pairs.h"
 
 void pairs_add(struct pairs *p, struct str key, struct str value)
 {
@@ -8,14 +8,14 @@ void pairs_add(struct pairs *p, struct str key, struct str value)
 }
 
 /* Equal keys stay in the order in which they were added: qsort() would not promise that. */
-static void sort(struct pairs *p)
+static void sort(struct pair *list, size_t n)
 {
-        for (unsigned i = 1; i < p->n; i++) {
-                struct pair one = p->list[i];
-                unsigned k = i;
-                for (; k > 0 && str_cmp(p->list[k - 1].key, one.key) > 0; k--)
-                        p->list[k] = p->list[k - 1];
-                p->list[k] = one;
+        for (size_t i = 1; i < n; i++) {
+                struct pair one = list[i];
+                size_t k = i;
+                for (; k > 0 && str_cmp(list[k - 1].key, one.key) > 0; k--)
+                        list[k] = list[k - 1];
+                list[k] = one;
         }
 }
 
@@ -30,18 +30,25 @@ struct str pairs_get(struct str packed, struct str key)
         return STR("");
 }
 
-struct err *pairs_pack(struct pairs *p, struct arena *a, struct str *ret)
+struct err *pairs_pack_list(struct pair *list, size_t n, struct arena *a, struct str *ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        sort(p);
-        for (unsigned i = 0; i < p->n; i++)
-                if (i == 0 || !str_eq(p->list[i].key, p->list[i - 1].key)) {
-                        buf_add_lstr(&b, p->list[i].key);
-                        buf_add_lstr(&b, p->list[i].value);
+        sort(list, n);
+        for (size_t i = 0; i < n; i++)
+                if (i == 0 || !str_eq(list[i].key, list[i - 1].key)) {
+                        buf_add_lstr(&b, list[i].key);
+                        buf_add_lstr(&b, list[i].value);
                 }
         TRY(buf_err(&b));
         *ret = str_arena(a, b.n > 0 ? buf_str(&b) : STR(""));
         return ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+struct err *pairs_pack(struct pairs *p, struct arena *a, struct str *ret)
+{
+        if (p->n == ARRAY_LEN(p->list)) /* further ones were left out */
+                return err_new(ERR_UNSUPPORTED, "the cloud's object has too many metadata keys (at most about 100)");
+        return pairs_pack_list(p->list, p->n, a, ret);
 }
 
 bool backend__is_standard(struct str header)

@@ -7,6 +7,7 @@
 #include "os/date.h"
 #include "store/commit/commit.h"
 #include "store/commit/commit_priv.h"
+#include "store/custom_limit.h"
 #include "store/engine.h"
 #include "store/find.h"
 
@@ -86,6 +87,26 @@ static void kept_custom(struct str old, bool merge, bool same_content, struct bu
                 }
 }
 
+/* The bytes of the pairs that users set. */
+static size_t user_size(struct str custom)
+{
+        size_t size = 0;
+        for (struct str rest = custom, at = rest, key, value; store_custom_next(&rest, &key, &value); at = rest)
+                if (!store_custom_is_content(key) && !store_custom_is_origin(custom, key))
+                        size += at.n - rest.n;
+        return size;
+}
+
+/* Each request is within the limit, but merged ones add up. Earlier releases let objects exceed it, and those may shrink. */
+static struct err *check_growth(struct str old, struct str merged)
+{
+        size_t size = merged.n > CUSTOM_USER_MAX ? user_size(merged) : 0;
+        if (size <= CUSTOM_USER_MAX || user_size(old) == 0 || size <= user_size(old))
+                return NULL;
+        return err_new(ERR_INVALID, "custom metadata is too large (%zu bytes with the keys that the object has, at most %u); remove some keys first",
+                       size, CUSTOM_USER_MAX);
+}
+
 /* The pairs that the new record has, in the batch's arena. */
 static struct err *new_custom(struct committer *c, const struct entry *en, const struct put_attrs *a, bool same_content,
                               struct str *ret)
@@ -96,6 +117,7 @@ static struct err *new_custom(struct committer *c, const struct entry *en, const
         TRY(buf_err(&old));
         store_custom_merge(buf_str(&old), a->custom, &b);
         TRY(buf_err(&b));
+        TRY(check_growth(buf_str(&old), buf_str(&b)));
         if (b.n > RECORD_CUSTOM_MAX)
                 return err_new(ERR_TOO_LARGE, "custom metadata of %zu bytes", b.n);
         char *p = arena_dup(&c->arena, b.p ? b.p : "", b.n);
