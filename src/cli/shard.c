@@ -391,12 +391,16 @@ static int explain_unlisted(struct cli *c, const struct cli_uri *u, const char *
         buf_printf(&path, "%s/", t.path);
         buf_add_percent(&path, str_of(u->object), true);
         cli__target_add(&t, "archpath", "no such member");
-        const struct orlop_call call = { .method = "GET", .path = buf_cstr(&path), .query = buf_cstr(&t.query) };
+        const struct orlop_call call = { .method = "GET",
+                                         .path = buf_cstr(&path),
+                                         .query = buf_cstr(&t.query) };
         if (call.path && call.query && archive_format_of_name(str_of(u->object)) != ARCHIVE_NONE)
                 code = orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e);
         if (code == ORLOP_NOT_FOUND && strstr(e.message, "not found in archive"))
-                cli__error("%s has too many members to be listed: the index of a shard is limited to %u MiB, "
-                           "at 48 bytes and the name for each member; download it and list it with tar or unzip",
+                cli__error("%s has too many members to be listed: the index of a shard is limited "
+                           "to %u MiB, "
+                           "at 48 bytes and the name for each member; download it and list it with "
+                           "tar or unzip",
                            uri, ARCHIVE_INDEX_MAX >> 20);
         else if (code != ORLOP_OK && code != ORLOP_INVALID)
                 return cli__fail(&e, "list the members of %s", uri);

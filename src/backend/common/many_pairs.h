@@ -5,6 +5,7 @@
 #include "backend/common/common.h"
 
 /* As pairs_pack(), for a list of any length. */
-MUST_CHECK struct err *pairs_pack_list(struct pair *list, size_t n, struct arena *a, struct str *ret);
+MUST_CHECK struct err *pairs_pack_list(struct pair *list, size_t n, struct arena *a,
+                                       struct str *ret);
 
 #endif

@@ -277,8 +277,9 @@ static struct err *commit_both(struct node *n, struct backend_change *c,
         if (b->props.features & FEATURE_DISABLE_COLD_GET) /* nobody could read it */
                 return err_recode(store_partly_stored(e), ERR_UNAVAILABLE,
                                   "the object was written to the cloud, but could not be cached");
-        log_err_limited(LOG_INFO, "flow", e, "%s/" STR_FMT " was written to the cloud, but is not cached",
-                        b->bck.name, STR_ARG(name));
+        log_err_limited(LOG_INFO, "flow", e,
+                        "%s/" STR_FMT " was written to the cloud, but is not cached", b->bck.name,
+                        STR_ARG(name));
         int64_t now = date_now_ns();
         w->result = (struct put_result){ .stamp = store_clock_next(n->store),
                                          .mtime_ns = o.mtime_ns != 0 ? o.mtime_ns : now,
