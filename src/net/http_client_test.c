@@ -650,15 +650,15 @@ static void test_broken(void **state)
 
 static void test_limits(void **state)
 {
-        char *big = malloc(100000);
+        char *big = malloc(600000);
         struct http_client_request rq;
         struct http_reply *r = NULL;
         AUTO_BUF struct buf b = BUF_INIT;
 
         (void)state;
         assert_non_null(big);
-        memset(big, 'a', 99999);
-        big[99999] = 0;
+        memset(big, 'a', 599999);
+        big[599999] = 0;
         memcpy(big, "HTTP/1.1 200 OK\r\nA: ", 20);
         broken = big;
         start(serve_broken, NULL);
