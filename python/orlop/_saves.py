@@ -95,7 +95,8 @@ class Save:
         return self.step > other.step or (self.epoch is not None and other.epoch is not None and self.epoch > other.epoch)
 
     def is_copy_of(self, other: Save) -> bool:
-        return bool(self.checksum) and (self.size, self.checksum) == (other.size, other.checksum)
+        """As last.pt can be. A name with a number stands for another save, even if the weights are equal."""
+        return self.step < 0 and bool(self.checksum) and (self.size, self.checksum) == (other.size, other.checksum)
 
 
 def newest_first(saves: list[Save]) -> list[Save]:

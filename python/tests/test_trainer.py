@@ -1,12 +1,17 @@
 """The Trainer's callback stores only its own run's checkpoints, and withdraws none."""
 
 import functools
+import importlib.metadata
 import json
 import logging
 import pathlib
 import re
 import shutil
 import subprocess
+import sys
+
+if importlib.metadata.version("transformers").startswith("4."):
+    sys.modules["datasets"] = None  # These tests do not use it, and its newest release does not suit transformers 4.
 
 import pytest
 import torch

@@ -17,7 +17,7 @@ from lib.node import PATIENCE, ROOT, free_port, until
 from sites import KEY, Link
 
 GUIDE = (ROOT / "docs/train/checkpoints-in-the-cloud.md").read_text()
-SET_UP, MAKE_KEY, JOB, WAIT = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.M | re.S)
+SET_UP, MAKE_KEY, JOB, _ORBAX, WAIT = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.M | re.S)
 RIGHTS = re.search(r"`(--bucket .*?)`", GUIDE)[1].split()
 FILES = {"__0_0.distcp", "__1_0.distcp", ".metadata"}
 
