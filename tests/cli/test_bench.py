@@ -93,7 +93,7 @@ def test_an_interruption_aborts_the_upload(admin, user, bucket):
     with start(user, f"ais://{bucket}", "--only=checkpoint", "--size=2GiB", "--time=1h") as bench:
         until("the upload", lambda: admin.orlop("uploads", "ls", f"ais://{bucket}").stdout)
         bench.terminate()
-        bench.communicate(timeout=PATIENCE)
+        assert "no test data is left" in bench.communicate(timeout=PATIENCE)[1]
     assert bench.returncode == 130
     assert_empty(admin, bucket)
 

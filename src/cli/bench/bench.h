@@ -87,6 +87,8 @@ int bench_load(struct bench *b, const struct bench_test *test, struct bench_resu
 int bench_survey(struct bench *b, const char *folder);
 /* Whether a listing shows that the run's prefix is empty. It prints nothing. */
 bool bench_is_clean(const struct bench *b);
+/* Whether a listing shows no unfinished upload there. liborlop does not report a failed abort. */
+bool bench_has_no_upload(const struct bench *b);
 
 /* ---- report.c ---- */
 

@@ -167,7 +167,7 @@ static int run_tests(struct bench *b, struct bench_notes *notes)
         return CLI_OK;
 }
 
-/* The deletes of small objects are reported as a test, unless `notes` is null. */
+/* `notes` is null if the run has failed. Otherwise the deletes of small objects are reported as a test. */
 static bool clean_up(struct bench *b, struct bench_notes *notes)
 {
         bool deleted = true;
@@ -180,8 +180,10 @@ static bool clean_up(struct bench *b, struct bench_notes *notes)
                 else if (notes && k == BENCH_SMALL)
                         bench_report_result(b, &deletes[k], &result, notes);
         }
+        bool maybe_aborted = !notes && b->sets[BENCH_CHECKPOINT].begun > 0;
         /* After Ctrl-C, a listing would get only one attempt. */
-        if (cli__interrupted() ? deleted : bench_is_clean(b))
+        if ((cli__interrupted() ? deleted : bench_is_clean(b)) &&
+            (!maybe_aborted || bench_has_no_upload(b)))
                 return true;
         cli__error("test data may be left: delete it with \"orlop rm -r %s\", and an unfinished "
                    "upload with \"orlop uploads rm -r %s\"",
