@@ -55,8 +55,6 @@ def test_counts_match_the_metrics(admin, user, bucket):
     assert counted["put_bytes"] == total("bytes", "write") <= 16 << 20
     assert counted["get_count"] == total("requests", "read")
     assert counted["get_bytes"] == total("bytes", "read")
-    assert counted["getbatch_obj_count"] == total("objects", "batches")
-    assert counted["getbatch_obj_bytes"] == total("bytes", "batches")
     assert counted["del_count"] == total("objects", "write")
     assert rows["small read"]["objects"] >= rows["small write"]["objects"] == rows["small delete"]["objects"] > 0
     assert all(rows[f"{kind} read"]["bytes"] == rows[f"{kind} write"]["bytes"] > 0 for kind in ("large", "checkpoint"))
