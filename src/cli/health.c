@@ -197,6 +197,15 @@ json_t *cli__health_blockers(struct cli *c)
         return json_incref(blockers);
 }
 
+uint64_t cli__health_seconds_left(struct cli *c)
+{
+        AUTO_JSON json_t *report = NULL;
+        struct orlop_error error;
+        if (read_report(c, NULL, NULL, &report, &error) != ORLOP_OK)
+                return 0;
+        return cli__number(json_object_get(report, "repair"), "seconds_left");
+}
+
 json_t *cli__health_loss(struct cli *c, const char *node)
 {
         AUTO_JSON json_t *report = NULL;

@@ -493,6 +493,7 @@ static void status_text(struct cli *c, const struct moved *m, const char *state,
         char count[32], bytes[32];
         unsigned n;
         cli__cluster_pending(cluster, &names, &n);
+        uint64_t seconds = m->running ? cli__health_seconds_left(c) : 0;
         if (c->json) {
                 struct buf b = BUF_INIT;
                 struct json_w w;
@@ -502,6 +503,8 @@ static void status_text(struct cli *c, const struct moved *m, const char *state,
                 jw_uint(&w, "bytes", m->bytes);
                 jw_cstr(&w, "err", m->err);
                 jw_bool(&w, "settled", n == 0);
+                if (seconds > 0)
+                        jw_uint(&w, "seconds_left", seconds);
                 AUTO_JSON json_t *blockers = cli__health_blockers(c);
                 jw_cstr(&w, "waits_for", buf_cstr(&names));
                 if (blockers)
@@ -513,6 +516,8 @@ static void status_text(struct cli *c, const struct moved *m, const char *state,
                 state = "waiting";
         cli__say(c, "%s: %s objects moved, %s%s%s\n", state, cli__count(m->objects, count), cli__bytes(m->bytes, bytes), m->err[0] ? "; " : "",
                  m->err);
+        if (seconds > 0)
+                cli__say(c, "repair: about %s left\n", cli__elapsed((int64_t)seconds * NS_PER_SEC, count));
         if (n)
                 cli__say(c, "waits for %s%s\n", buf_cstr(&names), cli_hosts_in(c, buf_cstr(&names)));
         json_decref(cli__health_blockers(c));

@@ -23,6 +23,13 @@ foreach(t flow_calls_test flow_calls_fuzz)
     target_compile_definitions(${t} PRIVATE RECORDED_CALLS="${CMAKE_SOURCE_DIR}/tests/released/calls.txt")
   endif()
 endforeach()
+# The test of passes plays the other targets.
+if(TARGET flow_repair_pass_test)
+  foreach(f clock_mono_ns cluster_pin cluster_unpin cluster_wait_open cluster_rpc cluster_time_ns snapshot_bucket_at
+          snapshot_bucket_by_id rpc_call rpc_call_with rpc_fanout flow__replica_sync flow__ask_repair)
+    target_link_options(flow_repair_pass_test PRIVATE -Wl,--wrap=${f})
+  endforeach()
+endif()
 # The fuzz target for messages between sites sends no requests and does not wait.
 if(TARGET flow_site_message_fuzz)
   foreach(f backend_s3_call backends_reload clock_sleep_ns fsync fdatasync)

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/list.h"
+#include "flow/repair/position.h"
 #include "flow/replica/link.h"
 #include "flow/shard/cache.h"
 #include "os/background.h"
@@ -106,6 +107,7 @@ struct flow_work {
         struct list arrivals[FLOW_KEY_LISTS]; /* struct flow_arrival of cloud/arrival.c, by digest */
         struct buf sizes[8]; /* layout/sizes.c */
         unsigned next_sizes;
+        struct repair_memory repair; /* repair/pass.c */
         struct {
                 atomic_bool any; /* may be read without the lock */
                 struct watched_link {

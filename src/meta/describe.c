@@ -230,7 +230,7 @@ static const struct row rows[] = {
              "Move objects between a target's disks automatically after disks change."),
         USED("space.cleanupwm",
              "Disk usage in percent above which deleted data is removed without delay."),
-        USED("space.lowwm", "Disk usage in percent at which LRU eviction stops."),
+        USED("space.lowwm", "Disk usage in percent at which LRU eviction stops, and most repairs while a failure domain is down."),
         USED("space.highwm",
              "Disk usage in percent at which LRU eviction starts and retained buckets are purged."),
         USED("space.out_of_space", "Disk usage in percent above which writes fail with 507."),

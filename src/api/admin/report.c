@@ -145,6 +145,10 @@ static void add_space_blocker(struct report *r, const struct cluster_member *m, 
 {
         bool full = json_is_true(json_object_get(share, "full"));
         bool moves = r->snap->earlier_count > 0 || json_is_true(json_object_get(share, "rebalance_due"));
+        const char *domain = json_is_true(json_object_get(share, "limits_repairs")) ? flow_domain_down(r->snap) : NULL;
+        if (domain != NULL)
+                say(r->blockers, "node %s has reached space.lowwm while the failure domain %s is down, so only last copies are "
+                                 "repaired there: start that domain's nodes, declare them lost, or raise space.lowwm", m->id, domain);
         if (!moves || !(full || json_is_true(json_object_get(share, "refuses_moves"))))
                 return;
         say(r->blockers, "node %s %s: %sdelete objects, or add disks or nodes%s", m->id,
@@ -494,8 +498,11 @@ static json_t *repair_of(const struct report *r)
 {
         uint64_t left = r->totals[CENSUS_DEGRADED] + r->totals[CENSUS_AT_RISK];
         bool known = r->rate > 0 && left > 0 && r->delay_ns == 0 && r->options->without == NULL;
+        uint64_t checked = left + r->totals[CENSUS_HEALTHY] + r->totals[CENSUS_UNAVAILABLE] + r->totals[CENSUS_UNPROTECTED];
+        /* A large cluster checks only a sample of its objects. */
+        double expected = known ? (double)left * (1 + (double)r->totals[CENSUS_UNCHECKED] / (double)checked) : 0;
         return json_pack("{s:b, s:I, s:f, s:o, s:O}", "running", r->repairing && r->delay_ns == 0, "objects_left", (json_int_t)left, "objects_per_second", r->rate,
-                         "seconds_left", known ? json_integer((json_int_t)((double)left / r->rate) + 1) : json_null(), "blockers", r->blockers);
+                         "seconds_left", known ? json_integer((json_int_t)(expected / r->rate) + 1) : json_null(), "blockers", r->blockers);
 }
 
 struct err *report_build(struct api *a, const struct snapshot *s, const struct report_options *o, const json_t *shares, json_t **ret)

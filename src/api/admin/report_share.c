@@ -87,6 +87,7 @@ static struct err *add_rebalance(struct api *a, const struct snapshot *s, const 
         struct job_snap *newest;
         unsigned n;
         arena_init(&arena, 0, 0);
+        json_object_set_new(share, "limits_repairs", json_boolean(a->node->store != NULL && flow_repair_is_limited(a->node, s)));
         json_object_set_new(share, "rebalance_due", json_boolean(jobs_disks_await_rebalance(a->jobs, s)));
         TRY(jobs_query(a->jobs, &query, &arena, &newest, &n));
         if (n == 0 || newest->epoch != s->placement.epoch)

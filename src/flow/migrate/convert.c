@@ -144,24 +144,24 @@ static struct err *restore_data(struct node *n, const struct snapshot *s, const 
 
 /* Reads the names from `from` on. Afterwards `from` is the first name of the next batch, or empty. */
 static struct err *read_names(struct node *n, const struct bucket *b, struct buf *from,
-                              struct arena *a, struct walk_batch *batch)
+                              struct arena *a, struct str *names, unsigned *count)
 {
         struct slices *it;
         struct store_slice slice;
         struct err *e = NULL;
         TRY(store_slices_open(n->store, b->coding.id, buf_str(from), false, &it));
         buf_clear(from);
-        batch->n = 0;
+        *count = 0;
         while (e == NULL && store_slices_next(it, &slice)) {
-                if (batch->n > 0 && str_eq(slice.name, batch->names[batch->n - 1]))
+                if (*count > 0 && str_eq(slice.name, names[*count - 1]))
                         continue;
-                if (batch->n == SURVEY_NAMES_MAX) {
+                if (*count == SURVEY_NAMES_MAX) {
                         buf_adds(from, slice.name);
                         e = buf_err(from);
                         break;
                 }
-                batch->names[batch->n] = str_arena(a, slice.name);
-                e = batch->names[batch->n++].p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+                names[*count] = str_arena(a, slice.name);
+                e = names[(*count)++].p != NULL ? NULL : err_static(ERR_NO_MEMORY);
         }
         return err_first(e, store_slices_close(it));
 }
@@ -170,17 +170,15 @@ static struct err *walk(struct node *n, const struct snapshot *s, const struct b
                         walk_batch_fn *fn, void *arg)
 {
         AUTO_BUF struct buf from = BUF_INIT;
-        AUTO_FREE struct walk_batch *batch = calloc(1, sizeof(*batch));
-        if (batch == NULL)
-                return err_static(ERR_NO_MEMORY);
+        struct str names[SURVEY_NAMES_MAX];
+        unsigned count;
         do {
                 AUTO_ARENA struct arena a;
                 arena_init(&a, (size_t)64 * 1024, NAME_ARENA_MAX);
-                TRY(read_names(n, b, &from, &a, batch));
-                if (batch->n == 0)
+                TRY(read_names(n, b, &from, &a, names, &count));
+                if (count == 0)
                         break;
-                TRY(flow__survey(n, s, b, batch->names, batch->n, NULL, false, &a, &batch->survey));
-                TRY(fn(arg, batch));
+                TRY(flow__replica_compare(n, s, b, names, count, fn, arg));
         } while (from.n > 0);
         return NULL;
 }

@@ -6,6 +6,7 @@
 #include "flow/layout/routes.h"
 #include "flow/migrate/convert.h"
 #include "flow/own/pins.h"
+#include "flow/repair/peers.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/chain.h"
 #include "flow/replica/extend.h"
@@ -65,11 +66,12 @@ void flow__protocols_stop(struct node *n)
 
 struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
 {
-        const struct rpc_route *const tables[] = {
-                flow__release_routes, flow__replica_routes, flow__stage_routes, flow__layout_routes,
-                flow__join_routes,    flow__coded_routes,   flow__pin_routes,   flow__chain_routes,
-                flow__range_routes,   flow__shared_routes,  flow__extend_routes
-        };
+        const struct rpc_route *const tables[] = { flow__release_routes, flow__replica_routes,
+                                                   flow__stage_routes,   flow__layout_routes,
+                                                   flow__join_routes,    flow__coded_routes,
+                                                   flow__pin_routes,     flow__chain_routes,
+                                                   flow__range_routes,   flow__shared_routes,
+                                                   flow__extend_routes,  flow__repair_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;

@@ -14,8 +14,7 @@
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
-#include "flow/repair/slices.h"
-#include "flow/replica/health.h"
+#include "flow/repair/peers.h"
 #include "flow/replica/install.h"
 #include "flow/replica/placeholder.h"
 #include "flow/replica/predecessor.h"
@@ -37,86 +36,133 @@ enum action {
         RECOUNT = 4, /* the owner has changed, and quotas count an object at its owner */
         CONVERT = 8, /* a version is not in the shape that the bucket asks for */
         CLEAR = 16,  /* this node has a placeholder */
+        LAST = 32,   /* one copy is left, so no limit holds the repair back */
 };
 
 struct pass {
+        struct repair_step *step;
         struct node *node;
         const struct snapshot *snap;
         const struct bucket *bucket;
-        unsigned workers;
-        flow_go_on_fn *go_on;
-        void *arg;
-        bool recount; /* no target is down: the share of one that is stays in the quotas */
-        bool old_slices; /* the names come from there, not from records */
+        bool recount;      /* no target is down: the share of one that is stays in the quotas */
+        bool old_slices;   /* the names come from there, not from records */
         int64_t report_ns; /* clock_mono of the next call of go_on */
 
-        /* The batch; its workers share it. */
-        const struct walk_batch *batch;
-        unsigned char actions[SURVEY_NAMES_MAX];
-        unsigned due[SURVEY_NAMES_MAX]; /* the names that have actions */
-        const unsigned *bulk;           /* those that are being repaired in bulk */
+        /* A chunk of the batch; its workers share it. */
+        const struct walk_name *names;
+        unsigned n;
+        unsigned char actions[STEP_CHUNK];
+        bool is_left[STEP_CHUNK];
+        unsigned due[STEP_CHUNK]; /* the names that have actions */
+        const unsigned *bulk;     /* those that are being repaired in bulk */
         atomic_bool cancelled;
-        _Atomic uint64_t objects, bytes, left;
+        _Atomic uint64_t objects, bytes, left, failures;
 };
 
 /* ---- one name ---- */
 
 /* Whether all current holders have one confirmed revision that is at least as high as this node's. */
-static bool is_in_order(const struct pass *p, const struct survey *survey, unsigned i, uint64_t digest)
+static bool is_in_order(const struct pass *p, const struct walk_name *name, uint64_t digest)
 {
         const struct placement *now = &p->snap->placement;
-        const struct replica_report *own = flow__reports(survey, i), *first = NULL;
+        const struct replica_report *own = name->reports, *first = NULL;
         struct holders h = flow__holders(now, p->bucket, digest);
         for (unsigned k = 0; k < h.n; k++) {
-                const struct replica_report *r = flow__report_from(survey, i, now->ids[h.at[k]]);
+                const struct replica_report *r = flow__walk_report(name, now->ids[h.at[k]]);
                 if (first == NULL)
                         first = r;
-                if (r == NULL || r->unconfirmed || r->deferred || revision_cmp(r->revision, first->revision) != 0 ||
-                    r->rows != first->rows)
+                if (r == NULL || r->unconfirmed || r->deferred ||
+                    revision_cmp(r->revision, first->revision) != 0 || r->rows != first->rows)
                         return false;
         }
         return first != NULL && revision_cmp(first->revision, own->revision) >= 0;
 }
 
-static bool is_at_owner(const struct pass *p, const struct survey *survey, unsigned i, uint64_t digest)
+static bool is_at_owner(const struct pass *p, const struct walk_name *name, uint64_t digest)
 {
         const struct placement *now = &p->snap->placement;
-        const struct replica_report *r = flow__report_from(survey, i, now->ids[placement_owner(now, digest)]);
+        const struct replica_report *r =
+                flow__walk_report(name, now->ids[placement_owner(now, digest)]);
         return r != NULL && r->revision.stamp.hlc != 0;
 }
 
-static unsigned plan(const struct pass *p, const struct walk_batch *batch, unsigned i)
+static const struct replica_report *highest(const struct walk_name *name)
+{
+        const struct replica_report *best = name->reports;
+        for (unsigned k = 1; k < name->targets; k++)
+                if (revision_cmp(name->reports[k].revision, best->revision) > 0)
+                        best = &name->reports[k];
+        return best;
+}
+
+static bool is_copy_of(const struct replica_report *r, const struct replica_report *best)
+{
+        return r != NULL && !r->deferred &&
+               stamp_cmp(r->revision.stamp, best->revision.stamp) == 0 && r->rows == best->rows;
+}
+
+static bool has_last_copy(const struct walk_name *name)
+{
+        const struct replica_report *best = highest(name);
+        unsigned copies = 0;
+        for (unsigned k = 0; k < name->targets; k++)
+                copies += is_copy_of(&name->reports[k], best);
+        return copies <= 1;
+}
+
+static unsigned plan(const struct pass *p, const struct walk_name *name, bool outdated)
 {
         const struct snapshot *s = p->snap;
-        uint64_t digest = snapshot_digest(p->bucket, batch->names[i]);
-        unsigned actions = is_in_order(p, &batch->survey, i, digest) ? 0 : SYNC;
+        uint64_t digest = snapshot_digest(p->bucket, name->name);
+        unsigned actions = is_in_order(p, name, digest) ? 0
+                           : has_last_copy(name)        ? SYNC | LAST
+                                                        : SYNC;
+        if (p->step->last_copies)
+                return actions & LAST ? actions : 0;
         if (p->old_slices)
-                return actions == 0 && is_at_owner(p, &batch->survey, i, digest) ? 0 : SYNC | CONVERT;
-        if (flow__reports(&batch->survey, i)->placeholder)
-                return SYNC | CLEAR;
-        if (batch->misshapen[i])
+                return actions == 0 && is_at_owner(p, name, digest) ? 0 : actions | SYNC | CONVERT;
+        if (name->reports->placeholder)
+                return actions | SYNC | CLEAR;
+        if (name->misshapen)
                 actions |= CONVERT;
         if (!flow__holds(&s->placement, p->bucket, digest, s->target->id))
-                return actions | DROP;
-        bool miscounted = snapshot_owns(s, digest) ? batch->backup[i] : batch->counted[i];
+                return actions | DROP | (outdated ? SYNC : 0);
+        bool miscounted = snapshot_owns(s, digest) ? name->backup : name->counted;
         return actions | (miscounted && p->recount ? RECOUNT : 0);
 }
 
+/* Whether the repair would bring data to a target that takes only last copies. */
+static bool is_held_back(const struct pass *p, const struct walk_name *name, unsigned actions)
+{
+        const struct placement *now = &p->snap->placement;
+        if (p->step->limit == NULL || (actions & (SYNC | LAST)) != SYNC)
+                return false;
+        const struct replica_report *best = highest(name);
+        struct holders h = flow__holders(now, p->bucket, snapshot_digest(p->bucket, name->name));
+        for (unsigned k = 0; k < h.n && !best->tombstone; k++)
+                if (!is_copy_of(flow__walk_report(name, now->ids[h.at[k]]), best) &&
+                    flow__is_at_limit(p->step, now->ids[h.at[k]]))
+                        return true;
+        return false;
+}
+
 /* Installing a copy over itself marks its rows as the owner's or as a backup. */
-static struct err *recount(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name)
+static struct err *recount(struct node *n, const struct snapshot *s, const struct bucket *b,
+                           struct str name)
 {
         AUTO_ARENA struct arena a;
         struct name_state state;
         arena_init(&a, 4096, NAME_ARENA_MAX);
-        TRY(flow__local_rows(n, b->bid, name, bucket_versions(&b->props) == VERSIONS_OFF, &a, &state));
+        TRY(flow__local_rows(n, b->bid, name, bucket_versions(&b->props) == VERSIONS_OFF, &a,
+                             &state));
         const struct obj_meta *head = &state.rows[0].meta;
         struct install_options o = { .unconfirmed = head->unconfirmed, .checked = head->epoch };
         return head->stamp.hlc != 0 ? flow__replica_install(n, s, b, &state, &o) : NULL;
 }
 
 /* `own` is the revision that this node had when the actions were chosen. See flow__replica_sync() for ret_copied. */
-static struct err *act(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
-                       struct revision own, unsigned actions, bool *ret_copied)
+static struct err *act(struct node *n, const struct snapshot *s, const struct bucket *b,
+                       struct str name, struct revision own, unsigned actions, bool *ret_copied)
 {
         struct revision placed = own;
         struct flow_claim claim;
@@ -138,7 +184,8 @@ static struct err *act(struct node *n, const struct snapshot *s, const struct bu
         return e;
 }
 
-struct err *flow__replica_place(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name)
+struct err *flow__replica_place(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                struct str name)
 {
         AUTO_ARENA struct arena a;
         struct obj_meta head;
@@ -157,32 +204,36 @@ static bool is_current(const struct pass *p)
 
 static struct flow_moved so_far(struct pass *p)
 {
-        return (struct flow_moved){ atomic_load(&p->objects), atomic_load(&p->bytes), atomic_load(&p->left) };
+        return (struct flow_moved){ atomic_load(&p->objects), atomic_load(&p->bytes),
+                                    atomic_load(&p->left) };
 }
 
 static void report(struct pass *p)
 {
         struct flow_moved moved = so_far(p);
-        if (p->go_on != NULL && !p->go_on(p->arg, &moved))
+        if (p->step->go_on != NULL && !p->step->go_on(p->step->arg, &moved))
                 atomic_store(&p->cancelled, true);
         p->report_ns = clock_mono_ns() + REPORT_NS;
 }
 
 static void repair_name(struct pass *p, unsigned i)
 {
-        const struct replica_report *own = flow__reports(&p->batch->survey, i);
+        const struct walk_name *name = &p->names[i];
+        const struct replica_report *own = name->reports;
         bool copied = false; /* all holders come across a name, and only one of them counts it */
-        if (atomic_load(&p->cancelled))
+        p->is_left[i] = true;
+        if (atomic_load(&p->cancelled) || !is_current(p) || is_held_back(p, name, p->actions[i]))
                 return;
-        struct err *e = is_current(p) ? act(p->node, p->snap, p->bucket, p->batch->names[i], own->revision, p->actions[i], &copied)
-                                      : err_static(ERR_CONFLICT);
+        struct err *e =
+                act(p->node, p->snap, p->bucket, name->name, own->revision, p->actions[i], &copied);
         if ((copied || (e == NULL && p->actions[i] & CONVERT)) && own->object) {
                 atomic_fetch_add(&p->objects, 1);
                 atomic_fetch_add(&p->bytes, own->size);
         }
-        if (e != NULL && atomic_fetch_add(&p->left, 1) < LOGGED_MAX && is_current(p))
+        p->is_left[i] = e != NULL;
+        if (e != NULL && atomic_fetch_add(&p->failures, 1) < LOGGED_MAX && is_current(p))
                 log_err(LOG_WARN, LOG_FOLDER, e, "%s/" STR_FMT " is not on all of its targets yet",
-                        p->bucket->bck.name, STR_ARG(p->batch->names[i]));
+                        p->bucket->bck.name, STR_ARG(name->name));
         else
                 err_free(e);
 }
@@ -204,8 +255,8 @@ static void work_in_bulk(void *arg, unsigned k)
 /* Whether one message carries the whole name, whichever target has its latest revision. */
 static bool is_small(const struct pass *p, unsigned i)
 {
-        const struct replica_report *r = flow__reports(&p->batch->survey, i);
-        for (unsigned k = 0; k < p->batch->survey.targets; k++)
+        const struct replica_report *r = p->names[i].reports;
+        for (unsigned k = 0; k < p->names[i].targets; k++)
                 if (r[k].size > store_small_max(p->node->store) || r[k].rows != 0)
                         return false;
         return (p->actions[i] & (SYNC | CONVERT)) == SYNC;
@@ -214,12 +265,14 @@ static bool is_small(const struct pass *p, unsigned i)
 /* Repairs the small names that this node owns, or the other small names, and clears their actions. */
 static void repair_small(struct pass *p, bool owned)
 {
-        unsigned names[SURVEY_NAMES_MAX], count = 0;
-        for (unsigned i = 0; i < p->batch->n; i++)
-                if (is_small(p, i) && snapshot_owns(p->snap, snapshot_digest(p->bucket, p->batch->names[i])) == owned)
+        unsigned names[STEP_CHUNK], count = 0;
+        for (unsigned i = 0; i < p->n; i++)
+                if (is_small(p, i) &&
+                    snapshot_owns(p->snap, snapshot_digest(p->bucket, p->names[i].name)) == owned)
                         names[count++] = i;
         for (unsigned at = 0, n; at < count && !atomic_load(&p->cancelled); at += n) {
-                n = MIN(count - at, flow_clients_active(p->node) ? BULK_NAMES_BESIDE_CLIENTS : BULK_NAMES);
+                n = MIN(count - at,
+                        flow_clients_active(p->node) ? BULK_NAMES_BESIDE_CLIENTS : BULK_NAMES);
                 p->bulk = names + at;
                 flow_bulk_run(p->node, n, n, work_in_bulk, p);
                 if (clock_mono_ns() >= p->report_ns)
@@ -230,63 +283,79 @@ static void repair_small(struct pass *p, bool owned)
                 p->actions[names[k]] = 0;
 }
 
-static struct err *run_batch(void *arg, const struct walk_batch *batch)
+static struct err *run_chunk(struct pass *p, int64_t asked_ns)
 {
-        struct pass *p = arg;
         unsigned due = 0;
         uint64_t bytes = 0;
         report(p);
-        p->batch = batch;
-        for (unsigned i = 0; i < batch->n; i++)
-                p->actions[i] = (unsigned char)plan(p, batch, i);
-        repair_small(p, true); /* first, so that the holders of a name do not all work on it at once */
+        bool outdated = clock_mono_ns() - asked_ns > STEP_REPORT_AGE_NS;
+        for (unsigned i = 0; i < p->n; i++) {
+                p->actions[i] = (unsigned char)plan(p, &p->names[i], outdated);
+                p->is_left[i] = false;
+        }
+        repair_small(p,
+                     true); /* first, so that the holders of a name do not all work on it at once */
         repair_small(p, false);
-        for (unsigned i = 0; i < batch->n; i++) {
+        for (unsigned i = 0; i < p->n; i++) {
                 if (p->actions[i] != 0)
                         p->due[due++] = i;
                 if (p->actions[i] & (SYNC | CONVERT))
-                        bytes += flow__reports(&batch->survey, i)->size;
+                        bytes += p->names[i].reports->size;
         }
         if (due > 0)
-                flow__paced_each(p->node, p->workers, flow__workers_beside_clients(p->node, bytes / due), due, work, p);
-        if (atomic_load(&p->cancelled))
-                return err_static(ERR_CANCELLED);
-        return is_current(p) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
+                flow__paced_each(p->node, p->step->workers,
+                                 flow__workers_beside_clients(p->node, bytes / due), due, work, p);
+        for (unsigned i = 0; i < p->n; i++)
+                if (p->is_left[i]) {
+                        atomic_fetch_add(&p->left, 1);
+                        flow__step_leave(p->step, p->names[i].name);
+                }
+        return atomic_load(&p->cancelled) ? err_static(ERR_CANCELLED) : flow__step_check(p->step);
 }
 
-/* For the health report. */
-static void note_left(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t left)
+static struct err *run_batch(void *arg, const struct walk_batch *batch)
 {
-        if (left == 0 && atomic_load(&n->work->stuck_bid) != b->bid)
-                return;
-        atomic_store(&n->work->stuck_bid, left > 0 ? b->bid : 0);
-        atomic_store(&n->work->stuck_epoch, s->placement.epoch);
+        struct pass *p = arg;
+        unsigned at = 0;
+        do {
+                p->n = MIN(batch->n - at, STEP_CHUNK);
+                p->names = p->n > 0 ? &batch->names[at] : NULL;
+                TRY(run_chunk(p, batch->asked_ns));
+                at += p->n;
+                if (!p->old_slices)
+                        flow__step_advance(p->step,
+                                           at < batch->n ? batch->names[at].name : batch->next);
+        } while (at < batch->n);
+        return NULL;
 }
 
-struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
-                               unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
+/* A name that is only in the old slices has no record, by which a later round could find it. */
+static struct err *walk_old_slices(struct pass *p)
 {
-        struct pass p = { .node = n, .snap = s, .bucket = b, .workers = workers, .go_on = go_on, .arg = arg,
-                          .recount = !snapshot_misses_target(s) };
-        TRY(flow__roll_call(n, s, b, roll));
-        if (!roll->doubtful && flow_repair_begins_in(n, s, b) > 0) {
-                *ret = (struct flow_moved){ .left = 1 };
-                return NULL;
-        }
-        bool same_redundancy = b->redundancy_before[0].epoch <= roll->baseline;
-        TRY(flow__replica_walk(n, s, b, same_redundancy ? roll->baseline : 0, run_batch, &p));
-        p.old_slices = flow__needs_old_slices(s, b);
-        if (p.old_slices)
-                TRY(n->work->predecessor->walk(n, s, b, run_batch, &p));
-        *ret = so_far(&p);
-        TRY(flow__slices_pass(n, s, b, workers, go_on, arg, ret));
-        note_left(n, s, b, ret->left);
-        /* The other targets' passes restore what this node has lost, but only the names that they have. */
-        const char *missing = roll->reports[0].doubtful ? flow__uncovered(s, b, roll->reports, roll->targets) : NULL;
-        if (missing != NULL) {
-                ret->left++;
-                log_warn("the repair of bucket %s waits for target %s or its disk: some objects may have no other copy",
-                         b->bck.name, missing);
-        }
+        uint64_t before = atomic_load(&p->left);
+        p->old_slices = true;
+        TRY(p->node->work->predecessor->walk(p->node, p->snap, p->bucket, run_batch, p));
+        if (atomic_load(&p->left) > before && p->step->left != NULL)
+                p->step->left->all = true;
+        return NULL;
+}
+
+struct err *flow__copies_step(struct repair_step *step)
+{
+        const struct walk_range *range = &step->range;
+        struct pass p = { .step = step,
+                          .node = step->node,
+                          .snap = step->snap,
+                          .bucket = step->bucket,
+                          .recount = !snapshot_misses_target(step->snap),
+                          .objects = step->sum->objects,
+                          .bytes = step->sum->bytes,
+                          .left = step->sum->left };
+        TRY(flow__replica_walk(p.node, p.snap, p.bucket, range, run_batch, &p));
+        bool reached_end = range->to.n == 0 && range->only.n == 0;
+        if (reached_end && !step->last_copies && flow__needs_old_slices(p.snap, p.bucket))
+                TRY(walk_old_slices(&p));
+        *step->sum = so_far(&p);
+        step->failures += atomic_load(&p.failures);
         return NULL;
 }

@@ -1,4 +1,8 @@
-/* flow/repair/pass.c: see pass.h. */
+/* flow/repair/pass.c: see pass.h and docs/design/redundancy.md.
+ *
+ * A round has three parts: the walk for last copies, the circle, and the decision whether this target is clean. The
+ * circle's stops are the buckets with one copy, and then the names and the slices of each replicated bucket. Only the
+ * circle counts: each stop is due until it has been walked whole, and each name until it was in order. */
 #define LOG_FOLDER "flow"
 #include "flow/repair/pass.h"
 
@@ -6,89 +10,417 @@
 
 #include "base/log.h"
 #include "flow/repair/copies.h"
+#include "flow/repair/peers.h"
 #include "flow/repair/single.h"
+#include "flow/repair/slices.h"
 #include "flow/replica/baseline.h"
 #include "flow/replica/health.h"
-#include "flow/replica/holders.h"
 #include "flow/replica/spare.h"
 #include "flow/single/lost_disks.h"
 #include "flow/work.h"
-#include "os/clock.h"
 #include "store/names.h"
 #include "store/slices.h"
 
 #define WORKERS_MAX 64u
 #define REPAIR_WORKERS 4u
 #define OPEN_WAIT_NS (10 * NS_PER_SEC)
+#define LEFT_BYTES_MAX ((size_t)16 << 20) /* of the names that a circle remembers */
+#define PEERS_WAIT_NS (5 * NS_PER_SEC)    /* targets begin a rebalance at different times */
+#define REST_FACTOR 9
+
+struct circle_bucket {
+        uint64_t bid;
+        struct repair_due due[2]; /* its names, and its slices */
+};
 
 struct pass {
         struct node *node;
         const struct snapshot *snap;
-        unsigned workers;
+        struct repair_circle *circle;
+        struct repair_step step; /* what all steps share */
+        struct repair_memory memory;
+        struct roll_call roll;
         struct flow_moved sum;
+        uint64_t single_left; /* of sum.left, in buckets with one copy */
+        bool stuck;           /* a repair has failed */
 };
 
-struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
-                             unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
+static bool is_replicated(const struct pass *p, const struct bucket *b)
 {
-        /* The conversion of the old erasure coding needs every placement in which that was not repaired. */
-        *ret = (struct flow_moved){ .left = bucket_is_coded(b) };
-        if (n->store == NULL || s->target == NULL || !flow__is_replicated(s, b))
-                return NULL;
-        return flow__replica_pass(n, s, b, roll, workers, go_on, arg, ret);
+        return p->snap->target != NULL && flow__is_replicated(p->snap, b);
 }
 
-/* What is told to be done includes the work on slices before. */
-struct coding {
-        const struct pass *pass;
-        flow_go_on_fn *go_on;
-        void *arg;
-};
-
-static bool go_on_coding(void *arg, const struct flow_moved *so_far)
+static bool is_delayed(struct node *n, const struct snapshot *s, const struct bucket *b,
+                       const struct roll_call *roll)
 {
-        const struct coding *c = arg;
-        struct flow_moved all = c->pass->sum;
-        all.objects += so_far->objects;
-        all.bytes += so_far->bytes;
-        return c->go_on == NULL || c->go_on(c->arg, &all);
+        return !roll->doubtful && flow_repair_begins_in(n, s, b) > 0;
 }
 
-/* A target is clean when all names that it has of replicated buckets are on their holders. */
-static struct err *code_buckets(struct pass *p, flow_go_on_fn *go_on, void *arg)
+/* The conversion of the old erasure coding needs every placement in which that was not repaired. */
+static bool awaits_conversion(const struct bucket *b)
 {
-        struct coding c = { p, go_on, arg };
-        AUTO_ROLL_CALL struct roll_call roll = { 0 };
-        if (p->node->work != NULL)
-                TRY(flow__baseline_begin(p->node, p->snap, &roll.baseline));
-        if (roll.baseline != 0)
-                log_info("the rebalance compares only the objects that changed after epoch %lu",
-                         (unsigned long)roll.baseline);
-        for (size_t i = 0; i < p->snap->bucket_count; i++) {
-                struct flow_moved sum;
-                const struct bucket *b = snapshot_bucket_at(p->snap, i);
-                TRY(flow_code_bucket(p->node, p->snap, b, &roll, p->workers, go_on_coding, &c, &sum));
-                p->sum.objects += sum.objects;
-                p->sum.bytes += sum.bytes;
-                p->sum.left += sum.left;
+        return bucket_is_coded(b);
+}
+
+/* For the health report. */
+static void note_stuck(struct node *n, const struct snapshot *s, uint64_t bid)
+{
+        atomic_store(&n->work->stuck_bid, bid);
+        atomic_store(&n->work->stuck_epoch, s->placement.epoch);
+}
+
+/* The other targets' passes restore what this node has lost, but only the names that they have. */
+static bool awaits_target(const struct snapshot *s, const struct bucket *b,
+                          const struct roll_call *roll)
+{
+        const char *missing = roll->reports[0].doubtful
+                                      ? flow__uncovered(s, b, roll->reports, roll->targets)
+                                      : NULL;
+        if (missing != NULL)
+                log_warn("the repair of bucket %s waits for target %s or its disk: some objects "
+                         "may have no other copy",
+                         b->bck.name, missing);
+        return missing != NULL;
+}
+
+/* ---- what is due ---- */
+
+void flow_circle_fini(struct repair_circle *circle)
+{
+        for (size_t i = 0; i < circle->count; i++) {
+                buf_fini(&circle->buckets[i].due[0].names);
+                buf_fini(&circle->buckets[i].due[1].names);
         }
-        if (p->node->work == NULL || p->sum.left > 0)
-                return NULL;
-        return flow__baseline_end(p->node, p->snap, roll.baseline, go_on, arg, &p->sum);
+        free(circle->buckets);
+        *circle = (struct repair_circle){ .count = 0 };
 }
 
-/* What lost disks held of this node's own keys in replicated buckets is here again then. */
-static struct err *mend_buckets(struct pass *p, uint64_t losses, flow_go_on_fn *go_on, void *arg)
+static int by_bid(const void *a, const void *b)
 {
-        uint64_t before = p->sum.left;
-        TRY(code_buckets(p, go_on, arg));
-        if (losses != 0 && p->sum.left == before)
-                store_losses_whole(p->node->store, losses);
+        uint64_t x = ((const struct circle_bucket *)a)->bid,
+                 y = ((const struct circle_bucket *)b)->bid;
+        return (x > y) - (x < y);
+}
+
+/* Gives the circle the buckets of the snapshot. Everything is due in one that it did not have. */
+static struct err *list_buckets(struct pass *p)
+{
+        struct repair_circle *c = p->circle, next = *c;
+        next.count = p->snap->bucket_count;
+        next.buckets = calloc(next.count + 1, sizeof(*next.buckets));
+        if (next.buckets == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i < next.count; i++) {
+                const struct bucket *b = snapshot_bucket_at(p->snap, i);
+                struct circle_bucket fresh = { b->bid, { { .all = true }, { .all = true } } };
+                struct circle_bucket *known =
+                        c->count > 0 ? bsearch(&fresh, c->buckets, c->count, sizeof(fresh), by_bid)
+                                     : NULL;
+                next.buckets[i] = known != NULL ? *known : fresh;
+                if (known != NULL)
+                        *known = fresh;
+                else if (!is_replicated(p, b))
+                        next.single_done = false;
+        }
+        qsort(next.buckets, next.count, sizeof(*next.buckets), by_bid);
+        flow_circle_fini(c);
+        *c = next;
         return NULL;
 }
 
+static struct err *read_basis(struct pass *p, struct circle_basis *ret)
+{
+        struct store *store = p->node->store;
+        char path[STORE_PATH_MAX];
+        *ret = (struct circle_basis){ .epoch = p->snap->placement.epoch,
+                                      .losses = store_losses(store),
+                                      .lacks = store_lacks(store).losses,
+                                      .joined = store_disks_joined(store),
+                                      .away = store_away(store, path) };
+        if (p->node->work != NULL)
+                TRY(flow__baseline_begin(p->node, p->snap, &ret->baseline));
+        for (size_t i = 0; i < p->snap->bucket_count && p->roll.reports == NULL; i++)
+                if (is_replicated(p, snapshot_bucket_at(p->snap, i)))
+                        TRY(flow__roll_call(p->node, p->snap, snapshot_bucket_at(p->snap, i),
+                                            &p->roll));
+        for (unsigned i = 0; i < p->roll.targets; i++)
+                if (p->roll.reports[i].doubtful)
+                        ret->doubts += placement_digest(str_of(p->roll.reports[i].target)) +
+                                       p->roll.reports[i].disk_away;
+        return NULL;
+}
+
+/* No other rebalance starts while this one runs, so it must also repair a disk that any target has lost meanwhile. A
+ * roll call does not show the second lost disk of one target, so the circle then expires by time. */
+static struct err *renew_circle(struct pass *p)
+{
+        struct repair_circle *c = p->circle;
+        struct circle_basis now;
+        TRY(read_basis(p, &now));
+        if (memcmp(&now, &c->basis, sizeof(now)) != 0 ||
+            (now.doubts != 0 && clock_mono_ns() >= c->expires_ns)) {
+                flow_circle_fini(c);
+                c->basis = now;
+                if (now.baseline != 0)
+                        log_info("the rebalance compares only the objects that changed after epoch "
+                                 "%lu",
+                                 (unsigned long)now.baseline);
+        }
+        return list_buckets(p);
+}
+
+/* ---- stops ---- */
+
+/* Stop 0 has the buckets with one copy. The circle's i-th bucket has the stops 2i + 1 and 2i + 2. */
+static size_t count_stops(const struct pass *p)
+{
+        return 1 + 2 * p->circle->count;
+}
+
+static struct repair_position start_of(const struct pass *p, size_t stop)
+{
+        if (stop == 0)
+                return (struct repair_position){ .stage = STAGE_SINGLE };
+        return (struct repair_position){ .stage = stop % 2 == 1 ? STAGE_NAMES : STAGE_SLICES,
+                                         .bid = p->circle->buckets[(stop - 1) / 2].bid };
+}
+
+/* The stop of a position. If its bucket is gone, the position moves to the next stop, which may be beyond the last. */
+static size_t find_stop(const struct pass *p, struct repair_position *at)
+{
+        const struct repair_circle *c = p->circle;
+        size_t i = 0;
+        if (at->stage == STAGE_SINGLE)
+                return 0;
+        while (i < c->count && c->buckets[i].bid < at->bid)
+                i++;
+        if (i < c->count && c->buckets[i].bid == at->bid)
+                return 2 * i + (at->stage == STAGE_NAMES ? 1 : 2);
+        *at = start_of(p, i < c->count ? 2 * i + 1 : 0);
+        return 2 * i + 1;
+}
+
+/* The stop's bucket if it is replicated, or null. */
+static const struct bucket *bucket_of(const struct pass *p, size_t stop)
+{
+        const struct bucket *b =
+                stop > 0 ? snapshot_bucket_by_id(p->snap, p->circle->buckets[(stop - 1) / 2].bid)
+                         : NULL;
+        return b != NULL && is_replicated(p, b) ? b : NULL;
+}
+
+static struct repair_due *due_at(const struct pass *p, size_t stop)
+{
+        return &p->circle->buckets[(stop - 1) / 2].due[(stop - 1) % 2];
+}
+
+static bool is_due(const struct repair_due *due)
+{
+        return due->all || due->names.n > 0;
+}
+
+/* Walks a range of a replicated bucket's stop. The position follows, if the step has one. */
+static struct err *run_step(struct pass *p, size_t stop, struct repair_step *step)
+{
+        if (step->position != NULL) {
+                *step->position = start_of(p, stop);
+                flow__step_advance(step, step->range.from);
+        }
+        return stop % 2 == 1 ? flow__copies_step(step) : flow__slices_step(step);
+}
+
+/* ---- last copies ---- */
+
+/* A digest of the targets that are down, lost or doubtful, or 0 if there are fewer than two. */
+static uint64_t digest_failures(const struct pass *p)
+{
+        const struct snapshot *s = p->snap;
+        uint64_t failed[64], sum = 0; /* further ones do not change the digest */
+        unsigned count = 0;
+        for (unsigned i = 0; i < p->roll.targets && count < ARRAY_LEN(failed); i++)
+                if (p->roll.reports[i].doubtful)
+                        failed[count++] = placement_digest(str_of(p->roll.reports[i].target));
+        for (const struct placement *e = s->earlier; e < s->earlier + s->earlier_count; e++)
+                for (unsigned k = 0; k < e->n && count < ARRAY_LEN(failed); k++) {
+                        const struct cluster_member *m = snapshot_member(s, str_of(e->ids[k]));
+                        bool counts = m != NULL ? !m->up && e->pending[k]
+                                                : e->departed == NULL || !e->departed[k];
+                        for (unsigned seen = 0; counts && seen < count; seen++)
+                                counts = failed[seen] != e->digests[k];
+                        if (counts)
+                                failed[count++] = e->digests[k];
+                }
+        for (unsigned i = 0; i < count; i++)
+                sum += failed[i];
+        return count > 1 ? sum : 0;
+}
+
+/* Walks from its position to the last stop. What fails is left to the circle. */
+static struct err *walk_last_copies(struct pass *p)
+{
+        struct repair_position from = p->memory.last_copies.at;
+        for (size_t stop = find_stop(p, &from); stop < count_stops(p); stop++, from.n = 0) {
+                struct repair_step step = p->step;
+                step.bucket = bucket_of(p, stop);
+                step.range.from = (struct str){ from.key, from.n };
+                step.position = &p->memory.last_copies.at;
+                step.last_copies = true;
+                if (step.bucket != NULL && !is_delayed(p->node, p->snap, step.bucket, &p->roll))
+                        TRY(run_step(p, stop, &step));
+        }
+        p->memory.last_copies.at = start_of(p, 0);
+        p->sum.left = 0;
+        return NULL;
+}
+
+/* The walk runs once for each set of failures, however many epochs that takes. If it began again in each epoch, the
+ * circle might never get its turn. The end of a bucket's delay counts like a further failure. */
+static struct err *repair_last_copies(struct pass *p)
+{
+        struct last_copies *walk = &p->memory.last_copies;
+        uint64_t failures = p->roll.reports != NULL ? digest_failures(p) : 0;
+        int64_t began = clock_mono_ns();
+        for (size_t stop = 1; failures != 0 && stop < count_stops(p); stop += 2)
+                failures += bucket_of(p, stop) != NULL &&
+                            is_delayed(p->node, p->snap, bucket_of(p, stop), &p->roll);
+        if (failures == 0)
+                *walk = (struct last_copies){ .laps = 0 };
+        else if (failures != walk->failures)
+                walk->laps = walk->at.stage == STAGE_SINGLE ? 1 : 2;
+        walk->failures = failures;
+        bool walks = walk->laps > 0;
+        for (; walk->laps > 0; walk->laps--)
+                TRY(walk_last_copies(p));
+        mutex_lock(&p->node->work->lock);
+        p->memory.last_copies_epoch = p->snap->placement.epoch;
+        p->node->work->repair = p->memory;
+        mutex_unlock(&p->node->work->lock);
+        /* This target's other copies would compete with the last copies of slower targets. */
+        int64_t now = clock_mono_ns();
+        return walks ? flow__await_last_copies(&p->step, now + (now - began) + PEERS_WAIT_NS)
+                     : NULL;
+}
+
+/* ---- the circle ---- */
+
+/* Objects that have moved are gone, so the walk from the beginning needs no end before `from`. */
+static struct err *visit_single(struct pass *p, const struct repair_position *from)
+{
+        struct repair_step step = p->step;
+        uint64_t before = p->sum.left;
+        bool whole = from->bid == 0 && from->n == 0;
+        if (p->circle->single_done)
+                return NULL;
+        p->memory.circle = *from;
+        step.position = &p->memory.circle;
+        step.range.from = (struct str){ from->key, from->n };
+        TRY(flow__single_step(&step));
+        p->single_left += p->sum.left - before;
+        p->circle->single_done = whole && p->sum.left == before;
+        return NULL;
+}
+
+/* Walks what is due in a range of a stop, and adds what fails to *left. *ret_walked: it was due, and not delayed. */
+static struct err *visit(struct pass *p, size_t stop, struct walk_range range,
+                         struct repair_due *left, bool *ret_walked)
+{
+        struct repair_step step = p->step;
+        const struct bucket *b = bucket_of(p, stop);
+        const struct repair_due *due = due_at(p, stop);
+        *ret_walked = false;
+        if (b == NULL || !is_due(due))
+                return NULL;
+        if (stop % 2 == 1)
+                TRY(flow__roll_call(p->node, p->snap, b, &p->roll));
+        if (is_delayed(p->node, p->snap, b, &p->roll))
+                return NULL;
+        step.bucket = b;
+        step.range = due->all ? range : (struct walk_range){ .only = buf_str(&due->names) };
+        if (b->redundancy_before[0].epoch <= p->circle->basis.baseline)
+                step.range.baseline = p->circle->basis.baseline;
+        step.position = due->all ? &p->memory.circle : NULL;
+        step.left = left;
+        step.left_max = LEFT_BYTES_MAX / count_stops(p);
+        TRY(run_step(p, stop, &step));
+        if (step.failures > 0)
+                note_stuck(p->node, p->snap, b->bid);
+        p->stuck |= step.failures > 0;
+        *ret_walked = true;
+        return NULL;
+}
+
+static void due_fini(struct repair_due *due)
+{
+        buf_fini(&due->names);
+}
+#define AUTO_DUE __attribute__((cleanup(due_fini)))
+
+/* Visits the last or only range of a stop. Afterwards only *left is due there. */
+static struct err *finish_stop(struct pass *p, size_t stop, struct str to, struct repair_due *left)
+{
+        bool walked;
+        TRY(visit(p, stop, (struct walk_range){ .to = to }, left, &walked));
+        if (walked) {
+                struct repair_due old = *due_at(p, stop);
+                *due_at(p, stop) = *left;
+                *left = old;
+        }
+        return NULL;
+}
+
+static struct err *visit_whole(struct pass *p, size_t stop)
+{
+        AUTO_DUE struct repair_due left = { .all = false };
+        const struct repair_position beginning = start_of(p, 0);
+        return stop == 0 ? visit_single(p, &beginning) : finish_stop(p, stop, STR_NONE, &left);
+}
+
+/* If the position is inside a stop, that stop is visited twice: first behind the position, and last before it. */
+static struct err *walk_circle(struct pass *p)
+{
+        AUTO_DUE struct repair_due left = { .all = false };
+        struct repair_position start = p->memory.circle;
+        size_t stops = count_stops(p), first = find_stop(p, &start) % stops;
+        const struct str key = { start.key, start.n };
+        bool split = first == 0 ? start.bid != 0 : key.n > 0 && due_at(p, first)->all,
+             walked = false;
+        if (!split)
+                TRY(visit_whole(p, first));
+        else if (first == 0)
+                TRY(visit_single(p, &start));
+        else
+                TRY(visit(p, first, (struct walk_range){ .from = key }, &left, &walked));
+        for (size_t i = 1; i < stops; i++)
+                TRY(visit_whole(p, (first + i) % stops));
+        if (split && first == 0)
+                TRY(visit_whole(p, first));
+        return walked ? finish_stop(p, first, key, &left) : NULL;
+}
+
+/* ---- clean or not ---- */
+
+/* Counts what keeps the replicated buckets from being done, apart from the names that have failed in this round. */
+static uint64_t count_waiting(struct pass *p)
+{
+        uint64_t waiting = 0;
+        bool unwalked = false;
+        for (size_t stop = 1; stop < count_stops(p); stop += 2) {
+                const struct bucket *b = bucket_of(p, stop);
+                if (b == NULL)
+                        continue;
+                unwalked |= due_at(p, stop)->all || due_at(p, stop + 1)->all;
+                waiting += awaits_target(p->snap, b, &p->roll) || is_due(due_at(p, stop)) ||
+                           is_due(due_at(p, stop + 1));
+        }
+        if (!unwalked)
+                p->memory.circle = start_of(p, 0);
+        for (size_t i = 0; i < p->snap->bucket_count; i++)
+                waiting += awaits_conversion(snapshot_bucket_at(p->snap, i));
+        return waiting;
+}
+
 /* What lies on a disk that is away belongs elsewhere now, and others keep tombstones until it has come back or was given up. */
-static struct err *account_for_disks(struct pass *p, uint64_t joined)
+static struct err *account_for_disks(struct pass *p)
 {
         char path[STORE_PATH_MAX];
         const struct cluster_node *own = p->snap->target;
@@ -98,19 +430,59 @@ static struct err *account_for_disks(struct pass *p, uint64_t joined)
                 if (p->sum.left == 0 && flow_repairs_a_disk(p->node, p->snap))
                         return err_static(ERR_MOUNTPATH_NOT_FOUND);
                 p->sum.left++;
-                log_warn("the rebalance waits for the disk at %s: bring it back, or declare it lost (orlop mountpath detach %s)", path, path);
+                log_warn("the rebalance waits for the disk at %s: bring it back, or declare it "
+                         "lost (orlop mountpath detach %s)",
+                         path, path);
         }
         TRY(flow__note_new_owners(p->node, p->snap));
-        struct err *e = p->sum.left == 0 ? store_rebalanced(p->node->store, joined) : NULL;
+        struct err *e =
+                p->sum.left == 0 ? store_rebalanced(p->node->store, p->circle->basis.joined) : NULL;
         if (err_code(e) != ERR_BUSY)
                 return e;
         err_free(e);
+        flow_circle_fini(p->circle);
         p->sum.left++;
         return NULL;
 }
 
-struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers, flow_go_on_fn *go_on, void *arg,
-                                struct flow_moved *ret)
+/* A target is clean when all names that it has of replicated buckets are on their holders. What lost disks held of its
+ * own keys in those buckets is here again then. */
+static struct err *conclude(struct pass *p)
+{
+        const struct circle_basis basis = p->circle->basis;
+        uint64_t waiting = count_waiting(p);
+        p->sum.left = MAX(p->sum.left, p->single_left + waiting);
+        if (p->node->work != NULL && p->sum.left == 0) {
+                struct err *e = flow__baseline_end(p->node, p->snap, basis.baseline, p->step.go_on,
+                                                   p->step.arg, &p->sum);
+                if (e != NULL) {
+                        flow_circle_fini(p->circle);
+                        return e;
+                }
+        }
+        if (basis.losses != 0 && p->sum.left == p->single_left)
+                store_losses_whole(p->node->store, basis.losses);
+        return account_for_disks(p);
+}
+
+static struct err *run_round(struct pass *p)
+{
+        int64_t began = clock_mono_ns();
+        TRY(flow__space_limit_new(p->snap, &p->step.limit));
+        TRY(renew_circle(p));
+        if (p->node->work != NULL)
+                TRY(repair_last_copies(p));
+        TRY(walk_circle(p));
+        if (p->circle->expires_ns == 0)
+                p->circle->expires_ns = clock_mono_ns() + REST_FACTOR * (clock_mono_ns() - began);
+        if (p->node->work != NULL && !p->stuck)
+                note_stuck(p->node, p->snap, 0);
+        return conclude(p);
+}
+
+struct err *flow_rebalance_round(struct node *n, struct repair_circle *circle, uint64_t epoch,
+                                 unsigned workers, flow_go_on_fn *go_on, void *arg,
+                                 struct flow_moved *ret)
 {
         if (n->store == NULL) {
                 *ret = (struct flow_moved){ 0, 0, 0 };
@@ -121,16 +493,68 @@ struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         if (s->placement.epoch != epoch)
                 return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
-        struct pass p = { .node = n, .snap = s, .workers = MAX(1u, MIN(workers, WORKERS_MAX)) };
-        uint64_t losses = store_losses(n->store), joined = store_disks_joined(n->store);
-        TRY(flow__single_pass(n, s, p.workers, go_on, arg, &p.sum));
-        TRY(mend_buckets(&p, losses, go_on, arg));
-        TRY(account_for_disks(&p, joined));
-        *ret = p.sum;
-        return NULL;
+        struct pass p = { .node = n, .snap = s, .circle = circle };
+        p.step = (struct repair_step){ .node = n,
+                                       .snap = s,
+                                       .workers = MAX(1u, MIN(workers, WORKERS_MAX)),
+                                       .go_on = go_on,
+                                       .arg = arg,
+                                       .sum = &p.sum };
+        if (n->work != NULL) {
+                LOCK_SCOPE(&n->work->lock);
+                p.memory = n->work->repair;
+        }
+        struct err *e = run_round(&p);
+        if (n->work != NULL) {
+                LOCK_SCOPE(&n->work->lock);
+                if (p.memory.last_copies_epoch >=
+                    n->work->repair.last_copies_epoch) /* a later rebalance may have begun */
+                        n->work->repair = p.memory;
+        }
+        free(p.step.limit);
+        flow_roll_call_fini(&p.roll);
+        if (e == NULL)
+                *ret = p.sum;
+        return e;
+}
+
+struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers,
+                                flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
+{
+        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
+        return flow_rebalance_round(n, &circle, epoch, workers, go_on, arg, ret);
 }
 
 /* ---- outside a rebalance ---- */
+
+struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b,
+                             struct roll_call *roll, unsigned workers, flow_go_on_fn *go_on,
+                             void *arg, struct flow_moved *ret)
+{
+        AUTO_FREE struct space_limit *limit = NULL;
+        *ret = (struct flow_moved){ .left = awaits_conversion(b) };
+        if (n->store == NULL || s->target == NULL || !flow__is_replicated(s, b))
+                return NULL;
+        TRY(flow__roll_call(n, s, b, roll));
+        ret->left = is_delayed(n, s, b, roll);
+        if (ret->left > 0)
+                return NULL;
+        TRY(flow__space_limit_new(s, &limit));
+        struct repair_step step = { .node = n,
+                                    .snap = s,
+                                    .bucket = b,
+                                    .workers = workers,
+                                    .go_on = go_on,
+                                    .arg = arg,
+                                    .limit = limit,
+                                    .sum = ret };
+        TRY(flow__copies_step(&step));
+        TRY(flow__slices_step(&step));
+        if (step.failures > 0 || atomic_load(&n->work->stuck_bid) == b->bid)
+                note_stuck(n, s, step.failures > 0 ? b->bid : 0);
+        ret->left += awaits_target(s, b, roll);
+        return NULL;
+}
 
 struct err *flow_replica_repair(struct node *n, uint64_t bid, flow_go_on_fn *go_on, void *arg)
 {
@@ -140,9 +564,11 @@ struct err *flow_replica_repair(struct node *n, uint64_t bid, flow_go_on_fn *go_
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
                 struct flow_moved moved = { 0, 0, 0 };
-                if ((bid != 0 && b->bid != bid) || !flow__is_replicated(s, b) || !snapshot_bucket_is_settled(s, b->bid))
+                if ((bid != 0 && b->bid != bid) || !flow__is_replicated(s, b) ||
+                    !snapshot_bucket_is_settled(s, b->bid))
                         continue;
-                struct err *e = flow__replica_pass(n, s, b, &roll, REPAIR_WORKERS, go_on, arg, &moved);
+                struct err *e =
+                        flow_code_bucket(n, s, b, &roll, REPAIR_WORKERS, go_on, arg, &moved);
                 if (err_code(e) == ERR_CONFLICT) { /* the next epoch's rebalance does it */
                         err_free(err_first(e, left));
                         return NULL;
@@ -152,7 +578,9 @@ struct err *flow_replica_repair(struct node *n, uint64_t bid, flow_go_on_fn *go_
                 if (moved.left > 0)
                         flow__repair_soon(n, s, b);
                 if (moved.left > 0 && left == NULL)
-                        left = err_new(ERR_UNAVAILABLE, "copies of %lu objects in bucket %s could not be repaired: see the log",
+                        left = err_new(ERR_UNAVAILABLE,
+                                       "copies of %lu objects in bucket %s could not be repaired: "
+                                       "see the log",
                                        (unsigned long)moved.left, b->bck.name);
         }
         return left;
@@ -161,5 +589,6 @@ struct err *flow_replica_repair(struct node *n, uint64_t bid, flow_go_on_fn *go_
 struct err *flow__repair_due(struct node *n, flow_go_on_fn *go_on, void *arg)
 {
         uint64_t bid = atomic_exchange(&n->work->repair_bid, 0);
-        return bid != 0 ? flow_replica_repair(n, bid == SEVERAL_BUCKETS ? 0 : bid, go_on, arg) : NULL;
+        return bid != 0 ? flow_replica_repair(n, bid == SEVERAL_BUCKETS ? 0 : bid, go_on, arg)
+                        : NULL;
 }

@@ -360,6 +360,7 @@ static void enqueue(struct pass *p, struct batch *b)
 
 struct walk {
         struct pass *pass;
+        struct repair_step *step;
         flow_go_on_fn *go_on;
         void *arg;
         uint64_t bid;       /* where the next scan begins */
@@ -444,7 +445,10 @@ static struct err *walk_some(struct walk *w)
 
 static struct err *walk(struct walk *w)
 {
+        TRY(buf_err(&w->after));
         while (!w->ended) {
+                *w->step->position = (struct repair_position){ .stage = STAGE_SINGLE, .bid = w->bid };
+                flow__step_advance(w->step, buf_str(&w->after));
                 TRY(may_go_on(w->pass, w->go_on, w->arg));
                 TRY(walk_some(w));
         }
@@ -464,9 +468,10 @@ static void pass_fini(struct pass *p)
 }
 
 /* The pass itself; the lock and the list are ready. */
-static struct err *run_pass(struct pass *p, flow_go_on_fn *go_on, void *arg)
+static struct err *run_pass(struct pass *p, struct repair_step *step)
 {
-        struct walk w = { .pass = p, .go_on = go_on, .arg = arg };
+        struct walk w = { .pass = p, .step = step, .go_on = step->go_on, .arg = step->arg, .bid = step->position->bid };
+        buf_adds(&w.after, step->range.from);
         struct err *e = crew_start(&p->crew, "rebalance", p->workers, send_queued, p);
         p->workers = p->crew.n;
         if (e == NULL)
@@ -486,9 +491,10 @@ static struct err *run_pass(struct pass *p, flow_go_on_fn *go_on, void *arg)
         return p->failed;
 }
 
-struct err *flow__single_pass(struct node *n, const struct snapshot *s, unsigned workers, flow_go_on_fn *go_on, void *arg,
-                              struct flow_moved *ret)
+struct err *flow__single_step(struct repair_step *step)
 {
+        struct node *n = step->node;
+        const struct snapshot *s = step->snap;
         if (s->placement.n > OWNERS_MAX)
                 return err_new(ERR_UNSUPPORTED, "more than %u targets", OWNERS_MAX);
         AUTO_FREE struct pass *p = calloc(1, sizeof(*p));
@@ -496,13 +502,14 @@ struct err *flow__single_pass(struct node *n, const struct snapshot *s, unsigned
                 return err_static(ERR_NO_MEMORY);
         p->node = n;
         p->snap = s;
-        p->workers = workers;
+        p->workers = step->workers;
+        p->sum = *step->sum;
         p->beside_clients = flow__workers_beside_clients(n, BATCH_BYTES);
         mutex_init(&p->lock, "rebalance", RANK_FLOW);
         cond_init(&p->changed);
         list_init(&p->queue);
-        struct err *e = run_pass(p, go_on, arg);
-        *ret = p->sum;
+        struct err *e = run_pass(p, step);
+        *step->sum = p->sum;
         pass_fini(p);
         return e;
 }

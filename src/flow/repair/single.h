@@ -2,11 +2,10 @@
 #ifndef ORLOP_FLOW_REPAIR_SINGLE_H
 #define ORLOP_FLOW_REPAIR_SINGLE_H
 
-#include "flow/own/owner.h"
+#include "flow/repair/step.h"
 
-/* Sends the objects that other targets own to them. `s` is the newest snapshot. The errors and go_on are as in
- * flow_rebalance_pass(). */
-MUST_CHECK struct err *flow__single_pass(struct node *n, const struct snapshot *s, unsigned workers, flow_go_on_fn *go_on,
-                                         void *arg, struct flow_moved *ret);
+/* Sends the objects that other targets own to them. It begins in the bucket of the step's position, behind the name
+ * range.from, and ends with the last bucket. It notes no names that are left. CONFLICT: another epoch has begun. */
+MUST_CHECK struct err *flow__single_step(struct repair_step *step);
 
 #endif

@@ -1,8 +1,10 @@
 /* flow/replica/health.c: see health.h. */
 #include "flow/replica/health.h"
 
+#include "cluster/rules/epochs.h"
 #include "cluster/successor.h"
 #include "flow/layout/calls.h"
+#include "flow/layout/findings.h"
 #include "flow/own/begin.h"
 #include "flow/replica/sync.h"
 #include "flow/replica/readable.h"
@@ -22,6 +24,7 @@ struct counting {
         replica_count_fn *fn;
         void *arg;
         uint64_t covered; /* see struct census */
+        int64_t asked_ns; /* the cluster's time when the batch's holders were asked */
 };
 
 static bool is_sound_holder(const struct counting *c, struct str name, const struct replica_report *r)
@@ -81,7 +84,7 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
                 return NOT_COUNTED;
         /* The targets are read one after the other, so a write in progress looks like a missing copy. */
         bool being_written = own->revision.epoch == c->snap->placement.epoch &&
-                             cluster_time_ns(c->node->cluster) - (int64_t)own->revision.stamp.hlc < RECENT_NS;
+                             c->asked_ns - (int64_t)own->revision.stamp.hlc < RECENT_NS;
         for (unsigned i = 0; i < n; i++) {
                 int order = revision_cmp(reports[i].revision, own->revision);
                 if (order > 0 ||
@@ -106,79 +109,107 @@ static unsigned count_found(const struct counting *c, const struct slice_survey 
         return flow__slices_distinct(c->snap, found, NULL);
 }
 
-/* D + k slices are as safe as k + 1 copies. Slices on targets in maintenance add no safety, but readers use them. */
-static struct err *limit_by_slices(const struct counting *c, const struct layout_ref *refs, unsigned *const *copies,
-                                   unsigned count)
+/* For layouts with fewer than D slices in their placements. Slices on targets in maintenance add no safety, but readers use them. */
+static struct err *search_everywhere(const struct counting *c, const struct layout_ref *refs, unsigned *const *copies,
+                                     unsigned count)
 {
         AUTO_ARENA struct arena a;
-        struct slice_survey survey, everywhere = { .has = NULL };
+        struct slice_survey everywhere;
         arena_init(&a, 4096, 0);
-        TRY(flow__slice_survey(c->node, c->snap, c->bucket, refs, count, SURVEY_PLACED, &a, &survey));
+        TRY(flow__slice_survey(c->node, c->snap, c->bucket, refs, count, SURVEY_ALL, &a, &everywhere));
         for (unsigned i = 0; i < count; i++) {
-                unsigned slices = count_found(c, &survey, i), data = layout_data(refs[i].layout);
-                if (slices < data && everywhere.has == NULL)
-                        TRY(flow__slice_survey(c->node, c->snap, c->bucket, refs, count, SURVEY_ALL, &a, &everywhere));
-                if (slices < data)
-                        slices = MIN(count_found(c, &everywhere, i), data);
-                bool readable = false;
-                if (slices < data && *copies[i] > 0 && c->without == NULL &&
+                unsigned data = layout_data(refs[i].layout);
+                bool readable = count_found(c, &everywhere, i) >= data;
+                if (!readable && *copies[i] > 0 && c->without == NULL &&
                     flow__slices_distinct(c->snap, &everywhere.has_some[(size_t)i * everywhere.members], NULL) >= data)
                         TRY(flow__slices_are_readable(c->node, c->bucket, &refs[i], c->deadline, &readable));
-                *copies[i] = MIN(*copies[i], slices >= data ? slices - data + 1 : readable);
+                *copies[i] = MIN(*copies[i], (unsigned)readable);
         }
         return NULL;
 }
 
-static struct err *count_slices(const struct counting *c, const struct walk_batch *batch, unsigned *copies)
+/* D + k slices are as safe as k + 1 copies. */
+static struct err *limit_by_slices(const struct counting *c, const struct slice_finding *findings, unsigned *const *copies,
+                                   unsigned count)
 {
         struct layout_ref refs[LAYOUT_REFS_MAX];
-        unsigned *of[LAYOUT_REFS_MAX], count = 0;
-        for (size_t at = 0; at < batch->sliced.n; at += sizeof(struct walk_layout)) {
+        unsigned *of[LAYOUT_REFS_MAX], few = 0;
+        for (unsigned i = 0; i < count; i++) {
+                unsigned slices = slices_in(findings[i].anywhere), data = layout_data(findings[i].ref.layout);
+                if (slices >= data) {
+                        *copies[i] = MIN(*copies[i], slices - data + 1);
+                        continue;
+                }
+                refs[few] = findings[i].ref;
+                of[few++] = copies[i];
+                if (few == LAYOUT_REFS_MAX)
+                        TRY(search_everywhere(c, refs, of, few));
+                few %= LAYOUT_REFS_MAX;
+        }
+        return few > 0 ? search_everywhere(c, refs, of, few) : NULL;
+}
+
+/* Counts the slices of the versions from the offset *at in batch->sliced on, as many as a batch may have. */
+static struct err *count_slices(const struct counting *c, const struct walk_batch *batch, size_t *at, unsigned *copies)
+{
+        size_t most = MIN((batch->sliced.n - *at) / sizeof(struct walk_layout), (size_t)SCATTER_ITEMS_MAX);
+        AUTO_FREE struct slice_finding *findings = calloc(most, sizeof(*findings));
+        AUTO_FREE unsigned **of = calloc(most, sizeof(*of));
+        AUTO_SCATTER struct scatter scatter;
+        unsigned count = 0;
+        TRY(flow__scatter_init(&scatter, c->snap));
+        if (findings == NULL || of == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i < most; i++, *at += sizeof(struct walk_layout)) {
                 struct walk_layout version;
-                memcpy(&version, batch->sliced.p + at, sizeof(version));
+                memcpy(&version, batch->sliced.p + *at, sizeof(version));
                 if (copies[version.name] == NOT_COUNTED)
                         continue;
-                refs[count] = (struct layout_ref){ batch->names[version.name], version.layout };
+                findings[count].ref = (struct layout_ref){ batch->names[version.name].name, version.layout };
+                flow__finding_add(&scatter, c->bucket, &findings[count], count);
                 of[count++] = &copies[version.name];
-                if (count == LAYOUT_REFS_MAX)
-                        TRY(limit_by_slices(c, refs, of, count));
-                count %= LAYOUT_REFS_MAX;
         }
-        return count > 0 ? limit_by_slices(c, refs, of, count) : NULL;
+        TRY(flow__findings_ask(c->node, &scatter, c->bucket, c->without, findings, count));
+        return limit_by_slices(c, findings, of, count);
 }
 
 static struct err *count_batch(void *arg, const struct walk_batch *batch)
 {
         struct counting *c = arg;
-        unsigned copies[SURVEY_NAMES_MAX];
-        AUTO_FREE struct replica_report *scratch = calloc(batch->survey.targets, sizeof(*scratch));
-        if (scratch == NULL)
+        AUTO_FREE unsigned *copies = calloc(batch->n + 1, sizeof(*copies));
+        AUTO_FREE struct replica_report *scratch = calloc(c->snap->member_count + 1, sizeof(*scratch));
+        if (copies == NULL || scratch == NULL)
                 return err_static(ERR_NO_MEMORY);
+        c->asked_ns = cluster_time_ns(c->node->cluster) - (clock_mono_ns() - batch->asked_ns);
         for (unsigned i = 0; i < batch->n; i++) {
+                const struct walk_name *name = &batch->names[i];
                 bool readable;
-                copies[i] = count_name(c, batch->names[i], flow__reports(&batch->survey, i), batch->survey.targets, scratch);
+                copies[i] = count_name(c, name->name, name->reports, name->targets, scratch);
                 if (copies[i] != INCOMPLETE)
                         continue;
-                TRY(flow__copies_are_readable(c->node, c->bucket, batch->names[i], c->deadline, &readable));
+                TRY(flow__copies_are_readable(c->node, c->bucket, name->name, c->deadline, &readable));
                 copies[i] = readable;
         }
-        TRY(count_slices(c, batch, copies));
+        for (size_t at = 0; at < batch->sliced.n;)
+                TRY(count_slices(c, batch, &at, copies));
+        unsigned wanted = flow_replicas_wanted(c->snap, c->bucket);
         for (unsigned i = 0; i < batch->n && c->without == NULL; i++)
-                if (copies[i] > 0 && copies[i] < flow_replicas_wanted(c->snap, c->bucket))
+                if (copies[i] > 0 && copies[i] < wanted)
                         flow__repair_soon(c->node, c->snap, c->bucket);
         for (unsigned i = 0; i < batch->n; i++)
                 if (copies[i] != NOT_COUNTED)
-                        c->fn(c->arg, batch->names[i], copies[i]);
+                        c->fn(c->arg, batch->names[i].name, copies[i]);
         c->covered += batch->held;
         bool in_time = clock_mono_ns() <= c->deadline && !flow_census_must_end(c->node);
-        return batch->n < SURVEY_NAMES_MAX || in_time ? NULL : err_static(ERR_TIMEOUT);
+        return batch->next.n == 0 || in_time ? NULL : err_static(ERR_TIMEOUT);
 }
 
 struct err *flow_replica_count(struct node *n, const struct snapshot *s, const struct bucket *b,
                                const char *without, int64_t deadline, replica_count_fn *fn, void *arg)
 {
-        struct counting c = { n, s, b, without, deadline, fn, arg, 0 };
-        return flow__replica_walk(n, s, b, 0, count_batch, &c);
+        struct counting c = { n, s, b, without, deadline, fn, arg, 0, 0 };
+        AUTO_BUF struct buf position = BUF_INIT;
+        return flow__replica_walk_from(n, s, b, &position, deadline, count_batch, &c);
 }
 
 unsigned flow_replicas_wanted(const struct snapshot *s, const struct bucket *b)
@@ -224,6 +255,61 @@ bool flow_is_at_owners(struct node *n, const struct snapshot *s, uint64_t bid)
         return e == NULL && missing[0] == '\0';
 }
 
+static bool is_awaited(const struct snapshot *s, const struct cluster_member *m)
+{
+        return m != NULL && !m->up && snapshot_is_pending(s, str_of(m->target));
+}
+
+/* Whether the targets that are down share one failure domain, and have at most one copy or slice of any object. */
+static bool is_one_failure(const struct snapshot *s, const struct bucket *b)
+{
+        const char *label = NULL;
+        bool down[EPOCHS_TARGETS_MAX];
+        for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++) {
+                if (!is_awaited(s, m))
+                        continue;
+                if (m->label[0] == '\0' || (label != NULL && strcmp(label, m->label) != 0))
+                        return false;
+                label = m->label;
+        }
+        for (const struct placement *p = s->earlier; p < s->earlier + s->earlier_count; p++) {
+                if (!placement_concerns(p, b->bid))
+                        continue;
+                for (unsigned k = 0; k < p->n; k++) {
+                        const struct cluster_member *m = snapshot_member(s, str_of(p->ids[k]));
+                        down[k] = m != NULL && !m->up && p->pending[k];
+                }
+                if (placement_spread_lost(p->domains, down, p->n, bucket_width(&b->props)) > 1)
+                        return false;
+        }
+        return true;
+}
+
+const char *flow_domain_down(const struct snapshot *s)
+{
+        const struct cluster_member *end = s->members + s->member_count;
+        for (const struct cluster_member *m = s->members; m < end; m++) {
+                unsigned down = 0, up = 0;
+                if (m->label[0] == '\0' || !is_awaited(s, m))
+                        continue;
+                for (const struct cluster_member *other = s->members; other < end; other++)
+                        if (other->target[0] != '\0' && strcmp(other->label, m->label) == 0) {
+                                down += !other->up;
+                                up += other->up && !(other->target_flags & (NODE_MAINTENANCE | NODE_DECOMMISSION));
+                        }
+                if (down > 1 && up == 0)
+                        return m->label;
+        }
+        return NULL;
+}
+
+bool flow_repair_is_limited(struct node *n, const struct snapshot *s)
+{
+        struct store_usage usage;
+        store_usage(n->store, &usage);
+        return usage.pct_max >= config_int(s->config, "space.lowwm") && flow_domain_down(s) != NULL;
+}
+
 /* A second failure ends the delay, except while the whole cluster may still be starting. */
 int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const struct bucket *b)
 {
@@ -241,14 +327,14 @@ int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const st
                                 return 0; /* a target was declared lost */
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i];
-                if (!m->up && snapshot_is_pending(s, str_of(m->target))) {
+                if (is_awaited(s, m)) {
                         if (snapshot_successor(s, m) != NULL)
                                 return 0; /* it was started again with empty disks */
                         down++;
                         first_down = MIN(first_down, m->down_ns);
                 }
         }
-        if (down == 0 || (down > 1 && clock_mono_ns() - n->work->started_ns > delay))
+        if (down == 0 || (down > 1 && clock_mono_ns() - n->work->started_ns > delay && !is_one_failure(s, b)))
                 return 0;
         return MAX(first_down + delay - cluster_time_ns(n->cluster), (int64_t)0);
 }
@@ -291,9 +377,10 @@ struct err *flow__replica_census(const struct census_walk *w)
 {
         const struct census_options *o = w->options;
         struct counting c = { w->node,        w->snap,        w->bucket, o->without,
-                              o->deadline_ns, add_replicated, (void *)w, 0 };
+                              o->deadline_ns, add_replicated, (void *)w, 0, 0 };
         struct err *e =
-                flow__replica_walk_from(w->node, w->snap, w->bucket, o->position, count_batch, &c);
+                flow__replica_walk_from(w->node, w->snap, w->bucket, o->position,
+                                        o->deadline_ns, count_batch, &c);
         w->sum->covered = c.covered;
         return e;
 }

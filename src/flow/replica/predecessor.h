@@ -18,8 +18,8 @@ struct flow_predecessor {
         struct err *(*restore_data)(struct node *n, const struct snapshot *s,
                                     const struct bucket *b, struct str name,
                                     const struct obj_meta *head);
-        /* As flow__replica_walk(), over the names of which this target has old slices. Only the batch's names and its
-         * survey are set. */
+        /* As flow__replica_walk(), over the names of which this target has old slices. Only the batch's names and their
+         * reports are set. */
         struct err *(*walk)(struct node *n, const struct snapshot *s, const struct bucket *b,
                             walk_batch_fn *fn, void *arg);
 };

@@ -25,7 +25,7 @@ struct err *flow__roll_call(struct node *n, const struct snapshot *s, const stru
         memcpy(reports, survey.reports, survey.targets * sizeof(*reports));
         free(roll->reports);
         *roll = (struct roll_call){ reports, survey.targets, survey.doubtful,
-                                    clock_mono_ns() + KEEP_NS, roll->baseline };
+                                    clock_mono_ns() + KEEP_NS };
         return NULL;
 }
 

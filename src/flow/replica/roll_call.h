@@ -14,7 +14,6 @@ struct roll_call {
         unsigned targets;
         bool doubtful; /* one of them is */
         int64_t expires_ns;
-        uint64_t baseline; /* that all targets share, or 0; only a rebalance sets it (baseline.h) */
 };
 /* Asks all targets, unless the result is less than a second old. Every call with one roll call must pass
  * the same snapshot. `b` is any replicated bucket. */

@@ -653,7 +653,13 @@ static bool rebalance(struct cluster *c)
         for (unsigned i = 0; i < NAMES && sim.baselines; i++)
                 had[i] = report_at(c, &histories[i]);
         sim.rebalances++;
-        AUTO_ERR struct err *e = flow_rebalance_pass(&c->node, epoch, 1, NULL, NULL, &moved);
+        struct repair_circle circle = c->circle; /* another rebalance may run during this one's calls */
+        c->circle = (struct repair_circle){ .count = 0 };
+        AUTO_ERR struct err *e = flow_rebalance_round(&c->node, &circle, epoch, 1, NULL, NULL, &moved);
+        flow_circle_fini(&c->circle);
+        c->circle = circle;
+        if (moved.left == 0 || losses != sim.losses)
+                flow_circle_fini(&c->circle);
         sim.rebalances--;
         if (err_code(e) == ERR_MOUNTPATH_NOT_FOUND)
                 return c->running && epoch == w.epochs.current.epoch;

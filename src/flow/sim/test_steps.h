@@ -84,6 +84,8 @@ static void bring_up(struct cluster *c)
             (!c->up && w.epochs.earlier_count + 1 >= EPOCHS_EARLIER_HARD))
                 return;
         SAY("%s is up", c->id);
+        if (!c->running)
+                flow_circle_fini(&c->circle);
         if (sim.baselines && !c->running) {
                 require(c->crashed || flow_baseline_save(&c->node) == NULL,
                         "a target does not stop");
@@ -163,8 +165,13 @@ static bool rebalance_all(void)
         unsigned losses = sim.losses, returns = sim.returns;
         world_inform_all();
         bool scrubbed = sim.damaged_at == NULL || request(SCRUB, sim.damaged_at, histories);
-        for (unsigned i = 0; i < TARGETS; i++)
+        for (unsigned i = 0; i < TARGETS; i++) {
                 doubtful[i] = w.t[i].doubtful && w.t[i].up;
+                if (sim.loss_pending || sim.faults ||
+                    doubtful[i]) /* only a job that begins after a loss repairs it */
+                        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
+                                flow_circle_fini(&c->circle);
+        }
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
                 if (c->member && c->up)
                         done = request(REBALANCE, c, &histories[0]) && done;

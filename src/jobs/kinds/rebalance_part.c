@@ -4,14 +4,14 @@
  * Passes over the records, with pauses that grow while something can not be handed over (its owner is down), until
  * nothing is left; that is reported to the leader (rule 4 of docs/design/cluster.md), and the part ends. It
  * begins a little after the change, since changes come in groups. A newer set of targets ends it with CONFLICT: then
- * the leader has started, or will start, the rebalance of that one. What a pass finds broken here is met again by
- * the next. */
+ * the leader has started, or will start, the rebalance of that one. A further pass visits only what the
+ * previous one has left. */
 #define LOG_FOLDER "jobs"
 #include "jobs/kinds/rebalance.h"
 
 #include "base/log.h"
 #include "cluster/disk_losses.h"
-#include "flow/own/owner.h"
+#include "flow/repair/pass.h"
 #include "flow/replica/health.h"
 #include "jobs/core/job.h"
 #include "jobs/core/walk.h"
@@ -31,6 +31,7 @@
 /* One pass. */
 struct pass {
         struct job *job;
+        struct repair_circle *circle;
         struct flow_moved before, so_far; /* passes before; this one */
 };
 
@@ -60,7 +61,7 @@ static struct err *one_pass(struct pass *p, uint64_t epoch, bool *ret_done)
         struct err *e;
 
         p->so_far = moved;
-        e = flow_rebalance_pass(n, epoch, workers_of(n), go_on, p, &moved);
+        e = flow_rebalance_round(n, p->circle, epoch, workers_of(n), go_on, p, &moved);
         if (e)
                 moved = p->so_far;
         p->before.objects += moved.objects;
@@ -81,7 +82,8 @@ static struct err *one_pass(struct pass *p, uint64_t epoch, bool *ret_done)
 
 static struct err *move_all(struct job *j, const struct job_plan *p)
 {
-        struct pass pass = { .job = j };
+        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
+        struct pass pass = { .job = j, .circle = &circle };
         struct backoff retry = { .first_ns = FIRST_PAUSE_NS, .max_ns = LONGEST_PAUSE_NS };
         bool done = false;
 
