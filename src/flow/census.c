@@ -1,7 +1,6 @@
 /* flow/census.c: see census.h. */
 #include "flow/census.h"
 
-#include "cluster/handover.h"
 #include "flow/cloud/cache.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/spare.h"
@@ -9,13 +8,6 @@
 bool flow_census_is_unprotected(const struct bucket *b)
 {
         return !flow__has_cloud(b) && !b->props.ec.enabled && b->props.redundancy <= 1;
-}
-
-bool flow_census_must_end(struct node *n)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct cluster_member *self = snapshot_member(s, str_of(s->member_id));
-        return cluster_is_ending(n->cluster) || (self != NULL && member_is_stopping(self));
 }
 
 struct err *flow_census(struct node *n, const struct snapshot *s, const struct bucket *b, const struct census_options *o,

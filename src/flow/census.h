@@ -5,6 +5,7 @@
 #ifndef ORLOP_FLOW_CENSUS_H
 #define ORLOP_FLOW_CENSUS_H
 
+#include "cluster/handover.h"
 #include "flow/flow.h"
 
 enum census_class {
@@ -39,7 +40,12 @@ bool flow_census_is_unprotected(const struct bucket *b);
 MUST_CHECK struct err *flow_census(struct node *n, const struct snapshot *s, const struct bucket *b, const struct census_options *o,
                                    struct census *ret);
 /* Whether this node is stopping. A count then ends as if its time had run out. */
-bool flow_census_must_end(struct node *n);
+static inline bool flow_census_must_end(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct cluster_member *self = snapshot_member(s, str_of(s->member_id));
+        return cluster_is_ending(n->cluster) || (self != NULL && member_is_stopping(self));
+}
 /* Whether a list of IDs, separated by commas, has this one. Null is an empty list. */
 static inline bool flow_is_listed(const char *ids, const char *id)
 {
