@@ -47,6 +47,7 @@ enum orlop_code client__batch_ask(struct orlop *h, const struct orlop_bucket *b,
         if (q->target)
                 client__query_add(&rq, "tid", q->target);
         rq.place = q->place;
+        rq.is_batch = true;
         rq.no_wait = q->no_wait;
         client__header_add(&rq, "Content-Type", "application/json");
         struct err *e = buf_err(&body);

@@ -10,8 +10,7 @@
 #include "os/pool.h"
 
 #define BATCH_MAX ((size_t)1 << 30)
-#define PART_MIN 4u /* items of a part, on average, from which on it is worth a request of its own */
-#define AT_ONCE 16u
+#define AT_ONCE 32u
 #define PIECES 8u /* of a batch that lacks too much: 256 items, of which a tenth is missing, then need one more round */
 #define LOOK_NS (100 * NS_PER_MS) /* for an interruption */
 
@@ -172,7 +171,7 @@ static void sorted_fini(struct sorted *s)
         free(s->places);
 }
 
-/* False: it is not worth it, or memory is short; then one request does. */
+/* False: memory is short; then one request does. */
 static bool sort(struct sorted *s, const struct owners *o, const struct orlop_bucket *b,
                  const struct orlop_item *items, size_t n)
 {
@@ -206,7 +205,7 @@ static bool sort(struct sorted *s, const struct owners *o, const struct orlop_bu
                 s->items[to] = items[i];
                 s->places[to] = (uint32_t)i;
         }
-        return n >= (size_t)PART_MIN * s->nparts;
+        return true;
 }
 
 static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct orlop_item *items,
@@ -214,7 +213,10 @@ static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct o
 {
         struct client_part all = { .items = items, .contents = x->items, .n = x->n };
         struct sorted s = { .nparts = 0 };
-        struct owners *o = x->n >= 2 * PART_MIN && x->n <= UINT32_MAX ? client__owners(w->h) : NULL;
+        bool cancelled = false;
+        struct owners *o = x->n > 0 && x->n <= UINT32_MAX ? client__owners(w->h, &cancelled) : NULL;
+        if (cancelled)
+                return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
         bool sorted = o && sort(&s, o, w->b, items, x->n);
         w->parts = sorted ? s.parts : &all;
         w->nparts = sorted ? s.nparts : 1;

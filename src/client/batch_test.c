@@ -394,17 +394,15 @@ static int read_in_child(const char *letter, struct orlop_epoch *of_parent)
         if (orlop_epoch_next(of_parent, &s, &error) != ORLOP_INVALID || !strstr(error.message, "start = 5"))
                 return 2;
         orlop_epoch_close(of_parent);
-        /* So few go by one request: ThreadSanitizer lets no such child start a thread. */
+        /* One item takes one request: ThreadSanitizer lets no such child start a thread. */
         for (unsigned i = 0; i < SET; i += 5) {
                 struct orlop_batch *x;
-                if (orlop_batch_get(f.h, &bucket, items + i, 5, false, &x, NULL))
+                size_t n;
+                if (orlop_batch_get(f.h, &bucket, items + i, 1, false, &x, NULL))
                         return 3;
-                for (unsigned k = 0; k < 5; k++) {
-                        size_t n;
-                        const char *p = orlop_batch_item(x, k, &n);
-                        if (n != 3 * strlen(names[i + k]) || memcmp(p, names[i + k], strlen(names[i + k])) != 0)
-                                return 4;
-                }
+                const char *p = orlop_batch_item(x, 0, &n);
+                if (n != 3 * strlen(names[i]) || memcmp(p, names[i], strlen(names[i])) != 0)
+                        return 4;
                 orlop_batch_free(x);
         }
         return 0;

@@ -108,10 +108,11 @@ static struct err *open_http(struct orlop *h, const struct orlop_options *o, con
                 TRY(open_tls(h, ca, o->insecure, saved));
         int64_t timeout = (int64_t)(o->timeout_ms ? o->timeout_ms : 60000) * NS_PER_MS;
         h->timeout_ns = timeout;
+        h->has_connection_limit = o->connections > 0;
         const struct http_client_options ho = {
                 .connect_timeout_ns = MIN(timeout, 10 * NS_PER_SEC),
                 .idle_timeout_ns = timeout,
-                .max_idle = o->connections ? o->connections : 64,
+                .max_idle = o->connections ? o->connections : CLIENT_CONNECTIONS,
                 .user_agent = h->user_agent,
                 .interrupted = client__interrupted,
                 .interrupted_arg = h,

@@ -83,7 +83,7 @@ struct orlop_options {
                                  * ORLOP_CERT_KEY, or else AIS_CRT and AIS_CRT_KEY, name the files of a client certificate */
         bool insecure;          /* do not verify certificates */
         unsigned timeout_ms;    /* to connect, and without progress; 0: 60,000 */
-        unsigned connections;   /* maximum number of idle connections; 0: 64 */
+        unsigned connections;   /* maximum number of idle connections; 0: 64, and for batches 4 more per target */
         const char *user_agent; /* null: "orlop/VERSION" */
         /* If not null, called several times a second on the thread of a call that waits for the server. Returning true cancels
          * that call with CANCELLED. */

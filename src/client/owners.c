@@ -2,12 +2,17 @@
  * part in it is asked for now and then.
  *
  * Nothing but speed depends on it: a target that is asked for what another one has gets it from there. */
+#include <sys/resource.h>
+
 #include "client/priv.h"
 #include "meta/placement.h"
+#include "net/http_many.h"
 #include "os/clock.h"
 
 #define KEPT_NS (10 * NS_PER_SEC)
 #define ANSWER_MAX ((size_t)16 << 20)
+#define CONNECTIONS_EACH 4u /* an epoch has several requests under way */
+#define FILES_SHARE 4u      /* most descriptors are left to the program */
 
 void client__owners_unref(struct owners *o)
 {
@@ -56,32 +61,50 @@ static struct owners *parse(struct str text)
         return o;
 }
 
-static struct owners *ask(struct orlop *h)
+static struct owners *ask(struct orlop *h, bool *ret_cancelled)
 {
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf body = BUF_INIT;
         client__request_init(&rq, "GET", "/v1/orlop/cluster");
         rq.no_wait = true;
-        return client__do(h, &rq, &body, NULL, NULL) ? NULL : parse(buf_str(&body));
+        enum orlop_code code = client__do(h, &rq, &body, NULL, NULL);
+        *ret_cancelled = code == ORLOP_CANCELLED;
+        return code ? NULL : parse(buf_str(&body));
 }
 
-struct owners *client__owners(struct orlop *h)
+/* A batch goes to all targets, and would otherwise need a TLS handshake for each part. */
+static void keep_connections(struct orlop *h, unsigned targets)
+{
+        struct rlimit files = { 1024, 1024 };
+        (void)getrlimit(RLIMIT_NOFILE, &files);
+        rlim_t wanted = CLIENT_CONNECTIONS + (rlim_t)CONNECTIONS_EACH * targets;
+        if (!h->has_connection_limit)
+                http_client_keep(h->http, (unsigned)MIN(wanted, files.rlim_cur / FILES_SHARE));
+}
+
+struct owners *client__owners(struct orlop *h, bool *ret_cancelled)
 {
         int64_t now = clock_mono_ns();
         struct owners *o = NULL, *old;
         mutex_lock(&h->lock);
         bool due = now >= h->owners_until_ns;
-        if (due)
+        if (due && h->owners)
                 h->owners_until_ns = now + KEPT_NS; /* others go on with the old ones meanwhile */
         else if (h->owners)
                 atomic_fetch_add(&(o = h->owners)->refs, 1);
         mutex_unlock(&h->lock);
+        *ret_cancelled = false;
         if (!due)
                 return o;
-        o = ask(h);
-        if (o)
+        o = ask(h, ret_cancelled);
+        if (*ret_cancelled)
+                return NULL;
+        if (o) {
                 atomic_fetch_add(&o->refs, 1);
+                keep_connections(h, o->n);
+        }
         mutex_lock(&h->lock);
+        h->owners_until_ns = now + KEPT_NS;
         old = h->owners;
         h->owners = o;
         mutex_unlock(&h->lock);

@@ -12,6 +12,8 @@
 #include "os/backoff.h"
 #include "os/thread.h"
 
+#define CLIENT_CONNECTIONS 64u /* idle ones, by default and without those to targets (owners.c) */
+
 /* Immutable after orlop_open, except where noted. */
 struct orlop {
         struct endpoints *endpoints;
@@ -33,6 +35,7 @@ struct orlop {
         atomic_bool latest;         /* orlop_set_latest() */
         int64_t timeout_ns;         /* the longest wait for the next byte */
         unsigned streams;           /* ORLOP_STREAMS */
+        bool has_connection_limit;  /* the caller has set orlop_options.connections */
         char *user_agent;
         bool (*interrupted)(void *arg); /* of the options; may be null */
         void *interrupted_arg;
@@ -59,6 +62,7 @@ struct client_request {
         bool idempotent; /* may be repeated when its outcome is unknown; GET and HEAD always are */
         bool deletes;    /* NOT_FOUND after an unknown outcome counts as success */
         bool no_wait;    /* other endpoints are tried, but the caller does the waiting and repeating */
+        bool is_batch;   /* it is much work for its target, which may therefore be slow to answer a probe */
         bool was_spread; /* set by send.c: the last attempt followed the redirect of a hot object */
         bool lost_target; /* the same: its target disconnected, or is dead */
         bool was_refused; /* the same: its target refused the connection, so it had no effect */
@@ -170,8 +174,9 @@ struct owners {
         uint32_t *weights;       /* behind the digests */
         uint64_t digests[];
 };
-/* Those of now, as far as is known; null: they are of no help. End with client__owners_unref(). */
-struct owners *client__owners(struct orlop *h);
+/* Those of now, as far as is known; null: they are of no help. End with client__owners_unref().
+ * *ret_cancelled: the caller has interrupted the request for them. */
+struct owners *client__owners(struct orlop *h, bool *ret_cancelled);
 /* Null is fine. */
 void client__owners_unref(struct owners *o);
 /* They were wrong: the next who wants them asks again. */

@@ -8,9 +8,9 @@
 #include "client/priv.h"
 #include "os/bulk.h"
 
-/* Pieces of memory that are kept for the next answers: as many as an epoch of some targets reads ahead by itself, and
+/* Pieces of memory that are kept for the next answers: as many as an epoch of 32 targets reads ahead by itself, and
  * those being read. */
-#define SPARES 32u
+#define SPARES 128u
 #define SPARES_BYTES ((size_t)1 << 30)
 #define SIZE_MIN ((size_t)256 << 10)
 

@@ -174,13 +174,15 @@ static struct err *send_once(struct orlop *h, struct client_request *rq, const s
         struct hedge hedge;
         client__watch(h, watch_kind_of(rq), &out);
         if (is_read(rq) && !rq->source && !rq->asks_relay && !always_relays(h))
-                client__hedge(&out, &hedge, &rq->was_silent);
+                client__hedge(&out, &hedge, rq->is_batch, &rq->was_silent);
         if (rq->was_silent)
                 return err_new(ERR_TIMEOUT, STR_FMT ":%u does not respond", STR_ARG(hop->at.host), hop->at.port);
         out.ret_unsent = &rq->was_unreached;
         if (!h->has_reached_others && !rq->asks_relay)
                 out.connect_timeout_ns = MIN(h->timeout_ns, FIRST_CONNECT_NS);
         struct err *e = http_client_send(h->http, &out, ret);
+        if (!e)
+                client__heard(&out);
         if (!rq->was_unreached && !h->has_reached_others)
                 h->has_reached_others = true;
         return e;

@@ -8,6 +8,7 @@
 #define PROBE_NS (500 * NS_PER_MS)
 #define HEDGE_AFTER_NS (100 * NS_PER_MS)
 #define HEDGE_PROBE_NS (200 * NS_PER_MS)
+#define BATCH_PROBE_NS NS_PER_SEC /* batches keep a target busy, and relaying them makes that worse */
 #define SILENT_NS (3 * NS_PER_SEC) /* longer than a failover */
 #define MAP_NS (2 * NS_PER_SEC)
 #define CHAIN_MAX 256u
@@ -17,7 +18,7 @@ struct watch {
         struct watch *next;
         struct orlop *h;
         struct http_endpoint at;
-        _Atomic int64_t check_ns, dead_until_ns, probe_ns, silent_until_ns;
+        _Atomic int64_t check_ns, dead_until_ns, probe_ns, silent_until_ns, heard_ns;
         char host[];
 };
 
@@ -119,15 +120,16 @@ void client__watch(struct orlop *h, enum watch_kind kind, struct http_client_req
                                                            : other_times_out;
 }
 
-/* One thread probes for all that wait. A slow network makes redirects slow too, and a probe may need a new connection. */
-static bool is_silent(struct watch *w)
+/* One thread probes for all that wait. A slow network makes redirects slow too, and a probe may need a new connection.
+ * Any other response during the probe counts as its answer. */
+static bool is_silent(struct watch *w, bool is_batch)
 {
         int64_t now = clock_mono_ns(), due = w->probe_ns;
-        int64_t patience = MAX(HEDGE_PROBE_NS, 8 * w->h->redirect_ns);
+        int64_t patience = MAX(is_batch ? BATCH_PROBE_NS : HEDGE_PROBE_NS, 8 * w->h->redirect_ns);
         if (now >= w->silent_until_ns && now >= due &&
             atomic_compare_exchange_strong(&w->probe_ns, &due, now + patience)) {
                 client__nested = true;
-                if (!responds(w, patience))
+                if (!responds(w, patience) && w->heard_ns < now)
                         w->silent_until_ns = clock_mono_ns() + SILENT_NS;
                 client__nested = false;
         }
@@ -137,18 +139,27 @@ static bool is_silent(struct watch *w)
 static bool hedge_gives_up(void *hedge, int64_t waited_ns)
 {
         const struct hedge *x = hedge;
-        *x->ret_silent = waited_ns >= HEDGE_AFTER_NS && is_silent(x->watch);
+        *x->ret_silent = waited_ns >= HEDGE_AFTER_NS && is_silent(x->watch, x->is_batch);
         return *x->ret_silent;
 }
 
-void client__hedge(struct http_client_request *rq, struct hedge *x, bool *ret_silent)
+void client__hedge(struct http_client_request *rq, struct hedge *x, bool is_batch, bool *ret_silent)
 {
-        *x = (struct hedge){ rq->times_out_arg, ret_silent };
+        *x = (struct hedge){ rq->times_out_arg, is_batch, ret_silent };
         if (!x->watch)
                 return;
         *ret_silent = clock_mono_ns() < x->watch->silent_until_ns;
         rq->gives_up = hedge_gives_up;
         rq->gives_up_arg = x;
+}
+
+void client__heard(const struct http_client_request *rq)
+{
+        struct watch *w = rq->times_out_arg;
+        if (!w)
+                return;
+        w->heard_ns = clock_mono_ns();
+        w->silent_until_ns = 0;
 }
 
 bool client__is_dead(struct orlop *h, const struct http_endpoint *target)

@@ -19,6 +19,7 @@
 #include "net/http_client_priv.h"
 #include "net/http_duplex.h"
 #include "net/http_forward.h"
+#include "net/http_many.h"
 #include "net/spans.h"
 #include "net/http_retire.h"
 #include "os/clock.h"
@@ -45,7 +46,9 @@ struct err *http_client_new(const struct http_client_options *o, struct http_cli
                 c->o.connect_timeout_ns = 10 * NS_PER_SEC;
         if (!c->o.idle_timeout_ns)
                 c->o.idle_timeout_ns = 60 * NS_PER_SEC;
-        c->max_idle = c->o.max_idle ? c->o.max_idle : 64;
+        if (!c->o.max_idle)
+                c->o.max_idle = 64;
+        c->max_idle = c->o.max_idle;
         if (!c->o.user_agent)
                 c->o.user_agent = "orlop";
         *ret = c;
@@ -90,6 +93,12 @@ void http_client_after_fork(struct http_client *c, bool in_child)
 }
 
 /* The pool. */
+
+void http_client_keep(struct http_client *c, unsigned idle)
+{
+        LOCK_SCOPE(&c->lock);
+        c->max_idle = MAX(idle, c->o.max_idle);
+}
 
 void client__pool_put(struct http_client *c, struct client_conn *conn)
 {
@@ -518,20 +527,12 @@ static void set_fence(struct http_reply *r, struct err *(*fence)(bool may_wait))
         r->patience.fence = fence;
 }
 
-/* One attempt on one connection, which it owns from now on. *ret_again: the connection was closed before any answer. */
-static struct err *attempt(struct http_client *c, const struct http_client_request *rq, const char *upgrade,
-                           struct client_conn *conn, int64_t total_deadline_ns, bool *ret_again,
-                           struct http_reply **ret)
+/* Takes over r and e, the result of sending the request. *ret_again: the connection was closed before any answer. */
+static struct err *end_attempt(struct http_reply *r, const struct http_client_request *rq, struct err *e,
+                               bool *ret_again, struct http_reply **ret)
 {
-        struct http_reply *r;
-        struct err *e;
+        struct client_conn *conn = r->conn;
 
-        TRY(reply_new(c, rq, conn, total_deadline_ns, &r));
-        r->upgrades = upgrade != NULL;
-        set_fence(r, rq->fence);
-        e = rq->fence ? rq->fence(true) : NULL;
-        if (!e)
-                e = c->duplex && has_body(rq) ? send_duplex(r, rq) : send_request(r, rq, upgrade);
         if (!e || err_code(e) == ERR_CLOSED) {
                 struct err *later = read_head(r); /* after CLOSED: a refusal may have been sent before */
 
@@ -553,6 +554,23 @@ static struct err *attempt(struct http_client *c, const struct http_client_reque
         r->span = NULL;
         http_reply_close(r);
         return err_wrap(e, "%s " STR_FMT ":%u", rq->method, STR_ARG(rq->endpoint.host), rq->endpoint.port);
+}
+
+/* One attempt on one connection, which it owns from now on. */
+static struct err *attempt(struct http_client *c, const struct http_client_request *rq, const char *upgrade,
+                           struct client_conn *conn, int64_t total_deadline_ns, bool *ret_again,
+                           struct http_reply **ret)
+{
+        struct http_reply *r;
+        struct err *e;
+
+        TRY(reply_new(c, rq, conn, total_deadline_ns, &r));
+        r->upgrades = upgrade != NULL;
+        set_fence(r, rq->fence);
+        e = rq->fence ? rq->fence(true) : NULL;
+        if (!e)
+                e = c->duplex && has_body(rq) ? send_duplex(r, rq) : send_request(r, rq, upgrade);
+        return end_attempt(r, rq, e, ret_again, ret);
 }
 
 static bool may_repeat(const struct http_client_request *rq)
@@ -603,6 +621,46 @@ struct err *http_client_send(struct http_client *c, const struct http_client_req
                 return err_recode(e, ERR_CLOSED, "the connection was closed before the response");
         TRY(e);
         return attempt(c, rq, NULL, conn, deadline, &again, ret);
+}
+
+/* A request in two halves (http_many.h). */
+
+static struct err *end_or_repeat(struct http_reply *r, const struct http_client_request *rq, struct err *sending,
+                                 struct http_reply **ret)
+{
+        struct http_client *c = r->client;
+        bool again = false;
+        struct err *e = end_attempt(r, rq, sending, &again, ret);
+
+        if (!e || !again)
+                return e;
+        err_free(e);
+        return http_client_send(c, rq, ret);
+}
+
+struct err *http_client_start(struct http_client *c, const struct http_client_request *rq, struct http_reply **ret)
+{
+        int64_t deadline = deadline_of(c, rq);
+        struct client_conn *conn;
+        struct http_reply *r;
+
+        ASSERT(!has_body(rq) && !rq->fence && may_repeat(rq));
+        TRY(check_request(rq));
+        conn = pool_take(c, &rq->endpoint, rq->peer_id);
+        if (!conn)
+                TRY(connect_fresh(c, rq, deadline, &conn));
+        TRY(reply_new(c, rq, conn, deadline, &r));
+        struct err *e = send_request(r, rq, NULL);
+
+        if (e)
+                return end_or_repeat(r, rq, e, ret);
+        *ret = r;
+        return NULL;
+}
+
+struct err *http_client_await(const struct http_client_request *rq, struct http_reply *started, struct http_reply **ret)
+{
+        return end_or_repeat(started, rq, NULL, ret);
 }
 
 /* A body that is pushed. */

@@ -13,6 +13,7 @@
 #include <sys/resource.h>
 
 #include "net/http_client_priv.h"
+#include "net/http_many.h"
 #include "net/rpc_priv.h"
 #include "os/clock.h"
 #include "os/pool_groups.h"
@@ -30,7 +31,6 @@ struct rpc_client {
         void (*locate)(void *arg, struct rpc_peer *peer);
         void *locate_arg;
         bool tls;
-        unsigned least_idle;
         unsigned n;
         struct http_client *http[]; /* one for each group of workers, with its own connections and lock */
 };
@@ -57,7 +57,6 @@ struct err *rpc_client_new(const struct rpc_client_options *o, struct rpc_client
                 .urgent = o->urgent,
                 .tls = o->tls,
         };
-        c->least_idle = ho.max_idle;
         for (; c->n < pool_groups(o->pool); c->n++) {
                 struct err *e = http_client_new(&ho, &c->http[c->n]);
                 if (e) {
@@ -74,10 +73,8 @@ void rpc_client_expect(struct rpc_client *c, unsigned peers)
         struct rlimit files = { 1024, 1024 };
         (void)getrlimit(RLIMIT_NOFILE, &files);
         unsigned idle = (unsigned)MIN((rlim_t)peers * IDLE_PER_PEER, files.rlim_cur / IDLE_FILES_SHARE / c->n);
-        for (unsigned i = 0; i < c->n; i++) {
-                LOCK_SCOPE(&c->http[i]->lock);
-                c->http[i]->max_idle = MAX(idle, c->least_idle);
-        }
+        for (unsigned i = 0; i < c->n; i++)
+                http_client_keep(c->http[i], idle);
 }
 
 void rpc_client_cut(struct rpc_client *c, const char *id)
@@ -162,8 +159,21 @@ static struct err *peer_error(struct http_reply *r, const char *peer, const stru
         return rpc__error_read(buf_str(&b), status, peer, rq->ret_extra);
 }
 
-struct err *rpc_send(struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq,
-                     struct http_reply **ret)
+struct err *rpc_start(struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq,
+                      struct http_reply **ret)
+{
+        struct http_client_request hr;
+        struct rpc_peer at;
+        char text[300];
+        ASSERT_MAY_BLOCK();
+        TRY_WRAP(http_request(c, peer, rq, &at, &hr), "%s", peer_text(peer, text));
+        struct err *e = http_client_start(http_of(c), &hr, ret);
+        return e ? not_reached(e, peer) : NULL;
+}
+
+/* Without `started`, it sends the request too. */
+static struct err *get_head(struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq,
+                            struct http_reply *started, struct http_reply **ret)
 {
         struct http_client_request hr;
         struct rpc_peer at;
@@ -172,8 +182,12 @@ struct err *rpc_send(struct rpc_client *c, const struct rpc_peer *peer, const st
         ASSERT_MAY_BLOCK();
         if (rq->ret_answered)
                 *rq->ret_answered = false;
-        TRY_WRAP(http_request(c, peer, rq, &at, &hr), "%s", peer_text(peer, text));
-        struct err *e = http_client_send(http_of(c), &hr, &r);
+        struct err *e = http_request(c, peer, rq, &at, &hr);
+        if (e) {
+                http_reply_close(started);
+                return err_wrap(e, "%s", peer_text(peer, text));
+        }
+        e = started ? http_client_await(&hr, started, &r) : http_client_send(http_of(c), &hr, &r);
         if (e)
                 return not_reached(e, peer);
         int status = http_reply_status(r);
@@ -181,6 +195,18 @@ struct err *rpc_send(struct rpc_client *c, const struct rpc_peer *peer, const st
                 return peer_error(r, peer_text(peer, text), rq);
         *ret = r;
         return NULL;
+}
+
+struct err *rpc_send(struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq,
+                     struct http_reply **ret)
+{
+        return get_head(c, peer, rq, NULL, ret);
+}
+
+struct err *rpc_await(struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq,
+                      struct http_reply *started, struct http_reply **ret)
+{
+        return get_head(c, peer, rq, started, ret);
 }
 
 struct err *rpc_call_with(struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq,
