@@ -19,6 +19,8 @@ struct archive_index;
 /* Reads the archive through (of a TAR the headers and small members, of a ZIP the headers and the directory, of a packed TAR all).
  * TOO_LARGE: see above. One reference is the caller's. */
 MUST_CHECK struct err *archive_index_build(enum archive_format f, const struct archive_source *src, struct archive_index **ret);
+/* The same, for a source that is cheap to read: members of a plain TAR get a checksum up to 512 KiB instead of 64 KiB. */
+MUST_CHECK struct err *archive_index_build_local(enum archive_format f, const struct archive_source *src, struct archive_index **ret);
 /* Takes over bytes that archive_index_bytes() gave before, from malloc, also on error. CORRUPT: damaged, or of another version. */
 MUST_CHECK struct err *archive_index_load(char *p, size_t n, struct archive_index **ret);
 /* Whether it says what a new one would: those of older versions have names of old ZIPs as bytes,
@@ -38,8 +40,8 @@ enum archive_format archive_index_format(const struct archive_index *ix);
 uint32_t archive_index_count(const struct archive_index *ix);
 /* The i-th member in the order of the archive; the name lives as long as the index. */
 void archive_index_member(const struct archive_index *ix, uint32_t i, struct archive_member *ret);
-/* The CRC32C of the i-th member's data. False: it has none, because it is not a member of a plain TAR of at most
- * 64 KiB, or because an earlier version built the index. */
+/* The CRC32C of the i-th member's data. False: it has none, because it is not a small member of a plain
+ * TAR, or because an earlier version built the index. */
 bool archive_index_checksum(const struct archive_index *ix, uint32_t i, uint32_t *ret);
 /* Whether the i-th member can be read: not if it is encrypted or packed in an unknown way
  * (UNSUPPORTED), or almost all holes (TOO_LARGE). */

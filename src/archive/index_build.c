@@ -11,9 +11,11 @@ enum {
         NEAR = 128 * 1024,      /* least distance of places that need nothing from before, */
         FAR = 2 * 1024 * 1024,  /* and of those that need a window */
         SUMMED_MAX = 64 * 1024, /* the store reads such a member anyway, with the headers around it */
+        LOCAL_SUMMED_MAX = 512 * 1024, /* whole blocks add at most an eighth to a larger one, on average */
 };
 
 struct builder {
+        bool is_local;
         struct buf members, names;
         struct archive__point *points; /* windows on the heap */
         uint32_t npoints, cap;
@@ -239,7 +241,7 @@ static struct err *gather(struct builder *b, enum archive_format f, struct archi
                         return NULL;
                 if (!is_wanted(b, m.name))
                         continue;
-                bool summed = f == ARCHIVE_TAR && m.plain && m.size > 0 && m.size <= SUMMED_MAX;
+                bool summed = f == ARCHIVE_TAR && m.plain && m.size > 0 && m.size <= (b->is_local ? LOCAL_SUMMED_MAX : SUMMED_MAX);
                 if (summed)
                         TRY(sum_member(r, &place.crc));
                 TRY(add_member(b, &m, &place, summed));
@@ -261,6 +263,13 @@ static struct err *build(struct builder *b, enum archive_format f, const struct 
 struct err *archive_index_build(enum archive_format f, const struct archive_source *src, struct archive_index **ret)
 {
         __attribute__((cleanup(builder_fini))) struct builder b = { .stretch = 1, .windows_max = WINDOWS_MAX };
+
+        return build(&b, f, src, ret);
+}
+
+struct err *archive_index_build_local(enum archive_format f, const struct archive_source *src, struct archive_index **ret)
+{
+        __attribute__((cleanup(builder_fini))) struct builder b = { .is_local = true, .stretch = 1, .windows_max = WINDOWS_MAX };
 
         return build(&b, f, src, ret);
 }

@@ -63,6 +63,9 @@ static struct err *send_plain(struct api_req *r, struct flow_shard *s, const str
         if (m->offset > s->source.size || m->size > s->source.size - m->offset)
                 return err_new(ERR_INTERNAL, "index of another archive");
         TRY(flow_object_select(&s->object, m->offset, m->size));
+        uint32_t crc32c;
+        if (flow_shard_checksum(s, m->name, &crc32c))
+                return api__summed_send(r, &s->object, m->offset, m->size, crc32c);
         return api__object_send(r, &s->object, m->offset, m->size);
 }
 

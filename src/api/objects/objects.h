@@ -19,6 +19,8 @@ MUST_CHECK struct err *api__object_body(struct http_req *rq, struct http_resp *r
 /* Makes a byte range of an open object the response's body, verified before it leaves; takes
  * the object, on success only. Worker. */
 MUST_CHECK struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t offset, uint64_t length);
+/* The same for a short range of local data whose CRC32C is known, so that only its own pages are read. */
+MUST_CHECK struct err *api__summed_send(struct api_req *r, struct flow_object *o, uint64_t offset, uint64_t length, uint32_t crc32c);
 /* api__object_send() for a GET of this stored name, which another node may have forwarded
  * (flow/read/forwarded.h). The caller closes the object. */
 MUST_CHECK struct err *api__object_respond(struct api_req *r, struct str name,

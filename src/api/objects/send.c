@@ -200,15 +200,20 @@ static void release_memory(void *m)
         shared_memory_unref(m);
 }
 
+/* Null: the range goes through the page cache. */
+static struct shared_memory *take_memory(struct api_req *r, size_t room)
+{
+        AUTO_ERR struct err *refused = room > 0 ? api__reserve_held(r, MAX(room, BULK_SIZE)) : NULL;
+        return room > 0 && refused == NULL ? large_read_memory(r->node->store, room) : NULL;
+}
+
 /* Reads and verifies a range. *ret_sent: it arrived in a buffer, which is now the response's body. */
 static struct err *read_range(struct api_req *r, struct content *c, uint64_t offset, uint64_t length, bool *ret_sent)
 {
         size_t room = content_request(
                 c, &(struct read_ahead){ .end = offset + length, .copies = copies_files(r) },
                 offset);
-        AUTO_ERR struct err *refused = room > 0 ? api__reserve_held(r, MAX(room, BULK_SIZE)) : NULL;
-        struct shared_memory *m =
-                room > 0 && refused == NULL ? large_read_memory(r->node->store, room) : NULL;
+        struct shared_memory *m = take_memory(r, room);
         char *data = NULL;
         struct err *e = content_collect(
                 c, offset, length, (struct read_buffer){ m != NULL ? m->p : NULL, room, m }, &data);
@@ -269,6 +274,26 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
         if (c != NULL)
                 content_touch(c);
         *o = (struct flow_object){ .content = NULL };
+        return NULL;
+}
+
+struct err *api__summed_send(struct api_req *r, struct flow_object *o, uint64_t offset, uint64_t length, uint32_t crc32c)
+{
+        struct content *c = o->content;
+        if (content_range_ready(c, offset, length))
+                return api__object_send(r, o, offset, length);
+        size_t room = content_request_summed(c, offset, length);
+        struct shared_memory *m = take_memory(r, room);
+        char *data = m != NULL ? content_collect_summed(c, offset, length, crc32c, (struct read_buffer){ m->p, room, m }) : NULL;
+        if (data == NULL) {
+                shared_memory_unref(m);
+                content_read_ahead(c, &(struct read_ahead){ .end = offset + length }, offset);
+                TRY(content_verify(c, offset, length));
+                return api__object_send(r, o, offset, length);
+        }
+        http_resp_mem(r->rs, (struct str){ data, length }, release_memory, m);
+        content_touch(c);
+        flow_object_close(o);
         return NULL;
 }
 

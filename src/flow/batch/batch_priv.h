@@ -142,7 +142,7 @@ bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct bat
 /* Notes that an entry needs so many bytes in a window. */
 void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, size_t room);
 /* What a gathered entry needs; 0 if it is read when it is due. */
-size_t flow__batch_gather_room(const struct batch_entry *x);
+size_t flow__batch_gather_room(const struct flow_batch *b, const struct batch_entry *x);
 /* Reads the entries that wait for it, from the one that is due on, as far as there is room. */
 void flow__batch_window_fill(struct flow_batch *b);
 /* Frees its memory. */

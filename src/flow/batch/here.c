@@ -69,10 +69,15 @@ static void request_run(struct flow_batch *b, const struct batch_entry *x)
 /* The room that an item needs in a window. 0: the store has started to read it into the page cache. */
 static size_t request_stored(const struct flow_batch *b, struct batch_entry *x)
 {
-        size_t room = x->summed && !follows_closely(b, x) ? content_request_summed(x->content, x->offset, x->size) : 0;
-        x->summed = room > 0;
+        x->summed = x->summed && !follows_closely(b, x);
         x->ahead.copies = b->o.copies;
-        return x->summed ? room : content_request(x->content, &x->ahead, x->offset);
+        if (!x->summed)
+                return content_request(x->content, &x->ahead, x->offset);
+        size_t room = content_request_summed(x->content, x->offset, x->size);
+        x->summed = room > 0;
+        if (room == 0)
+                content_read_ahead(x->content, &x->ahead, x->offset);
+        return room;
 }
 
 /* Starts the disk reads of an item. Ciphertext is at almost the same offsets as its plaintext. */
@@ -108,7 +113,7 @@ void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_objec
         b->held_bytes += bytes_held(o);
         x->content = o->content;
         x->reader = o->reader;
-        flow__batch_window_expect(b, x, flow__batch_gather_room(x));
+        flow__batch_window_expect(b, x, flow__batch_gather_room(b, x));
         request(b, x);
 }
 
@@ -171,7 +176,7 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
         }
         if (x->unpacked) {
                 if (!x->gathered || !flow__batch_accept(b, i, &b->shard.open->object))
-                        flow__batch_window_expect(b, x, flow__batch_gather_room(x));
+                        flow__batch_window_expect(b, x, flow__batch_gather_room(b, x));
                 return;
         }
         if (flow__batch_accept(b, i, &o)) {

@@ -109,13 +109,6 @@ static struct err *explain(const struct flow_batch_item *it, struct err *e)
         return err_new(ERR_NOT_FOUND, "\"" STR_FMT "\" not found in archive %s/" STR_FMT, STR_ARG(it->member), bck_text(&it->bucket->bck, text), STR_ARG(it->name));
 }
 
-/* Only a member that may be read past the page cache needs it. */
-static bool find_checksum(const struct flow_shard *s, const struct flow_batch_item *it, uint32_t *ret)
-{
-        uint32_t i;
-        return content_bypasses_cache(s->object.content) && archive_index_find(s->index, it->member, &i) && archive_index_checksum(s->index, i, ret);
-}
-
 struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_item *it, struct batch_entry *x, struct flow_object *ret, uint64_t *ret_at, uint64_t *ret_size)
 {
         struct archive_member m;
@@ -127,7 +120,7 @@ struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_ite
         bool as_it_is = m.plain && o->content;
         x->gathered = m.plain && !as_it_is && (o->meta.layout != 0 || flow_object_stored(o)->content);
         x->member_at = m.offset;
-        x->summed = as_it_is && find_checksum(b->shard.open, it, &x->crc32c);
+        x->summed = as_it_is && flow_shard_checksum(b->shard.open, it->member, &x->crc32c);
         if (!as_it_is && !b->shard.kept && b->nkept < ARRAY_LEN(b->kept)) {
                 b->kept[b->nkept++] = (struct batch_shard){ b->shard.open, it };
                 b->shard.kept = true;

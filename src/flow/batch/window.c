@@ -12,7 +12,9 @@
 #include "os/sysinfo.h"
 
 #define READERS 16u
-#define GATHER_MIN ((uint64_t)32 << 10) /* smaller members share a block, which their shard keeps */
+#define GATHER_MIN ((uint64_t)32 << 10) /* smaller members in order share a block, which their shard keeps */
+#define IN_ORDER_AFTER 4u               /* members; the files of one shuffled sample are in order too */
+#define NEIGHBOR_MAX ((uint64_t)64 << 10)
 #define GATHER_MAX (STORE_WINDOW_MAX / 4)
 #define HOST_MEMORY_PART 16u
 
@@ -21,9 +23,19 @@ struct filling {
         _Atomic unsigned next;
 };
 
-size_t flow__batch_gather_room(const struct batch_entry *x)
+/* For a member of the open shard. Ciphertext is read in whole segments, so even two neighbors gain from sharing one. */
+static bool is_in_order(const struct flow_batch *b, const struct batch_entry *x)
 {
-        bool is_worth_it = x->size > GATHER_MIN || x->offer == BATCH_OFFER_HOST; /* each of those may need a call */
+        for (unsigned left = flow_object_decrypts(&b->shard.open->object) ? 1 : IN_ORDER_AFTER; left > 0; left--, x--)
+                if (x == b->entries || stamp_cmp(x[-1].stamp, x->stamp) != 0 || x->member_at - x[-1].member_at > NEIGHBOR_MAX)
+                        return false;
+        return true;
+}
+
+size_t flow__batch_gather_room(const struct flow_batch *b, const struct batch_entry *x)
+{
+        bool is_worth_it = x->size > GATHER_MIN || x->offer == BATCH_OFFER_HOST || /* each of those may need a call */
+                           (x->unpacked && x->size > 0 && !is_in_order(b, x));
         return x->gathered && is_worth_it && x->size <= GATHER_MAX ? file_direct_room((size_t)x->size) : 0;
 }
 

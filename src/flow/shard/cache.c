@@ -225,7 +225,8 @@ static struct err *make(struct node *n, const struct bucket *b, struct str name,
                 return NULL;
         archive_index_unref(*ret);
         *ret = NULL;
-        TRY(archive_index_build(s->format, &s->source, ret));
+        /* Only a plain local copy can read a member by its checksum. */
+        TRY((s->object.content != NULL ? archive_index_build_local : archive_index_build)(s->format, &s->source, ret));
         if (here)
                 log_err(LOG_WARN, LOG_FOLDER, keep(n, b, name, &s->object.meta, *ret), "index of shard " STR_FMT " is not cached", STR_ARG(name));
         return NULL;

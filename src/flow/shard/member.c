@@ -23,6 +23,13 @@ struct err *flow_shard_find(struct flow_shard *s, struct str name, struct archiv
         return archive_index_check(s->index, i);
 }
 
+bool flow_shard_checksum(const struct flow_shard *s, struct str name, uint32_t *ret_crc32c)
+{
+        uint32_t i;
+        return s->object.content != NULL && content_bypasses_cache(s->object.content) && s->index != NULL &&
+               archive_index_find(s->index, name, &i) && archive_index_checksum(s->index, i, ret_crc32c);
+}
+
 struct err *flow_shard_member(struct flow_shard *s, struct str name, struct archive_member *ret, struct archive_reader **io_reader)
 {
         AUTO_ARCHIVE_READER struct archive_reader *before = *io_reader;
