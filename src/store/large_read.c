@@ -436,13 +436,32 @@ static void release_allocated(void *owner, char *p, size_t size)
         free(p);
 }
 
-/* Prefers reused memory, because each fresh page costs a fault. */
-struct shared_memory *large_read_memory(struct store *s, size_t size)
+static void release_window(void *store, char *p, size_t size)
+{
+        store_window_give(store, p, size);
+}
+
+/* Reused memory is preferred, because each fresh page costs a fault. */
+static struct shared_memory *reused_memory(struct store *s, size_t size)
 {
         if (size <= BULK_SIZE)
                 return shared_memory_new(bulk_take(), size, release_bulk, NULL);
         char *p = size <= LARGE_IO_SIZE ? buffers_take_spare(s->buffers) : NULL;
-        if (p != NULL)
-                return shared_memory_new(p, size, release_pooled, s->buffers);
+        return shared_memory_new(p, size, release_pooled, s->buffers);
+}
+
+struct shared_memory *large_read_memory(struct store *s, size_t size)
+{
+        struct shared_memory *m = reused_memory(s, size);
+        if (m != NULL)
+                return m;
         return shared_memory_new(aligned_alloc(FILE_ALIGN, size), size, release_allocated, NULL);
+}
+
+struct shared_memory *large_read_bounded_memory(struct store *s, size_t size)
+{
+        struct shared_memory *m = reused_memory(s, size);
+        if (m != NULL)
+                return m;
+        return shared_memory_new(store_window_take(s, size), size, release_window, s);
 }

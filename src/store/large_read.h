@@ -58,5 +58,7 @@ MUST_CHECK struct err *store_open_download(struct store *s, const struct obj_key
                                            struct content **ret);
 /* At least `size` bytes for content_collect(). Null: out of memory. */
 struct shared_memory *large_read_memory(struct store *s, size_t size);
+/* The same for a caller that has reserved no memory. Null: the pools are in use. */
+struct shared_memory *large_read_bounded_memory(struct store *s, size_t size);
 
 #endif

@@ -48,11 +48,12 @@ static void spread(struct mp_set *set, const struct obj_key *key, struct buf *b,
         err_free(e);
 }
 
-/* Judged by this disk's share of the bucket, so that a read takes no lock of the other disks. */
+/* Judged by this disk's share of the bucket, so that a read takes no lock of the other disks. Slices are not
+ * counted, but a disk's data slices are on average as large as the objects that it owns. */
 static bool exceeds_memory(const struct mp_set *set, struct mountpath *mp, uint64_t bid)
 {
         struct store_held held = { .known = true };
-        counts_get(&mp->counts, bid, &held);
+        counts_get(&mp->counts, bid & ~(BID_SLICES | BID_LAYOUTS), &held);
         return mp->store->o.page_cache > 0 && held.bytes > mp->store->o.page_cache / set->n;
 }
 

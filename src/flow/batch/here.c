@@ -20,6 +20,7 @@
 #define RUN_AFTER 16u /* members in order; a shuffled batch has the files of each sample in order too */
 #define RUN_GROWTH 8u /* so many times more are expected to follow */
 #define JOIN_MAX ((uint64_t)32 * 1024)
+#define DECRYPTED_MAX ((uint64_t)1792 << 10) /* its segments and their blocks fit into one read of 2 MiB */
 
 /* The content that has the object's stored bytes, if it is on this node. */
 static struct content *stored_content(const struct flow_object *o)
@@ -80,6 +81,14 @@ static size_t request_stored(const struct flow_batch *b, struct batch_entry *x)
         return room;
 }
 
+/* The same for an encrypted item, which a window's helper reads and decrypts. A long one is streamed when it is due. */
+static size_t request_encrypted(const struct flow_batch *b, struct batch_entry *x, struct content *c)
+{
+        x->ahead.copies = true;
+        x->gathered = x->size <= DECRYPTED_MAX && content_request(c, &x->ahead, x->offset) > 0 && !b->window.refused;
+        return flow__batch_gather_room(b, x);
+}
+
 /* Starts the disk reads of an item. Ciphertext is at almost the same offsets as its plaintext. */
 static void request(struct flow_batch *b, struct batch_entry *x)
 {
@@ -89,7 +98,9 @@ static void request(struct flow_batch *b, struct batch_entry *x)
         x->ahead.end = x->offset + x->size;
         if (x->content && content_reads_in_runs(c))
                 request_run(b, x);
-        if (x->content && !b->window.refused)
+        if (!x->content)
+                flow__batch_window_expect(b, x, request_encrypted(b, x, c));
+        else if (!b->window.refused)
                 flow__batch_window_expect(b, x, request_stored(b, x));
         else
                 content_read_ahead(c, &x->ahead, x->offset);

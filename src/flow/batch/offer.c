@@ -51,6 +51,23 @@ static bool accept_host(struct flow_batch *b, struct batch_entry *x, const struc
         return true;
 }
 
+/* The asking target's own record has the key. */
+static bool accept_encrypted(struct flow_batch *b, unsigned i, const struct flow_object *o)
+{
+        struct batch_entry *x = &b->entries[i];
+        const struct flow_object *stored = flow_object_stored(o);
+        if (b->o.offers[i] != BATCH_OFFER_COPY || stored->content == NULL ||
+            x->size <= store_small_max(b->node->store))
+                return false;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(b->node->cluster);
+        if (s->feature_level < FEATURE_LEVEL_12)
+                return false;
+        content_touch(stored->content);
+        x->place = (struct batch_place){ o->meta.size, x->offset + (x->unpacked ? x->member_at : 0),
+                                         BATCH_PLACE_ENCRYPTED, flow_data_id(&stored->meta) };
+        return true;
+}
+
 bool flow__batch_accept(struct flow_batch *b, unsigned i, const struct flow_object *o)
 {
         struct batch_entry *x = &b->entries[i];
@@ -59,9 +76,11 @@ bool flow__batch_accept(struct flow_batch *b, unsigned i, const struct flow_obje
                        accept_host(b, x, o);
         if (b->o.offers[i] == BATCH_OFFER_HOST)
                 return accept_host(b, x, o);
+        if (flow_object_decrypts(o))
+                return accept_encrypted(b, i, o);
         if (x->unpacked)
                 return false;
-        bool sliced = o->meta.layout != 0 && !flow_object_decrypts(o);
+        bool sliced = o->meta.layout != 0;
         bool hot =
                 b->o.offers[i] == BATCH_OFFER_HOT && x->size > 0 && (o->content != NULL || sliced);
         /* Sending a small item costs less than a second lookup. */
@@ -111,6 +130,24 @@ static bool open_encrypted(struct flow_batch *b, const struct flow_batch_item *i
         return false;
 }
 
+static bool open_encrypted_copy(struct flow_batch *b, const struct flow_batch_item *it,
+                                const struct batch_answer *a, struct flow_object *ret)
+{
+        const struct obj_meta current = { .stamp = a->stamp };
+        const struct flow_open_options how = { .stored = true,
+                                               .place = FLOW_NEARBY,
+                                               .current = &current };
+        AUTO_ERR struct err *e = flow_open(b->node, it->bucket, it->name, &how, NULL, ret);
+        if (e != NULL)
+                return false;
+        ret->meta = *content_meta(ret->content);
+        e = flow_object_decrypt(b->node, it->bucket, it->name, ret);
+        if (e == NULL && flow_object_decrypts(ret) && ret->meta.size == a->place.object_size)
+                return true;
+        flow_object_close(ret);
+        return false;
+}
+
 bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct batch_answer *a,
                               struct flow_object *ret)
 {
@@ -118,9 +155,10 @@ bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct bat
         const struct obj_meta current = { .stamp = a->stamp,
                                           .size = a->place.object_size,
                                           .layout = a->place.layout };
-        if (a->place.layout == BATCH_PLACE_ENCRYPTED)
-                return open_encrypted(b, it, a->stamp, ret);
         bool hot = b->entries[i].offer != BATCH_OFFER_COPY;
+        if (a->place.layout == BATCH_PLACE_ENCRYPTED)
+                return hot ? open_encrypted(b, it, a->stamp, ret)
+                           : open_encrypted_copy(b, it, a, ret);
         const struct flow_open_options how = {
                 .stored = true,
                 .place = hot ? FLOW_HOT : FLOW_NEARBY,

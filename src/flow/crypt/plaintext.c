@@ -132,15 +132,27 @@ static struct err *find_stream(struct decryptor *d, uint64_t offset)
         return NULL;
 }
 
-/* Reads n bytes of segments from `index` on to stored + S3_SEAL_SALT, and the stream's salt if it is still needed. */
-static struct err *fetch(struct decryptor *d, uint64_t index, unsigned char *stored, size_t n)
+static struct err *read_salt(struct decryptor *d)
 {
-        size_t with_salt = d->stream.cipher == NULL && index == 0 ? S3_SEAL_SALT : 0;
-        uint64_t at = d->stream.stored_at + S3_SEAL_SALT + index * STORED_SEGMENT;
+        unsigned char salt[S3_SEAL_SALT];
+        TRY(d->from.read(d->from.arg, d->stream.stored_at, salt, sizeof(salt)));
+        return s3_seal_cipher(d->key, salt, &d->stream.cipher);
+}
+
+/* Borrows n bytes of segments from `index` on, or reads them into the buffer. It reads the stream's salt if that is still needed. */
+static struct err *fetch(struct decryptor *d, uint64_t index, unsigned char *buffer, size_t n, const unsigned char **ret)
+{
         if (d->stream.cipher == NULL && index > 0)
-                TRY(d->from.read(d->from.arg, d->stream.stored_at, stored, S3_SEAL_SALT));
-        TRY(d->from.read(d->from.arg, at - with_salt, stored + S3_SEAL_SALT - with_salt, n + with_salt));
-        return d->stream.cipher == NULL ? s3_seal_cipher(d->key, stored, &d->stream.cipher) : NULL;
+                TRY(read_salt(d));
+        size_t with_salt = d->stream.cipher == NULL ? S3_SEAL_SALT : 0;
+        uint64_t at = d->stream.stored_at + S3_SEAL_SALT + index * STORED_SEGMENT - with_salt;
+        const unsigned char *stored = d->from.borrow != NULL ? d->from.borrow(d->from.arg, at, n + with_salt) : NULL;
+        if (stored == NULL) {
+                TRY(d->from.read(d->from.arg, at, buffer, n + with_salt));
+                stored = buffer;
+        }
+        *ret = stored + with_salt;
+        return with_salt > 0 ? s3_seal_cipher(d->key, stored, &d->stream.cipher) : NULL;
 }
 
 static struct err *retain(struct decryptor *d, uint64_t index, bool last, const unsigned char *stored, size_t n)
@@ -167,19 +179,20 @@ static size_t copy_retained(const struct decryptor *d, uint64_t offset, unsigned
 }
 
 /* Decrypts the beginning of a range: at least one byte. */
-static struct err *read_run(struct decryptor *d, unsigned char *stored, uint64_t offset, unsigned char *to, size_t n, size_t *ret_n)
+static struct err *read_run(struct decryptor *d, unsigned char *buffer, uint64_t offset, unsigned char *to, size_t n, size_t *ret_n)
 {
         TRY(find_stream(d, offset));
         uint64_t begin = offset - d->stream.plain_at, first = begin / S3_SEAL_SEGMENT;
         uint64_t end = MIN(MIN(begin + n, d->stream.size), (first + RUN_SEGMENTS) * S3_SEAL_SEGMENT);
         size_t count = (size_t)((end - 1) / S3_SEAL_SEGMENT - first + 1);
         size_t stored_n = (size_t)MIN(count * S3_SEAL_SEGMENT, d->stream.size - first * S3_SEAL_SEGMENT) + count * S3_SEAL_TAG;
-        TRY(fetch(d, first, stored, stored_n));
+        const unsigned char *stored = NULL;
+        TRY(fetch(d, first, buffer, stored_n, &stored));
         uint64_t at = begin;
         for (size_t i = 0; i < count; i++) {
                 uint64_t start = (first + i) * S3_SEAL_SEGMENT;
                 size_t size = (size_t)MIN((uint64_t)S3_SEAL_SEGMENT, d->stream.size - start);
-                const unsigned char *segment = stored + S3_SEAL_SALT + i * STORED_SEGMENT;
+                const unsigned char *segment = stored + i * STORED_SEGMENT;
                 bool last = start + size == d->stream.size;
                 if (at == start && end - at >= size) {
                         TRY(s3_seal_open(d->stream.cipher, first + i, last, segment, size + S3_SEAL_TAG, to + (at - begin)));
@@ -195,7 +208,6 @@ static struct err *read_run(struct decryptor *d, unsigned char *stored, uint64_t
 
 struct err *flow_decryptor_select(struct decryptor *d, uint64_t offset, uint64_t length, uint64_t *ret_offset, uint64_t *ret_length)
 {
-        unsigned char salt[S3_SEAL_SALT];
         if (length == 0 || offset > d->from.size || length > d->from.size - offset)
                 return err_static(ERR_RANGE);
         TRY(find_stream(d, offset + length - 1));
@@ -203,10 +215,8 @@ struct err *flow_decryptor_select(struct decryptor *d, uint64_t offset, uint64_t
         uint64_t end = d->stream.stored_at + MIN(S3_SEAL_SALT + (index + 1) * STORED_SEGMENT, s3_sealed_size(d->stream.size));
         TRY(find_stream(d, offset));
         index = (offset - d->stream.plain_at) / S3_SEAL_SEGMENT;
-        if (d->stream.cipher == NULL && index > 0) {
-                TRY(d->from.read(d->from.arg, d->stream.stored_at, salt, sizeof(salt)));
-                TRY(s3_seal_cipher(d->key, salt, &d->stream.cipher));
-        }
+        if (d->stream.cipher == NULL && index > 0)
+                TRY(read_salt(d));
         d->segment.n = 0;
         *ret_offset = d->stream.stored_at + (d->stream.cipher != NULL ? S3_SEAL_SALT + index * STORED_SEGMENT : 0);
         *ret_length = end - *ret_offset;

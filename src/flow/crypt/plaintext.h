@@ -27,6 +27,8 @@ void flow_parts_text_add(struct buf *text, uint64_t count, uint64_t size);
 /* Where the streams of s3/seal.h are. Everything is borrowed for the life of the decryptor. */
 struct ciphertext {
         struct err *(*read)(void *arg, uint64_t offset, void *p, size_t n); /* exactly n bytes */
+        /* May be null. Those bytes, if they are in memory until the next call; otherwise null. */
+        const void *(*borrow)(void *arg, uint64_t offset, size_t n);
         void *arg;
         uint64_t size;    /* of the plaintext */
         struct str parts; /* as CUSTOM_PARTS; empty: there is one stream */

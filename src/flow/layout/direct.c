@@ -6,7 +6,7 @@
 #include "flow/layout/read.h"
 #include "flow/layout/segments.h"
 #include "store/chunks.h"
-#include "store/read_ahead.h"
+#include "store/direct_range.h"
 
 static struct err *load_segments(struct node *n, uint64_t bid, const struct layout_ref *ref,
                                  uint64_t size, struct arena *a, struct segments *ret)
@@ -55,26 +55,32 @@ struct err *flow_slice_plan(struct node *n, const struct snapshot *s, const stru
 struct open_slice {
         struct content *content;
         struct read_ahead ahead;
+        struct direct_range direct;
 };
 
 static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t length)
 {
         struct open_slice *x = o->reader.arg;
         x->ahead = (struct read_ahead){ .end = offset + length };
+        direct_range_begin(&x->direct, x->content, offset, offset + length);
         return NULL;
 }
 
 static struct err *read_range(void *arg, uint64_t offset, void *p, size_t n)
 {
         struct open_slice *x = arg;
+        if (direct_range_read(&x->direct, offset, p, n))
+                return NULL;
         content_read_ahead(x->content, &x->ahead, offset);
         return content_read(x->content, offset, p, n);
 }
 
 static void close_slice(void *arg)
 {
-        content_unref(((struct open_slice *)arg)->content);
-        free(arg);
+        struct open_slice *x = arg;
+        direct_range_end(&x->direct);
+        content_unref(x->content);
+        free(x);
 }
 
 struct err *flow_slice_open(struct node *n, const struct bucket *b, const struct layout_ref *ref,

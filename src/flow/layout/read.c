@@ -13,7 +13,7 @@
 #include "flow/own/damage.h"
 #include "flow/own/pins.h"
 #include "os/clock.h"
-#include "store/read_ahead.h"
+#include "store/direct_range.h"
 
 #define AHEAD_AFTER ((uint64_t)256 << 10) /* of sequential reads; a stream that is not read to its end costs its connection */
 #define AHEAD_MAX ((uint64_t)64 << 20)
@@ -28,6 +28,7 @@ struct input {
         struct rpc_peer peer;
         struct content *content;
         struct read_ahead ahead;   /* of `content` */
+        struct direct_range direct; /* the same */
         struct http_reply *stream; /* has the slice's bytes from `at` to `end` */
         uint64_t at, end;
 };
@@ -69,6 +70,16 @@ static void disconnect(struct input *in)
 {
         http_reply_close(in->stream);
         in->stream = NULL;
+}
+
+static void close_input(struct input *in)
+{
+        disconnect(in);
+        direct_range_end(&in->direct);
+        if (in->content != NULL)
+                content_unref(in->content);
+        in->content = NULL;
+        in->ahead = (struct read_ahead){ .end = 0 };
 }
 
 static void assign(struct slice_reader *r, struct input *in, const struct snapshot *s, const struct cluster_member *m)
@@ -160,19 +171,46 @@ static struct err *attach(struct slice_reader *r, unsigned slice, uint64_t from,
         return receive(in, padding, (size_t)(from - in->at));
 }
 
+/* With p null, it only has the disk read. */
+static struct err *read_here(struct slice_reader *r, unsigned slice, uint64_t from, void *p, size_t length)
+{
+        struct input *in = &r->in[slice];
+        uint64_t end = MAX(slice_end(r, slice), from + length);
+        bool repairs = r->computes_until > 0;
+        if (end != in->ahead.end) {
+                in->ahead = (struct read_ahead){ .end = end };
+                if (!repairs)
+                        direct_range_begin(&in->direct, in->content, from, end);
+        }
+        if (p == NULL ? direct_range_at(&in->direct, from).n > 0 : direct_range_read(&in->direct, from, p, length)) {
+                if (p != NULL && from + length == end) /* a batch keeps its readers until they have been sent */
+                        direct_range_end(&in->direct);
+                return NULL;
+        }
+        (repairs ? content_read_ahead_for_repair : content_read_ahead)(in->content, &in->ahead, from);
+        return p != NULL ? content_read(in->content, from, p, length) : NULL;
+}
+
 static struct err *try_slice(struct slice_reader *r, unsigned slice, uint64_t from, void *p, size_t length)
 {
         struct input *in = &r->in[slice];
         TRY(attach(r, slice, from, length));
-        if (in->where == HERE) {
-                uint64_t end = MAX(slice_end(r, slice), from + length);
-                if (end != in->ahead.end)
-                        in->ahead = (struct read_ahead){ .end = end };
-                (r->computes_until > 0 ? content_read_ahead_for_repair : content_read_ahead)(in->content, &in->ahead, from);
+        if (in->where == HERE)
+                return read_here(r, slice, from, p, length);
+        return p != NULL ? receive(in, p, length) : NULL;
+}
+
+/* Takes e. */
+static void give_up(struct slice_reader *r, struct input *in, struct err *e)
+{
+        if (in->where == HERE && flow__is_damage(e))
+                flow__mend_later(r->node, r->bid, &r->ref);
+        if (in->state == COMPLETE) {
+                in->failed |= r->surveys > 0 && in->where != NOWHERE;
+                in->where = NOWHERE;
         }
-        if (p == NULL)
-                return NULL;
-        return in->where == HERE ? content_read(in->content, from, p, length) : receive(in, p, length);
+        close_input(in);
+        err_free(e);
 }
 
 /* Reads from a slice, or with p null only prepares that. A slice that fails is given up. */
@@ -190,17 +228,7 @@ static bool read_slice(struct slice_reader *r, unsigned slice, uint64_t from, vo
                 in->state = e == NULL ? PARTIAL : IN_GAP;
         if (e == NULL)
                 return true;
-        if (in->where == HERE && flow__is_damage(e))
-                flow__mend_later(r->node, r->bid, &r->ref);
-        if (in->state == COMPLETE) {
-                in->failed |= r->surveys > 0 && in->where != NOWHERE;
-                in->where = NOWHERE;
-        }
-        disconnect(in);
-        if (in->content != NULL)
-                content_unref(in->content);
-        in->content = NULL;
-        err_free(e);
+        give_up(r, in, e);
         return false;
 }
 
@@ -367,11 +395,8 @@ static struct err *select_slices(struct flow_object *o, uint64_t offset, uint64_
 static void close_slices(void *reader)
 {
         struct slice_reader *r = reader;
-        for (unsigned i = 0; i < r->width; i++) {
-                disconnect(&r->in[i]);
-                if (r->in[i].content != NULL)
-                        content_unref(r->in[i].content);
-        }
+        for (unsigned i = 0; i < r->width; i++)
+                close_input(&r->in[i]);
         flow__unpin(r->node, &r->pin);
         ec_codec_free(r->codec);
         flow__segments_fini(&r->segments);

@@ -12,7 +12,7 @@
 #include "flow/replica/routes.h"
 #include "flow/replica/sync.h"
 #include "store/chunks.h"
-#include "store/read_ahead.h"
+#include "store/direct_range.h"
 
 #define SEND_STEP ((uint64_t)256 * 1024)
 
@@ -110,6 +110,9 @@ struct sending {
         bool repairs;
         struct layout_ref ref;
         struct content *content;
+        struct direct_range direct;
+        struct body_part part;
+        struct buf piece; /* of that response, after a direct read has failed */
 };
 
 static struct err *note_damage(const struct sending *x, struct err *e)
@@ -134,9 +137,28 @@ static struct err *send_next(void *arg, struct buf *out, bool *ret_end)
         return NULL;
 }
 
+static struct err *send_direct(void *arg, const struct body_part **ret, unsigned *ret_n)
+{
+        struct sending *x = arg;
+        struct str bytes = direct_range_at(&x->direct, x->at);
+        x->at += bytes.n;
+        if (bytes.n == 0) {
+                buf_clear(&x->piece);
+                TRY(send_next(x, &x->piece, &(bool){ false }));
+                bytes = buf_str(&x->piece);
+        }
+        x->part = (struct body_part){ .fd = -1, .mem = bytes.p, .length = (int64_t)bytes.n };
+        *ret = &x->part;
+        *ret_n = 1;
+        return NULL;
+}
+
 static void send_end(void *arg)
 {
-        content_unref(((struct sending *)arg)->content);
+        struct sending *x = arg;
+        direct_range_end(&x->direct);
+        buf_fini(&x->piece);
+        content_unref(x->content);
 }
 
 static struct err *do_send(struct rpc_req *rq)
@@ -163,7 +185,12 @@ static struct err *do_send(struct rpc_req *rq)
         x->repairs = rpc_query(rq, "repair").n > 0;
         stat_sent(&x->node->stats, length);
         stat_activity(&x->node->stats, x->bid, ACTIVITY_EC_RESP, 1, length);
-        http_resp_gen(rq->resp, send_next, (int64_t)length, send_end, x);
+        if (!x->repairs) /* direct reads have no share of a busy disk for repairs */
+                direct_range_begin(&x->direct, x->content, x->at, x->at + length);
+        if (x->direct.content != NULL)
+                http_resp_parts(rq->resp, send_direct, (int64_t)length, send_end, x);
+        else
+                http_resp_gen(rq->resp, send_next, (int64_t)length, send_end, x);
         return NULL;
 }
 

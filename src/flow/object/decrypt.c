@@ -3,7 +3,7 @@
 
 #include "flow/read/cached.h"
 #include "os/guard.h"
-#include "store/read_ahead.h"
+#include "store/direct_range.h"
 
 #define RUN_MIN ((uint64_t)512 << 10) /* of reads in order, after which the rest is read ahead */
 
@@ -11,6 +11,8 @@ struct plain_reader {
         struct flow_object stored;
         struct decryptor *decryptor;
         struct read_ahead ahead; /* of local data */
+        struct direct_range direct; /* the selected range of local data, if it bypasses the page cache */
+        uint64_t size;           /* of the plaintext */
         uint64_t run, next;      /* reads in order began at `run`, and have reached `next` */
         bool has_samples;        /* see flow__cached_offer_key() */
         uint64_t sample_end;     /* not 0: the selected range is read as such a sample */
@@ -35,8 +37,18 @@ static void begin_run(struct plain_reader *r, uint64_t offset, uint64_t length)
         r->ahead = (struct read_ahead){ .end = offset + length };
 }
 
-/* Segments straddle the store's checksum blocks, so content_read() reads and checks up to twice as much. A local file is
- * therefore verified once, as for sendfile, and then read directly. */
+static const void *borrow_stored(void *reader, uint64_t offset, size_t n)
+{
+        struct plain_reader *r = reader;
+        struct str bytes = direct_range_at(&r->direct, offset);
+        if (bytes.n < n)
+                return NULL;
+        r->next = offset + n;
+        return bytes.p;
+}
+
+/* Segments straddle the store's checksum blocks, so content_read() reads and checks up to twice as much. A range in the
+ * page cache is therefore verified once, as for sendfile, and then copied. */
 static struct err *read_stored(void *reader, uint64_t offset, void *p, size_t n)
 {
         struct plain_reader *r = reader;
@@ -46,6 +58,10 @@ static struct err *read_stored(void *reader, uint64_t offset, void *p, size_t n)
                 return flow_object_read(o, offset, p, n);
         if (content_is_streamed(c))
                 return content_read(c, offset, p, n);
+        if (direct_range_read(&r->direct, offset, p, n)) {
+                r->next = offset + n;
+                return NULL;
+        }
         if (offset != r->next)
                 begin_run(r, offset, n);
         r->next = offset + n;
@@ -71,16 +87,21 @@ static struct err *read_plain(void *reader, uint64_t offset, void *p, size_t n)
                         return NULL;
                 r->sample_end = 0; /* the ciphertext has more sources */
         }
-        return flow_decryptor_read(r->decryptor, offset, p, n);
+        struct err *e = flow_decryptor_read(r->decryptor, offset, p, n);
+        if (r->next >= r->direct.end) /* a batch keeps its readers until they have been sent */
+                direct_range_end(&r->direct);
+        return e;
 }
 
-/* A short range is read at once, often from the segment that the decryptor has retained. */
+/* A short part of an object is read at once, often from the segment that the decryptor has retained. */
 static struct err *select_plain(struct flow_object *o, uint64_t offset, uint64_t length)
 {
         struct plain_reader *p = o->reader.arg;
         uint64_t end = offset + length, worthwhile = length + length / 16 + 64;
         p->sample_end = 0;
-        if (length <= S3_SEAL_SEGMENT && !p->has_samples)
+        direct_range_end(&p->direct);
+        bool is_whole_file = p->stored.content != NULL && length > 0 && length == p->size;
+        if (length <= S3_SEAL_SEGMENT && !p->has_samples && !is_whole_file)
                 return NULL;
         TRY(flow_decryptor_select(p->decryptor, offset, length, &offset, &length));
         if (offset > p->stored.meta.size || length > p->stored.meta.size - offset)
@@ -91,13 +112,17 @@ static struct err *select_plain(struct flow_object *o, uint64_t offset, uint64_t
                 return NULL;
         }
         begin_run(p, offset, length);
-        return flow_object_select(&p->stored, offset, length);
+        TRY(flow_object_select(&p->stored, offset, length));
+        if (p->stored.content != NULL && !content_range_ready(p->stored.content, offset, length))
+                direct_range_begin(&p->direct, p->stored.content, offset, offset + length);
+        return NULL;
 }
 
 static void close_plain(void *reader)
 {
         struct plain_reader *p = reader;
         flow_decryptor_free(p->decryptor);
+        direct_range_end(&p->direct);
         flow_object_close(&p->stored);
         free(p);
 }
@@ -121,10 +146,12 @@ struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_ke
         p->stored = *o;
         p->has_samples = flow__cached_offer_key(o, key);
         p->sample_end = 0;
+        p->direct = (struct direct_range){ .content = NULL };
         begin_run(p, 0, 0);
         p->stored.meta.custom.p = memcpy(p->custom, o->meta.custom.p, o->meta.custom.n);
         struct obj_meta meta = flow_plain_meta(&o->meta);
-        struct ciphertext from = { .read = read_stored, .arg = p, .size = meta.size };
+        p->size = meta.size;
+        struct ciphertext from = { .read = read_stored, .borrow = borrow_stored, .arg = p, .size = meta.size };
         if (key->parts)
                 from.parts = store_custom_get(p->stored.meta.custom, STR(CUSTOM_PARTS));
         struct err *e = flow_decryptor_new(key->bytes, &from, &p->decryptor);
