@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/watch.h"
+#include "net/http_many.h"
 
 #define OBJECT_MAX (UINT64_C(1) << 56) /* so that no offset in a slice overflows */
 
@@ -33,23 +34,37 @@ struct err *client__plan_parse(struct str text, struct plan *ret)
         return NULL;
 }
 
-static struct err *open_slice(struct plan_slice *s, uint64_t end, struct orlop *h,
-                              int64_t timeout_ns)
-{
+struct slice_request {
+        struct http_client_request rq;
         char range[80];
-        snprintf(range, sizeof(range), "Range: bytes=%" PRIu64 "-%" PRIu64 "\r\n", s->at, end - 1);
+        uint64_t length;
+};
+
+static struct err *start_slice(struct plan_slice *s, struct slice_request *x, struct orlop *h,
+                               int64_t timeout_ns)
+{
+        snprintf(x->range, sizeof(x->range), "Range: bytes=%" PRIu64 "-%" PRIu64 "\r\n", s->at,
+                 s->at + x->length - 1);
         ptrdiff_t path = str_find_str(s->url, STR("/v1/objects/"));
         if (path < 0)
                 return err_new(ERR_MALFORMED, "a read plan has an invalid URL");
-        struct http_client_request rq = { .method = "GET",
-                                          .target = str_skip(s->url, (size_t)path),
-                                          .head = str_of(range),
-                                          .idle_timeout_ns = timeout_ns };
-        TRY(http_endpoint_parse((struct str){ s->url.p, (size_t)path }, &rq.endpoint));
-        client__watch(h, WATCH_READ, &rq);
-        TRY(http_client_send(h->http, &rq, &s->reply));
+        x->rq = (struct http_client_request){ .method = "GET",
+                                              .target = str_skip(s->url, (size_t)path),
+                                              .head = str_of(x->range),
+                                              .idle_timeout_ns = timeout_ns };
+        TRY(http_endpoint_parse((struct str){ s->url.p, (size_t)path }, &x->rq.endpoint));
+        client__watch(h, WATCH_READ, &x->rq);
+        return http_client_start(h->http, &x->rq, &s->reply);
+}
+
+static struct err *await_slice(struct plan_slice *s, const struct slice_request *x)
+{
+        struct http_reply *started = s->reply;
+        s->reply = NULL;
+        TRY(http_client_await(&x->rq, started, &s->reply));
+        client__heard(&x->rq);
         int status = http_reply_status(s->reply);
-        if (status != 206 || http_reply_length(s->reply) != (int64_t)(end - s->at))
+        if (status != 206 || http_reply_length(s->reply) != (int64_t)x->length)
                 return err_new(status == 404 ? ERR_NOT_FOUND : ERR_UNAVAILABLE,
                                "a slice cannot be read: HTTP status %d", status);
         return NULL;
@@ -57,14 +72,20 @@ static struct err *open_slice(struct plan_slice *s, uint64_t end, struct orlop *
 
 struct err *client__plan_open(struct plan *p, struct orlop *h, int64_t timeout_ns)
 {
+        struct slice_request requests[PLAN_SLICES_MAX] = { { .length = 0 } };
         struct position first = ec_position_of(&p->segments, p->offset);
         struct position last = ec_position_of(&p->segments, p->end - 1);
         for (unsigned i = 0; i < p->segments.data; i++) {
                 uint64_t end = ec_slice_offset(&last, i) + (i == last.slice);
                 p->slices[i].at = ec_slice_offset(&first, i);
-                if (p->slices[i].at < end)
-                        TRY(open_slice(&p->slices[i], end, h, timeout_ns));
+                if (p->slices[i].at >= end)
+                        continue;
+                requests[i].length = end - p->slices[i].at;
+                TRY(start_slice(&p->slices[i], &requests[i], h, timeout_ns));
         }
+        for (unsigned i = 0; i < p->segments.data; i++)
+                if (requests[i].length > 0)
+                        TRY(await_slice(&p->slices[i], &requests[i]));
         return NULL;
 }
 

@@ -12,6 +12,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/damage.h"
 #include "flow/own/pins.h"
+#include "net/http_many.h"
 #include "os/clock.h"
 #include "store/direct_range.h"
 
@@ -127,21 +128,33 @@ static struct err *survey(struct slice_reader *r)
 
 /* ---- one slice ---- */
 
-static struct err *request(struct slice_reader *r, unsigned slice, uint64_t from, uint64_t to)
+static bool is_streaming(const struct input *in, uint64_t from, size_t length)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
+        return in->stream != NULL && from >= in->at && from - in->at <= PADDING_MAX && from + length <= in->end;
+}
+
+/* Ends the slice's stream, and describes the request for the next one. *ret borrows `target`. */
+static struct err *describe_request(struct slice_reader *r, unsigned slice, uint64_t from, size_t length, struct buf *target,
+                                    struct rpc_request *ret)
+{
         struct input *in = &r->in[slice];
         disconnect(in);
-        flow__layout_target(&target, "/data/layout/slice", r->bid, &r->ref);
-        buf_printf(&target, "&index=%u&offset=%lu&length=%lu", slice, (unsigned long)from, (unsigned long)(to - from));
-        if (r->computes_until > 0)
-                buf_adds(&target, STR("&repair=1"));
-        TRY(buf_err(&target));
-        struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
-        TRY(rpc_send(cluster_rpc(r->node->cluster), &in->peer, &rq, &in->stream));
         in->at = from;
-        in->end = to;
-        return NULL;
+        in->end = MAX(slice_end(r, slice), from + length);
+        flow__layout_target(target, "/data/layout/slice", r->bid, &r->ref);
+        buf_printf(target, "&index=%u&offset=%lu&length=%lu", slice, (unsigned long)from, (unsigned long)(in->end - from));
+        if (r->computes_until > 0)
+                buf_adds(target, STR("&repair=1"));
+        *ret = (struct rpc_request){ .method = "GET", .target = buf_str(target), .contents = true, .idle_timeout_ns = SILENCE_NS };
+        return buf_err(target);
+}
+
+static struct err *request(struct slice_reader *r, unsigned slice, uint64_t from, size_t length)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
+        struct rpc_request rq;
+        TRY(describe_request(r, slice, from, length, &target, &rq));
+        return rpc_send(cluster_rpc(r->node->cluster), &r->in[slice].peer, &rq, &r->in[slice].stream);
 }
 
 static struct err *receive(struct input *in, char *p, size_t length)
@@ -165,8 +178,8 @@ static struct err *attach(struct slice_reader *r, unsigned slice, uint64_t from,
                 return err_static(ERR_NOT_FOUND);
         if (in->where == HERE)
                 return in->content != NULL ? NULL : flow__slice_open(r->node, r->bid, &r->ref, slice, &in->content);
-        if (in->stream == NULL || from < in->at || from - in->at > PADDING_MAX || from + length > in->end)
-                return request(r, slice, from, MAX(slice_end(r, slice), from + length));
+        if (!is_streaming(in, from, length))
+                return request(r, slice, from, length);
         char padding[PADDING_MAX];
         return receive(in, padding, (size_t)(from - in->at));
 }
@@ -232,6 +245,79 @@ static bool read_slice(struct slice_reader *r, unsigned slice, uint64_t from, vo
         return false;
 }
 
+/* ---- several slices at once ---- */
+
+struct wanted {
+        unsigned slice;
+        uint64_t from;
+        size_t length;
+};
+
+/* Sends the requests for at most D different slices before it waits for any, and reads this target's slice meanwhile.
+ * A slice that fails is given up, as in read_slice(). */
+static void request_all(struct slice_reader *r, const struct wanted *list, unsigned n)
+{
+        struct call {
+                struct input *in;
+                struct buf target;
+                struct rpc_request rq;
+                struct http_reply *started;
+                struct err *err;
+        } calls[BUCKET_DATA_SLICES_MAX];
+        struct rpc_client *rpc = cluster_rpc(r->node->cluster);
+        unsigned ncalls = 0;
+        ASSERT(n <= ARRAY_LEN(calls));
+        for (const struct wanted *x = list; x < list + n; x++) {
+                struct input *in = &r->in[x->slice];
+                if (in->where != AT_PEER || in->state != COMPLETE || is_streaming(in, x->from, x->length))
+                        continue;
+                struct call *c = &calls[ncalls++];
+                *c = (struct call){ .in = in, .target = BUF_INIT };
+                c->err = describe_request(r, x->slice, x->from, x->length, &c->target, &c->rq);
+                if (c->err == NULL)
+                        c->err = rpc_start(rpc, &in->peer, &c->rq, &c->started);
+        }
+        for (const struct wanted *x = list; x < list + n && ncalls > 0; x++)
+                if (r->in[x->slice].where == HERE && r->in[x->slice].state == COMPLETE)
+                        (void)read_slice(r, x->slice, x->from, NULL, x->length);
+        for (struct call *c = calls; c < calls + ncalls; c++) {
+                ASSERT(c->in->stream == NULL);
+                if (c->err == NULL)
+                        c->err = rpc_await(rpc, &c->in->peer, &c->rq, c->started, &c->in->stream);
+                if (c->err != NULL)
+                        give_up(r, c->in, c->err);
+                buf_fini(&c->target);
+        }
+}
+
+/* The data slices with the first pieces of a range of the object. */
+static void request_range(struct slice_reader *r, uint64_t offset, uint64_t end)
+{
+        struct wanted list[BUCKET_DATA_SLICES_MAX];
+        uint32_t seen = 0;
+        unsigned n = 0;
+        while (offset < end && r->pieces == NULL) {
+                struct position at = ec_position_of(&r->segments, offset);
+                if (seen >> at.slice & 1)
+                        break;
+                seen |= UINT32_C(1) << at.slice;
+                list[n++] = (struct wanted){ at.slice, ec_slice_offset(&at, at.slice), (size_t)MIN(end - offset, (uint64_t)at.left) };
+                offset += at.left;
+        }
+        request_all(r, list, n);
+}
+
+/* The slices that gather() will try first, if it has the set `have` already. */
+static void request_stripe(struct slice_reader *r, const struct position *at, uint32_t have)
+{
+        struct wanted list[BUCKET_DATA_SLICES_MAX];
+        unsigned n = 0, lacking = r->data - (unsigned)__builtin_popcount(have);
+        for (unsigned i = 0; i < r->width && n < lacking; i++)
+                if (!(have >> i & 1) && r->in[i].where != NOWHERE && r->in[i].state != IN_GAP)
+                        list[n++] = (struct wanted){ i, at->stripe, at->piece };
+        request_all(r, list, n);
+}
+
 /* ---- decoding ---- */
 
 static struct err *start_decoding(struct slice_reader *r)
@@ -246,6 +332,7 @@ static struct err *gather(struct slice_reader *r, const struct position *at, uin
 {
         uint32_t have = 0;
         for (;;) {
+                request_stripe(r, at, have);
                 for (int gaps = 0; gaps <= 1; gaps++)
                         for (unsigned i = 0; i < r->width && (unsigned)__builtin_popcount(have) < r->data; i++)
                                 if (!(have >> i & 1) && (r->in[i].state == IN_GAP) == gaps &&
@@ -355,6 +442,7 @@ static struct err *select_range(struct slice_reader *r, uint64_t offset, uint64_
         TRY(load_segments(r));
         r->run = r->next = offset;
         r->until = offset + length;
+        request_range(r, offset, r->until);
         for (unsigned i = 0; i < r->data && offset < r->until && (i == 0 || r->pieces == NULL); i++) {
                 struct position at = ec_position_of(&r->segments, offset);
                 TRY(read_piece(r, &at, NULL, 1));
@@ -379,6 +467,7 @@ static struct err *read_slices(void *reader, uint64_t offset, void *p, size_t le
         if (offset + length > r->until)
                 r->until = MIN(r->size, offset + length + ahead);
         r->next = offset + length;
+        request_range(r, offset, r->next);
         for (size_t done = 0, step; done < length; done += step) {
                 struct position at = ec_position_of(&r->segments, offset + done);
                 step = MIN(length - done, (size_t)at.left);

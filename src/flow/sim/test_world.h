@@ -657,6 +657,14 @@ WRAPPED(struct err *, rpc_send,
         return open_stream(__real_rpc_send, c, peer, rq, ret);
 }
 
+/* It waits for the response, so that the receivers run one after the other. */
+WRAPPED(struct err *, rpc_start,
+        (struct rpc_client * c, const struct rpc_peer *peer, const struct rpc_request *rq,
+         struct http_reply **ret))
+{
+        return open_stream(__real_rpc_send, c, peer, rq, ret);
+}
+
 WRAPPED(struct err *, rpc_begin,
         (struct rpc_client * c, const struct rpc_peer *peer, const struct rpc_request *rq,
          struct http_reply **ret))
