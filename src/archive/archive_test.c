@@ -137,6 +137,34 @@ static void test_moved(void **state)
         }
 }
 
+/* Only a local source is read through for the checksums of larger members. */
+static void test_local_checksums(void **state)
+{
+        static const size_t sizes[] = { 65537, 512 * 1024, 512 * 1024 + 1 };
+        struct disk d = { 0 };
+        AUTO_ARCHIVE_INDEX struct archive_index *ix = NULL;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
+                archive_tar_head(&d.b, STR("member"), sizes[i], 0, 0);
+                for (size_t k = 0; k < sizes[i] + -sizes[i] % 512; k++)
+                        buf_addc(&d.b, (char)(k % 251));
+        }
+        for (size_t k = 0; k < 1024; k++)
+                buf_addc(&d.b, 0);
+        struct archive_source src = source_of(&d);
+        assert_ok(archive_index_build_local(ARCHIVE_TAR, &src, &ix));
+        for (uint32_t i = 0; i < ARRAY_LEN(sizes); i++) {
+                struct archive_member m;
+                uint32_t crc;
+
+                archive_index_member(ix, i, &m);
+                assert_int_equal(archive_index_checksum(ix, i, &crc), i < 2);
+                assert_true(i == 2 || crc == hash_crc32c(0, d.b.p + m.offset, m.size));
+        }
+        buf_fini(&d.b);
+}
+
 /* One member costs one read where it lies plain, a bounded part of the archive where it is packed. */
 static void test_by_index(void **state)
 {
@@ -353,7 +381,7 @@ static void test_formats_by_name(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_in_order),       cmocka_unit_test(test_by_index), cmocka_unit_test(test_moved), cmocka_unit_test(test_index_is_kept),
+                cmocka_unit_test(test_in_order),       cmocka_unit_test(test_by_index), cmocka_unit_test(test_local_checksums), cmocka_unit_test(test_moved), cmocka_unit_test(test_index_is_kept),
                 cmocka_unit_test(test_last_of_a_name), cmocka_unit_test(test_cut_off),  cmocka_unit_test(test_writer_refuses),
                 cmocka_unit_test(test_formats_by_name), cmocka_unit_test(test_continued),
         };

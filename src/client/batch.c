@@ -50,6 +50,8 @@ enum orlop_code client__batch_ask(struct orlop *h, const struct orlop_bucket *b,
         rq.is_batch = true;
         rq.no_wait = q->no_wait;
         client__header_add(&rq, "Content-Type", "application/json");
+        if (q->plans)
+                client__header_add(&rq, "Orlop-Plan", "omit");
         struct err *e = buf_err(&body);
         if (e)
                 return client__error_of(ret_error, e);

@@ -17,6 +17,7 @@
 struct answer {
         struct http_reply *reply;
         struct buf *to;
+        bool plans; /* it may omit items */
 };
 
 /* Reads what has come; *ret_n = 0 at the end. */
@@ -143,7 +144,19 @@ static struct err *other_number(void)
         return err_new(ERR_MALFORMED, "the response has a different number of members than the request");
 }
 
-/* The next member, which must be this item's. *ret: p is null for what is missing. */
+/* `content` is where the data of its empty member would begin. */
+static struct err *take_omitted(const char *content, const struct orlop_item *item, struct str *ret)
+{
+        struct str user, group;
+        uint64_t size;
+        archive_tar_owner_of(content, &user, &group);
+        if (str_of(item->member).n > 0 || item->offset != 0 || !str_u64(group, &size) || size == 0 || size > SIZE_MAX / 2)
+                return err_new(ERR_MALFORMED, "the response omits \"%s\"", item->object);
+        *ret = (struct str){ NULL, (size_t)size };
+        return NULL;
+}
+
+/* The next member, which must be this item's. *ret: see client_part. */
 static struct err *take(struct answer *x, struct archive_reader *r, const struct orlop_bucket *b,
                         const struct orlop_item *item, struct str *ret)
 {
@@ -152,20 +165,23 @@ static struct err *take(struct answer *x, struct archive_reader *r, const struct
         TRY(archive_reader_next(r, &m, &end));
         if (end || !m.plain)
                 return other_number();
+        bool omitted = x->plans && eat(&m.name, STR("__plan__/"));
         if (!is_answer(m.name, b, item, &missing))
                 return err_new(ERR_MALFORMED,
                                "the response has \"" STR_FMT "\" where \"%s\" was requested",
                                STR_ARG(m.name), item->object);
         TRY(wait_for(x, m.offset + m.size));
-        *ret = (struct str){ missing ? NULL : x->to->p + m.offset, (size_t)m.size };
+        if (omitted)
+                return take_omitted(x->to->p + m.offset, item, ret);
+        *ret = missing ? STR_NONE : (struct str){ x->to->p + m.offset, (size_t)m.size };
         return NULL;
 }
 
 struct err *client__batch_answer(struct http_reply *reply, const struct orlop_bucket *b,
-                                 const struct client_part *part)
+                                 const struct client_part *part, bool plans)
 {
         AUTO_ARCHIVE_READER struct archive_reader *r = NULL;
-        struct answer x = { reply, part->archive };
+        struct answer x = { reply, part->archive, plans };
         struct archive_source source = { read_archive, &x, 0 };
         struct waiting waiting = { .n = 0 };
         struct archive_member more;

@@ -2,7 +2,10 @@
  *
  * Where several targets have them, each is asked for its own at the same time, so that none passes contents through
  * another one. The answers stay as they came; a batch is a list of places in them. When a target can not give its part,
- * the same is asked for without naming one, and the cluster finds a way. */
+ * the same is asked for without naming one, and the cluster finds a way.
+ *
+ * With `plans`, the targets omit large erasure-coded objects, which are then read from their slices by GETs of their own.
+ * What fails there is requested in another batch, without plans. */
 #include <limits.h>
 
 #include "client/priv.h"
@@ -11,6 +14,7 @@
 
 #define BATCH_MAX ((size_t)1 << 30)
 #define AT_ONCE 32u
+#define PLANS_AT_ONCE 8u /* each has a connection for each data slice */
 #define PIECES 8u /* of a batch that lacks too much: 256 items, of which a tenth is missing, then need one more round */
 #define LOOK_NS (100 * NS_PER_MS) /* for an interruption */
 
@@ -23,12 +27,22 @@ struct orlop_batch {
 
 /* ---- parts ---- */
 
+/* An item that its target has left out. */
+struct omitted {
+        const struct orlop_item *item;
+        struct str *content; /* p stays null until it has been read */
+        char *memory;
+};
+
 struct work {
         struct orlop *h;
         const struct orlop_bucket *b;
         struct client_batch_options o;
-        struct client_part *parts;
-        unsigned nparts;
+        void (*run)(struct work *w, unsigned task);
+        unsigned ntasks;
+        struct client_part *parts; /* the tasks are either these */
+        struct omitted *omitted;   /* or these */
+        atomic_bool plan_failed;
         _Atomic unsigned next;
         atomic_bool quit;
         struct mutex lock; /* all below */
@@ -52,9 +66,10 @@ static enum orlop_code get_part(const struct work *w, const struct client_part *
                                            .no_wait = true,
                                            .etl = w->o.etl,
                                            .etl_args = w->o.etl_args,
+                                           .plans = w->o.plans && clock_mono_ns() >= w->h->no_plans_until_ns,
                                            .sums = !w->o.etl };
         enum orlop_code code = client__batch_ask(w->h, w->b, &q, &r, ret_error);
-        struct err *e = code ? NULL : client__batch_answer(r, w->b, x);
+        struct err *e = code ? NULL : client__batch_answer(r, w->b, x, q.plans);
         *ret_cut_off = err_code(e) == ERR_CLOSED;
         return e ? client__error_of(ret_error, e) : code;
 }
@@ -75,20 +90,24 @@ static void fail(struct work *w, enum orlop_code code, const struct orlop_error 
         w->quit = true;
 }
 
-static void do_parts(struct work *w)
+static void do_part(struct work *w, unsigned i)
 {
-        for (unsigned i; !w->quit && (i = atomic_fetch_add(&w->next, 1)) < w->nparts;) {
-                const struct client_part *x = &w->parts[i];
-                struct orlop_error error;
-                bool cut_off;
-                enum orlop_code code = get_part(w, x, false, &cut_off, &error);
-                if ((x->target ? !is_final(code) : cut_off) && !w->quit) {
-                        client__owners_forget(w->h);
-                        code = get_part(w, x, true, &cut_off, &error);
-                }
-                if (code)
-                        fail(w, code, &error);
+        const struct client_part *x = &w->parts[i];
+        struct orlop_error error;
+        bool cut_off;
+        enum orlop_code code = get_part(w, x, false, &cut_off, &error);
+        if ((x->target ? !is_final(code) : cut_off) && !w->quit) {
+                client__owners_forget(w->h);
+                code = get_part(w, x, true, &cut_off, &error);
         }
+        if (code)
+                fail(w, code, &error);
+}
+
+static void do_tasks(struct work *w)
+{
+        for (unsigned i; !w->quit && (i = atomic_fetch_add(&w->next, 1)) < w->ntasks;)
+                w->run(w, i);
 }
 
 struct helper {
@@ -100,7 +119,7 @@ static void help(struct pool_task *t)
 {
         struct work *w = CONTAINER_OF(t, struct helper, task)->w;
         client__stop = &w->quit;
-        do_parts(w);
+        do_tasks(w);
         client__stop = NULL;
         LOCK_SCOPE(&w->lock);
         if (--w->helping == 0)
@@ -129,10 +148,11 @@ struct pool *client__helpers_new(void)
         return p;
 }
 
-static enum orlop_code get_parts(struct work *w, struct orlop_error *ret_error)
+static enum orlop_code run_tasks(struct work *w, unsigned at_once, struct orlop_error *ret_error)
 {
         struct helper helpers[AT_ONCE - 1];
-        unsigned wanted = MIN(w->nparts, AT_ONCE) - 1, n = 0;
+        ASSERT(w->ntasks > 0 && at_once <= AT_ONCE);
+        unsigned wanted = MIN(w->ntasks, at_once) - 1, n = 0;
         struct pool *own = wanted > 0 && !w->o.helpers ? client__helpers_new() : NULL;
         struct pool *pool = own ? own : w->o.helpers;
         mutex_init(&w->lock, "batch", RANK_OS);
@@ -142,7 +162,7 @@ static enum orlop_code get_parts(struct work *w, struct orlop_error *ret_error)
                 if (!pool_submit(pool, POOL_BACKEND, &helpers[n].task))
                         break;
         }
-        do_parts(w);
+        do_tasks(w);
         wait_for(w, wanted - n);
         pool_free(own);
         cond_fini(&w->changed);
@@ -219,15 +239,16 @@ static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct o
                 return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
         bool sorted = o && sort(&s, o, w->b, items, x->n);
         w->parts = sorted ? s.parts : &all;
-        w->nparts = sorted ? s.nparts : 1;
-        x->archives = calloc(w->nparts, sizeof(*x->archives));
+        w->ntasks = sorted ? s.nparts : 1;
+        w->run = do_part;
+        x->archives = calloc(w->ntasks, sizeof(*x->archives));
         enum orlop_code code = x->archives ? ORLOP_OK : client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
-        for (; x->archives && x->narchives < w->nparts; x->narchives++) {
+        for (; x->archives && x->narchives < w->ntasks; x->narchives++) {
                 x->archives[x->narchives].limit = BATCH_MAX;
                 w->parts[x->narchives].archive = &x->archives[x->narchives];
         }
         if (!code)
-                code = get_parts(w, ret_error);
+                code = run_tasks(w, AT_ONCE, ret_error);
         for (size_t i = 0; sorted && !code && i < x->n; i++)
                 x->items[s.places[i]] = s.contents[i];
         w->parts = NULL;
@@ -245,7 +266,7 @@ enum orlop_code orlop_batch_get(struct orlop *h, const struct orlop_bucket *b, c
 enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, bool missing_ok,
                                         const char *etl, const char *args, struct orlop_batch **ret, struct orlop_error *ret_error)
 {
-        const struct client_batch_options o = { missing_ok, etl, args, NULL };
+        const struct client_batch_options o = { .missing_ok = missing_ok, .etl = etl, .etl_args = args };
         struct backoff retry = { .failures = 0 };
         for (bool awaited = false;;) {
                 int64_t began = clock_mono_ns();
@@ -258,20 +279,109 @@ enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_buck
         }
 }
 
-/* Moves the archives of `piece` into x, and its items to the places from `at` on. */
-static bool adopt(struct orlop_batch *x, size_t at, struct orlop_batch *piece)
+static bool add_archives(struct orlop_batch *x, const struct buf *archives, unsigned n)
 {
-        ASSERT(piece && piece->narchives > 0);
-        struct buf *all = realloc(x->archives, ((size_t)x->narchives + piece->narchives) * sizeof(*all));
+        struct buf *all = realloc(x->archives, ((size_t)x->narchives + n) * sizeof(*all));
         if (!all)
                 return false;
-        memcpy(all + x->narchives, piece->archives, piece->narchives * sizeof(*all));
-        memcpy(x->items + at, piece->items, piece->n * sizeof(x->items[0]));
+        memcpy(all + x->narchives, archives, n * sizeof(*all));
         x->archives = all;
-        x->narchives += piece->narchives;
-        piece->narchives = 0;
+        x->narchives += n;
         return true;
 }
+
+/* Moves the archives of `piece` into x. */
+static enum orlop_code adopt(struct orlop_batch *x, struct orlop_batch *piece, struct orlop_error *ret_error)
+{
+        ASSERT(piece && piece->narchives > 0);
+        if (!add_archives(x, piece->archives, piece->narchives))
+                return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
+        piece->narchives = 0;
+        return ORLOP_OK;
+}
+
+/* ---- omitted items ---- */
+
+static bool is_omitted(struct str content)
+{
+        return !content.p && content.n > 0;
+}
+
+static void do_omitted(struct work *w, unsigned i)
+{
+        const struct omitted *x = &w->omitted[i];
+        struct orlop_error error;
+        if (w->plan_failed)
+                return;
+        enum orlop_code code = client__get_sized(w->h, w->b, x->item->object, x->memory, x->content->n);
+        if (code == ORLOP_CANCELLED)
+                fail(w, client__error(&error, code, "cancelled"), &error);
+        else if (code)
+                w->plan_failed = true;
+        else
+                x->content->p = x->memory;
+}
+
+/* They share one more archive. False: memory is short, or they are larger than their parts may be. */
+static bool place_omitted(struct orlop_batch *x, struct omitted *list, unsigned n)
+{
+        size_t limit = x->narchives * BATCH_MAX, total = 0;
+        for (unsigned i = 0; i < n && total <= limit; i++)
+                total += list[i].content->n;
+        if (total > limit || !add_archives(x, &(struct buf){ .limit = limit }, 1))
+                return false;
+        struct buf *memory = &x->archives[x->narchives - 1];
+        client__memory_take(memory, total);
+        for (unsigned i = 0; i < n && !memory->bad; memory->n += list[i++].content->n)
+                list[i].memory = memory->p + memory->n;
+        return !memory->bad;
+}
+
+/* Gets those that are still omitted by an ordinary batch. */
+static enum orlop_code get_without_plans(const struct work *w, struct orlop_batch *x, struct orlop_error *ret_error)
+{
+        struct client_batch_options o = w->o;
+        struct orlop_batch *rest = NULL;
+        AUTO_FREE struct orlop_item *items = malloc(w->ntasks * sizeof(*items));
+        unsigned n = 0;
+        if (!items)
+                return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
+        for (unsigned i = 0; i < w->ntasks; i++) {
+                if (is_omitted(*w->omitted[i].content)) {
+                        items[n] = *w->omitted[i].item;
+                        w->omitted[n++] = w->omitted[i];
+                }
+        }
+        o.plans = false;
+        enum orlop_code code = client__batch_get(w->h, w->b, items, n, &o, &rest, ret_error);
+        if (!code)
+                code = adopt(x, rest, ret_error);
+        for (unsigned i = 0; !code && i < n; i++)
+                *w->omitted[i].content = rest->items[i];
+        orlop_batch_free(rest);
+        return code;
+}
+
+static enum orlop_code get_omitted(const struct work *parts, struct orlop_batch *x, const struct orlop_item *items,
+                                   struct orlop_error *ret_error)
+{
+        struct work w = { .h = parts->h, .b = parts->b, .o = parts->o, .run = do_omitted };
+        for (size_t i = 0; i < x->n; i++)
+                w.ntasks += is_omitted(x->items[i]);
+        if (w.ntasks == 0)
+                return ORLOP_OK;
+        AUTO_FREE struct omitted *list = w.omitted = calloc(w.ntasks, sizeof(*list));
+        if (!list)
+                return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
+        for (size_t i = 0, n = 0; i < x->n; i++)
+                if (is_omitted(x->items[i]))
+                        list[n++] = (struct omitted){ .item = &items[i], .content = &x->items[i] };
+        w.plan_failed = !place_omitted(x, list, w.ntasks);
+        enum orlop_code code = w.plan_failed ? ORLOP_OK : run_tasks(&w, PLANS_AT_ONCE, ret_error);
+        return !code && w.plan_failed ? get_without_plans(&w, x, ret_error) : code;
+}
+
+/* ---- a whole batch ---- */
 
 /* A node refuses a request with more than get_batch.max_soft_errs missing items. That setting is at least 1, so
  * smaller requests succeed in the end. */
@@ -285,8 +395,10 @@ static enum orlop_code get_in_pieces(const struct work *w, struct orlop_batch *x
                 struct orlop_batch *piece = NULL;
                 enum orlop_code code =
                         client__batch_get(w->h, w->b, items + at, MIN(step, x->n - at), &w->o, &piece, ret_error);
-                if (!code && !adopt(x, at, piece))
-                        code = client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
+                if (!code)
+                        code = adopt(x, piece, ret_error);
+                if (!code)
+                        memcpy(x->items + at, piece->items, piece->n * sizeof(x->items[0]));
                 orlop_batch_free(piece);
                 if (code)
                         return code;
@@ -305,7 +417,9 @@ enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         x->n = n;
         enum orlop_code code = get(&w, x, items, ret_error);
-        if (code == ORLOP_NOT_FOUND && o->missing_ok && n > 1 && strstr(w.error.message, "max_soft_errs"))
+        if (!code && o->plans)
+                code = get_omitted(&w, x, items, ret_error);
+        else if (code == ORLOP_NOT_FOUND && o->missing_ok && n > 1 && strstr(w.error.message, "max_soft_errs"))
                 code = get_in_pieces(&w, x, items, ret_error);
         if (code)
                 orlop_batch_free(x);

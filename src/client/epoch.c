@@ -197,7 +197,8 @@ enum orlop_code orlop_epoch_open_with(struct orlop *h, const struct orlop_bucket
         e->h = h;
         e->bucket = *b;
         e->o = *o;
-        e->each = (struct client_batch_options){ o->missing_ok, extras->etl, extras->etl_args, client__helpers_new() };
+        e->each = (struct client_batch_options){ .missing_ok = o->missing_ok, .etl = extras->etl, .etl_args = extras->etl_args,
+                                                 .helpers = client__helpers_new(), .plans = true };
         e->ahead_bytes = extras->ahead_bytes;
         e->o.world = MAX(o->world, 1u);
         e->o.block = MAX(o->block, 1u);

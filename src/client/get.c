@@ -34,6 +34,7 @@ struct get {
         uint64_t done;            /* bytes given to the caller */
         struct cksum_ctx *cksum;  /* null: not verified */
         bool continues;           /* it is one range of a parallel download */
+        bool no_wait;             /* as in client_request; it uses no further threads either */
         bool begun;               /* the caller has been told of a version */
         enum { PLAN_ASSUME, PLAN_SURVEY, PLAN_NONE } plan; /* what the next request asks for */
 };
@@ -58,7 +59,7 @@ static void range_header(struct client_request *rq, const struct orlop_get_optio
 /* With `latest`, each range would ask the cloud. */
 static bool may_use_ranges(const struct get *g)
 {
-        return g->h->streams > 1 && !g->h->latest && !g->o->archive_path;
+        return g->h->streams > 1 && !g->h->latest && !g->o->archive_path && !g->no_wait;
 }
 
 /* Asks from what is already here. */
@@ -86,6 +87,7 @@ static enum orlop_code get_send(struct get *g, struct http_reply **ret, struct o
         } else if (is_range(g->o)) {
                 range_header(&rq, g->o);
         }
+        rq.no_wait = g->no_wait;
         return client__send(g->h, &rq, ret, ret_error);
 }
 
@@ -353,21 +355,42 @@ static enum orlop_code verify(struct get *g, struct orlop_error *ret_error)
                              g->info.cksum_value);
 }
 
+static enum orlop_code get_verified(struct get *g, struct orlop_error *ret_error)
+{
+        if (g->o->archive_path || clock_mono_ns() < g->h->no_plans_until_ns)
+                g->plan = PLAN_NONE;
+        AUTO_FREE char *piece = malloc(READ_SIZE);
+        if (!piece)
+                return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
+        enum orlop_code code = get_all(g, piece, ret_error);
+        if (!code)
+                code = verify(g, ret_error);
+        cksum_free(g->cksum);
+        return code;
+}
+
+static bool fits_exactly(void *room, const struct orlop_info *info, uint64_t body_length)
+{
+        (void)info;
+        return body_length == ((struct room *)room)->left;
+}
+
+enum orlop_code client__get_sized(struct orlop *h, const struct orlop_bucket *b, const char *object, char *p, size_t size)
+{
+        static const struct orlop_get_options o = { .on_info = fits_exactly };
+        struct room room = { p, size };
+        struct get g = { .h = h, .b = b, .object = object, .o = &o, .write = fill, .arg = &room, .no_wait = true };
+        enum orlop_code code = get_verified(&g, NULL);
+        return (g.begun && g.length != size) || (!code && room.left > 0) ? ORLOP_CONFLICT : code;
+}
+
 enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct orlop_get_options *o,
                           bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_info *ret_info,
                           struct orlop_error *ret_error)
 {
         static const struct orlop_get_options none;
         struct get g = { .h = h, .b = b, .object = object, .o = o ? o : &none, .write = write, .arg = arg };
-        if (g.o->archive_path || clock_mono_ns() < h->no_plans_until_ns)
-                g.plan = PLAN_NONE;
-        AUTO_FREE char *piece = malloc(READ_SIZE);
-        if (!piece)
-                return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
-        enum orlop_code code = get_all(&g, piece, ret_error);
-        if (!code)
-                code = verify(&g, ret_error);
-        cksum_free(g.cksum);
+        enum orlop_code code = get_verified(&g, ret_error);
         if (!code && ret_info)
                 *ret_info = g.info;
         return code;

@@ -185,6 +185,11 @@ void client__owners_forget(struct orlop *h);
 void client__owners_of(const struct owners *o, struct bck b, const struct orlop_item *items,
                        size_t n, uint16_t *ret);
 
+/* ---- get.c ---- */
+
+/* As orlop_get() for a whole object into memory, but the caller does the waiting and repeating. CONFLICT: it has another size. */
+enum orlop_code client__get_sized(struct orlop *h, const struct orlop_bucket *b, const char *object, char *p, size_t size);
+
 /* ---- batch.c ---- */
 
 struct client_question {
@@ -196,6 +201,7 @@ struct client_question {
         bool missing_ok;
         bool no_wait;       /* as in client_request */
         const char *etl, *etl_args; /* what contents pass through; may be null */
+        bool plans;         /* the server may omit large erasure-coded objects (docs/format/read-plan.md) */
         bool sums;          /* each member's header has the checksum of the object, if the server can say it */
 };
 /* Sends a get-batch request; the answer is the archive. */
@@ -210,13 +216,13 @@ struct client_part {
         const char *target; /* null: any */
         _Atomic(char *) *place;
         const struct orlop_item *items;
-        struct str *contents; /* of the items: places in the archive; p null: missing */
+        struct str *contents; /* of the items: places in the archive; p null: missing, or with n > 0 omitted */
         size_t n;
         struct buf *archive;
 };
 /* Fills the part's archive and contents. MALFORMED, BAD_CHECKSUM, TOO_LARGE, or the network's. */
 MUST_CHECK struct err *client__batch_answer(struct http_reply *reply, const struct orlop_bucket *b,
-                                            const struct client_part *part);
+                                            const struct client_part *part, bool plans);
 
 /* ---- batch_get.c ---- */
 
@@ -227,6 +233,7 @@ struct client_batch_options {
         bool missing_ok;
         const char *etl, *etl_args; /* may be null */
         struct pool *helpers;       /* of who asks again and again; null: some for this call */
+        bool plans;                 /* large erasure-coded objects are read from their slices */
 };
 /* One attempt of orlop_batch_get_through(). */
 enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,

@@ -12,6 +12,7 @@
  * digest of the message (sum): that is what was permitted. */
 #include "api/objects/batch.h"
 
+#include "api/objects/slices.h"
 #include "api/request/access.h"
 #include "api/request/author.h"
 #include "api/request/bucket_find.h"
@@ -22,6 +23,7 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
+#include "archive/archive.h"
 #include "base/digest.h"
 #include "flow/own/limits.h"
 #include "net/raw.h"
@@ -238,6 +240,16 @@ static struct err *route(struct api_req *r, const struct batch_msg *m, bool *ret
 
 /* ---- the request ---- */
 
+/* Whether the items leave unchanged in a plain TAR, and all are in the bucket of the path. */
+static bool is_plain(const struct api_req *r, const struct batch_msg *m)
+{
+        for (unsigned i = 0; i < m->n; i++)
+                if (m->items[i].bucket != r->bucket)
+                        return false;
+        return m->form == BATCH_ARCHIVE && m->streaming && m->etl.n == 0 && m->etl_pipeline.n == 0 &&
+               (m->mime.n == 0 || archive_format_of_mime(m->mime) == ARCHIVE_TAR);
+}
+
 static struct err *answer(struct api_req *r, struct batch_msg *m)
 {
         const struct config *c = r->snap->config;
@@ -247,6 +259,7 @@ static struct err *answer(struct api_req *r, struct batch_msg *m)
         m->form = api__batch_form(r, m);
         o.describe = m->form == BATCH_DESCRIPTION;
         o.copies = r->internal || !http_req_can_sendfile(r->rq);
+        o.omit_from = is_plain(r, m) ? api__batch_omits_from(r) : 0;
         TRY(flow_batch_open(r->node, m->items, m->n, &o, &b));
         struct err *e = api__batch_transform(r, m, b);
         if (!e)

@@ -18,6 +18,7 @@
 #include "os/random.h"
 
 #define MISSING "__404__/"
+#define OMITTED "__plan__/" /* docs/format/read-plan.md */
 #define TAR_BLOCK 512u
 #define TAR_END ((size_t)2 * TAR_BLOCK)
 #define GEN_STEP ((size_t)64 * 1024)
@@ -64,6 +65,8 @@ static struct str member_name(struct batch_reply *b, unsigned i)
         buf_clear(n);
         if (flow_batch_err(b->content, i))
                 buf_adds(n, STR(MISSING));
+        else if (flow_batch_omitted(b->content, i) > 0)
+                buf_adds(n, STR(OMITTED));
         if (!b->m.only_objname) {
                 buf_adds(n, str_of(b->m.items[i].bucket->bck.name));
                 buf_addc(n, '/');
@@ -89,6 +92,13 @@ static struct err *add_sum(struct batch_reply *b)
         return NULL;
 }
 
+static void add_omitted_size(struct batch_reply *b)
+{
+        char text[24];
+        snprintf(text, sizeof(text), "%llu", (unsigned long long)flow_batch_omitted(b->content, b->next));
+        archive_tar_owner(&b->head, STR("size"), str_of(text));
+}
+
 /* The end of the member before, and the header of this one. */
 static struct err *begin_member(struct batch_reply *b)
 {
@@ -96,7 +106,9 @@ static struct err *begin_member(struct batch_reply *b)
         buf_clear(&b->head);
         buf_add(&b->head, zeros, b->padding);
         archive_tar_head(&b->head, member_name(b, b->next), flow_batch_size(b->content, b->next), 0, 0);
-        if (b->m.sums && !flow_batch_err(b->content, b->next))
+        if (flow_batch_omitted(b->content, b->next) > 0)
+                add_omitted_size(b);
+        else if (b->m.sums && !flow_batch_err(b->content, b->next))
                 TRY(add_sum(b));
         TRY(buf_err(&b->name));
         TRY(buf_err(&b->head));
@@ -322,7 +334,7 @@ static struct err *count(struct api_req *r, struct batch_reply *b, unsigned miss
         uint64_t n[2] = { 0, 0 }, bytes[2] = { 0, 0 };
         for (unsigned i = 0; i < b->m.n; i++) {
                 bool member = b->m.in[i].archpath.n > 0;
-                n[member] += !flow_batch_err(b->content, i);
+                n[member] += !flow_batch_err(b->content, i) && flow_batch_omitted(b->content, i) == 0;
                 bytes[member] += flow_batch_size(b->content, i);
         }
         b->jobs = r->api->jobs;

@@ -10,24 +10,41 @@
 #include "meta/hub.h"
 
 #define PLAN_MIN (UINT64_C(256) << 10) /* a shorter range does not repay the further requests */
+#define OMIT_MIN (UINT64_C(1) << 20)   /* in a batch, the object also costs a GET of its own */
 
-static bool suits_plan(struct api_req *r, const struct flow_object *o, uint64_t length)
+static bool allows_plans(struct api_req *r)
 {
         const struct bucket *b = r->bucket;
         if (r->relay != RELAY_NEVER) /* its client reaches only this node */
                 return false;
-        if (o->meta.layout == 0 || length < PLAN_MIN || flow_object_decrypts(o) ||
-            bck_is_hub(&b->bck))
-                return false;
-        /* After a failure the client requests the rest, and must be able to tell that it is the same version. */
-        if (b->props.checksum.enable_read_range || (o->meta.cksum.n == 0 && o->meta.version == 0))
+        if (bck_is_hub(&b->bck) || b->props.checksum.enable_read_range)
                 return false;
         /* A refused slice would waste what the others have sent, and all would count against the limit. */
         if (flow_is_limited(r->node, r->snap, b->bid, api__asker(r), LIMITED_RATE))
                 return false;
+        return flow_can_spread(r->snap) && r->snap->key_count > 0;
+}
+
+static bool suits_plan(struct api_req *r, const struct flow_object *o, uint64_t length)
+{
+        if (o->meta.layout == 0 || length < PLAN_MIN || flow_object_decrypts(o))
+                return false;
+        /* After a failure the client requests the rest, and must be able to tell that it is the same version. */
+        if (o->meta.cksum.n == 0 && o->meta.version == 0)
+                return false;
         /* A hot object is served by more targets than have its slices. */
-        return flow_can_spread(r->snap) && r->snap->key_count > 0 &&
-               api_param(r, ROUTE_HOT_KEY).p == NULL;
+        return allows_plans(r) && api_param(r, ROUTE_HOT_KEY).p == NULL;
+}
+
+uint64_t api__batch_omits_from(struct api_req *r)
+{
+        const struct bucket *b = r->bucket;
+        if (b == NULL || !str_eq(http_req_header(r->rq, STR("Orlop-Plan")), STR("omit")))
+                return 0;
+        /* Each further GET could ask the cloud, or would count against the limit. */
+        if (bck_is_remote(&b->bck) || b->props.rate_limit.frontend.enabled)
+                return 0;
+        return allows_plans(r) ? OMIT_MIN : 0;
 }
 
 static struct err *write_plan(struct api_req *r, const struct obj_meta *m, uint64_t offset,

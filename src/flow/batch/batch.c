@@ -124,7 +124,12 @@ const struct err *flow_batch_err(const struct flow_batch *b, unsigned i)
 
 uint64_t flow_batch_size(const struct flow_batch *b, unsigned i)
 {
-        return b->entries[i].err ? 0 : b->entries[i].size;
+        return b->entries[i].err || b->entries[i].omitted ? 0 : b->entries[i].size;
+}
+
+uint64_t flow_batch_omitted(const struct flow_batch *b, unsigned i)
+{
+        return b->entries[i].omitted ? b->entries[i].size : 0;
 }
 
 size_t flow_batch_held(const struct flow_batch *b)
@@ -238,7 +243,7 @@ struct err *flow_batch_take(struct flow_batch *b, struct flow_parts *to, bool *r
                 b->cur++;
         struct batch_entry *x = &b->entries[b->cur];
         uint64_t n = 0;
-        if (b->o.here && x->place.object_size > 0) /* the asking target reads it */
+        if (x->omitted || (b->o.here && x->place.object_size > 0)) /* the client or the asking target reads it */
                 b->at = x->size;
         if (b->at < x->size) {
                 TRY(take(b, to, &n));

@@ -45,6 +45,7 @@ struct batch_entry {
         struct stamp stamp;
         uint64_t digest;             /* of the object, once its owner was asked */
         enum batch_offer offer;      /* made to the owner */
+        bool omitted;                /* see flow_batch_omitted() */
         bool offer_failed;           /* none is made again */
         bool alone;                  /* this node reads it as a holder that answers alone (replica/alone.h) */
         bool needs_owner;            /* a holder could not do that */

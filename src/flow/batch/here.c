@@ -165,11 +165,18 @@ static struct err *find(struct flow_batch *b, const struct flow_batch_item *it, 
         return NULL;
 }
 
+static bool can_omit(const struct flow_batch *b, const struct batch_entry *x, const struct flow_object *o)
+{
+        return b->o.omit_from > 0 && !x->unpacked && !o->content && o->meta.layout != 0 && !flow_object_decrypts(o) &&
+               x->size == o->meta.size && x->size >= b->o.omit_from;
+}
+
 void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i)
 {
         const struct flow_batch_item *it = &b->items[i];
         struct batch_entry *x = &b->entries[i];
         struct flow_object o;
+        bool was_promised = x->promised;
         if (b->o.quick)
                 x->alone = !flow_owns_now(b->node, s, it->bucket, it->name, clock_mono_ns());
         struct err *e = find(b, it, x, &o);
@@ -190,7 +197,8 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
                         flow__batch_window_expect(b, x, flow__batch_gather_room(b, x));
                 return;
         }
-        if (flow__batch_accept(b, i, &o)) {
+        x->omitted = !was_promised && can_omit(b, x, &o);
+        if (x->omitted || flow__batch_accept(b, i, &o)) {
                 flow_object_close(&o);
                 return;
         }
