@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ctypes as c
 import pathlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from lib.node import BINARY
@@ -23,6 +23,9 @@ _Options = _struct(endpoint=c.c_char_p, defaults=c.c_char * 256)
 _Error = _struct(code=c.c_int, status=c.c_int, tcode=c.c_char * 48, message=c.c_char * 1024)
 _Range = _struct(offset=c.c_int64, length=c.c_int64, defaults=c.c_char * 64)
 _Item = _struct(object=c.c_char_p, member=c.c_char_p, offset=c.c_int64, length=c.c_int64)
+_Epoch = _struct(items=c.c_void_p, n=c.c_size_t, seed=c.c_uint64, epoch=c.c_uint64, rank=c.c_uint, world=c.c_uint,
+                 start=c.c_size_t, batch=c.c_uint, ahead=c.c_uint, missing_ok=c.c_bool, defaults=c.c_char * 64)
+_Sample = _struct(index=c.c_size_t, data=c.c_void_p, size=c.c_size_t, end=c.c_bool)
 _Memory = _struct(p=c.c_char_p, n=c.c_size_t, pos=c.c_size_t)
 _Source = _struct(length=c.c_int64, read=c.c_void_p, rewind=c.c_void_p, arg=c.c_void_p)
 
@@ -78,6 +81,19 @@ class Liborlop:
             out.append(c.string_at(p, size.value))
         self.lib.orlop_batch_free(batch)
         return out
+
+    def epoch(self, names: Sequence[str], batch: int, missing_ok: bool = False) -> Iterator[tuple[str, bytes | None]]:
+        """Reads one request ahead. None: the sample is missing."""
+        items = (_Item * len(names))(*(_Item(name.encode()) for name in names))
+        options = _Epoch(c.addressof(items), len(names), batch=batch, ahead=1, missing_ok=missing_ok)
+        epoch, sample = c.c_void_p(), _Sample()
+        self._call("epoch_open", self.handle, self.bucket, c.byref(options), c.byref(epoch))
+        try:
+            for _ in names:
+                self._call("epoch_next", epoch, c.byref(sample))
+                yield names[sample.index], c.string_at(sample.data, sample.size) if sample.data else None
+        finally:
+            self.lib.orlop_epoch_close(epoch)
 
     def names(self, prefix: str) -> list[str]:
         out: list[str] = []
