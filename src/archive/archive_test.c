@@ -381,7 +381,8 @@ static void test_formats_by_name(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_in_order),       cmocka_unit_test(test_by_index), cmocka_unit_test(test_local_checksums), cmocka_unit_test(test_moved), cmocka_unit_test(test_index_is_kept),
+                cmocka_unit_test(test_in_order),       cmocka_unit_test(test_by_index),
+                cmocka_unit_test(test_local_checksums), cmocka_unit_test(test_moved), cmocka_unit_test(test_index_is_kept),
                 cmocka_unit_test(test_last_of_a_name), cmocka_unit_test(test_cut_off),  cmocka_unit_test(test_writer_refuses),
                 cmocka_unit_test(test_formats_by_name), cmocka_unit_test(test_continued),
         };

@@ -52,6 +52,12 @@ struct work {
         struct orlop_error error; /* the first */
 };
 
+/* With `latest`, each GET would ask the cloud. */
+static bool wants_plans(const struct work *w)
+{
+        return w->o.plans && !w->h->latest && clock_mono_ns() >= w->h->no_plans_until_ns;
+}
+
 /* From its target, or from any. */
 static enum orlop_code get_part(const struct work *w, const struct client_part *x, bool any, bool *ret_cut_off,
                                 struct orlop_error *ret_error)
@@ -66,7 +72,7 @@ static enum orlop_code get_part(const struct work *w, const struct client_part *
                                            .no_wait = true,
                                            .etl = w->o.etl,
                                            .etl_args = w->o.etl_args,
-                                           .plans = w->o.plans && clock_mono_ns() >= w->h->no_plans_until_ns,
+                                           .plans = wants_plans(w),
                                            .sums = !w->o.etl };
         enum orlop_code code = client__batch_ask(w->h, w->b, &q, &r, ret_error);
         struct err *e = code ? NULL : client__batch_answer(r, w->b, x, q.plans);

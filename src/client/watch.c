@@ -8,7 +8,8 @@
 #define PROBE_NS (500 * NS_PER_MS)
 #define HEDGE_AFTER_NS (100 * NS_PER_MS)
 #define HEDGE_PROBE_NS (200 * NS_PER_MS)
-#define BATCH_PROBE_NS NS_PER_SEC /* batches keep a target busy, and relaying them makes that worse */
+#define BATCH_PROBE_NS                                                                             \
+        NS_PER_SEC /* batches keep a target busy, and relaying them makes that worse */
 #define SILENT_NS (3 * NS_PER_SEC) /* longer than a failover */
 #define MAP_NS (2 * NS_PER_SEC)
 #define CHAIN_MAX 256u

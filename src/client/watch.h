@@ -21,7 +21,8 @@ struct hedge {
 };
 /* After client__watch(): makes the request end with TIMEOUT, and sets *ret_silent, if its response has not begun and the
  * target has stopped responding at all. `x` must outlive the call. If *ret_silent is set at once, nothing need be sent. */
-void client__hedge(struct http_client_request *rq, struct hedge *x, bool is_batch, bool *ret_silent);
+void client__hedge(struct http_client_request *rq, struct hedge *x, bool is_batch,
+                   bool *ret_silent);
 /* After client__watch(): the response has begun, so the target is at most busy. */
 void client__heard(const struct http_client_request *rq);
 /* Whether the target is neither in the map nor responding. The answer may be half a second old. */

@@ -7,6 +7,7 @@
 #include "flow/layout/direct.h"
 #include "flow/read/heat.h"
 #include "flow/own/limits.h"
+#include "meta/validation.h"
 #include "meta/hub.h"
 
 #define PLAN_MIN (UINT64_C(256) << 10) /* a shorter range does not repay the further requests */
@@ -41,8 +42,8 @@ uint64_t api__batch_omits_from(struct api_req *r)
         const struct bucket *b = r->bucket;
         if (b == NULL || !str_eq(http_req_header(r->rq, STR("Orlop-Plan")), STR("omit")))
                 return 0;
-        /* Each further GET could ask the cloud, or would count against the limit. */
-        if (bck_is_remote(&b->bck) || b->props.rate_limit.frontend.enabled)
+        /* Each further GET would ask the cloud, or count against the limit. */
+        if (bucket_validates_reads(&b->props) || b->props.rate_limit.frontend.enabled)
                 return 0;
         return allows_plans(r) ? OMIT_MIN : 0;
 }

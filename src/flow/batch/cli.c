@@ -204,7 +204,8 @@ static struct err *take_place(struct flow_batch *b, unsigned i, const struct bat
         x->place = t->place;
         x->offset = t->place.offset;
         x->size = t->size;
-        x->gathered = x->gathered || x->offer == BATCH_OFFER_HOST;
+        x->gathered = x->gathered || x->offer == BATCH_OFFER_HOST ||
+                      (t->place.layout == BATCH_PLACE_ENCRYPTED && b->items[i].member.n > 0); /* as at its owner */
         flow__batch_adopt(b, i, &o);
         return flow__batch_note(x, t->size, t->stamp);
 }

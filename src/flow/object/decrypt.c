@@ -11,12 +11,13 @@ struct plain_reader {
         struct flow_object stored;
         struct decryptor *decryptor;
         struct read_ahead ahead; /* of local data */
-        struct direct_range direct; /* the selected range of local data, if it bypasses the page cache */
-        uint64_t size;           /* of the plaintext */
-        uint64_t run, next;      /* reads in order began at `run`, and have reached `next` */
-        bool has_samples;        /* see flow__cached_offer_key() */
-        uint64_t sample_end;     /* not 0: the selected range is read as such a sample */
-        char custom[];           /* a batch keeps the reader longer than the arena of its open */
+        struct direct_range
+                direct;      /* the selected range of local data, if it bypasses the page cache */
+        uint64_t size;       /* of the plaintext */
+        uint64_t run, next;  /* reads in order began at `run`, and have reached `next` */
+        bool has_samples;    /* see flow__cached_offer_key() */
+        uint64_t sample_end; /* not 0: the selected range is read as such a sample */
+        char custom[];       /* a batch keeps the reader longer than the arena of its open */
 };
 
 static struct err *read_verified(struct content *c, uint64_t offset, char *p, size_t n)
@@ -151,7 +152,9 @@ struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_ke
         p->stored.meta.custom.p = memcpy(p->custom, o->meta.custom.p, o->meta.custom.n);
         struct obj_meta meta = flow_plain_meta(&o->meta);
         p->size = meta.size;
-        struct ciphertext from = { .read = read_stored, .borrow = borrow_stored, .arg = p, .size = meta.size };
+        struct ciphertext from = {
+                .read = read_stored, .borrow = borrow_stored, .arg = p, .size = meta.size
+        };
         if (key->parts)
                 from.parts = store_custom_get(p->stored.meta.custom, STR(CUSTOM_PARTS));
         struct err *e = flow_decryptor_new(key->bytes, &from, &p->decryptor);

@@ -38,7 +38,7 @@ void flow_shard_close(struct flow_shard *s);
 MUST_CHECK struct err *flow_shard_find(struct flow_shard *s, struct str name, struct archive_member *ret);
 /* Whether that member may be read past the page cache by this checksum (content_request_summed()). */
 bool flow_shard_checksum(const struct flow_shard *s, struct str name, uint32_t *ret_crc32c);
-/* The same as flow_shard_find(), to read it: *io_reader becomes null when its bytes lie in the object as they are, else the caller's, and stands at it. Before it is null, or the reader of
+/* Finds a member to read it: *io_reader becomes null when its bytes lie in the object as they are, else the caller's, and stands at it. Before it is null, or the reader of
  * the member that was read last, which is taken and goes on where that is less work. */
 MUST_CHECK struct err *flow_shard_member(struct flow_shard *s, struct str name, struct archive_member *ret, struct archive_reader **io_reader);
 /* The index of a shard wherever it lies; one reference is the caller's. TOO_LARGE: it has too many members for one. */
