@@ -247,6 +247,7 @@ static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct o
         w->parts = sorted ? s.parts : &all;
         w->ntasks = sorted ? s.nparts : 1;
         w->run = do_part;
+        ASSERT(w->ntasks > 0);
         x->archives = calloc(w->ntasks, sizeof(*x->archives));
         enum orlop_code code = x->archives ? ORLOP_OK : client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         for (; x->archives && x->narchives < w->ntasks; x->narchives++) {
