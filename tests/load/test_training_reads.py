@@ -178,12 +178,12 @@ def test_a_member_costs_the_disk_its_own_pages(six):
     assert first.disk < 1.05, "indexing reads the shard once"
     wanted = shuffled(members, 2)
     cost = batch(six, owner, "members", wanted, "shard.tar")
-    assert 1 <= cost.disk < 1.15 and cost.reads < 1.6
+    assert 0.75 < cost.disk < 1.15 and cost.reads < 1.6
     make_cold(six)
     with measured(six, wanted) as cost:
         for name, data in wanted.items():
             check(call(owner, "GET", f"/v1/objects/members/shard.tar?archpath={name}"), data)
-    assert 1 <= cost.disk < 1.15
+    assert 0.75 < cost.disk < 1.15  # what the batch has cached by chance is mapped, and cannot be evicted
 
 
 def test_a_damaged_member_comes_from_another_copy(six):
