@@ -43,7 +43,9 @@ bool cli__is_source(const struct cli_args *a, const struct orlop_bucket *b, cons
 
 void cli__warn_overreach(const char *prefix, const char *name, bool *warned)
 {
-        if (*warned || !cli_prefix_overreaches(prefix, name))
+        const char *slash = strrchr(prefix, '/'), *last = slash ? slash + 1 : prefix;
+        bool can_be_directory = strcmp(last, ".") != 0 && strcmp(last, "..") != 0;
+        if (*warned || !can_be_directory || !cli_prefix_overreaches(prefix, name))
                 return;
         cli__error("warning: the prefix \"%s\" also matches names such as \"%s\"; write \"%s/\" "
                    "for the directory only",
