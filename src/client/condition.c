@@ -40,6 +40,7 @@ static enum orlop_code put(const struct target *t, const struct orlop_source *bo
         for (; custom && *custom; custom++)
                 client__header_add(&rq, "Ais-Custom-Md", *custom);
         rq.source = body;
+        rq.work_ns = client__cloud_ns(t->bucket, body ? body->length : 0);
         enum orlop_code code = client__do(t->h, &rq, NULL, &r, t->error);
         if (!code)
                 client__info(r, ret);

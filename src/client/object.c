@@ -51,6 +51,7 @@ enum orlop_code orlop_put(struct orlop *h, const struct orlop_bucket *b, const c
         for (const char *const *kv = o->custom; kv && *kv; kv++)
                 client__header_add(&rq, "Ais-Custom-Md", *kv);
         rq.source = body;
+        rq.work_ns = client__cloud_ns(b, body ? body->length : 0);
         rq.idempotent = true;
         struct http_reply *r;
         enum orlop_code code = client__do(h, &rq, NULL, &r, ret_error);

@@ -264,6 +264,8 @@ void client__path_add(struct client_request *rq, const char *text);
 void client__query_add(struct client_request *rq, const char *key, const char *value);
 /* provider= and namespace= of a bucket. */
 void client__query_bucket(struct client_request *rq, const struct orlop_bucket *b);
+/* How long a server may be silent while it sends so many bytes to the cloud of this bucket. 0 without a cloud or a length. */
+int64_t client__cloud_ns(const struct orlop_bucket *b, int64_t bytes);
 /* Appends a header line. Values with control bytes make the request fail. */
 void client__header_add(struct client_request *rq, const char *name, const char *value);
 /* The envelope {"action":…,"name":…,"value":…} in b; value is JSON text or null. */

@@ -1,5 +1,9 @@
 /* client/request.c: paths, queries, headers and envelopes of requests. Failures stay in the buffers (`bad`) until the request is sent. */
 #include "client/priv.h"
+#include "os/clock.h"
+
+#define CLOUD_BYTES_PER_MS 100 /* a slow uplink that several writes share */
+#define CLOUD_MAX_MS ((int64_t)24 * 3600 * 1000)
 
 void client__request_init(struct client_request *rq, const char *method, const char *path)
 {
@@ -33,6 +37,12 @@ void client__query_bucket(struct client_request *rq, const struct orlop_bucket *
         client__query_add(rq, "provider", b->provider);
         if (b->namespace_[0])
                 client__query_add(rq, "namespace", b->namespace_);
+}
+
+int64_t client__cloud_ns(const struct orlop_bucket *b, int64_t bytes)
+{
+        bool is_local = (b->provider[0] == '\0' || strcmp(b->provider, "ais") == 0) && b->namespace_[0] != '@';
+        return is_local || bytes <= 0 ? 0 : MIN(bytes / CLOUD_BYTES_PER_MS, CLOUD_MAX_MS) * NS_PER_MS;
 }
 
 void client__header_add(struct client_request *rq, const char *name, const char *value)

@@ -5,7 +5,7 @@
 #include "client/priv.h"
 #include "os/clock.h"
 
-/* To complete an upload, the server reads all its parts and may send them to other nodes or to a cloud. It says nothing
+/* To complete an upload, the server reads all its parts and may send them to other nodes. It says nothing
  * meanwhile, so the timeout grows by the time that this takes at a low rate. */
 #define COMPLETION_BYTES_PER_MS 20000
 
@@ -116,7 +116,7 @@ enum orlop_code client_edit(struct orlop *h, const struct orlop_bucket *b, const
         describe_body(&rq, edit->cksum, edit->custom);
         rq.source = body;
         rq.idempotent = true;
-        rq.work_ns = (int64_t)(edit->size / COMPLETION_BYTES_PER_MS) * NS_PER_MS;
+        rq.work_ns = (int64_t)(edit->size / COMPLETION_BYTES_PER_MS) * NS_PER_MS + client__cloud_ns(b, (int64_t)edit->size);
         enum orlop_code code = client__do(h, &rq, NULL, &r, ret_error);
         if (code)
                 return code;
@@ -244,7 +244,7 @@ enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts, 
                 client__query_add(&rq, "edit-if", condition);
         describe_body(&rq, NULL, custom);
         client__envelope(&body, "mpt-complete", "", buf_cstr(&value));
-        rq.work_ns = u->bytes / COMPLETION_BYTES_PER_MS * NS_PER_MS;
+        rq.work_ns = u->bytes / COMPLETION_BYTES_PER_MS * NS_PER_MS + client__cloud_ns(&u->bucket, u->bytes);
         rq.body = buf_str(&body);
         enum orlop_code code = send_completion(u->h, &rq, &r, ret_error);
         if (code)

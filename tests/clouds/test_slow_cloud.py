@@ -110,6 +110,18 @@ def test_a_slow_refusal_keeps_its_status(cloud, cluster, admin, remote):
             assert not cloud.meanwhile and cloud.buckets[remote]["taken"].data == b"first"
 
 
+@pytest.mark.parametrize("options", [(), ("--part-size", "5MiB")], ids=["whole", "parts"])
+def test_the_command_waits_beyond_its_timeout(cloud, admin, remote, tmp_path, options):
+    """The native API sends no spaces, so the client allows for the object's size: a minute here."""
+    data = DATA * 750
+    (tmp_path / "large").write_bytes(data)
+    received = cloud.received
+    cloud.meanwhile.append(("PUT .*/large", lambda: time.sleep(6)))
+    admin.orlop("put", "--timeout", "5s", *options, str(tmp_path / "large"), f"az://{remote}/large")
+    assert not cloud.meanwhile and cloud.buckets[remote]["large"].data == data
+    assert cloud.received - received < 1.1 * len(data)
+
+
 def test_native_conditions_and_uploads(cloud, admin, bucket):
     """In a cloud's bucket that S3 does not serve, because an ais bucket has its name."""
     cloud.buckets[bucket] = {}
