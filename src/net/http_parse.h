@@ -18,7 +18,7 @@ const char *http_method_name(enum http_method m);
 struct http_header {
         struct str name, value;
 };
-#define HTTP_HEADERS_MAX 100
+#define HTTP_HEADERS_MAX 128 /* a client may send 100; gateways and nodes add their own */
 #define HTTP_REQUEST_LINE_MAX (16 * 1024)
 #define HTTP_HEAD_MAX (64 * 1024)
 

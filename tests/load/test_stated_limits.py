@@ -377,7 +377,7 @@ LIMITS = [
     Limit(RULES, "256 KiB", rules_size, 256 * KIB, 390 * KIB, 400),
     Limit(HEAD, "16 KiB", request_line, 16 * KIB, 32 * KIB, 414),
     Limit(HEAD, "64 KiB", head_size, 64 * KIB, 80 * KIB, 431),
-    Limit(HEAD, "; 100", header_count, 80, 101, 431),
+    Limit(HEAD, "; 100", header_count, 100, 101, 431),
     Limit("JSON request body", "1 MiB", json_body, MIB, 2 * MIB, 413),
     Limit("keys per S3 DeleteObjects", "1,000", deleted_keys, 1000, 10_000, 400),
     Limit("entries per get-batch", "65,536", batch_entries, 65_536, 600_000, 413),
