@@ -15,12 +15,12 @@ import time
 import lightning
 import pytest
 import torch
-from mounting import mounted
 from transformers import Trainer, TrainerCallback, TrainingArguments
 
 import orlop.fs
 import orlop.torch
 from lib.node import PATIENCE, until
+from mounting import mounted
 from orlop.checkpoints import download, mark, newest
 from orlop.transformers import Checkpoints
 

@@ -9,9 +9,8 @@ import sys
 import threading
 import types
 
-from mounting import mounted
-
 from lib.node import BINARY, PATIENCE, ROOT, Node, free_port
+from mounting import mounted
 
 PROGRAM = re.search(r"### Orbax.*?```python\n(.*?)```", (ROOT / "docs/train/checkpoints-in-the-cloud.md").read_text(), re.DOTALL)[1]
 
