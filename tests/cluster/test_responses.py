@@ -54,6 +54,7 @@ def test_headers_that_must_not_be_ignored(wires, bucket):
                ("PUT", s3, b"", {**copy, **since}), ("PUT", s3, b"", {**copy, "x-amz-copy-source-range": "bytes=0-1"}),
                ("DELETE", s3, None, since), ("DELETE", s3, None, {"If-None-Match": "*"}), ("POST", s3 + "?uploads", None, since),
                ("PUT", s3 + "?tagging", b"<Tagging><TagSet/></Tagging>", {"If-Match": '"0"'}),
+               ("POST", f"/s3/{bucket}", b"--x--", {"Content-Type": "multipart/form-data; boundary=x", "If-None-Match": "*"}),
                ("PUT", native, b"new", piece), ("PUT", native, b"", copy), ("PUT", native, b"new", {"x-amz-write-offset-bytes": "8"}),
                ("PUT", native, b"new", {"x-amz-server-side-encryption": "AES256"}),
                ("PUT", native, b"new", {"x-amz-object-lock-legal-hold": "ON"}), ("DELETE", native, None, {"x-amz-if-match-size": "1"})]

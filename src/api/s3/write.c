@@ -44,6 +44,7 @@ struct err *s3_check_write_headers(struct s3_req *q)
                 return api__refuse_conditions(h, OBEYS_ETAGS);
         case S3_OP_DELETE_OBJECT:
                 return api__refuse_conditions(h, OBEYS_IF_MATCH);
+        case S3_OP_POST_OBJECT:
         case S3_OP_PUT_OBJECT_TAGGING:
         case S3_OP_DELETE_OBJECT_TAGGING:
         case S3_OP_PUT_OBJECT_ACL:
