@@ -118,6 +118,12 @@ def test_a_read_only_mount(job, user, bucket, capfd):
     job.assert_gone()
 
 
+def test_rw_is_no_part_of_the_directory(job, user, bucket):
+    finish(job.start(f"{job.mount}:rw", "sh", "-c", "mkdir -p mnt; echo weights > mnt/saved"))
+    assert user.orlop("cat", f"ais://{bucket}/saved").stdout == "weights\n"
+    job.assert_gone()
+
+
 def test_the_hub_is_left_alone_only_if_the_cluster_has_none(job, admin, user, capfd):
     def endpoint(*words, **env):
         return finish(job.start(*words, "sh", "-c", "echo ${HF_ENDPOINT#$ORLOP_ENDPOINT}", **env)).strip()

@@ -63,6 +63,13 @@ static struct err *export_credentials(const struct cli_args *a, struct arena *ar
         return NULL;
 }
 
+static bool cut_mode(struct str *place, struct str mode)
+{
+        bool has_mode = place->n > mode.n && str_ends(*place, mode);
+        place->n -= has_mode ? mode.n : 0;
+        return has_mode;
+}
+
 /* A prefix may contain "=", as in ais://data/year=2026=/mnt/data. */
 static struct err *add_mount(struct run_plan *p, struct arena *arena, const char *text)
 {
@@ -82,8 +89,9 @@ static struct err *add_mount(struct run_plan *p, struct arena *arena, const char
                                RUN_MOUNTS_MAX);
         const char *uri = str_printf(arena, "%.*s", (int)(equals - text), text).p;
         struct str place = str_of(equals + 1);
-        bool is_read_only = place.n > strlen(":ro") && str_ends(place, STR(":ro"));
-        place.n -= is_read_only ? strlen(":ro") : 0;
+        bool is_read_only = cut_mode(&place, STR(":ro"));
+        if (!is_read_only) /* As a part of the name, it would leave the job's saves on this host. */
+                cut_mode(&place, STR(":rw"));
         const char *dir = str_printf(arena, STR_FMT, STR_ARG(place)).p;
         if (!uri || !dir || (dir = absolute(arena, dir)) == NULL)
                 return err_sys(errno, "--mount %s", text);
