@@ -73,8 +73,9 @@ class Checkpoints(TrainerCallback):
         self._last_step = state.global_step
         self._earlier = {folder.name: _list(folder) for folder in Path(args.output_dir).glob("checkpoint-*")}
         self._run = _on_ranks(args, lambda: self._take_folder(state.global_step), args.process_index == 0)[0]
-        if state.best_model_checkpoint:  # It is the path on the previous machine, which the Trainer expects to exist.
-            paths = [str(Path(args.output_dir, f"checkpoint-{_best_step(state)}")), state.best_model_checkpoint]
+        # The state has the best checkpoint's path on the previous machine. Transformers 4 expects it to exist, and 5 drops it.
+        if (best := _best_step(state)) is not None:
+            paths = [path for path in (str(Path(args.output_dir, f"checkpoint-{best}")), state.best_model_checkpoint) if path]
             exist = _on_ranks(args, lambda: [Path(path).is_dir() for path in paths], args.process_index == 0)[0]
             state.best_model_checkpoint = paths[exist.index(True)] if any(exist) else None
 

@@ -148,3 +148,11 @@ def test_a_moved_job_finds_its_best_checkpoint(bucket, tmp_path, is_best_stored)
         bucket.delete("checkpoint-2/.complete")
     state = train(bucket.uri, tmp_path / "second", max_steps=6, **options).state
     assert (state.global_step, state.best_model_checkpoint) == (6, str(tmp_path / "second/checkpoint-2") if is_best_stored else None)
+
+
+@forked
+def test_a_job_that_moves_after_its_last_save_loads_the_best_model(bucket, tmp_path):
+    options = {"eval_strategy": "steps", "eval_steps": 2, "metric_for_best_model": "loss", "greater_is_better": True, "load_best_model_at_end": True}
+    best = train(bucket.uri, tmp_path / "first", **options).model.weight
+    shutil.rmtree(tmp_path / "first")
+    assert torch.equal(train(bucket.uri, tmp_path / "second", **options).model.weight, best)
