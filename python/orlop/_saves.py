@@ -30,7 +30,8 @@ _MODEL_FILE = re.compile(
     r"\.(?:ckpt|chkpt|pth?|safetensors|distcp|bin|zip|tar|pkl|pickle|joblib|h5|hdf5|keras|npz|msgpack|nemo|pdparams)(?![a-z])"
     r"|\.(?:complete|metadata)$|_METADATA$|(?:checkpoint|ckpt)[^/]*$"
 )
-_REPORT = re.compile(r"\.(?:txt|log|jsonl?|csv|ya?ml|md|py|sh|png|jpg|html)$|-unfinished$")
+_REPORT = re.compile(r"\.(?:txt|log|jsonl?|csv|ya?ml|md|py|sh|png|jpg|html|md5|sha\d+)$|-unfinished$")
+_WITHOUT_SUFFIX = re.compile(r"[^.]*(?:model|step|iter|epoch)s?[=_-]?\d[^.]*")  # as in model_20270104_0930_5
 _FILES_PER_FOLDER = 1000  # beyond these, a folder's time may be too early
 _ZIP_START, _ZIP_END = b"PK\x03\x04", b"PK\x05\x06"
 _ZIP_END_BYTES, _ZIP_COMMENT_MAX = 22, 65535
@@ -47,6 +48,10 @@ def step_of(name: str) -> int:
     """It is -1 for a name without a number."""
     base = _without_metrics(name)
     return next((int(found[1]) for pattern in _STEP_PATTERNS if (found := re.search(pattern, base))), -1)
+
+
+def has_checkpoint_suffix(name: str) -> bool:
+    return name.endswith((".ckpt", *_WEIGHTS))
 
 
 def _is_model_file(name: str) -> bool:
@@ -88,11 +93,20 @@ class Save:
 
     @property
     def may_be_checkpoint(self) -> bool:
-        return bool(self.written) if self.is_folder else _is_model_file(self.name)
+        if self.is_folder:
+            return bool(self.written)
+        return _is_model_file(self.name) or (bool(_WITHOUT_SUFFIX.fullmatch(self.name)) and not _REPORT.search(self.name))
 
     def may_follow(self, other: Save) -> bool:
         """Whether its step or its epoch is higher."""
         return self.step > other.step or (self.epoch is not None and other.epoch is not None and self.epoch > other.epoch)
+
+    def rivals(self, other: Save) -> bool:
+        """Whether two files have the same step, but other words and contents, as step-5.pt and step-5-ema.pt do."""
+        if self.is_folder or other.is_folder or self.step < 0 or (self.step, self.epoch) != (other.step, other.epoch):
+            return False
+        own, others = (re.findall(r"[^\W\d_]+", _without_metrics(save.name).removesuffix(".ckpt")) for save in (self, other))
+        return own != others and not (self.checksum and self.checksum == other.checksum)
 
     def is_copy_of(self, other: Save) -> bool:
         """As last.pt can be. A name with a number stands for another save, even if the weights are equal."""

@@ -140,6 +140,8 @@ def _read_marker(bucket: Bucket, prefix: str) -> dict[str, int]:
 def _choose(bucket: Bucket, prefix: str, to_beat: Save | None) -> Save | None:
     """The newest whole checkpoint of one folder, if it is newer than an earlier folder's. It warns of what it passes over."""
     saves = _saves.listed(bucket, prefix)
+    if not saves and _saves.has_checkpoint_suffix(prefix[:-1]):
+        _log.warning("chose no checkpoint in %s/%s, which is named like a file: pass its folder to newest()", bucket.uri, prefix[:-1])
     candidates = [save for save in saves if save.is_folder or save.has_checkpoint_name]
     if to_beat and not any(save.may_follow(to_beat) for save in candidates):
         return None
@@ -162,6 +164,10 @@ def _choose(bucket: Bucket, prefix: str, to_beat: Save | None) -> Save | None:
     others = [save for save in saves if save.may_be_checkpoint and save.name not in skipped]
     if others := [save for save in others if not chosen or (save.written > chosen.written and not save.is_copy_of(chosen))]:
         _warn_of_others(f"{bucket.uri}/{prefix}", chosen, others)
+    if chosen and (rivals := [save.name for save in candidates if save.rivals(chosen) and save.name not in skipped and save not in others]):
+        _log.warning(
+            "chose the checkpoint %s, but %s/%s has other files of that step: %s. Save each step as one file, or as a folder with mark()",
+            chosen.name, bucket.uri, prefix, ", ".join(rivals[:_NAMES_IN_WARNING]))
     return chosen
 
 

@@ -62,6 +62,13 @@ def test_names(bucket, names, wanted):
     (["step-8/.metadata", "last/__0_0.distcp"], "step-8", "last/"),
     (["step-900.pt", "step-100.pt"], "step-900.pt", "step-100.pt"),
     (["model_9_acc_91.pt", "model_10_acc_88.pt"], "model_9_acc_91.pt", "model_10_acc_88.pt"),
+    (["model_20270104_0930_5"], None, "model_20270104_0930_5"),
+    (["step-9.pt", "step-10"], "step-9.pt", "step-10"),
+    (["step-9.pt", "step-9.pt.sha256", "step-9-unfinished.log"], "step-9.pt", None),
+    (["step-9.pt", "step-9-ema.pt"], "step-9-ema.pt", "that step: step-9.pt"),
+    (["model_9.pt", "optimizer_9.pt"], "optimizer_9.pt", "that step: model_9.pt"),
+    (["step-9-ema.pt", "step-9.pt"], "step-9-ema.pt", "later: step-9.pt"),
+    (["step=5.ckpt", "step=5-v1.ckpt"], "step=5-v1.ckpt", None),
     (["checkpoint.pt"], None, "checkpoint.pt"),
     (["rl_model_1000_steps.zip"], None, "rl_model_1000_steps.zip"),
     (["1/.metadata", "2.tmp/.metadata"], "1", "2.tmp/"),
@@ -71,6 +78,12 @@ def test_nothing_is_passed_over_in_silence(bucket, caplog, names, wanted, named)
     put(bucket, *names)
     assert newest(bucket.uri) == (wanted and f"{bucket.uri}/{wanted}")
     assert [named in message for message in caplog.messages] == ([True] if named else [])
+
+
+@pytest.mark.parametrize("name", ["last.ckpt", "*.ckpt"])
+def test_a_file_in_place_of_the_folder_gets_a_warning(bucket, caplog, name):
+    put(bucket, "run/last.ckpt")
+    assert newest(f"{bucket.uri}/run/{name}") is None and "pass its folder" in caplog.text
 
 
 def test_a_later_copy_is_no_reason_to_warn(bucket, caplog):
