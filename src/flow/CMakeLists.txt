@@ -26,7 +26,7 @@ endforeach()
 # The test of passes plays the other targets.
 if(TARGET flow_repair_pass_test)
   foreach(f clock_mono_ns cluster_pin cluster_unpin cluster_wait_open cluster_rpc cluster_time_ns snapshot_bucket_at
-          snapshot_bucket_by_id rpc_call rpc_call_with rpc_fanout flow__replica_sync flow__ask_repair)
+          snapshot_bucket_by_id cluster_is_ending rpc_call rpc_call_with rpc_fanout flow__replica_sync flow__ask_repair)
     target_link_options(flow_repair_pass_test PRIVATE -Wl,--wrap=${f})
   endforeach()
 endif()

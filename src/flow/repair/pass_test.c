@@ -119,6 +119,12 @@ MOCK(struct rpc_client *, cluster_rpc, (struct cluster * c))
         return NULL;
 }
 
+MOCK(bool, cluster_is_ending, (struct cluster * c))
+{
+        (void)c;
+        return false;
+}
+
 MOCK(int64_t, cluster_time_ns, (struct cluster * c))
 {
         (void)c;
@@ -320,6 +326,7 @@ static void start(unsigned targets, unsigned zones, unsigned objects)
                                     .members = w.members,
                                     .member_count = targets,
                                     .target = &w.self,
+                                    .member_id = w.self.id,
                                     .bucket_count = BUCKETS,
                                     .feature_level = FEATURE_LEVEL_12,
                                     .earlier = &w.before };
@@ -626,7 +633,8 @@ static void test_a_circle_ends_with_its_baseline(void **state)
         AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
         (void)state;
         start(13, 0, 100);
-        w.baseline = w.node.work->baseline.epoch = 1;
+        w.baseline = 1;
+        w.node.work->baseline.epoch = 1;
         w.node.work->baseline.disks_joined = store_disks_joined(w.node.store);
         take_down(0, 0);
         assert_true(run(&circle));
