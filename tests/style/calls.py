@@ -6,9 +6,6 @@ import re
 from collections.abc import Iterator
 
 RECORD = pathlib.Path("tests/released/calls.txt")
-# These files of src/flow still read a query by hand. Do not add to the list.
-NOT_DECLARED = {"layout/join.c", "layout/routes.c", "own/origin.c", "replica/admit.c", "replica/chain.c", "replica/extend.c",
-                "replica/last_read.c", "replica/ranges.c", "replica/receive.c", "replica/routes.c", "replica/shared.c", "replica/stage.c"}
 TABLE = re.compile(r"struct rpc_field (\w+)\[\] = \{(.*?)\n\};", re.S)
 ROW = re.compile(r"\{ RPC_FIELDS?\(\s*struct \w+,\s+(?:\"(\w+)\"|(\w+)),([^{}]*)\}")
 SPEC = re.compile(r"RPC_SPEC\(\s*\"(\w+)\",\s+\"([^\"]+)\",\s+struct \w+,\s+(\w+)\)")
@@ -67,5 +64,5 @@ def findings() -> list[str]:
     sources = {path: path.read_text() for path in sorted(pathlib.Path("src/flow").rglob("*.[ch]"))}
     calls = declared(sources)
     by_hand = [f"{path}: declare the call and use RPC_READ() instead of rpc_query(), as src/flow/single/release.c does"
-               for path, text in sources.items() if "rpc_query" in text and str(path.relative_to("src/flow")) not in NOT_DECLARED]
+               for path, text in sources.items() if "rpc_query" in text]
     return [*by_hand, *check_record(calls), *check_docs(calls)] if calls else ["src/flow: no declared call was found"]

@@ -117,7 +117,7 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct batch_args, "offers", offers), .no = "" },
         { RPC_FIELD(struct batch_args, "ids", ids), .optional = true },
         { RPC_FIELD(struct batch_args, "client", client), .optional = true },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__batch_spec = {
         RPC_SPEC("POST", "/data/batch", struct batch_args, fields),
@@ -126,7 +126,7 @@ const struct rpc_spec flow__batch_spec = {
 static const struct rpc_field unsettled_fields[] = {
         { RPC_FIELD(struct batch_args, "offers", offers), .no = "" },
         { RPC_FIELD(struct batch_args, "client", client), .optional = true },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__batch_unsettled_spec = {
         RPC_SPEC("POST", "/data/batch-unsettled", struct batch_args, unsettled_fields),

@@ -26,7 +26,7 @@ struct room_args {
 static const struct rpc_field room_fields[] = {
         { RPC_FIELD(struct room_args, "bid", bid) },
         { RPC_FIELD(struct room_args, "size", size) },
-        { NULL },
+        { .key = NULL },
 };
 static const struct rpc_spec room_spec = {
         RPC_SPEC("GET", "/data/cache/room", struct room_args, room_fields),

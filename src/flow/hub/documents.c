@@ -255,7 +255,7 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct document_args, "offline", ask.offline) },
         { RPC_FIELD(struct document_args, "pinned", ask.pinned) },
         { RPC_FIELD(struct document_args, "what", ask.request.what) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec hub__document_spec = {
         RPC_SPEC("POST", "/data/hub/document", struct document_args, fields),

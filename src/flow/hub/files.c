@@ -192,7 +192,7 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct file_args, "op", op) },
         { RPC_FIELD(struct file_args, "size", source.size) },
         { RPC_FIELD(struct file_args, "at", source.at) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec hub__file_spec = {
         RPC_SPEC("POST", "/data/hub/file", struct file_args, fields),

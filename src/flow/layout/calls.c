@@ -1,8 +1,7 @@
-/* flow/layout/calls.c: see calls.h. docs/format/layout.md lists the routes and their parameters. */
+/* flow/layout/calls.c: see calls.h. */
 #include "flow/layout/calls.h"
 
-#include <stdio.h>
-
+#include "flow/layout/specs.h"
 #include "flow/own/ask.h"
 #include "flow/own/pins.h"
 #include "os/clock.h"
@@ -11,14 +10,6 @@
 #define WAIT_NS (10 * NS_PER_SEC)
 /* The owner is silent while it rebuilds. A call to a target that is declared down ends at once. */
 #define REPAIR_WAIT_NS (3600 * NS_PER_SEC)
-
-void flow__layout_target(struct buf *b, const char *path, uint64_t bid, const struct layout_ref *ref)
-{
-        AUTO_ARENA struct arena a;
-        arena_init(&a, 1024, 0);
-        flow__peer_target(b, path, bid, ref->name, &a);
-        buf_printf(b, "&layout=%lu", (unsigned long)ref->layout);
-}
 
 static void encode_refs(const struct layout_ref *refs, unsigned count, struct buf *b)
 {
@@ -33,8 +24,7 @@ struct broadcast {
         unsigned n;
         struct rpc_fan *calls;
         const struct cluster_member **to;
-        struct buf body;
-        char target[128];
+        struct buf target, body;
 };
 
 static void broadcast_fini(struct broadcast *x)
@@ -43,6 +33,7 @@ static void broadcast_fini(struct broadcast *x)
                 err_free(x->calls[i].err);
                 buf_fini(&x->calls[i].body);
         }
+        buf_fini(&x->target);
         buf_fini(&x->body);
 }
 #define AUTO_BROADCAST __attribute__((cleanup(broadcast_fini)))
@@ -57,7 +48,7 @@ static void mark_targets(const struct snapshot *s, const struct bucket *b, const
         }
 }
 
-static struct err *broadcast(struct node *n, const struct snapshot *s, const struct bucket *b, const char *route,
+static struct err *broadcast(struct node *n, const struct snapshot *s, const struct bucket *b, const struct rpc_spec *spec,
                              const struct layout_ref *refs, unsigned count, enum survey_reach reach,
                              struct arena *a, struct broadcast *x)
 {
@@ -69,14 +60,15 @@ static struct err *broadcast(struct node *n, const struct snapshot *s, const str
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < count && reach != SURVEY_ALL; i++)
                 mark_targets(s, b, &refs[i], marked);
-        snprintf(x->target, sizeof(x->target), "/data/layout/%s?bid=%lu&epoch=%lu", route, (unsigned long)b->bid,
-                 (unsigned long)s->placement.epoch);
+        const struct layout_list_args q = { b->bid, s->placement.epoch };
+        struct rpc_request rq = { .body = buf_str(&x->body) };
+        TRY(rpc_prepare(RPC_ARGS(spec, &q), &x->target, &rq));
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i];
                 if ((!marked[i] && reach != SURVEY_ALL) || !m->up || m->target[0] == '\0' || flow__is_self(s, m->target))
                         continue;
                 x->calls[x->n].peer = cluster_peer_of(m);
-                x->calls[x->n].rq = (struct rpc_request){ .method = "PUT", .target = str_of(x->target), .body = buf_str(&x->body) };
+                x->calls[x->n].rq = rq;
                 x->to[x->n++] = m;
         }
         if (x->n > 0)
@@ -102,7 +94,7 @@ struct err *flow__slice_survey(struct node *n, const struct snapshot *s, const s
         struct slice_survey survey = { count, s->member_count, arena_zalloc(a, size), arena_zalloc(a, size), NULL };
         if (survey.has == NULL || survey.has_some == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(broadcast(n, s, b, "survey", refs, count, reach, a, &x));
+        TRY(broadcast(n, s, b, &flow__layout_survey_spec, refs, count, reach, a, &x));
         for (unsigned k = 0; k < x.n; k++) {
                 bool responded = x.calls[k].err == NULL && x.calls[k].body.n == count;
                 if (!responded)
@@ -163,7 +155,7 @@ void flow__slices_release(struct node *n, const struct snapshot *s, const struct
         AUTO_ARENA struct arena a;
         arena_init(&a, 4096, 0);
         AUTO_BROADCAST struct broadcast x = { .body = BUF_INIT };
-        err_free(broadcast(n, s, b, "release", refs, count, SURVEY_PLACED, &a, &x));
+        err_free(broadcast(n, s, b, &flow__layout_release_spec, refs, count, SURVEY_PLACED, &a, &x));
         if (n->store == NULL) /* a trusted gateway writes slices, but stores none */
                 return;
         for (unsigned i = 0; i < count; i++)
@@ -173,16 +165,14 @@ void flow__slices_release(struct node *n, const struct snapshot *s, const struct
 /* ---- requests to an owner, which may be this target ---- */
 
 /* The response has one byte for each of `count` results. */
-static struct err *ask_owner(struct node *n, const struct cluster_member *owner, struct buf *target, struct str body,
+static struct err *ask_owner(struct node *n, const struct cluster_member *owner, struct rpc_args args, struct str body,
                              unsigned count, bool *ret)
 {
         AUTO_BUF struct buf response = BUF_INIT;
         if (owner == NULL)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
-        struct rpc_peer peer = cluster_peer_of(owner);
-        TRY(buf_err(target));
-        struct rpc_request rq = { .method = "PUT", .target = buf_str(target), .body = body, .idle_timeout_ns = REPAIR_WAIT_NS };
-        TRY(flow__peer_err(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &response), owner->target));
+        const struct rpc_request rq = { .body = body, .idle_timeout_ns = REPAIR_WAIT_NS };
+        TRY(flow__peer_err(flow__call(n, owner, args, rq, &response), owner->target));
         if (response.n != count)
                 return err_new(ERR_UNAVAILABLE, "target %s sent a malformed response about slices", owner->target);
         for (unsigned i = 0; i < count; i++)
@@ -193,29 +183,23 @@ static struct err *ask_owner(struct node *n, const struct cluster_member *owner,
 struct err *flow__ask_repair(struct node *n, const struct snapshot *s, const struct bucket *b,
                              const struct layout_ref *ref, bool damaged, bool *ret_complete)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
-        flow__layout_target(&target, "/data/layout/repair", b->bid, ref);
-        buf_printf(&target, "&epoch=%lu&damaged=%s", (unsigned long)s->placement.epoch, damaged ? s->target->id : "");
-        return ask_owner(n, flow__layout_owner(s, b, ref->name), &target, STR_NONE, 1, ret_complete);
+        const struct layout_repair_args q = { { b->bid, *ref }, s->placement.epoch, str_of(damaged ? s->target->id : "") };
+        return ask_owner(n, flow__layout_owner(s, b, ref->name), RPC_ARGS(&flow__layout_repair_spec, &q), STR_NONE, 1, ret_complete);
 }
 
 struct err *flow__ask_conversion(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        arena_init(&a, 1024, 0);
-        flow__peer_target(&target, "/data/layout/convert", b->bid, name, &a);
-        buf_printf(&target, "&epoch=%lu", (unsigned long)s->placement.epoch);
-        return ask_owner(n, flow__layout_owner(s, b, name), &target, STR_NONE, 0, NULL);
+        const struct epoch_key q = { { b->bid, name }, s->placement.epoch };
+        return ask_owner(n, flow__layout_owner(s, b, name), RPC_ARGS(&flow__layout_convert_spec, &q), STR_NONE, 0, NULL);
 }
 
 struct err *flow__ask_garbage(struct node *n, const struct snapshot *s, const struct bucket *b,
                               const struct cluster_member *owner, const struct layout_ref *refs, unsigned count,
                               bool *ret_garbage)
 {
-        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
+        AUTO_BUF struct buf body = BUF_INIT;
         encode_refs(refs, count, &body);
         TRY(buf_err(&body));
-        buf_printf(&target, "/data/layout/garbage?bid=%lu&epoch=%lu", (unsigned long)b->bid, (unsigned long)s->placement.epoch);
-        return ask_owner(n, owner, &target, buf_str(&body), count, ret_garbage);
+        const struct layout_list_args q = { b->bid, s->placement.epoch };
+        return ask_owner(n, owner, RPC_ARGS(&flow__layout_garbage_spec, &q), buf_str(&body), count, ret_garbage);
 }

@@ -32,8 +32,6 @@ static inline unsigned char *flow__slices_found(const struct slice_survey *surve
 /* The number of different slices in one layout's bytes, on these targets, or on any if `on` is null. */
 unsigned flow__slices_distinct(const struct snapshot *s, const unsigned char *found, const struct slice_targets *on);
 
-/* Appends "<path>?bid=…&name=…&layout=…". */
-void flow__layout_target(struct buf *b, const char *path, uint64_t bid, const struct layout_ref *ref);
 /* Removes the slices of layouts that no record can list again. Targets that do not respond keep theirs
  * until their next sweep. */
 void flow__slices_release(struct node *n, const struct snapshot *s, const struct bucket *b,

@@ -1,10 +1,9 @@
 /* flow/layout/findings.c: see findings.h. */
 #include "flow/layout/findings.h"
 
-#include <stdio.h>
-
 #include "flow/census.h"
 #include "flow/layout/calls.h"
+#include "flow/layout/specs.h"
 #include "os/clock.h"
 
 #define ONE_WAIT_NS (2 * NS_PER_SEC)
@@ -67,12 +66,10 @@ struct err *flow__findings_ask(struct node *n, const struct scatter *x, const st
 {
         const struct snapshot *s = x->snap;
         struct asking a = { findings, without };
-        char target[128];
-        snprintf(target, sizeof(target), "/data/layout/survey?bid=%lu&epoch=%lu",
-                 (unsigned long)b->bid, (unsigned long)s->placement.epoch);
-        TRY(flow__scatter_run(n, x,
-                              &(struct scatter_call){ target, count == 1 ? ONE_WAIT_NS : WAIT_NS,
-                                                      encode, take, &a }));
+        const struct layout_list_args q = { b->bid, s->placement.epoch };
+        const struct scatter_call call = { RPC_ARGS(&flow__layout_survey_spec, &q),
+                                           count == 1 ? ONE_WAIT_NS : WAIT_NS, encode, take, &a };
+        TRY(flow__scatter_run(n, x, &call));
         const struct cluster_member *self =
                 s->target != NULL ? snapshot_member(s, str_of(s->target->id)) : NULL;
         for (unsigned i = 0; i < count && self != NULL; i++) {

@@ -8,6 +8,7 @@
 #include "ec/layout.h"
 #include "flow/layout/calls.h"
 #include "flow/layout/segments.h"
+#include "flow/layout/specs.h"
 #include "flow/own/parts.h"
 #include "os/crew.h"
 
@@ -80,25 +81,22 @@ static struct err *do_join(struct rpc_req *rq)
 {
         AUTO_ARENA struct arena a;
         struct node *n = rq->ctx;
-        struct layout_ref ref = { .name = rpc_query(rq, "name") };
         struct part_list parts;
-        uint64_t bid, index;
+        struct slice_join_args q;
         arena_init(&a, 1024, 0);
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(rpc_query_u64(rq, "layout", 0, &ref.layout));
-        TRY(rpc_query_u64(rq, "index", UINT64_MAX, &index));
-        TRY(flow__layout_ref_check(&ref));
-        if (index >= layout_width(ref.layout))
+        TRY(RPC_READ(rq, &flow__slice_join_spec, &q));
+        TRY(flow__layout_ref_check(&q.of.ref));
+        if (q.index >= layout_width(q.of.ref.layout))
                 return err_new(ERR_MALFORMED, "the layout has no slice with this index");
         TRY(flow__parts_receive(rq, &a, &parts));
-        TRY(join_here(n, bid, &ref, (unsigned)index, &parts));
+        TRY(join_here(n, q.of.bid, &q.of.ref, q.index, &parts));
         return rpc_reply_bytes(rq, STR(""));
 }
 
 const struct rpc_route flow__join_routes[] = {
-        { .method = "POST", .path = "/data/layout/join", .cls = POOL_PEER, .handle = do_join },
+        { RPC_ROUTE(flow__slice_join_spec), .cls = POOL_PEER, .handle = do_join },
         { .method = NULL },
 };
 
@@ -117,15 +115,11 @@ struct joining {
 
 static struct err *join_at(const struct joining *j, unsigned index)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
         const struct cluster_member *at = j->targets.at[index];
         if (flow__is_self(j->snap, at->target))
                 return join_here(j->node, j->bid, j->ref, index, j->parts);
-        flow__layout_target(&target, "/data/layout/join", j->bid, j->ref);
-        buf_printf(&target, "&index=%u", index);
-        buf_addc(&target, '\0');
-        TRY(buf_err(&target));
-        return flow__parts_send(j->node, at, target.p, j->parts);
+        const struct slice_join_args q = { { j->bid, *j->ref }, index };
+        return flow__parts_send(j->node, at, RPC_ARGS(&flow__slice_join_spec, &q), j->parts);
 }
 
 static void join_some(void *arg)

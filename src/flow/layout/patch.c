@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "flow/layout/read.h"
+#include "flow/layout/specs.h"
 #include "flow/own/ask.h"
 #include "os/clock.h"
 
@@ -24,16 +25,9 @@ struct err *flow__slice_compute(struct node *n, const struct obj_key *key, const
 static struct err *patch_at(struct node *n, const struct cluster_member *m, uint64_t bid,
                             const struct layout_ref *ref, bool verify)
 {
-        AUTO_BUF struct buf target = BUF_INIT, response = BUF_INIT;
-        struct rpc_peer peer = cluster_peer_of(m);
-        flow__layout_target(&target, "/data/layout/patch", bid, ref);
-        if (verify)
-                buf_adds(&target, STR("&verify=1"));
-        TRY(buf_err(&target));
-        struct rpc_request rq = { .method = "PUT",
-                                  .target = buf_str(&target),
-                                  .idle_timeout_ns = PATCH_WAIT_NS };
-        return rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &response);
+        const struct slice_patch_args q = { { bid, *ref }, verify };
+        const struct rpc_request rq = { .idle_timeout_ns = PATCH_WAIT_NS };
+        return flow__call(n, m, RPC_ARGS(&flow__slice_patch_spec, &q), rq, NULL);
 }
 
 void flow__slices_patch(struct node *n, const struct snapshot *s, uint64_t bid,

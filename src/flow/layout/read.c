@@ -9,6 +9,7 @@
 #include "flow/layout/calls.h"
 #include "flow/layout/later.h"
 #include "flow/layout/segments.h"
+#include "flow/layout/specs.h"
 #include "flow/own/ask.h"
 #include "flow/own/damage.h"
 #include "flow/own/pins.h"
@@ -141,12 +142,10 @@ static struct err *describe_request(struct slice_reader *r, unsigned slice, uint
         disconnect(in);
         in->at = from;
         in->end = MAX(slice_end(r, slice), from + length);
-        flow__layout_target(target, "/data/layout/slice", r->bid, &r->ref);
-        buf_printf(target, "&index=%u&offset=%lu&length=%lu", slice, (unsigned long)from, (unsigned long)(in->end - from));
-        if (r->computes_until > 0)
-                buf_adds(target, STR("&repair=1"));
-        *ret = (struct rpc_request){ .method = "GET", .target = buf_str(target), .contents = true, .idle_timeout_ns = SILENCE_NS };
-        return buf_err(target);
+        const struct slice_read_args q = { .of = { r->bid, r->ref }, .index = slice, .offset = from, .length = in->end - from,
+                                           .repair = r->computes_until > 0 };
+        *ret = (struct rpc_request){ .contents = true, .idle_timeout_ns = SILENCE_NS };
+        return rpc_prepare(RPC_ARGS(&flow__slice_read_spec, &q), target, ret);
 }
 
 static struct err *request(struct slice_reader *r, unsigned slice, uint64_t from, size_t length)

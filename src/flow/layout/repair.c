@@ -77,15 +77,14 @@ static struct err *too_few(const struct snapshot *s, const struct slice_survey *
 }
 
 /* Strikes damaged slices off the survey. A target that cannot tell counts as silent. */
-static void verify_slices(struct node *n, const struct snapshot *s, const struct obj_key *key, struct arena *a,
-                          struct slice_survey *survey)
+static void verify_slices(struct node *n, const struct snapshot *s, const struct obj_key *key, struct slice_survey *survey)
 {
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i];
                 if (survey->has[i] == 0)
                         continue;
                 AUTO_ERR struct err *e = flow__is_self(s, m->target) ? store_check(n->store, key)
-                                                                     : flow__check_row(n, m, key->bid, key->name, a);
+                                                                     : flow__check_row(n, m, key->bid, key->name);
                 if (err_code(e) == ERR_CORRUPT)
                         survey->has[i] = 0;
                 else if (e != NULL)
@@ -105,7 +104,7 @@ struct err *flow__layout_diagnose(struct node *n, const struct snapshot *s, cons
         AUTO_ERR struct err *unknown = flow__slice_survey(n, s, b, ref, 1, SURVEY_ALL, &a, &survey);
         if (unknown != NULL || flow__slices_distinct(s, survey.has_some, NULL) < needed) /* the version may have been replaced */
                 return e;
-        verify_slices(n, s, &key, &a, &survey);
+        verify_slices(n, s, &key, &survey);
         unsigned intact = flow__slices_distinct(s, survey.has, NULL);
         return intact < needed ? err_first(too_few(s, &survey, intact, needed), e) : e;
 }

@@ -6,6 +6,7 @@
 #include "flow/layout/convert.h"
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
+#include "flow/layout/specs.h"
 #include "flow/own/damage.h"
 #include "flow/own/held.h"
 #include "flow/replica/receive.h"
@@ -16,36 +17,26 @@
 
 #define SEND_STEP ((uint64_t)256 * 1024)
 
-static struct err *read_bid(struct rpc_req *rq, uint64_t *ret)
+static struct err *check_layout(const struct node *n, const struct layout_ref *ref)
+{
+        return n->store != NULL ? flow__layout_ref_check(ref) : err_static(ERR_NOT_OWNER);
+}
+
+static struct err *check_slice(const struct node *n, const struct layout_ref *ref, unsigned index)
+{
+        TRY(check_layout(n, ref));
+        return index < layout_width(ref->layout) ? NULL : err_new(ERR_MALFORMED, "the layout has no slice with this index");
+}
+
+static struct err *read_list(struct rpc_req *rq, const struct rpc_spec *spec, struct layout_list_args *ret_args,
+                             struct layout_ref ret[static LAYOUT_REFS_MAX], unsigned *ret_count)
 {
         const struct node *n = rq->ctx;
-        return n->store != NULL ? rpc_query_u64(rq, "bid", 0, ret) : err_static(ERR_NOT_OWNER);
-}
-
-static struct err *read_ref(struct rpc_req *rq, uint64_t *ret_bid, struct layout_ref *ret)
-{
-        TRY(read_bid(rq, ret_bid));
-        ret->name = rpc_query(rq, "name");
-        TRY(rpc_query_u64(rq, "layout", 0, &ret->layout));
-        return flow__layout_ref_check(ret);
-}
-
-static struct err *read_index(struct rpc_req *rq, uint64_t layout, unsigned *ret)
-{
-        uint64_t index;
-        TRY(rpc_query_u64(rq, "index", UINT64_MAX, &index));
-        if (index >= layout_width(layout))
-                return err_new(ERR_MALFORMED, "the layout has no slice with this index");
-        *ret = (unsigned)index;
-        return NULL;
-}
-
-static struct err *read_list(struct rpc_req *rq, uint64_t *ret_bid, struct layout_ref ret[static LAYOUT_REFS_MAX],
-                             unsigned *ret_count)
-{
         struct str body;
         unsigned count = 0;
-        TRY(read_bid(rq, ret_bid));
+        if (n->store == NULL)
+                return err_static(ERR_NOT_OWNER);
+        TRY(RPC_READ(rq, spec, ret_args));
         TRY(http_req_read_all(rq->http, (size_t)LAYOUT_REFS_MAX * (OBJECT_NAME_MAX + 10), &body));
         for (struct buf_reader in = buf_reader_of(body); in.p != in.end; count++) {
                 if (count == LAYOUT_REFS_MAX)
@@ -87,17 +78,16 @@ static struct err *end_slice(struct data_receiver *r, struct err *e)
 static struct err *do_store(struct rpc_req *rq)
 {
         struct storing *x = arena_new(rq->http->arena, struct storing);
-        struct layout_ref ref;
+        struct slice_store_args q;
         if (x == NULL)
                 return err_static(ERR_NO_MEMORY);
-        x->in = (struct data_receiver){ .rq = rq, .write = write_slice, .end = end_slice };
-        TRY(read_ref(rq, &x->bid, &ref));
-        TRY(read_index(rq, ref.layout, &x->index));
-        TRY(rpc_query_u64(rq, "size", 0, &x->in.size));
-        TRY(rpc_query_u64(rq, "epoch", 0, &x->epoch));
-        if (x->in.size > INT64_MAX)
+        TRY(RPC_READ(rq, &flow__slice_store_spec, &q));
+        TRY(check_slice(rq->ctx, &q.of.ref, q.index));
+        if (q.size > INT64_MAX)
                 return err_new(ERR_MALFORMED, "a slice is too large");
-        TRY(flow__slice_begin(rq->ctx, x->bid, &ref, x->in.size, rpc_query(rq, "moves").n > 0, &x->put));
+        *x = (struct storing){ .in = { .rq = rq, .size = q.size, .streamed = q.streamed, .write = write_slice, .end = end_slice },
+                               .bid = q.of.bid, .epoch = q.epoch, .index = q.index };
+        TRY(flow__slice_begin(rq->ctx, q.of.bid, &q.of.ref, q.size, q.moves, &x->put));
         x->in.put = x->put;
         flow__receive_data(&x->in);
         return NULL;
@@ -164,25 +154,22 @@ static void send_end(void *arg)
 static struct err *do_send(struct rpc_req *rq)
 {
         struct sending *x = arena_new(rq->http->arena, struct sending);
-        uint64_t length;
-        unsigned index;
+        struct slice_read_args q;
         if (x == NULL)
                 return err_static(ERR_NO_MEMORY);
-        x->node = rq->ctx;
-        TRY(read_ref(rq, &x->bid, &x->ref));
-        TRY(read_index(rq, x->ref.layout, &index));
-        TRY(rpc_query_u64(rq, "offset", 0, &x->at));
-        TRY(rpc_query_u64(rq, "length", 0, &length));
+        TRY(RPC_READ(rq, &flow__slice_read_spec, &q));
+        TRY(check_slice(rq->ctx, &q.of.ref, q.index));
+        *x = (struct sending){ .node = rq->ctx, .bid = q.of.bid, .at = q.offset, .repairs = q.repair, .ref = q.of.ref };
+        uint64_t length = q.length;
         if (length > SEND_STEP) /* the reader of a shorter range takes it at once */
                 TRY(flow_hold_for_peer(x->node, rq, STR_NONE, SEND_STEP));
-        TRY(note_damage(x, flow__slice_open(x->node, x->bid, &x->ref, index, &x->content)));
+        TRY(note_damage(x, flow__slice_open(x->node, x->bid, &x->ref, q.index, &x->content)));
         uint64_t size = content_meta(x->content)->size;
         if (length == 0 || x->at > size || length > size - x->at) {
                 send_end(x);
                 return err_new(ERR_RANGE, "the range is outside the slice");
         }
         x->ahead = (struct read_ahead){ .end = x->at + length };
-        x->repairs = rpc_query(rq, "repair").n > 0;
         stat_sent(&x->node->stats, length);
         stat_activity(&x->node->stats, x->bid, ACTIVITY_EC_RESP, 1, length);
         if (!x->repairs) /* direct reads have no share of a busy disk for repairs */
@@ -198,11 +185,11 @@ static struct err *do_patch(struct rpc_req *rq)
 {
         const struct node *n = rq->ctx;
         char memory[SLICE_NAME_MAX];
-        struct layout_ref ref;
-        uint64_t bid;
-        TRY(read_ref(rq, &bid, &ref));
-        const struct obj_key key = flow__slice_key(bid, &ref, memory);
-        TRY(store_repair_chunks(n->store, &key, rpc_query(rq, "verify").n > 0));
+        struct slice_patch_args q;
+        TRY(RPC_READ(rq, &flow__slice_patch_spec, &q));
+        TRY(check_layout(n, &q.of.ref));
+        const struct obj_key key = flow__slice_key(q.of.bid, &q.of.ref, memory);
+        TRY(store_repair_chunks(n->store, &key, q.verify));
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -212,13 +199,13 @@ static struct err *do_survey(struct rpc_req *rq)
 {
         struct layout_ref refs[LAYOUT_REFS_MAX];
         char found[LAYOUT_REFS_MAX];
-        uint64_t bid, epoch;
+        struct layout_list_args q;
         unsigned count;
-        TRY(flow__await_caller_epoch(rq, &epoch));
-        TRY(read_list(rq, &bid, refs, &count));
+        TRY(read_list(rq, &flow__layout_survey_spec, &q, refs, &count));
+        TRY(flow__await_epoch(rq->ctx, q.epoch));
         for (unsigned i = 0; i < count; i++) {
                 int index;
-                TRY(flow__slice_index(rq->ctx, bid, &refs[i], &index));
+                TRY(flow__slice_index(rq->ctx, q.bid, &refs[i], &index));
                 found[i] = (char)(index + 1);
         }
         return rpc_reply_bytes(rq, (struct str){ found, count });
@@ -227,11 +214,11 @@ static struct err *do_survey(struct rpc_req *rq)
 static struct err *do_release(struct rpc_req *rq)
 {
         struct layout_ref refs[LAYOUT_REFS_MAX];
-        uint64_t bid;
+        struct layout_list_args q;
         unsigned count;
-        TRY(read_list(rq, &bid, refs, &count));
+        TRY(read_list(rq, &flow__layout_release_spec, &q, refs, &count));
         for (unsigned i = 0; i < count; i++)
-                TRY(flow__slice_release(rq->ctx, bid, &refs[i]));
+                TRY(flow__slice_release(rq->ctx, q.bid, &refs[i]));
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -247,14 +234,13 @@ static struct err *do_repair(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct layout_ref ref;
-        struct str damaged = rpc_query(rq, "damaged");
-        uint64_t bid;
+        struct layout_repair_args q;
         bool complete;
-        TRY(read_ref(rq, &bid, &ref));
-        TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
-        TRY(check_owner(s, b, ref.name));
-        TRY(flow__layout_repair(rq->ctx, s, b, &ref, damaged.n > 0 ? snapshot_member(s, damaged) : NULL, &complete));
+        TRY(RPC_READ(rq, &flow__layout_repair_spec, &q));
+        TRY(check_layout(rq->ctx, &q.of.ref));
+        TRY(flow__enter_bucket(rq->ctx, q.epoch, q.of.bid, &s, &b));
+        TRY(check_owner(s, b, q.of.ref.name));
+        TRY(flow__layout_repair(rq->ctx, s, b, &q.of.ref, q.damaged.n > 0 ? snapshot_member(s, q.damaged) : NULL, &complete));
         return rpc_reply_bytes(rq, (struct str){ complete ? "\1" : "\0", 1 });
 }
 
@@ -262,14 +248,13 @@ static struct err *do_convert(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct str name = rpc_query(rq, "name");
         struct revision unused;
-        uint64_t bid;
-        TRY(read_bid(rq, &bid));
-        TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
-        TRY(check_owner(s, b, name));
-        TRY(flow__replica_sync(rq->ctx, s, b, name, NULL, &unused, NULL));
-        TRY(flow__layout_convert(rq->ctx, s, b, name));
+        struct epoch_key q;
+        TRY(RPC_READ(rq, &flow__layout_convert_spec, &q));
+        TRY(flow__enter_bucket(rq->ctx, q.epoch, q.key.bid, &s, &b));
+        TRY(check_owner(s, b, q.key.name));
+        TRY(flow__replica_sync(rq->ctx, s, b, q.key.name, NULL, &unused, NULL));
+        TRY(flow__layout_convert(rq->ctx, s, b, q.key.name));
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -280,10 +265,10 @@ static struct err *do_garbage(struct rpc_req *rq)
         struct layout_ref refs[LAYOUT_REFS_MAX];
         bool garbage[LAYOUT_REFS_MAX] = { false };
         char bytes[LAYOUT_REFS_MAX];
-        uint64_t bid;
+        struct layout_list_args q;
         unsigned count;
-        TRY(read_list(rq, &bid, refs, &count));
-        TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
+        TRY(read_list(rq, &flow__layout_garbage_spec, &q, refs, &count));
+        TRY(flow__enter_bucket(rq->ctx, q.epoch, q.bid, &s, &b));
         for (unsigned first = 0, end = 0; first < count; first = end) {
                 while (end < count && str_eq(refs[end].name, refs[first].name))
                         end++;
@@ -296,14 +281,14 @@ static struct err *do_garbage(struct rpc_req *rq)
 }
 
 const struct rpc_route flow__layout_routes[] = {
-        { .method = "POST", .path = "/data/layout/slice", .cls = POOL_PEER, .handle = do_store },
-        { .method = "GET", .path = "/data/layout/slice", .cls = POOL_PEER, .handle = do_send },
-        { .method = "PUT", .path = "/data/layout/survey", .cls = POOL_PEER, .handle = do_survey },
-        { .method = "PUT", .path = "/data/layout/release", .cls = POOL_PEER, .handle = do_release },
+        { RPC_ROUTE(flow__slice_store_spec), .cls = POOL_PEER, .handle = do_store },
+        { RPC_ROUTE(flow__slice_read_spec), .cls = POOL_PEER, .handle = do_send },
+        { RPC_ROUTE(flow__layout_survey_spec), .cls = POOL_PEER, .handle = do_survey },
+        { RPC_ROUTE(flow__layout_release_spec), .cls = POOL_PEER, .handle = do_release },
         /* Its callers occupy workers of the class JOBS, and it waits for those of PEER. */
-        { .method = "PUT", .path = "/data/layout/patch", .cls = POOL_BACKEND, .handle = do_patch },
-        { .method = "PUT", .path = "/data/layout/repair", .cls = POOL_JOBS, .handle = do_repair },
-        { .method = "PUT", .path = "/data/layout/convert", .cls = POOL_JOBS, .handle = do_convert },
-        { .method = "PUT", .path = "/data/layout/garbage", .cls = POOL_JOBS, .handle = do_garbage },
+        { RPC_ROUTE(flow__slice_patch_spec), .cls = POOL_BACKEND, .handle = do_patch },
+        { RPC_ROUTE(flow__layout_repair_spec), .cls = POOL_JOBS, .handle = do_repair },
+        { RPC_ROUTE(flow__layout_convert_spec), .cls = POOL_JOBS, .handle = do_convert },
+        { RPC_ROUTE(flow__layout_garbage_spec), .cls = POOL_JOBS, .handle = do_garbage },
         { .method = NULL },
 };

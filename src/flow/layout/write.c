@@ -7,6 +7,7 @@
 #include "flow/layout/join.h"
 #include "flow/layout/later.h"
 #include "flow/layout/segments.h"
+#include "flow/layout/specs.h"
 #include "flow/own/parts.h"
 #include "flow/replica/failing.h"
 #include "flow/replica/receive.h"
@@ -67,14 +68,10 @@ static struct err *begin(struct filling *f, const struct snapshot *s, struct out
         AUTO_BUF struct buf target = BUF_INIT;
         if (flow__is_self(s, o->to->target))
                 return disk_error(f, flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->moves, &o->put));
-        flow__layout_target(&target, "/data/layout/slice", f->bid, f->ref);
-        buf_printf(&target, "&index=%u&size=%lu&epoch=%lu", o->index, (unsigned long)f->segments.slice_size, (unsigned long)f->epoch);
-        if (f->moves)
-                buf_adds(&target, STR("&moves=1"));
-        if (f->streamed)
-                buf_adds(&target, STR("&streamed=1"));
-        TRY(buf_err(&target));
-        struct rpc_request rq = flow__data_request(buf_str(&target), f->segments.slice_size);
+        const struct slice_store_args q = { .of = { f->bid, *f->ref }, .index = o->index, .size = f->segments.slice_size,
+                                            .epoch = f->epoch, .moves = f->moves, .streamed = f->streamed };
+        struct rpc_request rq = flow__data_request(q.size);
+        TRY(flow__prepare(f->node, RPC_ARGS(&flow__slice_store_spec, &q), &target, &rq));
         o->peer = cluster_peer_of(o->to);
         return flow__write_step(f->node, rpc_begin(cluster_rpc(f->node->cluster), &o->peer, &rq, &o->call), o->to->target);
 }

@@ -22,7 +22,7 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct page_query, "owner", part.owner), .optional = true },
         { RPC_FIELD(struct page_query, "prefix", part.prefix) },
         { RPC_FIELD(struct page_query, "from", from) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__list_spec = {
         RPC_SPEC("GET", "/data/list", struct page_query, fields),

@@ -9,7 +9,7 @@
 static const struct rpc_field rows_fields[] = {
         { RPC_FIELD(struct coded_rows_args, "bid", coding) },
         { RPC_FIELD(struct coded_rows_args, "lacks", lacks) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__coded_rows_spec = {
         RPC_SPEC("POST", "/data/slices/of", struct coded_rows_args, rows_fields),
@@ -19,7 +19,7 @@ const struct rpc_spec flow__coded_rows_spec = {
 static const struct rpc_field slice_fields[] = {
         { RPC_FIELDS(struct coded_slice_args, flow__key_fields, key) },
         { RPC_FIELD(struct coded_slice_args, "write", write) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__coded_slice_spec = {
         RPC_SPEC("GET", "/data/slice", struct coded_slice_args, slice_fields),

@@ -13,7 +13,7 @@ struct remove_args {
 static const struct rpc_field remove_fields[] = {
         { RPC_FIELDS(struct remove_args, flow__key_fields, key) },
         { RPC_FIELD(struct remove_args, "parts", parts) },
-        { NULL },
+        { .key = NULL },
 };
 static const struct rpc_spec remove_spec = {
         RPC_SPEC("DELETE", "/data/upload", struct remove_args, remove_fields),

@@ -96,7 +96,7 @@ struct create_args {
 static const struct rpc_field create_fields[] = {
         { RPC_FIELD(struct create_args, "copies", copies) },
         { RPC_FIELD(struct create_args, "data", data_slices) },
-        { NULL },
+        { .key = NULL },
 };
 static const struct rpc_spec create_spec = {
         RPC_SPEC("PUT", "/data/uploads/bucket", struct create_args, create_fields),

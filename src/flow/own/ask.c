@@ -56,14 +56,6 @@ bool flow__peer_is_down(struct node *n, const struct rpc_peer *peer)
         return m != NULL && !m->up;
 }
 
-void flow__peer_target(struct buf *b, const char *path, uint64_t bid, struct str name, struct arena *a)
-{
-        struct str coded = str_percent_encode(a, name, false);
-        if (coded.p == NULL)
-                b->bad = true;
-        buf_printf(b, "%s?bid=%lu&name=" STR_FMT, path, (unsigned long)bid, STR_ARG(coded));
-}
-
 struct err *flow__peer_decode(struct str body, struct arena *a, struct parcel *ret)
 {
         if (body.n < 4)

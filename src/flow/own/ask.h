@@ -11,8 +11,6 @@
 /* Takes the error of a call to the target `id`. What the target said about the object stays; any other
  * error becomes UNAVAILABLE. */
 MUST_CHECK struct err *flow__peer_err(struct err *e, const char *id);
-/* Appends "<path>?bid=<bid>&name=<name>". */
-void flow__peer_target(struct buf *b, const char *path, uint64_t bid, struct str name, struct arena *a);
 /* Decodes a response that is one parcel's record; its strings are in the arena. MALFORMED. */
 MUST_CHECK struct err *flow__peer_decode(struct str body, struct arena *a, struct parcel *ret);
 /* Finds the bucket that another member asks about, which may be newer than this node's snapshot. The

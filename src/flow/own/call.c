@@ -25,13 +25,13 @@ struct err *flow__call(struct node *n, const struct cluster_member *to, struct r
 const struct rpc_field flow__key_fields[] = {
         { RPC_FIELD(struct obj_key, "bid", bid) },
         { RPC_FIELD(struct obj_key, "name", name) },
-        { NULL },
+        { .key = NULL },
 };
 
 const struct rpc_field flow__stamp_fields[] = {
         { RPC_FIELD(struct stamp, "hlc", hlc) },
         { RPC_FIELD(struct stamp, "node", node) },
-        { NULL },
+        { .key = NULL },
 };
 
 const struct rpc_field flow__cause_fields[] = {
@@ -41,7 +41,7 @@ const struct rpc_field flow__cause_fields[] = {
         { RPC_FIELD(struct change_cause, "fence", fence) },
         { RPC_FIELD(struct change_cause, "user", user) },
         { RPC_FIELD(struct change_cause, "from", address) },
-        { NULL },
+        { .key = NULL },
 };
 
 struct change_cause flow__cause_received(struct change_cause cause)
@@ -54,7 +54,7 @@ struct change_cause flow__cause_received(struct change_cause cause)
 const struct rpc_field flow__if_stamp_fields[] = {
         { RPC_FIELD(struct cond_args, "if_hlc", stamp.hlc), RPC_IF(struct cond_args, by_stamp) },
         { RPC_FIELD(struct cond_args, "if_node", stamp.node), RPC_IF(struct cond_args, by_stamp) },
-        { NULL },
+        { .key = NULL },
 };
 
 struct cond_args flow__cond_args(const struct obj_cond *cond)

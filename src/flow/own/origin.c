@@ -1,7 +1,7 @@
 /* flow/own/origin.c: see origin.h. */
 #include "flow/own/origin.h"
 
-#include "flow/own/ask.h"
+#include "flow/own/call.h"
 #include "os/clock.h"
 #include "store/chunks.h"
 
@@ -13,37 +13,15 @@ const struct rpc_field flow__origin_fields[] = {
         { RPC_FIELD(struct flow_origin, "of_node", stamp.node) },
         { RPC_FIELD(struct flow_origin, "of_size", size) },
         { RPC_FIELD(struct flow_origin, "of_name", key.name) },
-        { NULL },
+        { .key = NULL },
 };
 
-void flow__origin_add(struct buf *target, const struct flow_origin *origin)
+struct err *flow__origin_send(struct node *n, const struct cluster_member *to, struct rpc_args args)
 {
-        if (origin == NULL)
-                return;
-        buf_printf(target, "&of_bid=%lu&of_hlc=%lu&of_node=%u&of_size=%lu&of_name=",
-                   (unsigned long)origin->key.bid, (unsigned long)origin->stamp.hlc,
-                   origin->stamp.node, (unsigned long)origin->size);
-        buf_add_percent(target, origin->key.name, false);
-}
-
-struct err *flow__origin_read(struct rpc_req *rq, struct flow_origin *ret)
-{
-        struct flow_origin origin = { .key.name = rpc_query(rq, "of_name") };
-        uint64_t node;
-        TRY(rpc_query_u64(rq, "of_bid", 0, &origin.key.bid));
-        TRY(rpc_query_u64(rq, "of_hlc", 0, &origin.stamp.hlc));
-        TRY(rpc_query_u64(rq, "of_node", 0, &node));
-        TRY(rpc_query_u64(rq, "of_size", 0, &origin.size));
-        origin.stamp.node = (uint32_t)node;
-        *ret = origin;
-        return NULL;
-}
-
-struct err *flow__origin_send(struct node *n, const struct cluster_member *to, const char *target)
-{
-        struct rpc_peer peer = cluster_peer_of(to);
-        return rpc_call(cluster_rpc(n->cluster), &peer, "POST", target, STR(""),
-                        clock_mono_ns() + LINK_WAIT_NS, 64, NULL);
+        const struct rpc_request rq = { .body = STR(""),
+                                        .deadline_ns = clock_mono_ns() + LINK_WAIT_NS,
+                                        .max = 64 };
+        return flow__call(n, to, args, rq, NULL);
 }
 
 struct err *flow__origin_link(struct node *n, const struct flow_origin *origin,

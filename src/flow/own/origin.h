@@ -13,13 +13,9 @@ struct flow_origin {
 };
 /* Its parameters in a call. */
 extern const struct rpc_field flow__origin_fields[];
-/* Appends it to the query of a call. Null is fine. */
-void flow__origin_add(struct buf *target, const struct flow_origin *origin);
-/* Reads it from a call, whose name it borrows. */
-MUST_CHECK struct err *flow__origin_read(struct rpc_req *rq, struct flow_origin *ret);
 /* Makes such a call, without a body. */
 MUST_CHECK struct err *flow__origin_send(struct node *n, const struct cluster_member *to,
-                                         const char *target);
+                                         struct rpc_args args);
 /* Begins a put that consists of this target's files of the origin. The caller releases *ret_data, unless that is null. */
 MUST_CHECK struct err *flow__origin_link(struct node *n, const struct flow_origin *origin,
                                          const struct obj_key *key, struct put **ret,

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "flow/own/call.h"
 #include "os/clock.h"
 
 #define HEAD_SIZE (8u + UPLOAD_KEY_SIZE)
@@ -60,14 +61,14 @@ struct err *flow__parts_receive(struct rpc_req *rq, struct arena *a, struct part
         return flow__parts_decode(body, a, ret);
 }
 
-struct err *flow__parts_send(struct node *n, const struct cluster_member *to, const char *target,
+struct err *flow__parts_send(struct node *n, const struct cluster_member *to, struct rpc_args args,
                              const struct part_list *parts)
 {
         AUTO_BUF struct buf body = BUF_INIT;
-        struct rpc_peer peer = cluster_peer_of(to);
         flow__parts_encode(parts, &body);
         TRY(buf_err(&body));
-        return rpc_call(cluster_rpc(n->cluster), &peer, "POST", target, buf_str(&body), clock_mono_ns() + JOIN_WAIT_NS, 64, NULL);
+        const struct rpc_request rq = { .body = buf_str(&body), .deadline_ns = clock_mono_ns() + JOIN_WAIT_NS, .max = 64 };
+        return flow__call(n, to, args, rq, NULL);
 }
 
 static struct err *join_copy(struct node *n, const struct part_list *parts, const struct flow_part_row *row, bool verify,

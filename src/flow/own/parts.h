@@ -6,7 +6,7 @@
 
 #include "flow/flow.h"
 #include "meta/upload_key.h"
-#include "net/rpc.h"
+#include "net/rpc_fields.h"
 
 #define JOINED_PARTS_MAX 10000u /* that can be joined */
 
@@ -30,7 +30,7 @@ MUST_CHECK struct err *flow__parts_decode(struct str body, struct arena *a, stru
 /* Reads it from a call. */
 MUST_CHECK struct err *flow__parts_receive(struct rpc_req *rq, struct arena *a, struct part_list *ret);
 /* Sends it to a target. */
-MUST_CHECK struct err *flow__parts_send(struct node *n, const struct cluster_member *to, const char *target,
+MUST_CHECK struct err *flow__parts_send(struct node *n, const struct cluster_member *to, struct rpc_args args,
                                         const struct part_list *parts);
 /* Begins a put that consists of this target's copies of the parts. NOT_FOUND, PRECONDITION: it lacks one. */
 MUST_CHECK struct err *flow__parts_join(struct node *n, const struct part_list *parts, const struct obj_key *key,

@@ -17,7 +17,7 @@ const struct rpc_spec flow__shard_index_spec = {
 const struct rpc_field flow__epoch_key_fields[] = {
         { RPC_FIELDS(struct epoch_key, flow__key_fields, key) },
         { RPC_FIELD(struct epoch_key, "epoch", epoch) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__record_spec = {
         RPC_SPEC("GET", "/data/record", struct epoch_key, flow__epoch_key_fields),
@@ -36,7 +36,7 @@ static const struct rpc_field object_fields[] = {
         { RPC_FIELD(struct object_args, "frames", frames), .optional = true },
         { RPC_FIELD(struct object_args, "repair", bytes.repair), .optional = true },
         { RPC_FIELD(struct object_args, "client", bytes.client), .optional = true },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__object_spec = {
         RPC_SPEC("GET", "/data/object", struct object_args, object_fields),
@@ -47,7 +47,7 @@ static const struct rpc_field whole_object_fields[] = {
         { RPC_FIELDS(struct object_args, flow__stamp_fields, stamp) },
         { RPC_FIELD(struct object_args, "repair", bytes.repair), .optional = true },
         { RPC_FIELD(struct object_args, "client", bytes.client), .optional = true },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__whole_object_spec = {
         RPC_SPEC("GET", "/data/object", struct object_args, whole_object_fields),
@@ -56,7 +56,7 @@ const struct rpc_spec flow__whole_object_spec = {
 static const struct rpc_field objects_fields[] = {
         { RPC_FIELD(struct objects_args, "epoch", epoch) },
         { RPC_FIELD(struct objects_args, "from", from) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__objects_spec = {
         RPC_SPEC("PUT", "/data/objects", struct objects_args, objects_fields),
@@ -77,7 +77,7 @@ static const struct rpc_field write_fields[] = {
           RPC_IF(struct write_args, has_origin) },
         { RPC_FIELD(struct write_args, "encrypt", encrypt), .optional = true },
         { RPC_FIELD(struct write_args, "key", master_key), RPC_IF(struct write_args, encrypt) },
-        { NULL },
+        { .key = NULL },
 };
 /* A write that is made twice could undo another one. */
 const struct rpc_spec flow__write_spec = {

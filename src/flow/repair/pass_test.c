@@ -116,7 +116,8 @@ MOCK(struct err *, cluster_wait_open, (struct cluster * c, uint64_t epoch, int64
 MOCK(struct rpc_client *, cluster_rpc, (struct cluster * c))
 {
         (void)c;
-        return NULL;
+        static max_align_t client; /* only the mocks below get it */
+        return (struct rpc_client *)&client;
 }
 
 MOCK(bool, cluster_is_ending, (struct cluster * c))

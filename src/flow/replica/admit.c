@@ -3,6 +3,7 @@
 
 #include "flow/own/ask.h"
 #include "flow/replica/holders.h"
+#include "flow/replica/specs.h"
 #include "flow/work.h"
 #include "net/rpc_bulk.h"
 #include "os/clock.h"
@@ -48,16 +49,15 @@ static struct err *ask(struct node *n, const struct snapshot *s, const unsigned 
         struct err *e = NULL;
         arena_init(&a, 4096, 0);
         struct rpc_fan *calls = arena_zalloc(&a, count * sizeof(*calls));
-        flow__peer_target(&target, "/data/replica/admit", key->bid, key->name, &a);
-        buf_printf(&target, "&size=%lu", (unsigned long)size);
-        if (calls == NULL || target.bad)
+        const struct admit_args q = { *key, size };
+        struct rpc_request rq = { .max = 64 };
+        if (calls == NULL)
                 return err_static(ERR_NO_MEMORY);
+        TRY(rpc_prepare(RPC_ARGS(&flow__admit_spec, &q), &target, &rq));
         for (unsigned i = 0; i < count; i++) {
                 calls[i].peer =
                         cluster_peer_of(snapshot_member(s, str_of(s->placement.ids[at[i]])));
-                calls[i].rq = (struct rpc_request){ .method = "GET",
-                                                    .target = buf_str(&target),
-                                                    .max = 64 };
+                calls[i].rq = rq;
         }
         rpc_bulk_fanout(cluster_rpc(n->cluster), calls, count,
                         clock_mono_ns() + (size > 0 ? WAIT_NS : RENEW_EVERY_NS));
@@ -125,17 +125,15 @@ struct err *flow__admit_serve(struct rpc_req *rq)
         struct node *n = rq->ctx;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_BUF struct buf out = BUF_INIT;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
-        uint64_t size;
+        struct admit_args q;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "size", 0, &size));
+        TRY(RPC_READ(rq, &flow__admit_spec, &q));
         /* The grants of all owners together cover a small part of the room. */
         uint64_t grant = MIN(store_room(n->store) / 16 / MAX(s->placement.n, 1u), GRANT_MAX);
-        AUTO_ERR struct err *too_much = store_admit(n->store, &key, size + grant);
+        AUTO_ERR struct err *too_much = store_admit(n->store, &q.key, q.size + grant);
         if (too_much != NULL)
-                TRY(store_admit(n->store, &key, size));
+                TRY(store_admit(n->store, &q.key, q.size));
         buf_add_u64(&out, too_much != NULL ? 0 : grant);
         TRY(buf_err(&out));
         return rpc_reply_bytes(rq, buf_str(&out));

@@ -2,11 +2,11 @@
 #include "flow/replica/calls.h"
 
 #include <limits.h>
-#include <stdio.h>
 
 #include "flow/own/ask.h"
 #include "flow/own/damage.h"
 #include "flow/replica/failing.h"
+#include "flow/replica/specs.h"
 #include "net/rpc_bulk.h"
 #include "store/faults.h"
 
@@ -122,10 +122,9 @@ struct err *flow__survey(struct node *n, const struct snapshot *s, const struct 
                          const struct str *names, unsigned count, const char *also, bool deep,
                          struct arena *a, struct survey *ret)
 {
-        AUTO_BUF struct buf body = BUF_INIT;
+        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         const struct cluster_member **members = NULL;
         struct survey survey = { .names = count };
-        char target[128];
         ASSERT(count > 0 && count <= SURVEY_NAMES_MAX);
         unsigned ncalls = choose_members(s, b, names, count, also, a, &members);
         struct rpc_fan *calls = ncalls != UINT_MAX ? arena_zalloc(a, (ncalls + 1) * sizeof(*calls)) : NULL;
@@ -134,11 +133,12 @@ struct err *flow__survey(struct node *n, const struct snapshot *s, const struct 
         for (unsigned i = 0; i < count; i++)
                 buf_add_lstr(&body, names[i]);
         TRY(buf_err(&body));
-        snprintf(target, sizeof(target), "/data/replica/survey?bid=%lu&epoch=%lu&deep=%d", (unsigned long)b->bid,
-                 (unsigned long)s->placement.epoch, deep);
+        const struct survey_args q = { .bid = b->bid, .epoch = s->placement.epoch, .has_deep = true, .deep = deep };
+        struct rpc_request rq = { .body = buf_str(&body) };
+        TRY(rpc_prepare(RPC_ARGS(&flow__survey_spec, &q), &target, &rq));
         for (unsigned i = 0; i < ncalls; i++) {
                 calls[i].peer = cluster_peer_of(members[i]);
-                calls[i].rq = (struct rpc_request){ .method = "PUT", .target = str_of(target), .body = buf_str(&body) };
+                calls[i].rq = rq;
         }
         if (ncalls > 0)
                 rpc_bulk_fanout(cluster_rpc(n->cluster), calls, ncalls,
@@ -162,16 +162,11 @@ struct err *flow__report_at(struct node *n, const struct snapshot *s, const stru
                             const struct obj_key *key, struct rpc_request rq, struct replica_report *ret)
 {
         AUTO_BUF struct buf name = BUF_INIT, response = BUF_INIT;
-        struct rpc_peer peer = cluster_peer_of(at);
-        char target[128];
+        const struct survey_args q = { .bid = key->bid, .epoch = s->placement.epoch };
         buf_add_lstr(&name, key->name);
         TRY(buf_err(&name));
-        snprintf(target, sizeof(target), "/data/replica/survey?bid=%lu&epoch=%lu", (unsigned long)key->bid,
-                 (unsigned long)s->placement.epoch);
-        rq.method = "PUT";
-        rq.target = str_of(target);
         rq.body = buf_str(&name);
-        TRY(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &response));
+        TRY(flow__call(n, at, RPC_ARGS(&flow__survey_spec, &q), rq, &response));
         struct buf_reader in = buf_reader_of(buf_str(&response));
         TRY(flow__report_decode(&in, ret));
         ret->target = at->target;
@@ -185,9 +180,9 @@ struct err *flow__fetch_state(struct node *n, const struct cluster_member *from,
 {
         AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         struct rpc_peer peer = cluster_peer_of(from);
-        flow__peer_target(&target, "/data/replica/name", bid, name, a);
-        TRY(buf_err(&target));
-        struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .max = NAME_STATE_MAX };
+        const struct obj_key key = { bid, name };
+        struct rpc_request rq = { .max = NAME_STATE_MAX };
+        TRY(flow__prepare(n, RPC_ARGS(&flow__name_spec, &key), &target, &rq));
         TRY(flow__peer_err(rpc_bulk_call(cluster_rpc(n->cluster), &peer, &rq, &body), from->target));
         struct str bytes = str_arena(a, buf_str(&body));
         if (bytes.p == NULL)
@@ -199,20 +194,17 @@ struct err *flow__fetch_state(struct node *n, const struct cluster_member *from,
 }
 
 struct err *flow__check_row(struct node *n, const struct cluster_member *at, uint64_t bid,
-                            struct str key, struct arena *a)
+                            struct str key)
 {
-        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
-        struct rpc_peer peer = cluster_peer_of(at);
-        flow__peer_target(&target, "/data/replica/check", bid, key, a);
-        TRY(buf_err(&target));
-        struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .idle_timeout_ns = COPY_WAIT_NS };
-        return flow__peer_err(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &body), at->target);
+        const struct obj_key row = { bid, key };
+        const struct rpc_request rq = { .idle_timeout_ns = COPY_WAIT_NS };
+        return flow__peer_err(flow__call(n, at, RPC_ARGS(&flow__check_spec, &row), rq, NULL), at->target);
 }
 
-static struct err *send_to_holders(struct node *n, const char *target, const struct name_state *state, int64_t wait_ns,
+static struct err *send_to_holders(struct node *n, struct rpc_args args, const struct name_state *state, int64_t wait_ns,
                                    const struct cluster_member *const *to, unsigned count)
 {
-        AUTO_BUF struct buf body = BUF_INIT;
+        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         struct rpc_fan calls[BUCKET_COPIES_MAX] = { { .stream = false } };
         if (count == 0)
                 return NULL;
@@ -220,10 +212,11 @@ static struct err *send_to_holders(struct node *n, const char *target, const str
         TRY(buf_err(&body));
         if (body.n > NAME_STATE_MAX)
                 return err_new(ERR_TOO_LARGE, "the %zu versions of this object are too many to replicate", state->n);
+        struct rpc_request rq = { .body = buf_str(&body), .idle_timeout_ns = wait_ns };
+        TRY(flow__prepare(n, args, &target, &rq));
         for (unsigned i = 0; i < count; i++) {
                 calls[i].peer = cluster_peer_of(to[i]);
-                calls[i].rq = (struct rpc_request){ .method = "PUT", .target = str_of(target), .body = buf_str(&body),
-                                                    .idle_timeout_ns = wait_ns };
+                calls[i].rq = rq;
         }
         if (wait_ns == COPY_WAIT_NS) {
                 rpc_bulk_suspend();
@@ -246,50 +239,39 @@ static struct err *send_to_holders(struct node *n, const char *target, const str
 struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
                              struct data_policy data, const struct cluster_member *const *to, unsigned count)
 {
-        char target[192];
-        snprintf(target, sizeof(target), "/data/replica/%s?epoch=%lu&from=%s&sent=%ld%s%s", data.fetch ? "copy" : "update",
-                 (unsigned long)s->placement.epoch, own_id(s), (long)cluster_time_ns(n->cluster),
-                 data.complete ? "&complete=1" : "", data.may_defer ? "&defer=1" : "");
-        return send_to_holders(n, target, state, data.fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
+        const struct update_args q = { s->placement.epoch, str_of(own_id(s)), cluster_time_ns(n->cluster), data.complete, data.may_defer };
+        const struct rpc_spec *spec = data.fetch ? &flow__copy_spec : &flow__update_spec;
+        return send_to_holders(n, RPC_ARGS(spec, &q), state, data.fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
 }
 
 struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const struct name_state *state,
                                 uint64_t ticket, const struct cluster_member *const *to, unsigned count)
 {
-        char target[192];
-        snprintf(target, sizeof(target), "/data/replica/prefetch?epoch=%lu&from=%s&ticket=%lu",
-                 (unsigned long)s->placement.epoch, own_id(s), (unsigned long)ticket);
-        return send_to_holders(n, target, state, COPY_WAIT_NS, to, count);
+        const struct prefetch_args q = { s->placement.epoch, str_of(own_id(s)), ticket };
+        return send_to_holders(n, RPC_ARGS(&flow__prefetch_spec, &q), state, COPY_WAIT_NS, to, count);
 }
 
 struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, const struct cluster_member *to,
                                    uint64_t bid, struct str name, struct revision revision)
 {
-        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        struct rpc_peer peer = cluster_peer_of(to);
-        arena_init(&a, 1024, 0);
-        flow__peer_target(&target, "/data/replica/placeholder", bid, name, &a);
-        buf_printf(&target, "&epoch=%lu", (unsigned long)s->placement.epoch);
+        AUTO_BUF struct buf body = BUF_INIT;
+        const struct epoch_key q = { { bid, name }, s->placement.epoch };
         flow__report_encode(&(struct replica_report){ .revision = revision }, &body);
-        TRY(err_first(buf_err(&target), buf_err(&body)));
-        struct rpc_request rq = { .method = "PUT", .target = buf_str(&target), .body = buf_str(&body),
-                                  .idle_timeout_ns = WAIT_NS };
-        return flow__await_failover(flow__write_result(n, rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, NULL), to->target));
+        TRY(buf_err(&body));
+        const struct rpc_request rq = { .body = buf_str(&body), .idle_timeout_ns = WAIT_NS };
+        struct err *e = flow__call(n, to, RPC_ARGS(&flow__placeholder_spec, &q), rq, NULL);
+        return flow__await_failover(flow__write_result(n, e, to->target));
 }
 
 struct err *flow__offer(struct node *n, const struct snapshot *s, const struct cluster_member *owner,
                         uint64_t bid, struct str name, struct revision *ret, bool *ret_copied)
 {
         AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
-        AUTO_ARENA struct arena a;
         struct rpc_peer peer = cluster_peer_of(owner);
         struct replica_report result;
-        arena_init(&a, 1024, 0);
-        flow__peer_target(&target, "/data/replica/offer", bid, name, &a);
-        buf_printf(&target, "&epoch=%lu&from=%s", (unsigned long)s->placement.epoch, own_id(s));
-        TRY(buf_err(&target));
-        struct rpc_request rq = { .method = "PUT", .target = buf_str(&target), .idle_timeout_ns = COPY_WAIT_NS };
+        const struct offer_args q = { { bid, name }, s->placement.epoch, str_of(own_id(s)) };
+        struct rpc_request rq = { .idle_timeout_ns = COPY_WAIT_NS };
+        TRY(flow__prepare(n, RPC_ARGS(&flow__offer_spec, &q), &target, &rq));
         TRY(flow__peer_err(rpc_bulk_call(cluster_rpc(n->cluster), &peer, &rq, &body), owner->target));
         struct buf_reader in = buf_reader_of(buf_str(&body));
         TRY(flow__report_decode(&in, &result));

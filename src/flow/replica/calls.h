@@ -48,7 +48,7 @@ MUST_CHECK struct err *flow__fetch_state(struct node *n, const struct cluster_me
                                          struct str name, struct arena *a, struct name_state *ret);
 /* Has a target verify the data of one row, without repairing it. CORRUPT: its copy is damaged. */
 MUST_CHECK struct err *flow__check_row(struct node *n, const struct cluster_member *at, uint64_t bid,
-                                       struct str key, struct arena *a);
+                                       struct str key);
 /* Sends a state to holders, side by side, and waits until all have it on stable storage.
  * PRECONDITION: a holder lacks the base revision or,
  * without data.fetch, data. CONFLICT: another epoch has begun, or a holder does not respond. */

@@ -6,6 +6,7 @@
 #include "flow/own/ask.h"
 #include "flow/replica/failing.h"
 #include "flow/replica/receive.h"
+#include "flow/replica/specs.h"
 #include "flow/replica/stage.h"
 #include "flow/work.h"
 #include "os/clock.h"
@@ -58,10 +59,8 @@ static struct err *call_next(struct chain *c, const struct obj_key *key, struct 
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c->node->cluster);
         AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        struct rpc_request rq = flow__data_request(STR_NONE, c->size);
+        struct rpc_request rq = flow__data_request(c->size);
         rq.idle_timeout_ns = SILENCE_NS;
-        arena_init(&a, 1024, 0);
         for (size_t i = 0; i < targets.n; i++)
                 rq.idle_timeout_ns += targets.p[i] == ',' ? SILENCE_PER_LINK_NS : 0;
         const struct cluster_member *m = snapshot_member(s, str_cut(&targets, ','));
@@ -69,12 +68,8 @@ static struct err *call_next(struct chain *c, const struct obj_key *key, struct 
                 return err_new(ERR_UNAVAILABLE, "a target has left the cluster");
         c->peer = cluster_peer_of(m);
         str_copy(c->next, sizeof(c->next), str_of(m->target));
-        flow__peer_target(&target, "/data/replica/stage", key->bid, key->name, &a);
-        buf_printf(&target, "&ticket=%lu&size=%lu&streamed=1&next=", (unsigned long)c->ticket,
-                   (unsigned long)c->size);
-        buf_add_percent(&target, targets, false);
-        TRY(buf_err(&target));
-        rq.target = buf_str(&target);
+        const struct stage_args q = { *key, c->ticket, c->size, .streamed = true, .next = targets };
+        TRY(flow__prepare(c->node, RPC_ARGS(&flow__stage_spec, &q), &target, &rq));
         return flow__write_step(c->node,
                                 rpc_begin(cluster_rpc(c->node->cluster), &c->peer, &rq, &c->call),
                                 c->next);
@@ -177,34 +172,32 @@ static struct err *end_copy(struct data_receiver *r, struct err *e)
 static struct err *do_stage(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
-        struct str next = rpc_query(rq, "next");
         struct holder *h = arena_new(rq->http->arena, struct holder);
-        uint64_t ticket, size;
+        struct stage_args q;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         if (h == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
-        TRY(rpc_query_u64(rq, "size", 0, &size));
-        if (ticket == 0 || size > INT64_MAX)
+        TRY(RPC_READ(rq, &flow__stage_spec, &q));
+        if (q.ticket == 0 || q.size > INT64_MAX)
                 return err_new(ERR_MALFORMED, "staged data needs a ticket and a size");
-        h->in = (struct data_receiver){
-                .rq = rq, .size = size, .write = write_copy, .end = end_copy
-        };
-        h->chain = (struct chain){ .node = n, .ticket = ticket, .size = size };
-        TRY(store_put_begin(n->store, &key, (int64_t)size, &h->chain.put));
+        h->in = (struct data_receiver){ .rq = rq,
+                                        .size = q.size,
+                                        .streamed = q.streamed,
+                                        .write = write_copy,
+                                        .end = end_copy };
+        h->chain = (struct chain){ .node = n, .ticket = q.ticket, .size = q.size };
+        TRY(store_put_begin(n->store, &q.key, (int64_t)q.size, &h->chain.put));
         store_put_set_direct(h->chain.put, true);
         h->in.put = h->chain.put;
-        h->has_slot = next.n > 0 && flow__stream_slot_take(n);
+        h->has_slot = q.next.n > 0 && flow__stream_slot_take(n);
         if (h->has_slot)
-                flow__chain_connect(&h->chain, &key, next);
+                flow__chain_connect(&h->chain, &q.key, q.next);
         flow__receive_data(&h->in);
         return NULL;
 }
 
 const struct rpc_route flow__chain_routes[] = {
-        { .method = "POST", .path = "/data/replica/stage", .cls = POOL_PEER, .handle = do_stage },
+        { RPC_ROUTE(flow__stage_spec), .cls = POOL_PEER, .handle = do_stage },
         { .method = NULL },
 };

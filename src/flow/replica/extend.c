@@ -4,23 +4,11 @@
 
 #include "flow/own/ask.h"
 #include "flow/replica/receive.h"
+#include "flow/replica/specs.h"
 #include "flow/replica/stage.h"
 
 /* The owner takes a holder for hung if it is silent for long, so a larger rewrite gets its data as a stream. */
 #define COPY_MAX ((uint64_t)128 << 20)
-
-void flow__extend_target(struct buf *target, const struct flow_addition *x, uint64_t keep,
-                         uint64_t ticket)
-{
-        AUTO_ARENA struct arena a;
-        uint64_t size = store_extension_size(&x->data) - x->data.zeros - keep;
-        arena_init(&a, 1024, 0);
-        flow__peer_target(target, "/data/replica/extend", x->origin.key.bid, x->origin.key.name,
-                          &a);
-        buf_printf(target, "&ticket=%lu&keep=%lu&size=%lu&zeros=%lu", (unsigned long)ticket,
-                   (unsigned long)keep, (unsigned long)size, (unsigned long)x->data.zeros);
-        flow__origin_add(target, &x->origin);
-}
 
 struct extending {
         struct data_receiver in;
@@ -58,35 +46,30 @@ static struct err *end_added(struct data_receiver *r, struct err *e)
 static struct err *do_extend(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
+        struct extend_args q;
         struct extending *x = arena_new(rq->http->arena, struct extending);
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         if (x == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *x = (struct extending){ .in = { .rq = rq, .write = write_added, .end = end_added },
-                                 .addition.data.copy_max = COPY_MAX };
-        struct store_extension *data = &x->addition.data;
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "ticket", 0, &x->ticket));
-        TRY(rpc_query_u64(rq, "keep", 0, &data->keep));
-        TRY(rpc_query_u64(rq, "size", 0, &x->in.size));
-        TRY(rpc_query_u64(rq, "zeros", 0, &data->zeros));
-        TRY(flow__origin_read(rq, &x->addition.origin));
-        x->addition.origin.key = (struct obj_key){ key.bid, str_arena(rq->http->arena, key.name) };
-        if (x->addition.origin.key.name.n != key.name.n)
-                return err_static(ERR_NO_MEMORY);
-        if (x->ticket == 0 || x->in.size > INT64_MAX || data->keep > x->addition.origin.size ||
-            data->zeros > STORE_EXTEND_ZEROS_MAX)
+        TRY(RPC_READ(rq, &flow__extend_spec, &q));
+        if (q.ticket == 0 || q.size > INT64_MAX || q.keep > q.origin.size ||
+            q.zeros > STORE_EXTEND_ZEROS_MAX)
                 return err_new(ERR_MALFORMED, "an append needs a ticket and valid sizes");
-        TRY(store_put_begin_addition(n->store, &key, data->keep, (int64_t)x->in.size,
-                                     &data->added));
-        x->in.put = data->added;
+        *x = (struct extending){
+                .in = { .rq = rq, .size = q.size, .write = write_added, .end = end_added },
+                .addition = { .origin = { q.key, q.origin.stamp, q.origin.size },
+                              .data = { .keep = q.keep, .zeros = q.zeros, .copy_max = COPY_MAX } },
+                .ticket = q.ticket,
+        };
+        TRY(store_put_begin_addition(n->store, &q.key, q.keep, (int64_t)q.size,
+                                     &x->addition.data.added));
+        x->in.put = x->addition.data.added;
         flow__receive_data(&x->in);
         return NULL;
 }
 
 const struct rpc_route flow__extend_routes[] = {
-        { .method = "POST", .path = "/data/replica/extend", .cls = POOL_PEER, .handle = do_extend },
+        { RPC_ROUTE(flow__extend_spec), .cls = POOL_PEER, .handle = do_extend },
         { .method = NULL },
 };

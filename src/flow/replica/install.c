@@ -372,11 +372,9 @@ struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, con
 /* Reading a damaged copy would start its repair, which may wait for this one. */
 static struct err *fetch_verified(void *arg, const struct cluster_member *at, const struct parcel *there)
 {
-        AUTO_ARENA struct arena a;
         struct fetching *f = arg;
-        arena_init(&a, 4096, 0);
         if (f->verified != at)
-                TRY(flow__check_row(f->in->node, at, there->bid, there->name, &a));
+                TRY(flow__check_row(f->in->node, at, there->bid, there->name));
         f->verified = at;
         return fetch_from(f, at, there);
 }

@@ -4,6 +4,7 @@
 #include "flow/own/ask.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/sources.h"
+#include "flow/replica/specs.h"
 #include "os/clock.h"
 #include "store/chunks.h"
 
@@ -17,16 +18,16 @@ struct range {
         size_t n;
 };
 
-/* `target` names the data. */
-static struct err *fetch(const struct range *r, const struct cluster_member *at, struct buf *target)
+/* `q` names the data. */
+static struct err *fetch(const struct range *r, const struct cluster_member *at,
+                         struct range_args q)
 {
         AUTO_BUF struct buf body = BUF_INIT;
-        struct rpc_peer peer = cluster_peer_of(at);
-        buf_printf(target, "&offset=%lu&length=%zu", (unsigned long)r->offset, r->n);
-        buf_addc(target, '\0');
-        TRY(buf_err(target));
-        TRY(rpc_call(cluster_rpc(r->node->cluster), &peer, "GET", target->p, STR_NONE,
-                     clock_mono_ns() + RANGE_WAIT_NS, r->n + sizeof(uint32_t), &body));
+        const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + RANGE_WAIT_NS,
+                                        .max = r->n + sizeof(uint32_t) };
+        q.offset = r->offset;
+        q.length = r->n;
+        TRY(flow__call(r->node, at, RPC_ARGS(&flow__range_spec, &q), rq, &body));
         struct buf_reader in = buf_reader_of(buf_str(&body));
         struct str data = buf_get_bytes(&in, r->n);
         uint32_t crc = buf_get_u32(&in);
@@ -40,13 +41,8 @@ static struct err *fetch(const struct range *r, const struct cluster_member *at,
 static struct err *fetch_from(void *range, const struct cluster_member *at,
                               const struct parcel *there)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        arena_init(&a, 1024, 0);
-        flow__peer_target(&target, "/data/replica/range", there->bid, there->name, &a);
-        buf_printf(&target, "&hlc=%lu&node=%u", (unsigned long)there->meta.stamp.hlc,
-                   there->meta.stamp.node);
-        return fetch(range, at, &target);
+        const struct version_args version = { { there->bid, there->name }, there->meta.stamp };
+        return fetch(range, at, (struct range_args){ .has_version = true, .version = version });
 }
 
 struct err *flow__fetch_range_at(struct node *n, const struct cluster_member *at,
@@ -82,13 +78,11 @@ static struct err *fetch_staged(void *data, uint64_t offset, void *p, size_t n, 
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(d->node->cluster);
         *ret_n = r.n;
         for (unsigned i = 0; i < d->staging.n; i++) {
-                AUTO_BUF struct buf target = BUF_INIT;
                 const struct cluster_member *m = snapshot_member(s, str_of(d->staging.at[i]));
                 if (m == NULL || !m->up)
                         continue;
-                buf_printf(&target, "/data/replica/range?ticket=%lu",
-                           (unsigned long)d->staging.ticket);
-                AUTO_ERR struct err *e = fetch(&r, m, &target);
+                AUTO_ERR struct err *e =
+                        fetch(&r, m, (struct range_args){ .ticket = d->staging.ticket });
                 if (e == NULL)
                         return NULL;
         }
@@ -118,25 +112,20 @@ static struct err *read_staged(struct node *n, uint64_t ticket, uint64_t offset,
 static struct err *do_range(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
         AUTO_BUF struct buf body = BUF_INIT;
-        uint64_t ticket, hlc, node, offset, length;
+        struct range_args q;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
-        TRY(rpc_query_u64(rq, "hlc", 0, &hlc));
-        TRY(rpc_query_u64(rq, "node", 0, &node));
-        TRY(rpc_query_u64(rq, "offset", 0, &offset));
-        TRY(rpc_query_u64(rq, "length", 0, &length));
+        TRY(RPC_READ(rq, &flow__range_spec, &q));
+        uint64_t length = q.length;
         if (length > RANGE_MAX)
                 return err_new(ERR_MALFORMED, "a range of a replica has at most %zu bytes",
                                RANGE_MAX);
         char *p = buf_reserve(&body, length + sizeof(uint32_t));
         TRY(buf_err(&body));
-        TRY(ticket != 0 ? read_staged(n, ticket, offset, p, length)
-                        : store_read_own(n->store, &key, (struct stamp){ hlc, (uint32_t)node },
-                                         offset, p, length));
+        TRY(q.ticket != 0 ? read_staged(n, q.ticket, q.offset, p, length)
+                          : store_read_own(n->store, &q.version.key, q.version.stamp, q.offset, p,
+                                           length));
         body.n = length;
         buf_add_u32(&body, hash_crc32c(0, p, length));
         stat_sent(&n->stats, length);
@@ -144,6 +133,6 @@ static struct err *do_range(struct rpc_req *rq)
 }
 
 const struct rpc_route flow__range_routes[] = {
-        { .method = "GET", .path = "/data/replica/range", .cls = POOL_PEER, .handle = do_range },
+        { RPC_ROUTE(flow__range_spec), .cls = POOL_PEER, .handle = do_range },
         { .method = NULL },
 };

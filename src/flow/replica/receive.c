@@ -6,12 +6,10 @@
 
 /* A shorter body is chunked, because the server would collect it in memory if it had a length.
  * The sender of a longer one asks first, because a target that refuses it closes the connection without a reason. */
-struct rpc_request flow__data_request(struct str target, uint64_t size)
+struct rpc_request flow__data_request(uint64_t size)
 {
         bool is_long = size > RPC_COLLECTED_MAX;
-        return (struct rpc_request){ .method = "POST",
-                                     .target = target,
-                                     .body_length =
+        return (struct rpc_request){ .body_length =
                                              is_long ? (int64_t)(size + sizeof(uint32_t)) : 0,
                                      .expect_continue = is_long,
                                      .contents = true };
@@ -48,7 +46,7 @@ static void end(void *receiver, struct err *e)
 void flow__receive_data(struct data_receiver *r)
 {
         static const struct http_sink sink = { take, end };
-        r->rq->http->patient = str_eq(rpc_query(r->rq, "streamed"), STR("1"));
+        r->rq->http->patient = r->streamed;
         http_req_borrow(r->rq->http, lend, r->put);
         http_req_receive(r->rq->http, &sink, r);
 }

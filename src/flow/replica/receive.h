@@ -7,13 +7,14 @@
 
 struct put;
 
-/* The call that sends `size` bytes and their CRC32C with rpc_begin(). */
-struct rpc_request flow__data_request(struct str target, uint64_t size);
+/* The options of a call that sends `size` bytes and their CRC32C with rpc_begin(). */
+struct rpc_request flow__data_request(uint64_t size);
 
-/* It lives in the call's arena. The handler sets the first five members, and the rest start as zeros. */
+/* It lives in the call's arena. The handler sets the first six members, and the rest start as zeros. */
 struct data_receiver {
         struct rpc_req *rq;
         uint64_t size;
+        bool streamed; /* the sender may wait for its client */
         struct put *
                 put; /* `write` ends by passing its bytes to this put, whose block checksums are then verified */
         struct err *(*write)(struct data_receiver *r, const void *p, size_t n);

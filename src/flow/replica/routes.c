@@ -14,6 +14,7 @@
 #include "flow/replica/last_read.h"
 #include "flow/replica/mend.h"
 #include "flow/replica/placeholder.h"
+#include "flow/replica/specs.h"
 #include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
 #include "store/lost.h"
@@ -32,18 +33,11 @@ struct err *flow__await_epoch(struct node *n, uint64_t epoch)
         return s->placement.epoch >= epoch ? NULL : cluster_wait_open(n->cluster, epoch, clock_mono_ns() + EPOCH_WAIT_NS);
 }
 
-struct err *flow__await_caller_epoch(struct rpc_req *rq, uint64_t *ret)
+struct err *flow__enter_bucket(struct node *n, uint64_t epoch, uint64_t bid, const struct snapshot **ret_snapshot,
+                               const struct bucket **ret)
 {
-        TRY(rpc_query_u64(rq, "epoch", 0, ret));
-        return flow__await_epoch(rq->ctx, *ret);
-}
-
-struct err *flow__enter_caller_bucket(struct rpc_req *rq, uint64_t bid, const struct snapshot **ret_snapshot,
-                                      const struct bucket **ret)
-{
-        uint64_t epoch;
-        TRY(flow__await_caller_epoch(rq, &epoch));
-        TRY(flow__peer_bucket(rq->ctx, bid, ret_snapshot, ret));
+        TRY(flow__await_epoch(n, epoch));
+        TRY(flow__peer_bucket(n, bid, ret_snapshot, ret));
         if ((*ret_snapshot)->placement.epoch != epoch || !flow__is_replicated(*ret_snapshot, *ret))
                 return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
         return NULL;
@@ -60,12 +54,11 @@ static struct err *check_crash_is_known(struct node *n, uint64_t epoch)
 static struct err *do_survey(struct rpc_req *rq)
 {
         AUTO_BUF struct buf out = BUF_INIT;
-        uint64_t epoch, bid, deep;
+        struct survey_args q;
         struct str body;
-        TRY(flow__await_caller_epoch(rq, &epoch));
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(rpc_query_u64(rq, "deep", 0, &deep));
-        TRY(check_crash_is_known(rq->ctx, epoch));
+        TRY(RPC_READ(rq, &flow__survey_spec, &q));
+        TRY(flow__await_epoch(rq->ctx, q.epoch));
+        TRY(check_crash_is_known(rq->ctx, q.epoch));
         TRY(http_req_read_all(rq->http, (size_t)SURVEY_NAMES_MAX * (OBJECT_NAME_MAX + 2), &body));
         const struct node *n = rq->ctx;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -76,7 +69,7 @@ static struct err *do_survey(struct rpc_req *rq)
                 arena_init(&a, 512, 0);
                 if (in.bad)
                         return err_new(ERR_MALFORMED, "a list of names is cut off");
-                TRY(flow__local_report(rq->ctx, bid, name, deep != 0, &a, &report, NULL));
+                TRY(flow__local_report(rq->ctx, q.bid, name, q.deep, &a, &report, NULL));
                 report.lost &= s->feature_level >= FEATURE_LEVEL_10;
                 flow__report_encode(&report, &out);
         }
@@ -87,10 +80,10 @@ static struct err *do_survey(struct rpc_req *rq)
 static struct err *do_check(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
+        struct obj_key key;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
+        TRY(RPC_READ(rq, &flow__check_spec, &key));
         struct err *e = store_check(n->store, &key);
         if (err_code(e) == ERR_CORRUPT) /* a repair from here could wait for the caller's */
                 store_postpone_repair(n->store, &key);
@@ -101,14 +94,14 @@ static struct err *do_repair(struct rpc_req *rq)
 {
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
-        struct str key = rpc_query(rq, "name");
-        uint64_t bid, epoch;
+        struct epoch_key q;
+        TRY(RPC_READ(rq, &flow__copy_repair_spec, &q));
+        struct str key = q.key.name;
         TRY(object_stored_name_check(object_name_of(key)));
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(flow__await_caller_epoch(rq, &epoch));
-        TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
-        if (s->placement.epoch != epoch)
-                return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
+        TRY(flow__await_epoch(rq->ctx, q.epoch));
+        TRY(flow__peer_bucket(rq->ctx, q.key.bid, &s, &b));
+        if (s->placement.epoch != q.epoch)
+                return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)q.epoch);
         TRY(flow__is_replicated(s, b) ? flow__replica_mend(rq->ctx, s, b, key) : flow__repair_from_surplus(rq->ctx, s, b, key));
         return rpc_reply_bytes(rq, STR(""));
 }
@@ -121,14 +114,14 @@ static struct err *do_name(struct rpc_req *rq)
         AUTO_ARENA struct arena a;
         const struct bucket *b;
         struct name_state state;
-        uint64_t bid;
+        struct obj_key key;
         arena_init(&a, 4096, NAME_ARENA_MAX);
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(flow__peer_bucket(n, bid, &s, &b));
+        TRY(RPC_READ(rq, &flow__name_spec, &key));
+        TRY(flow__peer_bucket(n, key.bid, &s, &b));
         /* Always scanned: this node may not know yet that the bucket has versions. */
-        TRY(flow__await_disk(n, flow__local_rows(n, bid, rpc_query(rq, "name"), false, &a, &state)));
+        TRY(flow__await_disk(n, flow__local_rows(n, key.bid, key.name, false, &a, &state)));
         if (state.rows[0].meta.stamp.hlc == 0)
                 return err_new(ERR_CONFLICT, "the object is no longer on this target");
         TRY(flow__await_disk(n, flow__local_small(n, &a, &state)));
@@ -157,17 +150,13 @@ static struct err *read_body(struct http_req *rq, struct buf *body)
         return NULL;
 }
 
-static struct err *install_if_fresh(struct rpc_req *rq, const struct snapshot *s, const struct bucket *b,
+static struct err *install_if_fresh(struct node *n, const struct update_args *q, const struct snapshot *s, const struct bucket *b,
                                     const struct name_state *state, bool fetch)
 {
-        struct node *n = rq->ctx;
-        struct install_options o = { .from = fetch ? snapshot_member(s, rpc_query(rq, "from")) : NULL,
-                                     .data = { .complete = rpc_query(rq, "complete").n > 0,
-                                               .may_defer = rpc_query(rq, "defer").n > 0 },
+        struct install_options o = { .from = fetch ? snapshot_member(s, q->from) : NULL,
+                                     .data = { .complete = q->complete, .may_defer = q->may_defer },
                                      .is_write = true };
-        uint64_t sent;
-        TRY(rpc_query_u64(rq, "sent", 0, &sent));
-        if (cluster_time_ns(n->cluster) - (int64_t)sent > UPDATE_AGE_MAX_NS)
+        if (cluster_time_ns(n->cluster) - q->sent_ns > UPDATE_AGE_MAX_NS)
                 return err_new(ERR_UNAVAILABLE, "a replication message arrived too late");
         o.prefetched = fetch ? flow__prefetched_take(n, state->ticket) : NULL;
         struct err *e = flow__replica_install(n, s, b, state, &o);
@@ -187,12 +176,14 @@ static struct err *receive_state(struct rpc_req *rq, bool fetch)
         const struct bucket *b;
         struct name_state state;
         struct flow_claim claim;
+        struct update_args q;
         arena_init(&a, 2048, NAME_ARENA_MAX);
+        TRY(RPC_READ(rq, fetch ? &flow__copy_spec : &flow__update_spec, &q));
         TRY(read_body(rq->http, &body));
         TRY(flow__name_state_decode(buf_str(&body), &a, &state));
-        TRY(flow__enter_caller_bucket(rq, state.rows[0].bid, &s, &b));
+        TRY(flow__enter_bucket(rq->ctx, q.epoch, state.rows[0].bid, &s, &b));
         TRY(flow__claim(rq->ctx, b->bid, state.rows[0].name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
-        struct err *e = install_if_fresh(rq, s, b, &state, fetch);
+        struct err *e = install_if_fresh(rq->ctx, &q, s, b, &state, fetch);
         flow__unclaim(rq->ctx, &claim);
         TRY(e);
         return rpc_reply_bytes(rq, STR(""));
@@ -216,17 +207,17 @@ static struct err *do_prefetch(struct rpc_req *rq)
         const struct bucket *b;
         struct name_state state;
         struct prefetch *prefetch;
-        uint64_t ticket;
+        struct prefetch_args q;
         arena_init(&a, 2048, NAME_ARENA_MAX);
-        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
-        if (ticket == 0)
+        TRY(RPC_READ(rq, &flow__prefetch_spec, &q));
+        if (q.ticket == 0)
                 return err_new(ERR_MALFORMED, "staged data needs a ticket");
         TRY(read_body(rq->http, &body));
         TRY(flow__name_state_decode(buf_str(&body), &a, &state));
-        TRY(flow__enter_caller_bucket(rq, state.rows[0].bid, &s, &b));
-        const struct cluster_member *from = snapshot_member(s, rpc_query(rq, "from"));
+        TRY(flow__enter_bucket(rq->ctx, q.epoch, state.rows[0].bid, &s, &b));
+        const struct cluster_member *from = snapshot_member(s, q.from);
         TRY(flow__await_disk(rq->ctx, flow__replica_prefetch(rq->ctx, s, b, &state, from, &prefetch)));
-        TRY(flow__prefetched_keep(rq->ctx, ticket, prefetch));
+        TRY(flow__prefetched_keep(rq->ctx, q.ticket, prefetch));
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -236,16 +227,16 @@ static struct err *do_placeholder(struct rpc_req *rq)
         const struct bucket *b;
         struct replica_report owner;
         struct flow_claim claim;
-        struct str body, name = rpc_query(rq, "name");
-        uint64_t bid;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(object_stored_name_check(name));
+        struct str body;
+        struct epoch_key q;
+        TRY(RPC_READ(rq, &flow__placeholder_spec, &q));
+        TRY(object_stored_name_check(q.key.name));
         TRY(http_req_read_all(rq->http, REPORT_BYTES_MAX, &body));
         struct buf_reader in = buf_reader_of(body);
         TRY(flow__report_decode(&in, &owner));
-        TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
-        TRY(flow__claim(rq->ctx, bid, name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
-        struct err *e = flow__placeholder_set(rq->ctx, s, bid, name, owner.revision);
+        TRY(flow__enter_bucket(rq->ctx, q.epoch, q.key.bid, &s, &b));
+        TRY(flow__claim(rq->ctx, q.key.bid, q.key.name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
+        struct err *e = flow__placeholder_set(rq->ctx, s, q.key.bid, q.key.name, owner.revision);
         flow__unclaim(rq->ctx, &claim);
         TRY(flow__await_disk(rq->ctx, e));
         return rpc_reply_bytes(rq, STR(""));
@@ -257,15 +248,15 @@ static struct err *do_offer(struct rpc_req *rq)
         AUTO_BUF struct buf out = BUF_INIT;
         const struct bucket *b;
         struct replica_report result = { .target = NULL };
-        struct str name = rpc_query(rq, "name");
         char from[NODE_ID_MAX + 1] = "";
-        uint64_t bid;
-        TRY(rpc_query_u64(rq, "bid", 0, &bid));
+        struct offer_args q;
+        TRY(RPC_READ(rq, &flow__offer_spec, &q));
+        struct str name = q.key.name;
         TRY(object_stored_name_check(name));
-        TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
+        TRY(flow__enter_bucket(rq->ctx, q.epoch, q.key.bid, &s, &b));
         if (!snapshot_owns(s, snapshot_digest(b, name)))
                 return err_static(ERR_NOT_OWNER);
-        str_copy(from, sizeof(from), rpc_query(rq, "from"));
+        str_copy(from, sizeof(from), q.from);
         TRY(flow__replica_sync(rq->ctx, s, b, name, from, &result.revision, &result.object));
         flow__report_encode(&result, &out);
         TRY(buf_err(&out));
@@ -317,29 +308,20 @@ static struct err *do_offers(struct rpc_req *rq)
 }
 
 const struct rpc_route flow__replica_routes[] = {
-        { .method = "PUT", .path = "/data/replica/survey", .cls = POOL_PEER, .handle = do_survey },
-        { .method = "GET", .path = "/data/replica/name", .cls = POOL_PEER, .handle = do_name },
+        { RPC_ROUTE(flow__survey_spec), .cls = POOL_PEER, .handle = do_survey },
+        { RPC_ROUTE(flow__name_spec), .cls = POOL_PEER, .handle = do_name },
         { .method = "GET",
           .path = "/data/replica/baseline",
           .cls = POOL_PEER,
           .handle = flow__baseline_serve },
-        { .method = "GET", .path = "/data/replica/check", .cls = POOL_PEER, .handle = do_check },
-        { .method = "GET",
-          .path = "/data/replica/last-read",
-          .cls = POOL_PEER,
-          .handle = flow__last_read_serve },
-        { .method = "PUT", .path = "/data/replica/update", .cls = POOL_PEER, .handle = do_update },
-        { .method = "PUT",
-          .path = "/data/replica/placeholder",
-          .cls = POOL_PEER,
-          .handle = do_placeholder },
-        { .method = "PUT",
-          .path = "/data/replica/prefetch",
-          .cls = POOL_BACKEND,
-          .handle = do_prefetch },
-        { .method = "PUT", .path = "/data/replica/copy", .cls = POOL_BACKEND, .handle = do_copy },
-        { .method = "PUT", .path = "/data/replica/offer", .cls = POOL_JOBS, .handle = do_offer },
-        { .method = "PUT", .path = "/data/replica/repair", .cls = POOL_JOBS, .handle = do_repair },
+        { RPC_ROUTE(flow__check_spec), .cls = POOL_PEER, .handle = do_check },
+        { RPC_ROUTE(flow__last_read_spec), .cls = POOL_PEER, .handle = flow__last_read_serve },
+        { RPC_ROUTE(flow__update_spec), .cls = POOL_PEER, .handle = do_update },
+        { RPC_ROUTE(flow__placeholder_spec), .cls = POOL_PEER, .handle = do_placeholder },
+        { RPC_ROUTE(flow__prefetch_spec), .cls = POOL_BACKEND, .handle = do_prefetch },
+        { RPC_ROUTE(flow__copy_spec), .cls = POOL_BACKEND, .handle = do_copy },
+        { RPC_ROUTE(flow__offer_spec), .cls = POOL_JOBS, .handle = do_offer },
+        { RPC_ROUTE(flow__copy_repair_spec), .cls = POOL_JOBS, .handle = do_repair },
         { .method = "PUT",
           .path = "/data/replica/survey-many",
           .cls = POOL_PEER,

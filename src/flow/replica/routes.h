@@ -9,11 +9,9 @@
 
 /* Waits a moment for the epoch that a call names. Until it is here, an older owner could still write here. */
 MUST_CHECK struct err *flow__await_epoch(struct node *n, uint64_t epoch);
-/* The same for the parameter `epoch` of a call that is not declared. */
-MUST_CHECK struct err *flow__await_caller_epoch(struct rpc_req *rq, uint64_t *ret);
 /* Finds a replicated bucket under exactly that epoch. The caller unpins *ret_snapshot, also after an error. */
-MUST_CHECK struct err *flow__enter_caller_bucket(struct rpc_req *rq, uint64_t bid, const struct snapshot **ret_snapshot,
-                                                 const struct bucket **ret);
+MUST_CHECK struct err *flow__enter_bucket(struct node *n, uint64_t epoch, uint64_t bid, const struct snapshot **ret_snapshot,
+                                          const struct bucket **ret);
 
 extern const struct rpc_route flow__replica_routes[];
 

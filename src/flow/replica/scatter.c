@@ -53,15 +53,15 @@ struct wave {
 static struct err *run_wave(struct node *n, const struct scatter *x,
                             const struct scatter_call *call, struct wave *w)
 {
-        struct err *e = NULL;
+        AUTO_BUF struct buf target = BUF_INIT;
+        struct rpc_request rq = { .method = NULL };
+        struct err *e = rpc_prepare(call->args, &target, &rq);
         for (unsigned i = 0; i < w->n; i++) {
                 for (unsigned k = 0; k < w->parts[i].count; k++)
                         call->encode(call->arg, w->parts[i].items[k], &w->bodies[i]);
                 e = err_first(e, buf_err(&w->bodies[i]));
-                w->calls[i] = (struct rpc_fan){ .peer = cluster_peer_of(w->parts[i].to),
-                                                .rq = { .method = "PUT",
-                                                        .target = str_of(call->target),
-                                                        .body = buf_str(&w->bodies[i]) } };
+                rq.body = buf_str(&w->bodies[i]);
+                w->calls[i] = (struct rpc_fan){ .peer = cluster_peer_of(w->parts[i].to), .rq = rq };
         }
         if (e == NULL && w->n > 0)
                 rpc_fanout(cluster_rpc(n->cluster), w->calls, w->n,

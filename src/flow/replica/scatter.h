@@ -6,6 +6,7 @@
 #define ORLOP_FLOW_REPLICA_SCATTER_H
 
 #include "flow/flow.h"
+#include "net/rpc_fields.h"
 
 #define SCATTER_CALL_MAX 256u /* items in one call */
 /* A walk ends its batch at these limits, even if the scatter is not full. They bound its memory. */
@@ -43,7 +44,7 @@ struct scatter_part {
 struct scatter_part flow__scatter_part(const struct scatter *x, unsigned member, unsigned k);
 
 struct scatter_call {
-        const char *target; /* of the PUT */
+        struct rpc_args args;
         int64_t wait_ns;
         void (*encode)(void *arg, unsigned item, struct buf *body);
         struct err *(*take)(void *arg, const struct scatter_part *part, struct str response);

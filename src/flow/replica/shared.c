@@ -5,6 +5,7 @@
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
 #include "flow/replica/ranges.h"
+#include "flow/replica/specs.h"
 #include "store/shared.h"
 
 #define LIST_WAIT_NS (10 * NS_PER_SEC)
@@ -22,17 +23,10 @@ bool flow__moves_shared(struct node *n, const struct snapshot *s, const struct p
 
 static struct err *list_files(struct node *n, const struct shared_fetch *f, struct buf *ret)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        struct rpc_peer peer = cluster_peer_of(f->from);
-        arena_init(&a, 1024, 0);
-        flow__peer_target(&target, "/data/replica/files", f->there->bid, f->there->name, &a);
-        buf_printf(&target, "&hlc=%lu&node=%u", (unsigned long)f->there->meta.stamp.hlc,
-                   f->there->meta.stamp.node);
-        buf_addc(&target, '\0');
-        TRY(buf_err(&target));
-        return flow__peer_err(rpc_call(cluster_rpc(n->cluster), &peer, "GET", target.p, STR_NONE,
-                                       clock_mono_ns() + LIST_WAIT_NS, STORE_FILE_LIST_MAX, ret),
+        const struct version_args q = { { f->there->bid, f->there->name }, f->there->meta.stamp };
+        const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + LIST_WAIT_NS,
+                                        .max = STORE_FILE_LIST_MAX };
+        return flow__peer_err(flow__call(n, f->from, RPC_ARGS(&flow__files_spec, &q), rq, ret),
                               f->from->id);
 }
 
@@ -77,19 +71,16 @@ struct err *flow__fetch_shared(struct node *n, const struct shared_fetch *f, str
 static struct err *do_files(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
         AUTO_BUF struct buf files = BUF_INIT;
-        uint64_t hlc, node;
+        struct version_args q;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "hlc", 0, &hlc));
-        TRY(rpc_query_u64(rq, "node", 0, &node));
-        TRY(store_list_files(n->store, &key, (struct stamp){ hlc, (uint32_t)node }, &files));
+        TRY(RPC_READ(rq, &flow__files_spec, &q));
+        TRY(store_list_files(n->store, &q.key, q.stamp, &files));
         return rpc_reply_bytes(rq, buf_str(&files));
 }
 
 const struct rpc_route flow__shared_routes[] = {
-        { .method = "GET", .path = "/data/replica/files", .cls = POOL_PEER, .handle = do_files },
+        { RPC_ROUTE(flow__files_spec), .cls = POOL_PEER, .handle = do_files },
         { .method = NULL },
 };

@@ -3,6 +3,7 @@
 
 #include "flow/own/ask.h"
 #include "flow/replica/choice.h"
+#include "flow/replica/specs.h"
 #include "store/chunks.h"
 
 #define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
@@ -83,7 +84,7 @@ static struct err *verify(struct node *node, const struct cluster_member *at,
         AUTO_ARENA struct arena a;
         struct parcel after;
         arena_init(&a, 4096, 0);
-        AUTO_ERR struct err *e = flow__check_row(node, at, there->bid, there->name, &a);
+        AUTO_ERR struct err *e = flow__check_row(node, at, there->bid, there->name);
         TRY(locate(node, at, there, &a, &after));
         bool lacks = err_code(e) == ERR_CORRUPT || err_code(e) == ERR_NOT_FOUND;
         return lacks && str_eq(after.name, there->name) ? err_static(ERR_NOT_FOUND) : NULL;
@@ -126,18 +127,11 @@ bool flow__is_losing_copies(const struct snapshot *s, const struct bucket *b)
 }
 
 static struct err *ask_repair(struct node *n, const struct snapshot *s,
-                              const struct cluster_member *at, const struct parcel *there,
-                              struct arena *a)
+                              const struct cluster_member *at, const struct parcel *there)
 {
-        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
-        struct rpc_peer peer = cluster_peer_of(at);
-        flow__peer_target(&target, "/data/replica/repair", there->bid, there->name, a);
-        buf_printf(&target, "&epoch=%lu", (unsigned long)s->placement.epoch);
-        TRY(buf_err(&target));
-        struct rpc_request rq = { .method = "PUT",
-                                  .target = buf_str(&target),
-                                  .idle_timeout_ns = REPAIR_WAIT_NS };
-        return flow__peer_err(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &body),
+        const struct epoch_key q = { { there->bid, there->name }, s->placement.epoch };
+        const struct rpc_request rq = { .idle_timeout_ns = REPAIR_WAIT_NS };
+        return flow__peer_err(flow__call(n, at, RPC_ARGS(&flow__copy_repair_spec, &q), rq, NULL),
                               at->target);
 }
 
@@ -153,12 +147,12 @@ struct err *flow__verify_holder(struct node *n, const struct snapshot *s,
                 return NULL;
         }
         TRY(e);
-        e = flow__check_row(n, at, there.bid, there.name, &a);
+        e = flow__check_row(n, at, there.bid, there.name);
         if (e == NULL)
                 return NULL;
         err_free(e);
-        TRY(ask_repair(n, s, at, &there, &a));
-        return flow__check_row(n, at, there.bid, there.name, &a);
+        TRY(ask_repair(n, s, at, &there));
+        return flow__check_row(n, at, there.bid, there.name);
 }
 
 struct err *flow__verify_holders(struct node *n, const struct snapshot *s, const struct bucket *b,

@@ -1,16 +1,15 @@
 /* flow/replica/stage.c: see stage.h. chain.c receives the data. */
 #include "flow/replica/stage.h"
 
-#include <stdio.h>
-
+#include "flow/own/addition.h"
 #include "flow/own/ask.h"
 #include "flow/own/origin.h"
 #include "flow/own/parts.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
-#include "flow/replica/extend.h"
 #include "flow/replica/failing.h"
 #include "flow/replica/receive.h"
+#include "flow/replica/specs.h"
 #include "flow/work.h"
 #include "os/bulk.h"
 #include "os/random.h"
@@ -69,10 +68,12 @@ static struct err *send_data(struct node *n, const struct range *body, struct ou
         return push(n, out, count, &crc, sizeof(crc));
 }
 
-static struct err *send_to(struct node *n, struct str target, const struct range *body, struct outlet *out,
+static struct err *send_to(struct node *n, struct rpc_args args, const struct range *body, struct outlet *out,
                            unsigned count, struct staging *staging)
 {
-        struct rpc_request rq = flow__data_request(target, body->size);
+        AUTO_BUF struct buf target = BUF_INIT;
+        struct rpc_request rq = flow__data_request(body->size);
+        TRY(flow__prepare(n, args, &target, &rq));
         /* A holder that refuses a long body would close the connection without saying why. */
         rq.expect_continue = body->size > STEP;
         for (unsigned i = 0; i < count; i++)
@@ -95,17 +96,16 @@ static struct err *send_to(struct node *n, struct str target, const struct range
 }
 
 /* Makes the call to those of the holders that do not have the data yet. */
-static struct err *send_to_lacking(struct node *n, const struct buf *target, const struct range *body,
+static struct err *send_to_lacking(struct node *n, struct rpc_args args, const struct range *body,
                                    const struct cluster_member *const *holders, unsigned nholders, struct staging *staging)
 {
         struct outlet out[BUCKET_COPIES_MAX];
         unsigned count = 0;
         ASSERT(nholders <= ARRAY_LEN(out));
-        TRY(buf_err(target));
         for (unsigned i = 0; i < nholders; i++)
                 if (!has_it(staging, holders[i]->target))
                         out[count++] = (struct outlet){ holders[i], cluster_peer_of(holders[i]), NULL };
-        struct err *e = count > 0 ? send_to(n, buf_str(target), body, out, count, staging) : NULL;
+        struct err *e = count > 0 ? send_to(n, args, body, out, count, staging) : NULL;
         for (unsigned i = 0; i < count; i++)
                 http_reply_close(out[i].call);
         return e;
@@ -115,10 +115,11 @@ static struct err *send_to_lacking(struct node *n, const struct buf *target, con
 static struct err *send_addition(struct node *n, const struct flow_source *source, uint64_t keep,
                                  const struct cluster_member *const *holders, unsigned nholders, struct staging *staging)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
         const struct range body = { source, keep, source->size - source->addition->data.zeros - keep };
-        flow__extend_target(&target, source->addition, keep, staging->ticket);
-        return send_to_lacking(n, &target, &body, holders, nholders, staging);
+        const struct flow_addition *x = source->addition;
+        const struct extend_args q = { .key = x->origin.key, .ticket = staging->ticket, .keep = keep, .size = body.size,
+                                       .zeros = x->data.zeros, .origin = x->origin };
+        return send_to_lacking(n, RPC_ARGS(&flow__extend_spec, &q), &body, holders, nholders, staging);
 }
 
 /* A holder that needs all of the data gets it by the same call, so that the end marker has its own file there too. */
@@ -133,12 +134,16 @@ static struct err *stage_addition(struct node *n, const struct flow_source *sour
 }
 
 /* Whether the holder has the parts or the origin, and has staged them as the data. */
-static bool joins(struct node *n, const struct cluster_member *holder, const char *target, const struct flow_source *source,
+static bool joins(struct node *n, const struct cluster_member *holder, struct obj_key key, const struct flow_source *source,
                   struct staging *staging)
 {
-        if (target == NULL || staging->n == ARRAY_LEN(staging->at))
+        if ((source->parts == NULL && source->origin == NULL) || staging->n == ARRAY_LEN(staging->at))
                 return false;
-        AUTO_ERR struct err *e = source->parts != NULL ? flow__parts_send(n, holder, target, source->parts) : flow__origin_send(n, holder, target);
+        struct join_args q = { .key = key, .ticket = staging->ticket, .has_origin = source->origin != NULL };
+        if (q.has_origin)
+                q.origin = *source->origin;
+        const struct rpc_args args = RPC_ARGS(&flow__join_spec, &q);
+        AUTO_ERR struct err *e = source->parts != NULL ? flow__parts_send(n, holder, args, source->parts) : flow__origin_send(n, holder, args);
         if (e == NULL)
                 add_target(staging, holder->target);
         return e == NULL;
@@ -147,30 +152,20 @@ static bool joins(struct node *n, const struct cluster_member *holder, const cha
 struct err *flow__stage(struct node *n, const struct snapshot *s, const struct bucket *b,
                         struct str name, const struct flow_source *source, struct staging *staging)
 {
-        AUTO_BUF struct buf target = BUF_INIT, join = BUF_INIT;
-        AUTO_ARENA struct arena a;
+        const struct obj_key key = { b->bid, name };
         const struct cluster_member *holders[BUCKET_COPIES_MAX];
         unsigned count = 0, nholders = flow__other_holders(s, b, snapshot_digest(b, name), holders);
-        arena_init(&a, 1024, 0);
         while (nholders > 0 && staging->ticket == 0)
                 staging->ticket = random_u64();
         if (source->addition != NULL && s->feature_level >= FEATURE_LEVEL_11)
                 return stage_addition(n, source, holders, nholders, staging);
-        if (source->parts != NULL || source->origin != NULL) {
-                flow__peer_target(&join, "/data/replica/join", b->bid, name, &a);
-                buf_printf(&join, "&ticket=%lu", (unsigned long)staging->ticket);
-                flow__origin_add(&join, source->origin);
-                buf_addc(&join, '\0');
-                TRY(buf_err(&join));
-        }
         for (unsigned i = 0; i < nholders; i++)
-                if (!has_it(staging, holders[i]->target) && !joins(n, holders[i], join.p, source, staging))
+                if (!has_it(staging, holders[i]->target) && !joins(n, holders[i], key, source, staging))
                         holders[count++] = holders[i];
         if (count == 0)
                 return NULL;
-        flow__peer_target(&target, "/data/replica/stage", b->bid, name, &a);
-        buf_printf(&target, "&ticket=%lu&size=%lu", (unsigned long)staging->ticket, (unsigned long)source->size);
-        return send_to_lacking(n, &target, &(struct range){ source, 0, source->size }, holders, count, staging);
+        const struct stage_args q = { .key = key, .ticket = staging->ticket, .size = source->size };
+        return send_to_lacking(n, RPC_ARGS(&flow__stage_spec, &q), &(struct range){ source, 0, source->size }, holders, count, staging);
 }
 
 struct staging flow__staging_of(struct node *n, uint64_t ticket, struct str targets)
@@ -187,15 +182,13 @@ struct staging flow__staging_of(struct node *n, uint64_t ticket, struct str targ
 void flow__unstage(struct node *n, const struct staging *staging)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        char target[64];
-        snprintf(target, sizeof(target), "/data/replica/stage?ticket=%lu", (unsigned long)staging->ticket);
+        const struct unstage_args q = { staging->ticket };
         for (unsigned i = 0; i < staging->n; i++) {
                 const struct cluster_member *m = snapshot_member(s, str_of(staging->at[i]));
                 if (m == NULL || !m->up)
                         continue;
-                struct rpc_peer peer = cluster_peer_of(m);
-                err_free(rpc_call(cluster_rpc(n->cluster), &peer, "DELETE", target, STR_NONE,
-                                  clock_mono_ns() + UNSTAGE_WAIT_NS, 64, NULL)); /* else it expires */
+                const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + UNSTAGE_WAIT_NS, .max = 64 };
+                err_free(flow__call(n, m, RPC_ARGS(&flow__unstage_spec, &q), rq, NULL)); /* else it expires */
         }
 }
 
@@ -292,40 +285,36 @@ static struct err *do_join(struct rpc_req *rq)
 {
         AUTO_ARENA struct arena a;
         struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
         struct part_list parts;
-        struct flow_origin origin;
-        uint64_t ticket;
+        struct join_args q;
         struct put *put;
         arena_init(&a, 1024, 0);
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
-        if (ticket == 0)
+        TRY(RPC_READ(rq, &flow__join_spec, &q));
+        if (q.ticket == 0)
                 return err_new(ERR_MALFORMED, "staged data needs a ticket");
-        TRY(flow__origin_read(rq, &origin));
-        if (origin.size > 0) {
-                TRY(flow__origin_link(n, &origin, &key, &put, NULL));
+        if (q.origin.size > 0) {
+                TRY(flow__origin_link(n, &q.origin, &q.key, &put, NULL));
         } else {
                 TRY(flow__parts_receive(rq, &a, &parts));
-                TRY(flow__parts_join(n, &parts, &key, &put));
+                TRY(flow__parts_join(n, &parts, &q.key, &put));
         }
-        TRY(keep(n, ticket, (struct kept){ .put = put }));
+        TRY(keep(n, q.ticket, (struct kept){ .put = put }));
         return rpc_reply_bytes(rq, STR(""));
 }
 
 static struct err *do_unstage(struct rpc_req *rq)
 {
-        uint64_t ticket;
-        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
-        drop(take_ticket(rq->ctx, PUTS | PREFETCHES, ticket));
+        struct unstage_args q;
+        TRY(RPC_READ(rq, &flow__unstage_spec, &q));
+        drop(take_ticket(rq->ctx, PUTS | PREFETCHES, q.ticket));
         return rpc_reply_bytes(rq, STR(""));
 }
 
 const struct rpc_route flow__stage_routes[] = {
-        { .method = "POST", .path = "/data/replica/join", .cls = POOL_PEER, .handle = do_join },
-        { .method = "DELETE", .path = "/data/replica/stage", .cls = POOL_PEER, .handle = do_unstage },
-        { .method = "GET", .path = "/data/replica/admit", .cls = POOL_PEER, .handle = flow__admit_serve },
+        { RPC_ROUTE(flow__join_spec), .cls = POOL_PEER, .handle = do_join },
+        { RPC_ROUTE(flow__unstage_spec), .cls = POOL_PEER, .handle = do_unstage },
+        { RPC_ROUTE(flow__admit_spec), .cls = POOL_PEER, .handle = flow__admit_serve },
         { .method = NULL },
 };

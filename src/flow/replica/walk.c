@@ -2,11 +2,10 @@
  * states of the records alive. */
 #include "flow/replica/walk.h"
 
-#include <stdio.h>
-
 #include "flow/layout/layout.h"
 #include "flow/replica/placeholder.h"
 #include "flow/replica/scatter.h"
+#include "flow/replica/specs.h"
 
 #define ONE_WAIT_NS (2 * NS_PER_SEC)
 #define WAIT_NS (10 * NS_PER_SEC)
@@ -220,11 +219,10 @@ static struct err *compare(struct reading *r)
 {
         const struct walk *w = r->walk;
         struct walk_batch *batch = &r->batch;
-        char target[128];
         TRY(buf_err(&batch->sliced));
-        snprintf(target, sizeof(target), "/data/replica/survey?bid=%lu&epoch=%lu&deep=%d", (unsigned long)w->bucket->bid,
-                 (unsigned long)w->snap->placement.epoch, w->deep);
-        const struct scatter_call call = { target, batch->n == 1 && !w->deep ? ONE_WAIT_NS : WAIT_NS, encode_name, take_reports, batch };
+        const struct survey_args q = { .bid = w->bucket->bid, .epoch = w->snap->placement.epoch, .has_deep = true, .deep = w->deep };
+        const struct scatter_call call = { RPC_ARGS(&flow__survey_spec, &q), batch->n == 1 && !w->deep ? ONE_WAIT_NS : WAIT_NS,
+                                           encode_name, take_reports, batch };
         batch->asked_ns = clock_mono_ns();
         TRY(flow__scatter_run(w->node, &r->scatter, &call));
         for (unsigned i = 0; i < batch->n; i++) {

@@ -16,7 +16,7 @@ static const struct rpc_field fields[] = {
         { RPC_FIELDS(struct release, flow__stamp_fields, stamp) },
         { RPC_FIELD(struct release, "epoch", epoch) },
         { RPC_FIELD(struct release, "name", key.name) },
-        { NULL },
+        { .key = NULL },
 };
 static const struct rpc_spec release_spec = {
         RPC_SPEC("POST", "/data/release", struct release, fields),

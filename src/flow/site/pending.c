@@ -34,7 +34,7 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct query, "until", until) },
         { RPC_FIELD(struct query, "prefix", prefix) },
         { RPC_FIELD(struct query, "deletes", deletes), .optional = true, .yes = "true" },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__pending_spec = {
         RPC_SPEC("GET", "/data/replication/pending", struct query, fields),

@@ -246,7 +246,7 @@ struct settings_args {
 };
 static const struct rpc_field settings_fields[] = {
         { RPC_FIELD(struct settings_args, "bid", bid) },
-        { NULL },
+        { .key = NULL },
 };
 const struct rpc_spec flow__settings_spec = {
         RPC_SPEC("POST", "/data/settings", struct settings_args, settings_fields),

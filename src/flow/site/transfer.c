@@ -53,7 +53,7 @@ struct transfer_args {
 static const struct rpc_field transfer_fields[] = {
         { RPC_FIELD(struct transfer_args, "bid", bid) },
         { RPC_FIELD(struct transfer_args, "by_source", by_source) },
-        { NULL },
+        { .key = NULL },
 };
 static const struct rpc_spec transfer_spec = {
         RPC_SPEC("POST", "/data/transfer", struct transfer_args, transfer_fields),

@@ -46,7 +46,7 @@ static const struct rpc_field open_fields[] = {
           RPC_IF(struct open_args, is_part) },
         { RPC_FIELD(struct open_args, "part", subject.key.name),
           RPC_IF(struct open_args, is_part) },
-        { NULL },
+        { .key = NULL },
 };
 static const struct rpc_spec open_spec = {
         RPC_SPEC("PUT", "/data/stream/open", struct open_args, open_fields),
@@ -117,7 +117,7 @@ static const struct rpc_field commit_fields[] = {
         { RPC_FIELD(struct commit_args, "absent", cond.absent) },
         { RPC_FIELDS(struct commit_args, flow__if_stamp_fields, cond) },
         { RPC_FIELDS(struct commit_args, flow__cause_fields, cause) },
-        { NULL },
+        { .key = NULL },
 };
 static const struct rpc_spec commit_spec = {
         RPC_SPEC("PUT", "/data/stream/commit", struct commit_args, commit_fields),
