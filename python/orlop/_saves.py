@@ -27,7 +27,7 @@ _TEMPORARY = re.compile(
     r"|^temp[._-](?!\d)|[._-](?:temp|part|partial|incomplete)(?:\.[a-z.]+|/)?$"  # not as in temp_0.07-step-5.pt
 )
 _MODEL_FILE = re.compile(
-    r"\.(?:ckpt|chkpt|pth?|safetensors|distcp|bin|zip|tar|pkl|pickle|joblib|h5|hdf5|keras|npz|msgpack|nemo|pdparams)(?![a-z])"
+    r"\.(?i:ckpt|chkpt|pth?|safetensors|distcp|bin|zip|tar|pkl|pickle|joblib|h5|hdf5|keras|npz|msgpack|nemo|pdparams)(?![a-z])"
     r"|\.(?:complete|metadata)$|_METADATA$|(?:checkpoint|ckpt)[^/]*$"
 )
 _REPORT = re.compile(r"\.(?:txt|log|jsonl?|csv|ya?ml|md|py|sh|png|jpg|html|md5|sha\d+)$|-unfinished$")

@@ -69,6 +69,7 @@ def test_names(bucket, names, wanted):
     (["model_9.pt", "optimizer_9.pt"], "optimizer_9.pt", "that step: model_9.pt"),
     (["step-9-ema.pt", "step-9.pt"], "step-9-ema.pt", "later: step-9.pt"),
     (["step=5.ckpt", "step=5-v1.ckpt"], "step=5-v1.ckpt", None),
+    (["step-9.pt", "STEP-10.PT"], "step-9.pt", "STEP-10.PT"),
     (["checkpoint.pt"], None, "checkpoint.pt"),
     (["rl_model_1000_steps.zip"], None, "rl_model_1000_steps.zip"),
     (["1/.metadata", "2.tmp/.metadata"], "1", "2.tmp/"),
