@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "client/attempts.h"
 #include "client/priv.h"
 #include "client/watch.h"
 #include "os/clock.h"
@@ -211,6 +212,13 @@ static struct err *pause_for(struct orlop *h, unsigned ms)
         return backoff_wait(&pause) ? NULL : err_static(ERR_CANCELLED);
 }
 
+static _Atomic uint64_t failed_attempts;
+
+uint64_t client_failed_attempts(void)
+{
+        return failed_attempts;
+}
+
 /* Until an answer that is neither a redirect nor "busy, come again". Each attempt begins at the first address, because the
  * object may have another owner by then. */
 static struct err *send_all(struct orlop *h, struct client_request *rq, struct hop *hop, struct feed *feed, struct http_reply **ret)
@@ -219,8 +227,12 @@ static struct err *send_all(struct orlop *h, struct client_request *rq, struct h
         unsigned redirects = 0, busy = 0;
         for (;;) {
                 struct http_reply *r = NULL;
-                TRY(send_once(h, rq, hop, feed, &r));
-                int status = http_reply_status(r);
+                struct err *e = send_once(h, rq, hop, feed, &r);
+                int status = e ? 0 : http_reply_status(r);
+                if (!client__nested && (e || status == 429 || status >= 500))
+                        failed_attempts++;
+                if (e)
+                        return e;
                 unsigned wait_ms = busy_wait_ms(r, busy);
                 rq->saw_unavailable |= status == 503;
                 if (!http_is_redirect(status) && (!wait_ms || (feed->started && !rq->source->rewind))) {

@@ -32,6 +32,15 @@ def counters(admin):
     return total
 
 
+def assert_reads_match(counted, rows):
+    """The nodes served what was reported. Only a retry can add to that, and at most one request's worth."""
+    for suffix, field, metric in [("read", "requests", "get_count"), ("read", "bytes", "get_bytes"),
+                                  ("batches", "objects", "getbatch_obj_count"), ("batches", "bytes", "getbatch_obj_bytes")]:
+        tests = [row for test, row in rows.items() if test.endswith(suffix)]
+        repeated = sum(row["retries"] * row[field] // row["requests"] for row in tests)
+        assert 0 <= counted[metric] - sum(row[field] for row in tests) <= repeated, (metric, counted, rows)
+
+
 def assert_empty(admin, bucket):
     assert admin.orlop("ls", "-r", f"ais://{bucket}").stdout == ""
     assert admin.orlop("uploads", "ls", f"ais://{bucket}").stdout == ""
@@ -53,8 +62,7 @@ def test_counts_match_the_metrics(admin, user, bucket):
 
     assert counted["put_count"] == total("objects", "write")
     assert counted["put_bytes"] == total("bytes", "write") <= 16 << 20
-    assert counted["get_count"] == total("requests", "read")
-    assert counted["get_bytes"] == total("bytes", "read")
+    assert_reads_match(counted, rows)
     assert counted["del_count"] == total("objects", "write")
     assert rows["small read"]["objects"] >= rows["small write"]["objects"] == rows["small delete"]["objects"] > 0
     assert all(rows[f"{kind} read"]["bytes"] == rows[f"{kind} write"]["bytes"] > 0 for kind in ("large", "checkpoint"))
@@ -145,6 +153,14 @@ def test_buckets_that_retain_data_are_refused(admin, user, bucket, settings, rea
 def test_a_user_who_cannot_delete_writes_nothing(admin, bucket):
     writer = admin.add_user(f"--bucket={bucket}=ro,PUT")
     assert "can be deleted" in writer.orlop("bench", f"ais://{bucket}", *QUICK, status=1).stderr
+    assert_empty(admin, bucket)
+
+
+def test_a_user_of_one_folder(admin, bucket):
+    words = ("bench", f"ais://{bucket}/mine", "--only=small", "--size=64KiB", "--time=100ms")
+    folder, advice = f"--prefix={bucket}/mine/=rw", f"--bucket {bucket}=HEAD-BUCKET"
+    assert advice in admin.add_user(folder).orlop(*words, status=1).stderr
+    admin.add_user(folder, *advice.split()).orlop(*words)
     assert_empty(admin, bucket)
 
 

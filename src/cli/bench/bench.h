@@ -44,6 +44,7 @@ struct bench {
         const struct cli_args *args;
         struct cli_uri at;                /* the run's own prefix */
         char uri[ORLOP_OBJECT_MAX + 256]; /* the same as text */
+        size_t folder_n; /* how much of at.object is the folder that the user named */
         char redundancy[16];
         int64_t time_ns;  /* of a test */
         int64_t start_ns; /* wall time of the first test; 0: each test follows the last at once */
@@ -68,6 +69,7 @@ struct bench_test {
 
 struct bench_result {
         uint64_t requests, objects, bytes;
+        uint64_t retries; /* attempts that liborlop repeated; the figures above exclude them */
         int64_t start_ns; /* wall time */
         int64_t elapsed_ns, p50_ns, p99_ns;
         double cores;        /* that this process used */
@@ -83,8 +85,8 @@ int bench_load(struct bench *b, const struct bench_test *test, struct bench_resu
 /* ---- survey.c: what a run asks the cluster besides its tests ---- */
 
 /* Refuses a bucket in which the run could not remove all that it writes, and notes the bucket's
- * redundancy and the targets' memory. `folder` is the prefix that the user has named. */
-int bench_survey(struct bench *b, const char *folder);
+ * redundancy and the targets' memory. */
+int bench_survey(struct bench *b);
 /* Whether a listing shows that the run's prefix is empty. It prints nothing. */
 bool bench_is_clean(const struct bench *b);
 /* Whether a listing shows no unfinished upload there. liborlop does not report a failed abort. */
@@ -94,7 +96,7 @@ bool bench_has_no_upload(const struct bench *b);
 
 /* The names of the tests that each closing note applies to. */
 struct bench_notes {
-        struct buf client_limited, host_busy, fits_memory;
+        struct buf client_limited, host_busy, fits_memory, retried;
 };
 /* Says how much the run will write, and where. */
 void bench_report_plan(const struct bench *b);

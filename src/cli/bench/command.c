@@ -127,8 +127,10 @@ static struct err *plan(struct bench *b, const struct cli_uri *folder)
                                FOLDER_MAX);
         random_id(id, ID_LENGTH);
         b->at.bucket = folder->bucket;
+        const char *slash = name.n == 0 || str_ends(name, STR("/")) ? "" : "/";
+        b->folder_n = name.n + strlen(slash);
         snprintf(b->at.object, sizeof(b->at.object), "%.*s%sorlop-bench-%s/", FOLDER_MAX,
-                 folder->object, name.n == 0 || str_ends(name, STR("/")) ? "" : "/", id);
+                 folder->object, slash, id);
         orlop_uri_text(&b->at.bucket, b->at.object, b->uri, sizeof(b->uri));
         random_bytes(b->pool.bytes, sizeof(b->pool.bytes));
         TRY(plan_sets(b));
@@ -193,7 +195,7 @@ static bool clean_up(struct bench *b, struct bench_notes *notes)
 
 static int run(struct bench *b)
 {
-        struct bench_notes notes = { BUF_INIT, BUF_INIT, BUF_INIT };
+        struct bench_notes notes = { BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT };
         cli__signals_with_cleanup();
         bench_report_heads(b);
         int code = run_tests(b, &notes);
@@ -207,6 +209,7 @@ static int run(struct bench *b)
         buf_fini(&notes.client_limited);
         buf_fini(&notes.host_busy);
         buf_fini(&notes.fits_memory);
+        buf_fini(&notes.retried);
         return code || clean ? code : CLI_PARTIAL;
 }
 
@@ -224,7 +227,7 @@ int cli__run_bench(struct cli *c, const struct cli_args *a)
         struct err *e = plan(b, &folder);
         if (e)
                 return cli__usage(a, e);
-        code = bench_survey(b, folder.object);
+        code = bench_survey(b);
         if (code)
                 return code;
         bench_report_plan(b);

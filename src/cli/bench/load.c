@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/bench/bench.h"
+#include "client/attempts.h"
 #include "os/clock.h"
 #include "os/crew.h"
 #include "os/random.h"
@@ -315,6 +316,7 @@ static struct err *measure(struct load *l, struct bench_result *ret)
         struct sysinfo_cpu_mem before, after;
         TRY(sysinfo_read(&before));
         int64_t start = clock_mono_ns(), wall = clock_wall_ns();
+        uint64_t failed_before = client_failed_attempts();
         l->deadline_ns = start + l->bench->time_ns;
         if (l->test->action == BENCH_WRITE && is_checkpoint(l))
                 write_checkpoint(l);
@@ -325,6 +327,7 @@ static struct err *measure(struct load *l, struct bench_result *ret)
                                       .bytes = l->test->action == BENCH_DELETE
                                                        ? 0
                                                        : atomic_load(&l->progress.bytes),
+                                      .retries = client_failed_attempts() - failed_before,
                                       .start_ns = wall,
                                       .elapsed_ns = MAX(atomic_load(&l->end_ns) - start, 1),
                                       .p50_ns = cli__latency_pct(&l->latency, 50),

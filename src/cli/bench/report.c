@@ -75,6 +75,7 @@ static void result_json(const struct bench *b, const struct bench_test *test,
         jw_uint(&w, "requests", r->requests);
         jw_uint(&w, "objects", r->objects);
         jw_uint(&w, "bytes", r->bytes);
+        jw_uint(&w, "retries", r->retries);
         jw_int(&w, "start_ms", r->start_ns / NS_PER_MS);
         jw_int(&w, "end_ms", (r->start_ns + r->elapsed_ns) / NS_PER_MS + 1);
         jw_double(&w, "seconds", (double)r->elapsed_ns / (double)NS_PER_SEC);
@@ -120,6 +121,8 @@ void bench_report_result(const struct bench *b, const struct bench_test *test,
         else
                 result_text(b, test, r);
         fflush(stdout);
+        if (r->retries > 0)
+                add_name(&notes->retried, test);
         if (r->client_limited)
                 add_name(&notes->client_limited, test);
         else if (r->host_busy)
@@ -132,6 +135,11 @@ void bench_report_notes(const struct bench *b, struct bench_notes *notes)
 {
         char size[32];
         cli__say(b->cli, "\nAll bytes were read back as written, and the test data is deleted.\n");
+        if (notes->retried.n > 0)
+                cli__say(b->cli,
+                         "\nRequests were retried in: %s.\nA node was down or slow to respond, or "
+                         "a rate limit applied. See \"orlop health\" and \"orlop quota ls\".\n",
+                         buf_cstr(&notes->retried));
         if (notes->client_limited.n > 0)
                 cli__say(b->cli,
                          "\nThis client's CPU was the limit in: %s.\nThe cluster may be faster. "

@@ -29,8 +29,14 @@ static int check_properties(struct bench *b)
         struct orlop_error error;
         if (strcmp(b->at.bucket.provider, "ais") != 0 || b->at.bucket.namespace_[0] == '@')
                 return refuse(b, cloud);
-        if (orlop_bucket_props(b->cli->h, &b->at.bucket, &text, &error))
-                return cli__fail(&error, "bench: read the bucket's properties");
+        if (orlop_bucket_props(b->cli->h, &b->at.bucket, &text, &error)) {
+                int code = cli__fail(&error, "bench: read the bucket's properties");
+                if (error.status == 403)
+                        cli__error("hint: a role that allows only a folder also needs \"--bucket "
+                                   "%s=HEAD-BUCKET\"",
+                                   b->at.bucket.name);
+                return code;
+        }
         struct err *e = json_parse(str_of(text), SIZE_MAX, &props);
         if (e)
                 return cli__fail_err(err_wrap(e, "the bucket's properties"));
@@ -46,10 +52,12 @@ static int check_properties(struct bench *b)
 }
 
 /* Whoever may list a folder may ask whether its writes have arrived at the other site. */
-static int check_replication(const struct bench *b, const char *folder)
+static int check_replication(const struct bench *b)
 {
         AUTO_TARGET struct cli_target t = { .path = "" };
         struct orlop_error e;
+        char folder[sizeof(b->at.object)]; /* ends in a slash, as the prefixes of roles do */
+        snprintf(folder, sizeof(folder), "%.*s", (int)b->folder_n, b->at.object);
         cli__target_of("replicated", &b->at.bucket, "", NULL, &t);
         cli__target_add(&t, "prefix", folder);
         const struct orlop_call call = { .method = "GET",
@@ -93,11 +101,11 @@ static uint64_t memory_of_targets(const struct bench *b)
         return total;
 }
 
-int bench_survey(struct bench *b, const char *folder)
+int bench_survey(struct bench *b)
 {
         int code = check_properties(b);
         if (!code)
-                code = check_replication(b, folder);
+                code = check_replication(b);
         if (!code)
                 code = check_deletes(b);
         if (!code)
