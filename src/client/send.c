@@ -16,6 +16,7 @@
 #include "client/attempts.h"
 #include "client/priv.h"
 #include "client/watch.h"
+#include "meta/edit.h"
 #include "os/clock.h"
 
 #define REDIRECTS_MAX 5
@@ -485,13 +486,28 @@ void client__copy_header(const struct http_reply *r, const char *name, char *dst
         str_copy(dst, size, http_reply_header(r, str_of(name)));
 }
 
-/* All "key=value" headers of custom metadata, as far as there is room. */
+/* Whether the mount needs this "key=value" to know a file's time, type, content or appends. */
+static bool is_file_attribute(struct str pair)
+{
+        return str_starts(pair, STR(FILE_MTIME "=")) || str_starts(pair, STR("ETag=")) ||
+               str_starts(pair, STR("orlop-")) || str_starts(pair, STR("x-amz-meta-orlop-"));
+}
+
+/* All "key=value" headers of custom metadata, as far as there is room. File attributes get room first. */
 static void copy_custom(const struct http_reply *r, struct orlop_info *ret)
 {
         struct str name, value;
-        size_t used = 0;
+        size_t used = 0, reserved = 0;
+        for (unsigned i = 0; http_reply_header_at(r, i, &name, &value); i++)
+                if (str_eq_nocase(name, STR("Ais-Custom-Md")) && is_file_attribute(value))
+                        reserved += value.n + 1;
         for (unsigned i = 0; http_reply_header_at(r, i, &name, &value); i++) {
-                if (!str_eq_nocase(name, STR("Ais-Custom-Md")) || used + value.n + 1 > sizeof(ret->custom))
+                if (!str_eq_nocase(name, STR("Ais-Custom-Md")))
+                        continue;
+                bool first = is_file_attribute(value);
+                if (first)
+                        reserved -= value.n + 1;
+                if (used + value.n + 1 + (first ? 0 : reserved) > sizeof(ret->custom))
                         continue;
                 str_copy(ret->custom + used, sizeof(ret->custom) - used, value);
                 used += value.n + 1;

@@ -87,12 +87,18 @@ static void kept_custom(struct str old, bool merge, bool same_content, struct bu
                 }
 }
 
+/* The mount adds these short pairs to what it writes, also to objects that have no room left. */
+static bool is_file_attribute(struct str key, struct str value)
+{
+        return (str_eq(key, STR(FILE_MTIME)) || str_eq(key, STR(FILE_LINK))) && value.n <= 32;
+}
+
 /* The bytes of the pairs that users set. */
 static size_t user_size(struct str custom)
 {
         size_t size = 0;
         for (struct str rest = custom, at = rest, key, value; store_custom_next(&rest, &key, &value); at = rest)
-                if (!store_custom_is_content(key) && !store_custom_is_origin(custom, key))
+                if (!store_custom_is_content(key) && !store_custom_is_origin(custom, key) && !is_file_attribute(key, value))
                         size += at.n - rest.n;
         return size;
 }
