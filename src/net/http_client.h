@@ -6,7 +6,7 @@
  * answers (1xx) are skipped. Responses are parsed strictly (net/http_parse.h).
  *
  * Errors: TIMEOUT (connecting, no byte for idle_timeout, few for crawl_timeout, or the total past), CLOSED (the peer went away in the
- * middle), IO (refused, unreachable, TLS), MALFORMED (what came is not HTTP, or a head above 64 KiB), INVALID (bad
+ * middle), IO (refused, unreachable, TLS), MALFORMED (what came is not HTTP, or a head above 512 KiB), INVALID (bad
  * address or header), FOREIGN (somebody else answers at this address) and whatever the body callback returned. A status
  * of 4xx or 5xx is not an error here.
  *
