@@ -460,6 +460,26 @@ def test_refusals_do_not_flood_the_log():
         assert "request " not in node.log().removeprefix(before)
 
 
+def test_jobs_with_errors_do_not_flood_the_log():
+    with Node() as node, node.wire() as w:
+        w.expect(w.create_bucket("data"))
+        body = json.dumps({"action": "delete-listrange", "value": {"objnames": ["a", "b"]}})
+        for _ in range(150):
+            w.expect(w.request("DELETE", "/v1/buckets/data", body))
+        until("the errors of 100 jobs", lambda: node.log().count("/b doesn't exist") >= 100)
+        assert node.log().count("/b doesn't exist") < 150
+
+
+def test_file_attributes_have_room_beside_full_metadata():
+    with Node() as node, node.wire() as w:
+        w.expect(w.create_bucket("data"))
+        w.expect(w.put("data", "a", DATA))
+        path = "/v1/objects/data/a"
+        w.expect(w.request("PATCH", path, json.dumps({"value": {"k": "v" * 8188}})))
+        for value, status in ("1577836800.000000000", 200), ("1" * 100, 400):
+            assert w.request("PUT", path, DATA, {"Ais-Custom-Md": f"x-amz-meta-mtime={value}"})[0] == status
+
+
 def test_python_escapes_the_names_in_its_warnings(orlop, caplog):
     with Node() as node:
         bucket = orlop.Bucket("ais://runs", endpoint=node.url).create()

@@ -30,6 +30,7 @@ struct job {
                 uint64_t count;
                 char first[180];
                 bool lasting; /* one of them was not UNAVAILABLE, so a new attempt keeps them */
+                bool logged; /* false if too many jobs had errors in the minute of the first one */
         } errors; /* lock: of job_note_error() */
         struct buf message; /* job_spec.message; immutable */
         /* attempt.c; the worker sets them between attempts: */

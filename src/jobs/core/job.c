@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "flow/own/pace.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/core.h"
@@ -198,6 +198,7 @@ static void shorten(char *to, size_t size, const char *text)
 
 void job_note_error(struct job *j, struct err *e)
 {
+        static struct log_limit jobs; /* each request can start one */
         char text[2 * OBJECT_NAME_MAX + 512];
         err_text(e, text, sizeof(text));
         bool lasting = e->code != ERR_UNAVAILABLE,
@@ -209,6 +210,7 @@ void job_note_error(struct job *j, struct err *e)
         j->errors.lasting |= lasting;
         uint64_t n = ++j->errors.count;
         if (n == 1) {
+                j->errors.logged = log_limit_admits(&jobs, LOG_LIMIT_CHANGES, LOG_WARN, LOG_FOLDER);
                 shorten(j->errors.first, sizeof(j->errors.first), text);
                 shorten(j->snap.err, sizeof(j->snap.err), text);
         } else {
@@ -216,8 +218,9 @@ void job_note_error(struct job *j, struct err *e)
                          "%s (and %lu more; see the target's log)", j->errors.first,
                          (unsigned long)(n - 1));
         }
+        bool logged = j->errors.logged;
         mutex_unlock(&j->js->lock);
-        if (n <= LOGGED_ERRORS_MAX)
+        if (logged && n <= LOGGED_ERRORS_MAX)
                 log_warn("%s[%s]: %s%s", j->snap.kind->name, j->snap.id, text,
                          n == LOGGED_ERRORS_MAX ? " (further errors of this job are only counted)"
                                                 : "");
