@@ -85,14 +85,22 @@ static bool awaits_target(const struct snapshot *s, const struct bucket *b,
 
 /* ---- what is due ---- */
 
-void flow_circle_fini(struct repair_circle *circle)
+static void free_buckets(struct repair_circle *circle)
 {
         for (size_t i = 0; i < circle->count; i++) {
                 buf_fini(&circle->buckets[i].due[0].names);
                 buf_fini(&circle->buckets[i].due[1].names);
         }
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the only pointer to it is cleared below */
         free(circle->buckets);
-        *circle = (struct repair_circle){ .count = 0 };
+        circle->buckets = NULL;
+        circle->count = 0;
+}
+
+void flow_circle_fini(struct repair_circle *circle)
+{
+        free_buckets(circle);
+        memset(circle, 0, sizeof(*circle));
 }
 
 static int by_bid(const void *a, const void *b)
@@ -105,26 +113,27 @@ static int by_bid(const void *a, const void *b)
 /* Gives the circle the buckets of the snapshot. Everything is due in one that it did not have. */
 static struct err *list_buckets(struct pass *p)
 {
-        struct repair_circle *c = p->circle, next = *c;
-        next.count = p->snap->bucket_count;
-        next.buckets = calloc(next.count + 1, sizeof(*next.buckets));
-        if (next.buckets == NULL)
+        struct repair_circle *c = p->circle;
+        size_t count = p->snap->bucket_count;
+        struct circle_bucket *buckets = calloc(count + 1, sizeof(*buckets));
+        if (buckets == NULL)
                 return err_static(ERR_NO_MEMORY);
-        for (size_t i = 0; i < next.count; i++) {
+        for (size_t i = 0; i < count; i++) {
                 const struct bucket *b = snapshot_bucket_at(p->snap, i);
                 struct circle_bucket fresh = { b->bid, { { .all = true }, { .all = true } } };
                 struct circle_bucket *known =
                         c->count > 0 ? bsearch(&fresh, c->buckets, c->count, sizeof(fresh), by_bid)
                                      : NULL;
-                next.buckets[i] = known != NULL ? *known : fresh;
+                buckets[i] = known != NULL ? *known : fresh;
                 if (known != NULL)
                         *known = fresh;
                 else if (!is_replicated(p, b))
-                        next.single_done = false;
+                        c->single_done = false;
         }
-        qsort(next.buckets, next.count, sizeof(*next.buckets), by_bid);
-        flow_circle_fini(c);
-        *c = next;
+        qsort(buckets, count, sizeof(*buckets), by_bid);
+        free_buckets(c);
+        c->buckets = buckets;
+        c->count = count;
         return NULL;
 }
 
@@ -143,7 +152,7 @@ static struct err *read_basis(struct pass *p, struct circle_basis *ret)
                 if (is_replicated(p, snapshot_bucket_at(p->snap, i)))
                         TRY(flow__roll_call(p->node, p->snap, snapshot_bucket_at(p->snap, i),
                                             &p->roll));
-        for (unsigned i = 0; i < p->roll.targets; i++)
+        for (unsigned i = 0; p->roll.reports != NULL && i < p->roll.targets; i++)
                 if (p->roll.reports[i].doubtful)
                         ret->doubts += placement_digest(str_of(p->roll.reports[i].target)) +
                                        p->roll.reports[i].disk_away;
