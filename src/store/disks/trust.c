@@ -1,6 +1,7 @@
 /* store/disks/trust.c: see trust.h. set_memory.c reads and writes the rows. */
 #include "store/disks/trust.h"
 
+#include "os/clock.h"
 #include "os/random.h"
 #include "store/commit/commit.h"
 #include "store/disks/mountpath.h"
@@ -64,12 +65,17 @@ uint64_t store_baseline(struct store *s)
         return least == most ? most : 0;
 }
 
+/* The caller's proof of a lost write does not recur, so this waits until a hung disk responds or is
+ * taken out. It pauses without the lock, which taking the disk out requires. */
 struct err *store_doubt(struct store *s)
 {
-        struct peers p;
-        LOCK_SCOPE(&s->lock);
-        TRY(peers__load(s, &p));
-        p.doubt = random_u64() | 1;
-        TRY(store__set_withdraw(s));
-        return peers__publish(s, &p);
+        for (;; clock_sleep_ns(NS_PER_SEC)) {
+                struct peers p;
+                LOCK_SCOPE(&s->lock);
+                TRY(peers__load(s, &p));
+                p.doubt = random_u64() | 1;
+                AUTO_ERR struct err *hung = store__set_withdraw(s);
+                if (hung == NULL)
+                        return peers__publish(s, &p);
+        }
 }
