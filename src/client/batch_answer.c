@@ -124,13 +124,12 @@ static bool eat(struct str *s, struct str head)
         return true;
 }
 
-/* Whether a member is named as the answer to this item: "BUCKET/OBJECT[/MEMBER]"; what is missing
- * lies in a folder. */
-static bool is_answer(struct str name, const struct orlop_bucket *b, const struct orlop_item *item,
-                      bool *ret_missing)
+/* Whether a member is named as the answer to this item: "[FOLDER/]BUCKET/OBJECT[/MEMBER]". A bucket
+ * can have the same name as such a folder. */
+static bool is_answer(struct str name, struct str folder, const struct orlop_bucket *b,
+                      const struct orlop_item *item)
 {
-        *ret_missing = eat(&name, STR("__404__/"));
-        if (!eat(&name, str_of(b->name)) || !eat(&name, STR("/")) ||
+        if (!eat(&name, folder) || !eat(&name, str_of(b->name)) || !eat(&name, STR("/")) ||
             !eat(&name, str_of(item->object)))
                 return false;
         struct str member = str_of(item->member);
@@ -161,12 +160,13 @@ static struct err *take(struct answer *x, struct archive_reader *r, const struct
                         const struct orlop_item *item, struct str *ret)
 {
         struct archive_member m;
-        bool end, missing;
+        bool end;
         TRY(archive_reader_next(r, &m, &end));
         if (end || !m.plain)
                 return other_number();
-        bool omitted = x->plans && eat(&m.name, STR("__plan__/"));
-        if (!is_answer(m.name, b, item, &missing))
+        bool omitted = x->plans && is_answer(m.name, STR("__plan__/"), b, item);
+        bool missing = is_answer(m.name, STR("__404__/"), b, item);
+        if (!omitted && !missing && !is_answer(m.name, STR(""), b, item))
                 return err_new(ERR_MALFORMED,
                                "the response has \"" STR_FMT "\" where \"%s\" was requested",
                                STR_ARG(m.name), item->object);

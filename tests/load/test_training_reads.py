@@ -232,6 +232,13 @@ def test_an_epoch_follows_plans_from_one_mib_on(six):
         check(dict(lib.epoch([*mixed, "missing"], 9, missing_ok=True)), mixed | {"missing": None})
 
 
+@pytest.mark.parametrize("name", ["__plan__", "__404__"])
+def test_a_bucket_may_be_named_like_the_folder_of_omitted_items(six, name):
+    objects = fill(six, name, "4+2", samples(MIB, 1) | samples(KIB, 2))
+    with client(six.members[0], name) as lib:
+        check(dict(lib.epoch([*objects, "missing"], 4, missing_ok=True)), objects | {"missing": None})
+
+
 def test_some_epochs_get_no_plans(six, monkeypatch):
     objects = samples(MIB, 2)
     fill(six, "sealed", "4+2", objects, ENCRYPTED)
