@@ -20,6 +20,8 @@ LONG = 3 * PATIENCE  # for a rebalance
 
 
 class World:
+    victim_may_leave_service = False  # an event sets it while the disk hangs
+
     def __init__(self, cluster: Cluster, cloud: Node, victim: Member, fs: loopfs.LoopFs | None):
         self.fs = fs  # of the disk, if it has its own
         self.cluster, self.cloud = cluster, cloud
@@ -28,7 +30,6 @@ class World:
         self.ports = [m.port for m in cluster.members]  # where clients send requests
         self.victim_id = victim.ids()["target"]
         self.victim_member = victim.ask("/v1/orlop/cluster")["member"]
-        self.victim_may_leave_service = False
 
     def request(self, method: str, path: str, message: Any = None, node: str = "") -> Reply:
         """An administrator's request, at a node other than the victim."""
