@@ -215,6 +215,13 @@ def test_the_chosen_copy_source_is_authorized(cluster, admin, user, bucket):
             assert read(w, f"/s3/{bucket}/copy") == b"open%20two"
 
 
+def test_a_prefix_that_is_longer_than_any_name_lists_nothing(admin, bucket):
+    admin.s3().put_object(Bucket=bucket, Key="a" * 1024, Body=DATA)
+    for length, count in (1024, 1), (1025, 0), (1500, 0):
+        assert admin.s3().list_objects_v2(Bucket=bucket, Prefix="a" * length)["KeyCount"] == count
+        assert len(admin.s3().list_object_versions(Bucket=bucket, Prefix="a" * length).get("Versions", [])) == count
+
+
 def test_hidden_files_can_be_listed_and_deleted(admin, bucket):
     names = ["..a", ".b", "d/..c", "d/.DS_Store", "d/a.jpg"]
     with admin.wire() as w:

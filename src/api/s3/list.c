@@ -84,6 +84,8 @@ static struct err *fill(struct listing *l)
                                        .listing = l->id,
                                        .continues = true, /* no ID is used twice */
                                        .stop = is_over };
+        if (l->h.prefix.n > OBJECT_NAME_MAX) /* no name has it, and targets would refuse it */
+                return NULL;
         for (bool more = true; (more || l->skip) && !l->page.full;) {
                 char buf[OBJECT_KEY_MAX];
                 struct str unused;
