@@ -123,9 +123,9 @@ static struct err *new_custom(struct committer *c, const struct entry *en, const
         TRY(buf_err(&old));
         store_custom_merge(buf_str(&old), a->custom, &b);
         TRY(buf_err(&b));
-        TRY(check_growth(buf_str(&old), buf_str(&b)));
         if (b.n > RECORD_CUSTOM_MAX)
                 return err_new(ERR_TOO_LARGE, "custom metadata of %zu bytes", b.n);
+        TRY(check_growth(buf_str(&old), buf_str(&b)));
         char *p = arena_dup(&c->arena, b.p ? b.p : "", b.n);
         if (!p)
                 return err_static(ERR_NO_MEMORY);
