@@ -15,14 +15,13 @@ struct values {
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 struct err *__wrap_rpc_server_add(struct rpc_server *s, const struct rpc_route *routes, void *ctx);
-/* RPC_ROUTE() makes a route point into its spec, which begins with the path. */
 struct err *__wrap_rpc_server_add(struct rpc_server *s, const struct rpc_route *routes, void *ctx)
 {
         (void)s, (void)ctx;
         for (const struct rpc_route *r = routes; r->method != NULL; r++) {
-                if ((uintptr_t)r->method - (uintptr_t)r->path != offsetof(struct rpc_spec, method))
+                const struct rpc_spec *spec = r->spec;
+                if (spec == NULL)
                         continue;
-                const struct rpc_spec *spec = (const void *)r->path;
                 ASSERT(spec_count < ARRAY_LEN(specs) && spec->size <= sizeof(struct values));
                 specs[spec_count++] = spec;
         }

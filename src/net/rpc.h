@@ -43,9 +43,11 @@ struct rpc_req {
 };
 /* Answers a call: fills rq->resp, or returns an error. What it put into resp before an error is dropped. */
 typedef struct err *rpc_handler_fn(struct rpc_req *rq);
+struct rpc_spec;
 struct rpc_route {
         const char *method;            /* "GET", …; null ends a table */
         const char *path;              /* "/v1/beat"; compared with the raw path */
+        const struct rpc_spec *spec;   /* its declaration (rpc_fields.h); null if it has none */
         bool prefix;                   /* all paths that begin with it; the longest match wins */
         bool anonymous;                /* allowed to peers without certificate, or of no known cluster: joining only */
         enum pool_class cls;           /* of the worker that runs handle */

@@ -60,8 +60,8 @@ struct rpc_spec {
 };
 #define RPC_SPEC(verb, route, type, table)                                                         \
         .method = { verb }, .path = { route }, .fields = (table), .size = sizeof(type)
-/* The method and path in a struct rpc_route. */
-#define RPC_ROUTE(spec) .method = (spec).method, .path = (spec).path
+/* The method, path and spec in a struct rpc_route. */
+#define RPC_ROUTE(call) .method = (call).method, .path = (call).path, .spec = &(call)
 
 /* A call with its arguments, which are borrowed. */
 struct rpc_args {
