@@ -3,6 +3,7 @@
 `orlop bench` reports those retries, and they account for all that the nodes' metrics count in addition."""
 
 import pytest
+
 from test_bench import assert_empty, assert_reads_match, counters, results, start
 
 WORDS = ("--only=small", "--size=1MiB", "--time=3s", "--jobs=16")
