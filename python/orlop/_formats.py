@@ -218,8 +218,8 @@ def index_lines(
                     if row_keys is not None:
                         row_keys.append(key_of(data_of({"text": row} if is_text else row)))
                 except RecursionError:
-                    why = f"arrays and objects can be nested up to {_DEEPEST} levels: flatten the value, or store it as a string"
-                    raise Invalid(f"{version.uri}, line {number + i} is nested too deeply; {why}") from None
+                    limit = f"arrays and objects can be nested up to {_DEEPEST} levels: flatten the value, or store it as a string"
+                    raise Invalid(f"{version.uri}, line {number + i} is nested too deeply; {limit}") from None
                 except ValueError as e:
                     why = f"{e.msg} (column {e.colno})" if isinstance(e, json.JSONDecodeError) else e
                     kind = "UTF-8" if is_text else "JSON"
