@@ -275,7 +275,8 @@ def test_example(pictures, example, tmp_path):
     assert (first := stored())
     if example != "accelerate":
         on_ranks(1, job, launcher=False)
-        assert stored() == first  # it has resumed after the last checkpoint
+        taken = {"runs/trainer/.run": "2"} if example == "trainer" else {}  # each start takes the folder
+        assert stored() == first | taken  # it has resumed after the last checkpoint
 
 
 def test_example_under_torchrun(pictures):
