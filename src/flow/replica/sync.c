@@ -178,14 +178,16 @@ static bool must_get_writes(const struct syncing *y, const struct replica_report
 }
 
 /* A placeholder is given only for a revision of an earlier epoch in an unsettled bucket, because only
- * then is a rebalance sure to come across the name. */
+ * then is a rebalance sure to come across the name. A doubtful target gets none: if its disk returned,
+ * the copy there would replace the placeholder, and look current. */
 static bool may_wait_for_repair(const struct syncing *y, const struct replica_report *r)
 {
         if (r == NULL || r->revision.stamp.hlc != 0 || snapshot_bucket_is_settled(y->snap, y->bucket->bid) ||
             must_get_writes(y, r))
                 return false;
-        return r->placeholder || (y->verdict.best->revision.epoch < y->snap->placement.epoch &&
-                                  flow__local_is_large(y->node, y->bucket->bid, y->name));
+        return r->placeholder ||
+               (!r->doubtful && y->verdict.best->revision.epoch < y->snap->placement.epoch &&
+                flow__local_is_large(y->node, y->bucket->bid, y->name));
 }
 
 /* Chooses the holders that go without a copy for now, and gives them placeholders. One other holder
@@ -240,8 +242,10 @@ static struct err *spread(struct syncing *y, const struct replica_report *own, c
 static void remember(struct syncing *y, struct revision revision)
 {
         const struct obj_meta *head = &y->survey.heads[0];
-        if (y->verdict.confirmed && !head->unconfirmed && revision_cmp(obj_revision(head), revision) == 0 &&
-            (y->survey.reports[0].doubtful || flow__replica_is_checked(y->node, y->snap, y->bucket, y->digest, head)))
+        if (y->verdict.confirmed && !head->unconfirmed &&
+            revision_cmp(obj_revision(head), revision) == 0 &&
+            (y->survey.reports[0].doubtful || y->survey.reports[0].spared ||
+             flow__replica_is_checked(y->node, y->snap, y->bucket, y->digest, head)))
                 return;
         err_free(store_name_confirm(y->node->store, &(struct obj_key){ y->bucket->bid, y->name }, revision,
                                     y->snap->placement.epoch));
