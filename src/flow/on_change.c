@@ -11,6 +11,7 @@
 #include "flow/bucket_changes.h"
 #include "flow/layout/later.h"
 #include "flow/repair/slices.h"
+#include "flow/list/by_owner.h"
 #include "flow/list/cursors.h"
 #include "flow/object/append_state.h"
 #include "flow/object/upload_index.h"
@@ -44,6 +45,7 @@
 #include "os/clock.h"
 #include "os/sysinfo.h"
 #include "store/atime.h"
+#include "store/disks/homes.h"
 #include "store/faults.h"
 #include "store/bucket_names.h"
 #include "store/lost.h"
@@ -219,6 +221,7 @@ static struct err *expire(void *arg)
         }
         flow__baseline_renew(n);
         flow__list_cursors_expire(w->cursors, clock_mono_ns());
+        flow__owner_runs_expire(w->owner_runs, clock_mono_ns());
         flow__staged_expire(n, clock_mono_ns());
         flow__write_ids_expire(n, clock_mono_ns());
         buffers_trim(flow_held_buffers());
@@ -325,6 +328,8 @@ struct err *flow_start(struct node *n)
         if (e == NULL)
                 e = flow__list_cursors_new(share_of_memory(32, UINT64_C(256) << 20), &w->cursors);
         if (e == NULL)
+                e = flow__owner_runs_new(share_of_memory(64, UINT64_C(256) << 20), &w->owner_runs);
+        if (e == NULL)
                 e = start_tasks(n);
         if (e != NULL)
                 flow_stop(n);
@@ -377,6 +382,7 @@ static void end_work(struct node *n, struct flow_work *w)
         free(w->confirmed);
         flow__upload_index_free(w->upload_index);
         flow__list_cursors_free(w->cursors);
+        flow__owner_runs_free(w->owner_runs);
         if (w->upkeep != NULL)
                 flow__bucket_changes_free(w->upkeep->buckets);
         free(w->upkeep);
@@ -599,6 +605,8 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
                 store_set_bucket_names(n->store, bucket_name, n);
         }
         store_set_epoch(n->store, after->placement.epoch);
+        if (after->feature_level >= FEATURE_LEVEL_12)
+                store_note_homes(n->store);
         follow_tombstones(n, after);
         follow_first_copies(n, after);
         log_err(LOG_ERROR, LOG_FOLDER, flow__note_new_owners(n, after), "disks that were declared lost");

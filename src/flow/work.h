@@ -31,6 +31,7 @@ struct flow_limits;
 struct change_subscriber;
 struct layout_queues;
 struct list_cursors;
+struct owner_runs;
 struct upload_index;
 struct upload_sweep;
 struct flow_sites;
@@ -75,6 +76,7 @@ struct flow_work {
         _Atomic uint64_t replication_news;                  /* counts the changes that were logged for replication */
         struct flow_sites *_Atomic sites; /* site/sites.h; null: not started */
         struct list_cursors *cursors;  /* list/cursors.h */
+        struct owner_runs *owner_runs; /* list/by_owner.h */
         struct layout_queues *layouts; /* layout/later.c */
         struct upload_sweep *uploads;  /* object/upload_sweep.c */
         struct upload_index *upload_index; /* object/upload_index.h */

@@ -115,6 +115,13 @@ struct mountpath {
                 drops; /* the IDs (u64) that have a marker of drop.c here; under store.drop_lock */
         _Atomic int64_t io_error_ns[STORE_ERRORS_KEPT]; /* monotonic, of the last ones; a ring */
 };
+/* The disks before a loss, and their weights (disks/homes.h). */
+struct homes {
+        unsigned n; /* 0: there is no note */
+        uint64_t digests[STORE_MOUNTPATHS_MAX];
+        uint32_t weights[STORE_MOUNTPATHS_MAX];
+        bool lost[STORE_MOUNTPATHS_MAX];
+};
 /* The active mountpaths at a moment: immutable but for `users`. Whoever reads or changes objects enters the set for
  * that time; a change of the set waits until all left. */
 struct mp_set {
@@ -130,6 +137,7 @@ struct mp_set {
         const struct mountpath *unopened; /* one that could not be opened, or null: what is not found may lie there */
         unsigned nunopened;
         uint64_t losses; /* store_losses() */
+        struct homes homes; /* before those losses */
         _Atomic unsigned users;
         struct mp_set *older;
 };
@@ -207,6 +215,7 @@ struct store {
         _Atomic bool relies_on_tombstones; /* of the current set */
         _Atomic bool may_return;        /* a disk that is away was not given up */
         _Atomic bool needs_away;        /* store_set_needs_away() */
+        _Atomic bool notes_homes;       /* store_note_homes() */
         _Atomic int64_t losses_ns;      /* wall clock: when the last of them was met */
         store_mend_fn *mend; /* null: nobody can; set once */
         void *mend_arg;

@@ -1,7 +1,8 @@
-"""What requests cost between eight nodes while one of them is down, and what health says about uneven racks."""
+"""What requests cost while one of eight nodes is down, what three failed disks block, and what health says about uneven racks."""
 
 import json
 import re
+import shutil
 import subprocess
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -115,6 +116,47 @@ def test_costs_with_a_node_down():
         assert down[name].pages <= healthy[name].pages * (COPIES + 1), name
     assert down["folders"].pages <= healthy["folders"].pages and down["folders"].bytes < down["names"].bytes / 10
     assert down["lifecycle"].bytes < 2 * down["names"].bytes * len(NAMES) / 1000
+
+
+def test_three_failed_disks_block_only_their_objects():
+    names = [f"{i:03}" for i in range(80)]
+
+    def body(name):
+        return f"<<{name}>>".encode().ljust(40_000, b".")
+
+    def names_on(disk):
+        files = (f for f in (disk / "orlop/content").rglob("*") if f.is_file())
+        return {found[1].decode() for f in files if (found := re.match(rb"<<(\d+)>>", f.read_bytes()))}
+
+    with Cluster(0, 3, both=1, mountpaths=2) as c, c.rebalanced().wire(timeout=60) as w:
+        w.expect(w.create_bucket("data"))
+        for name in names:
+            w.expect(w.put("data", name, body(name)))
+        victims = c.members[1:]
+        lost = set.intersection(*(names_on(m.dirs[1]) for m in victims))
+        for m in victims:
+            m.pause()  # no repair begins before all three disks are gone
+        for m in victims:
+            shutil.rmtree(m.dirs[1])
+        for m in victims:
+            m.go_on()
+        until("three failed disks", lambda: len(json.loads(orlop(c, "health", "--json", check=False).stdout)["disks_down"]) == 3)
+        c.settle()
+        for name in set(names) - lost:
+            assert w.expect(w.get("data", name))[2] == body(name)
+        for name in sorted(lost)[:2]:
+            assert w.get("data", name)[0] == 503
+        assert "mountpath detach" in orlop(c, "health", check=False).stdout
+
+
+def test_a_request_for_a_dead_node_names_it():
+    with Cluster(0, 1, both=1, mountpaths=1) as c, c.rebalanced().wire() as w:
+        victim = c.members[1]
+        target = victim.ids()["target"]
+        victim.kill()
+        status, _, body = w.request("GET", "/v1/reverse/daemon?what=config", headers={"Ais-Node-Id": target})
+        assert status in (404, 502, 503), body  # it may have been declared down already
+        assert target in json.loads(body)["message"]
 
 
 def test_uneven_racks():

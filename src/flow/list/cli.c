@@ -83,6 +83,8 @@ static void ask(struct list_remotes *r, struct part *p)
                                 .from = { p->from, p->from_n }, .rows = p->rows, .bytes = r->bytes };
         q.part.thin = p->next_thin = r->part.thin && !p->needs_all;
         p->needs_all = false;
+        if (r->part.since_ns != 0)
+                q.age_ns = (uint64_t)MAX(clock_mono_ns() - r->part.since_ns, (int64_t)1);
         r->calls[i] = (struct rpc_fan){ .peer = p->peer, .rq.max = BODY_MAX };
         p->failed = rpc_prepare(RPC_ARGS(&flow__list_spec, &q), &r->lines[i], &r->calls[i].rq);
         if (p->failed)
@@ -438,9 +440,11 @@ size_t flow__list_remotes_pause(struct list_remotes *r)
 
 static bool is_same_part(const struct list_part *a, const struct list_part *b)
 {
-        return a->bid == b->bid && a->epoch == b->epoch && str_eq(a->prefix, b->prefix) && a->full == b->full && a->all == b->all &&
-               a->versions == b->versions && a->dirs == b->dirs && a->owned == b->owned && a->revisions == b->revisions &&
-               a->strict == b->strict && a->thin == b->thin && a->owner == b->owner;
+        return a->bid == b->bid && a->epoch == b->epoch && str_eq(a->prefix, b->prefix) &&
+               a->full == b->full && a->all == b->all && a->versions == b->versions &&
+               a->dirs == b->dirs && a->owned == b->owned && a->revisions == b->revisions &&
+               a->strict == b->strict && a->thin == b->thin && a->owner == b->owner &&
+               a->since_ns == b->since_ns;
 }
 
 bool flow__list_remotes_resume(struct list_remotes *r, const struct cluster_member *const *members, unsigned n,

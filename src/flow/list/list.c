@@ -13,6 +13,7 @@
  * In a large cluster, a page continues with the rows that the listing's previous page has left (cursors.h). */
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/list/cursors.h"
 #include "flow/list/scoped.h"
@@ -49,6 +50,7 @@ void flow__list_start(struct lister *l, const struct flow_list_options *o,
         l->uncovered = false;
         l->name = STR_NONE;
         l->owned_epoch = 0;
+        l->owned_since_ns = 0;
         l->owned_in = NULL;
         struct str after = { o->start_after.p, MIN(o->start_after.n, (size_t)OBJECT_KEY_MAX) };
         l->from_n = MIN(o->prefix.n, sizeof(l->from));
@@ -290,6 +292,7 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
         l->owned_in = filters && l->owned_epoch != 0 && l->owned_epoch == s->placement.epoch && s->target ? s : NULL;
         l->bucket = b;
         p->part.owner = l->owned_in ? s->target->digest : 0;
+        p->part.since_ns = l->owned_in && !flow__is_doubtful(n) ? l->owned_since_ns : 0;
         p->part.thin = filters && o->no_recursion && !o->versions && !l->owned_in;
         return NULL;
 }
@@ -349,12 +352,14 @@ static struct err *list_parts(struct node *n, struct lister *l, const struct par
         struct str from = o.from;
         struct list_remotes *remotes = p->cursor;
         struct list_source *local = NULL;
+        struct list_part own = p->part;
         struct err *e = NULL;
         int64_t start = clock_mono_ns();
         if (p->n && !remotes)
                 e = flow__list_remotes_open(cluster_rpc(n->cluster), p->members, p->n, &o, &remotes);
+        own.since_ns = 0; /* the owner's own scan finds the names that have moved during the walk */
         if (!e && p->local)
-                e = flow__list_local_open(n, &p->part, from, &local);
+                e = flow__list_local_open(n, &own, from, &local);
         if (!e)
                 e = merge_parts(l, p, local, remotes);
         if (p->local)
@@ -461,15 +466,20 @@ struct err *flow_list_name(struct node *n, const struct bucket *b, struct str na
         return list_page(n, b, &l, a, ret_more, ret_last);
 }
 
-struct err *flow_list_owned(struct node *n, const struct snapshot *s, const struct bucket *b, const struct flow_list_options *o,
-                            void (*visit)(void *arg, const struct flow_list_entry *e), void *arg, struct arena *a, bool *ret_more,
-                            struct str *ret_last)
+struct err *flow_list_owned(struct node *n, const struct snapshot *s, const struct bucket *b,
+                            int64_t since_ns, const struct flow_list_options *o,
+                            void (*visit)(void *arg, const struct flow_list_entry *e), void *arg,
+                            struct arena *a, bool *ret_more, struct str *ret_last)
 {
+        struct flow_list_options page = *o;
         struct lister l;
-        ASSERT(o->page_size > 0 && !o->target);
+        ASSERT(o->page_size > 0 && o->listing == 0 && !o->target);
         if (bck_is_hub(&b->bck) || asks_the_cloud(b, o))
                 return flow_list(n, b, o, visit, arg, a, ret_more, ret_last);
-        flow__list_start(&l, o, visit, arg);
+        page.listing = hash_mix((uint64_t)since_ns ^ b->bid) | 1;
+        page.continues = o->start_after.n > 0;
+        flow__list_start(&l, &page, visit, arg);
+        l.owned_since_ns = since_ns;
         l.owned_epoch = s->placement.epoch;
         return list_page(n, b, &l, a, ret_more, ret_last);
 }
@@ -520,13 +530,15 @@ struct err *flow_summary_by_list(struct node *n, const struct bucket *b, struct 
 {
         AUTO_BUF struct buf position = BUF_INIT;
         struct flow_summary sum = { .min_size = UINT64_MAX };
+        int64_t began_ns = clock_mono_ns();
         for (bool more = true; more;) {
                 AUTO_ARENA struct arena a;
                 struct flow_list_options o = { .prefix = prefix, .start_after = buf_str(&position), .page_size = 4096 };
                 struct str last;
                 arena_init(&a, 0, 0);
                 struct share share = { owned_in, b, &sum };
-                TRY(owned_in ? flow_list_owned(n, owned_in, b, &o, count_if_owned, &share, &a, &more, &last)
+                TRY(owned_in ? flow_list_owned(n, owned_in, b, began_ns, &o, count_if_owned, &share,
+                                               &a, &more, &last)
                              : flow_list(n, b, &o, count_if_owned, &share, &a, &more, &last));
                 buf_clear(&position);
                 buf_adds(&position, last);

@@ -3,7 +3,7 @@
  * The scan sees one state of the records. That state counts only if, once it is fixed, this process still held its
  * lease and knew of no newer epoch: a target without a lease may have been replaced, and one that has seen a newer
  * epoch may have given keys away to somebody who is not asked. */
-#include "flow/list/merge.h"
+#include "flow/list/by_owner.h"
 #include "flow/own/begin.h"
 #include "flow/replica/placeholder.h"
 #include "flow/work.h"
@@ -27,6 +27,7 @@ struct local {
         struct list_row row;
         uint64_t listed; /* rows so far */
         unsigned foreign; /* names of other owners so far */
+        struct owner_run *run; /* with part.since_ns: a reference, or null */
         size_t dir;           /* > 0: the row is a directory of this length, and the scan stands inside it */
         char name[OBJECT_KEY_MAX]; /* of a directory */
         char target[NODE_ID_MAX + 1];
@@ -84,6 +85,8 @@ void flow__list_count(struct node *n, uint64_t bid, const struct err *e, int64_t
 static struct err *end_scan(struct local *l)
 {
         struct err *e = l->scan ? store_scan_close(l->scan) : NULL;
+        flow__owner_run_unref(l->run);
+        l->run = NULL;
         l->scan = NULL;
         l->src.row = NULL;
         return e;
@@ -150,6 +153,42 @@ static bool is_wanted(struct local *l)
         return !l->part.owned || snapshot_owns(l->snap, snapshot_digest(l->bucket, l->row.name));
 }
 
+/* Goes from another owner's name to the next one that may be wanted. The first name of a further run stays, because it
+ * shows progress. */
+static struct err *skip_foreign(struct local *l, bool *ret_stays)
+{
+        bool covered = l->run != NULL && flow__owner_run_covers(l->run, l->row.name),
+             scanned = false;
+        *ret_stays = l->run != NULL && !covered;
+        if (!covered) {
+                flow__owner_run_unref(l->run);
+                l->run = NULL;
+                TRY(flow__owner_run_get(l->n, l->snap, &l->part, l->row.name, &l->run, &scanned));
+        }
+        l->src.ends_page = *ret_stays && scanned;
+        if (*ret_stays)
+                return NULL;
+        struct str to = flow__owner_run_next(l->run, l->part.owner, l->row.name);
+        if (to.n == 0)
+                return end_scan(l);
+        store_scan_seek(l->scan, to);
+        return NULL;
+}
+
+/* Reads the next row that is wanted, or ends the scan. */
+static struct err *find_row(struct local *l)
+{
+        for (bool found = false; !found && l->scan;) {
+                if (!store_scan_next(l->scan, l->part.full, &l->row.name, &l->row.meta))
+                        return end_scan(l);
+                if (l->part.since_ns != 0 && !object_is_older(l->row.name) && is_foreign(l))
+                        TRY(skip_foreign(l, &found));
+                else
+                        found = is_wanted(l);
+        }
+        return NULL;
+}
+
 static struct err *next(struct list_source *s)
 {
         struct local *l = CONTAINER_OF(s, struct local, src);
@@ -158,10 +197,9 @@ static struct err *next(struct list_source *s)
         if (l->dir)
                 leave_dir(l);
         struct obj_meta *m = &l->row.meta;
-        do {
-                if (!store_scan_next(l->scan, l->part.full, &l->row.name, m))
-                        return end_scan(l);
-        } while (!is_wanted(l));
+        TRY(find_row(l));
+        if (!l->scan)
+                return NULL;
         if (is_foreign(l)) /* it only shows progress */
                 *m = (struct obj_meta){ .stamp = { .hlc = 1 }, .tombstone = true, .mountpath = m->mountpath };
         if (flow__is_placeholder(m))

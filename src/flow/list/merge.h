@@ -32,6 +32,7 @@ struct list_source {
         const struct list_row *row;
         const char *target; /* id of the node */
         bool doubtful;      /* it may lack older versions, so it loses to an equal head */
+        bool ends_page;     /* finding the row has taken a page's share of work */
         /* The merge's: its place among the sources, and its links in a heap or a list. */
         unsigned index;
         struct list_source *left, *right;
@@ -82,6 +83,7 @@ struct lister {
         /* See scoped.h. */
         struct str name;          /* not null: only its holders are asked */
         uint64_t owned_epoch;     /* not 0: while this epoch lasts, only the names of this node are wanted */
+        int64_t owned_since_ns;   /* with owned_epoch: when the walk began */
         const struct snapshot *owned_in; /* of the current attempt, if it is in that epoch */
         const struct bucket *bucket;     /* with owned_in */
 };
@@ -111,6 +113,7 @@ struct list_part {
         bool dirs;         /* names below the first '/' behind the prefix are folded into DIR rows */
         bool thin;         /* without dirs: of such a directory, the rows behind the first live one may be left out */
         uint64_t owner;    /* not 0: names that the target with this digest does not own may be left out */
+        int64_t since_ns; /* with owner, unless 0: so may names that have arrived since this time (clock_mono) */
         /* Replicated buckets: */
         bool owned;        /* only the names that the target owns */
         bool revisions;    /* rows carry the epochs of their revisions */

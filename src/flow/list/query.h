@@ -9,6 +9,7 @@ struct page_query {
         struct list_part part;
         bool replicated;      /* the part's flags for replicated buckets are sent */
         struct str from;      /* the first name that is wanted */
+        uint64_t age_ns;      /* stands for part.since_ns */
         uint64_t rows, bytes; /* the limits of the page */
 };
 extern const struct rpc_spec flow__list_spec;

@@ -14,9 +14,11 @@ MUST_CHECK struct err *flow_list_name(struct node *n, const struct bucket *b, st
                                       void *arg, struct arena *a, bool *ret_more,
                                       struct str *ret_last);
 /* Lists the stored names that this node owns in `s`. Other names can be among them, and the caller
- * skips those. Directories are not listed reliably. */
+ * skips those. Directories are not listed reliably. All pages of a walk give the time at which it
+ * began (clock_mono), and may lack later changes. */
 MUST_CHECK struct err *flow_list_owned(struct node *n, const struct snapshot *s,
-                                       const struct bucket *b, const struct flow_list_options *o,
+                                       const struct bucket *b, int64_t since_ns,
+                                       const struct flow_list_options *o,
                                        void (*visit)(void *arg, const struct flow_list_entry *e),
                                        void *arg, struct arena *a, bool *ret_more,
                                        struct str *ret_last);

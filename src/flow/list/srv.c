@@ -15,11 +15,15 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct page_query, "all", part.all) },
         { RPC_FIELD(struct page_query, "dirs", part.dirs) },
         { RPC_FIELD(struct page_query, "versions", part.versions) },
-        { RPC_FIELD(struct page_query, "owned", part.owned), RPC_IF(struct page_query, replicated) },
-        { RPC_FIELD(struct page_query, "revisions", part.revisions), RPC_IF(struct page_query, replicated) },
-        { RPC_FIELD(struct page_query, "strict", part.strict), RPC_IF(struct page_query, replicated) },
+        { RPC_FIELD(struct page_query, "owned", part.owned),
+          RPC_IF(struct page_query, replicated) },
+        { RPC_FIELD(struct page_query, "revisions", part.revisions),
+          RPC_IF(struct page_query, replicated) },
+        { RPC_FIELD(struct page_query, "strict", part.strict),
+          RPC_IF(struct page_query, replicated) },
         { RPC_FIELD(struct page_query, "thin", part.thin), .optional = true },
         { RPC_FIELD(struct page_query, "owner", part.owner), .optional = true },
+        { RPC_FIELD(struct page_query, "age", age_ns), .optional = true },
         { RPC_FIELD(struct page_query, "prefix", part.prefix) },
         { RPC_FIELD(struct page_query, "from", from) },
         { .key = NULL },
@@ -47,6 +51,8 @@ static struct err *fill(const struct page_query *q, struct list_source *s, struc
         while (s->row && w->count < q->rows && w->b->n < end) {
                 flow__list_page_add(w, s->row, s->row->meta.mountpath);
                 behind_n = flow__list_behind(s->row->name, s->row->kind == LIST_DIR, behind);
+                if (s->ends_page)
+                        break;
                 TRY(skip_directory(q, s));
                 TRY(s->ops->next(s));
         }
@@ -78,6 +84,8 @@ static struct err *get_list(struct rpc_req *rq)
         TRY(RPC_READ(rq, &flow__list_spec, &q));
         if (q.rows == 0 || q.from.n > LIST_FROM_MAX || q.part.prefix.n > OBJECT_KEY_MAX)
                 return err_new(ERR_INVALID, "rows %lu, from of %zu bytes", (unsigned long)q.rows, q.from.n);
+        if (q.age_ns != 0) /* the call's delay makes this later than it was, which is safe */
+                q.part.since_ns = start - (int64_t)MIN(q.age_ns, (uint64_t)start - 1);
         struct err *e = make_page(n, &q, &b);
         flow__list_count(n, q.part.bid, e, start);
         TRY(e);

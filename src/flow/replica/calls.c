@@ -152,7 +152,7 @@ struct err *flow__survey(struct node *n, const struct snapshot *s, const struct 
                         TRY(flow__local_report(n, b->bid, names[i], deep, a, &reports[0], &survey.heads[i]));
                 reports[0].target = own_id(s);
                 for (unsigned k = 0; k < survey.targets; k++)
-                        survey.doubtful |= reports[k].doubtful;
+                        survey.doubtful |= reports[k].doubtful || reports[k].spared;
         }
         *ret = survey;
         return NULL;

@@ -24,7 +24,7 @@ struct survey {
         unsigned names, targets;
         struct replica_report *reports; /* for each name, one from each target; this node's is first */
         struct obj_meta *heads;         /* this node's, for each name */
-        bool doubtful;                  /* one of the targets is */
+        bool doubtful;                  /* one of the targets is, for any name */
 };
 /* Asks the targets that hold any of the names, now or in an unsettled placement, and `also` (a target
  * id, or null). An empty name asks all targets about themselves. Targets that do not respond are left

@@ -63,6 +63,7 @@ struct replica_report {
         bool object;              /* the head is an object, not a delete marker or tombstone */
         bool tombstone, unconfirmed;
         bool doubtful;            /* it has lost a disk or this record, so it may have had more */
+        bool spared; /* it is not doubtful for this name, but has lost a disk with other names */
         bool disk_away;           /* that disk may come back */
         bool placeholder;         /* it has nothing, and writes may have left it out (placeholder.h) */
         bool deferred;            /* it lacks the data of the head or, if `rows` was asked for, of any version */

@@ -4,6 +4,7 @@
 #include "flow/own/damage.h"
 #include "flow/replica/placeholder.h"
 #include "store/chunks.h"
+#include "store/disks/homes.h"
 #include "store/lost.h"
 #include "store/slices.h"
 
@@ -72,11 +73,19 @@ static struct err *add_to_digest(void *arg, struct str key, const struct obj_met
         return NULL;
 }
 
+/* Whether the node's losses may include records of this name. An empty name stands for all. */
+static bool may_lack(struct node *n, struct store_lack lack, uint64_t bid, struct str name)
+{
+        return lack.losses != 0 &&
+               (name.n == 0 || !store_home_survives(n->store, &(struct obj_key){ bid, name }));
+}
+
 struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bool deep, struct arena *a,
                                struct replica_report *ret, struct obj_meta *ret_head)
 {
         /* A disk may be lost, or its loss repaired, while the record is read. */
         struct store_lack before = store_lacks(n->store);
+        bool lost = may_lack(n, before, bid, name);
         struct obj_meta head = { .size = 0 };
         struct digest all = { .node = n, .bid = bid };
         bool placeholder = false;
@@ -90,7 +99,7 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
         if (damaged)
                 head = (struct obj_meta){ .size = 0 };
         struct store_lack after = store_lacks(n->store);
-        bool lost = before.losses != 0 || after.losses != 0;
+        lost = lost || may_lack(n, after, bid, name);
         *ret = (struct replica_report){
                 .revision = obj_revision(&head),
                 .size = head.size,
@@ -103,6 +112,7 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
                 .unconfirmed = head.unconfirmed,
                 .placeholder = placeholder,
                 .doubtful = lost || damaged,
+                .spared = !lost && !damaged && (before.losses != 0 || after.losses != 0),
                 .disk_away = damaged || (lost && (before.may_return || after.may_return))
         };
         if (ret_head != NULL)

@@ -113,7 +113,7 @@ void flow__report_encode(const struct replica_report *r, struct buf *b)
         buf_addc(b, (char)((r->object ? REPORT_OBJECT : 0) | (r->tombstone ? REPORT_TOMBSTONE : 0) |
                            (r->unconfirmed ? REPORT_UNCONFIRMED : 0) |
                            (r->doubtful ? REPORT_DOUBTFUL : 0) |
-                           (r->disk_away ? REPORT_DISK_AWAY : 0) |
+                           (r->disk_away || r->spared ? REPORT_DISK_AWAY : 0) |
                            (r->placeholder ? REPORT_PLACEHOLDER : 0) |
                            (r->deferred ? REPORT_DEFERRED : 0) | (r->lost ? REPORT_LOST : 0)));
         add_revision(b, r->revision);
@@ -128,7 +128,10 @@ struct err *flow__report_decode(struct buf_reader *in, struct replica_report *re
                                     .tombstone = flags & REPORT_TOMBSTONE,
                                     .unconfirmed = flags & REPORT_UNCONFIRMED,
                                     .doubtful = flags & REPORT_DOUBTFUL,
-                                    .disk_away = flags & REPORT_DISK_AWAY,
+                                    .disk_away =
+                                            flags & REPORT_DISK_AWAY && flags & REPORT_DOUBTFUL,
+                                    .spared =
+                                            flags & REPORT_DISK_AWAY && !(flags & REPORT_DOUBTFUL),
                                     .placeholder = flags & REPORT_PLACEHOLDER,
                                     .deferred = flags & REPORT_DEFERRED,
                                     .lost = flags & REPORT_LOST };

@@ -93,6 +93,7 @@ static struct {
         int committed; /* the state that the innermost request made, or 0 */
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
+        unsigned disks_away;        /* in test_homes.h */
         struct cluster *damaged_at; /* it has a damaged file, of the version with this birth; or null */
         uint64_t damaged_born;
         unsigned storage_faults, progress;
@@ -317,7 +318,8 @@ WRAPPED(struct err *, flow__layout_repair, (struct node *n, const struct snapsho
                                             const struct layout_ref *ref, const struct cluster_member *damaged, bool *ret))
 {
         struct err *e = __real_flow__layout_repair(n, s, b, ref, damaged, ret);
-        require(err_code(e) != ERR_CORRUPT, "a version has lost too many slices");
+        require(err_code(e) != ERR_CORRUPT || sim.disks_away > 1,
+                "a version has lost too many slices");
         return e;
 }
 
@@ -978,6 +980,7 @@ static void test_schedules(void **state)
 #include "flow/sim/test_writes.h"
 #include "flow/sim/test_write_table.h"
 #include "flow/sim/test_restarts.h"
+#include "flow/sim/test_homes.h"
 #include "flow/work.h"
 
 int main(int argc, char **argv)
@@ -1069,6 +1072,11 @@ int main(int argc, char **argv)
                 cmocka_unit_test(test_late_copy_at_a_holder),
                 cmocka_unit_test(test_holders_wait_for_the_upgrade),
                 cmocka_unit_test(test_disk_fails_after_the_record),
+                cmocka_unit_test(test_three_targets_lose_a_disk),
+                cmocka_unit_test(test_mixed_store_loses_a_disk),
+                cmocka_unit_test(test_further_loss_ends_the_note),
+                cmocka_unit_test(test_disk_returns_with_a_large_name),
+                cmocka_unit_test(test_schedules_of_three_hosts),
                 cmocka_unit_test(test_schedules),
                 cmocka_unit_test(test_restart_schedules),
         };

@@ -8,6 +8,7 @@
 #include "flow/object/chunks.h"
 #include "store/chunks.h"
 #include "store/disks/background.h"
+#include "store/disks/homes.h"
 
 #ifdef ORLOP_STORE_MEM /* a disk would return empty, without any sign of that */
 #define DISKS_KEEP_RECORDS false
@@ -39,6 +40,7 @@ static void disks_open(struct cluster *c)
         for (unsigned i = 0; i < ARRAY_LEN(paths); i++)
                 snprintf(disks.paths[i], sizeof(disks.paths[i]), "%s/%u", disks.dir, i);
         disks.store = open_store_on(number, paths, ARRAY_LEN(paths));
+        store_note_homes(disks.store);
         disks.target = c;
         replace_store(c, disks.store);
 }

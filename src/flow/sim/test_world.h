@@ -455,6 +455,14 @@ WRAPPED(struct store_lack, store_lacks, (const struct store *s))
         return __real_store_lacks(s);
 }
 
+WRAPPED(bool, store_home_survives, (struct store * s, const struct obj_key *key))
+{
+        for (const struct cluster *c = w.t; c < w.t + TARGETS; c++)
+                if (c->node.store == s && c->doubtful)
+                        return false;
+        return __real_store_home_survives(s, key);
+}
+
 /* A gateway has no store that could tell. */
 WRAPPED(uint64_t, flow__small_max, (const struct node *n))
 {

@@ -91,6 +91,7 @@ struct page {
         const struct snapshot *snap;
         const struct bucket *bucket;
         struct arena *arena;
+        int64_t began_ns; /* of the walk */
         struct str prefix, after, last;
         bool more, no_memory;
         unsigned n;
@@ -139,7 +140,8 @@ static struct err *list_page(struct node *n, struct page *p)
         p->n = 0;
         if (p->walk->held)
                 return flow_list(n, p->bucket, &o, add_name, p, p->arena, &p->more, &p->last);
-        return flow_list_owned(n, p->snap, p->bucket, &o, add_name, p, p->arena, &p->more, &p->last);
+        return flow_list_owned(n, p->snap, p->bucket, p->began_ns, &o, add_name, p, p->arena,
+                               &p->more, &p->last);
 }
 
 /* A job on a cache does not wait for a target that is down. */
@@ -177,12 +179,17 @@ static struct err *read_page(struct job *j, struct page *p)
 }
 
 /* Visits one page; *after is where the next one starts. It waits for a target that has the only copy of some names. */
-static struct err *prefix_page(struct job *j, const struct job_walk *walk, struct str prefix, struct buf *after, bool *ret_more)
+static struct err *prefix_page(struct job *j, const struct job_walk *walk, struct str prefix,
+                               int64_t began_ns, struct buf *after, bool *ret_more)
 {
         for (int64_t deadline = clock_mono_ns() + JOB_PATIENCE_NS;;) {
                 AUTO_SNAPSHOT const struct snapshot *snap = NULL;
                 AUTO_ARENA struct arena arena;
-                struct page p = { .walk = walk, .arena = &arena, .prefix = prefix, .after = buf_str(after) };
+                struct page p = { .walk = walk,
+                                  .arena = &arena,
+                                  .began_ns = began_ns,
+                                  .prefix = prefix,
+                                  .after = buf_str(after) };
 
                 arena_init(&arena, 64 * 1024, 0);
                 TRY(page_begin(j, walk, &snap, &p.bucket));
@@ -289,12 +296,13 @@ static bool asks_cloud(struct job *j, const struct job_walk *walk)
 static struct err *each_prefix(struct job *j, const struct job_walk *walk, struct str prefix)
 {
         AUTO_BUF struct buf after = BUF_INIT;
+        int64_t began_ns = clock_mono_ns();
         bool more = true;
 
         if (asks_cloud(j, walk))
                 return each_in_cloud(j, walk, prefix);
         while (more)
-                TRY(prefix_page(j, walk, prefix, &after, &more));
+                TRY(prefix_page(j, walk, prefix, began_ns, &after, &more));
         return NULL;
 }
 

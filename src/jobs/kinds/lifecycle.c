@@ -77,6 +77,7 @@ struct life {
         bool may_list;
         struct list link;  /* in pass.walks */
         struct buf after;  /* the last key of the previous page */
+        int64_t began_ns;  /* clock_mono of the first page */
         struct site_hold hold;
         atomic_bool failed;
         bool extra;        /* it began during the pass, because the bucket was due again */
@@ -306,7 +307,8 @@ static struct err *listed_page(struct life *l, struct buf *after, bool *ret_more
         struct err *e;
         do {
                 p->n = 0;
-                e = flow_list_owned(job_node(l->job), l->snap, l->bucket, &o, add_listed, p, &a, ret_more, &last);
+                e = flow_list_owned(job_node(l->job), l->snap, l->bucket, l->began_ns, &o,
+                                    add_listed, p, &a, ret_more, &last);
         } while (job__try_again(l->job, &e, &tries));
         TRY(e);
         if (p->no_memory)
@@ -411,6 +413,8 @@ static struct err *advance(struct life *l, bool *ret_more)
         TRY(read_rules(l));
         if (l->rules.n == 0)
                 return NULL;
+        if (l->after.n == 0)
+                l->began_ns = clock_mono_ns();
         TRY(page(l, &l->after, ret_more));
         return *ret_more ? NULL : abort_uploads(l);
 }

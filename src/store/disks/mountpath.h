@@ -36,6 +36,7 @@ struct peers {
         bool mixed;
         bool running;   /* a disk is in use, or was when its last run ended (trust.h) */
         uint64_t doubt; /* not 0: records are missing (trust.h) */
+        struct homes homes;
 };
 /* Reads what the active mountpaths remember and makes of it what holds now. */
 MUST_CHECK struct err *peers__load(struct store *s, struct peers *ret);

@@ -14,6 +14,7 @@
 #include "store/detached.h"
 #include "store/disks/background.h"
 #include "store/disks/given_up.h"
+#include "store/disks/homes.h"
 #include "store/disks/openings.h"
 #include "store/disks/outdated.h"
 #include "store/disks/reserve.h"
@@ -62,6 +63,7 @@ static struct err *remember_change(struct store *s, const char *gone, struct pee
 {
         TRY(peers__load(s, p));
         p->mixed = p->nactive > 1 || p->mixed;
+        homes__note(s, (const char(*)[32])p->active, p->nactive, &p->homes);
         for (unsigned i = 0; gone && i < p->nabsent; i++)
                 if (!strcmp(p->absent[i], gone)) {
                         memmove(p->absent[i], p->absent[i + 1], (p->nabsent - i - 1) * sizeof p->absent[0]);
@@ -233,8 +235,8 @@ static struct err *stop_placing(struct store *s, struct mountpath *mp)
 /* It holds nothing any more, so what it remembers of the others is of no use: it may come back as a new one. */
 static struct err *forget_peers(struct mountpath *mp)
 {
-        static const char *const names[] = { "peers", "absent", "mended", "outdated", "unsure",
-                                             "weight", "mixed", "opened", "openings" };
+        static const char *const names[] = { "peers",  "absent", "mended", "outdated", "unsure",
+                                             "weight", "mixed",  "opened", "openings", "homes" };
         struct commit_row rows[ARRAY_LEN(names)];
         for (unsigned i = 0; i < ARRAY_LEN(names); i++)
                 rows[i] = (struct commit_row){ RECORDS_META, str_of(names[i]), STR_NONE, true };

@@ -8,6 +8,7 @@
  * here today are absent: they may return with records that were replaced or deleted meanwhile. */
 #include "meta/weights.h"
 #include "store/commit/commit.h"
+#include "store/disks/homes.h"
 #include "store/disks/openings.h"
 #include "store/engine.h"
 
@@ -97,6 +98,34 @@ static struct err *load_size(struct mountpath *mp, struct peers *p)
         if (!e && v.data.n == sizeof p->sizes[0])
                 memcpy(&p->sizes[mp->index], v.data.p, v.data.n);
         return err_code(e) == ERR_NOT_FOUND ? NULL : e;
+}
+
+/* A note counts only if all active disks have the same one. */
+static struct err *load_homes(struct store *s, struct peers *p)
+{
+        AUTO_BUF struct buf first = BUF_INIT;
+        for (unsigned i = 0; i < s->nmp; i++) {
+                AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+                if (!active(s->mp[i]))
+                        continue;
+                struct err *e = records_get(s->mp[i]->records, RECORDS_META, STR("homes"), &v);
+                if (err_code(e) == ERR_NOT_FOUND)
+                        return NULL;
+                TRY(e);
+                if (first.n == 0)
+                        buf_adds(&first, v.data);
+                if (v.data.n == 0 || !str_eq(buf_str(&first), v.data))
+                        return buf_err(&first);
+        }
+        homes__decode(buf_str(&first), &p->homes);
+        return NULL;
+}
+
+/* Any other change of the disks, and any loss of single records, ends the note. */
+static bool has_homes(const struct peers *p)
+{
+        return p->doubt == 0 && peers__losses(p) != 0 &&
+               homes__fit(&p->homes, p->active, p->nactive);
 }
 
 /* Directories on one file system divide it equally. */
@@ -210,7 +239,7 @@ struct err *peers__load(struct store *s, struct peers *ret)
         keep_absent(ret, ret->mended, &ret->nmended);
         keep_absent(ret, ret->outdated, &ret->noutdated);
         keep_absent(ret, ret->unsure, &ret->nunsure);
-        return NULL;
+        return load_homes(s, ret);
 }
 
 uint64_t peers__losses(const struct peers *p)
@@ -231,7 +260,10 @@ static void add_ids(struct buf *b, const char (*ids)[32], unsigned n)
 struct err *peers__save(struct store *s, const struct peers *p)
 {
         AUTO_BUF struct buf active_ids = BUF_INIT, absent_ids = BUF_INIT, mended_ids = BUF_INIT, outdated_ids = BUF_INIT;
-        AUTO_BUF struct buf unsure_ids = BUF_INIT;
+        AUTO_BUF struct buf unsure_ids = BUF_INIT, homes = BUF_INIT;
+        if (has_homes(p))
+                homes__encode(&p->homes, &homes);
+        TRY(buf_err(&homes));
         add_ids(&active_ids, p->active, p->nactive);
         add_ids(&absent_ids, p->absent, p->nabsent);
         add_ids(&mended_ids, p->mended, p->nmended);
@@ -244,14 +276,21 @@ struct err *peers__save(struct store *s, const struct peers *p)
         TRY(buf_err(&mended_ids));
         uint64_t size = 0; /* in one batch with "mixed" */
         struct commit_row rows[] = {
-                { RECORDS_META, STR("weight"), { (const char *)&size, sizeof size }, !has_sizes(p) },
+                { RECORDS_META,
+                  STR("weight"),
+                  { (const char *)&size, sizeof size },
+                  !has_sizes(p) },
                 { RECORDS_META, STR("peers"), buf_str(&active_ids), false },
                 { RECORDS_META, STR("absent"), buf_str(&absent_ids), p->nabsent == 0 },
                 { RECORDS_META, STR("mended"), buf_str(&mended_ids), false },
                 { RECORDS_META, STR("outdated"), buf_str(&outdated_ids), p->noutdated == 0 },
                 { RECORDS_META, STR("unsure"), buf_str(&unsure_ids), p->nunsure == 0 },
                 { RECORDS_META, STR("running"), STR(""), false },
-                { RECORDS_META, STR("doubt"), { (const char *)&p->doubt, sizeof p->doubt }, p->doubt == 0 },
+                { RECORDS_META,
+                  STR("doubt"),
+                  { (const char *)&p->doubt, sizeof p->doubt },
+                  p->doubt == 0 },
+                { RECORDS_META, STR("homes"), buf_str(&homes), homes.n == 0 },
                 { RECORDS_META, STR("mixed"), STR(""), !p->mixed }
         };
         for (unsigned i = 0; i < s->nmp; i++)
@@ -294,6 +333,8 @@ struct err *peers__set(struct store *s, const struct peers *p, struct mp_set **r
         set->tombstones = p->nabsent > 0;
         set->unmarked = p->noutdated < p->nabsent;
         set->losses = peers__losses(p);
+        if (has_homes(p))
+                set->homes = p->homes;
         for (unsigned i = 0; i < s->nmp; i++)
                 if (atomic_load(&s->mp[i]->unopened)) {
                         set->unopened = s->mp[i];
