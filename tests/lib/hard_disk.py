@@ -99,5 +99,9 @@ class HardDisk:
         return self._sums[2]
 
     @property
+    def flushes(self) -> float:
+        return self._sums[3]
+
+    @property
     def bytes_moved(self) -> float:
         return self._sums[4]

@@ -303,7 +303,7 @@ static struct err *run_chunk(struct pass *p, int64_t asked_ns)
                         bytes += p->names[i].reports->size;
         }
         if (due > 0)
-                flow__paced_each(p->node, p->step->workers,
+                flow__paced_each(p->node, flow__step_workers(p->step, bytes / due),
                                  flow__workers_beside_clients(p->node, bytes / due), due, work, p);
         for (unsigned i = 0; i < p->n; i++)
                 if (p->is_left[i]) {
@@ -351,11 +351,11 @@ struct err *flow__copies_step(struct repair_step *step)
                           .objects = step->sum->objects,
                           .bytes = step->sum->bytes,
                           .left = step->sum->left };
-        TRY(flow__replica_walk(p.node, p.snap, p.bucket, range, run_batch, &p));
-        bool reached_end = range->to.n == 0 && range->only.n == 0;
+        struct err *e = flow__replica_walk(p.node, p.snap, p.bucket, range, run_batch, &p);
+        bool reached_end = e == NULL && range->to.n == 0 && range->only.n == 0;
         if (reached_end && !step->last_copies && flow__needs_old_slices(p.snap, p.bucket))
-                TRY(walk_old_slices(&p));
+                e = walk_old_slices(&p);
         *step->sum = so_far(&p);
         step->failures += atomic_load(&p.failures);
-        return NULL;
+        return e;
 }

@@ -21,12 +21,13 @@
 #include "store/names.h"
 #include "store/slices.h"
 
-#define WORKERS_MAX 64u
 #define REPAIR_WORKERS 4u
 #define OPEN_WAIT_NS (10 * NS_PER_SEC)
 #define LEFT_BYTES_MAX ((size_t)16 << 20) /* of the names that a circle remembers */
 #define PEERS_WAIT_NS (5 * NS_PER_SEC)    /* targets begin a rebalance at different times */
 #define REST_FACTOR 9
+#define LAST_COPIES_FACTOR                                                                         \
+        3 /* they get so many times as long as the circle, if both must take turns */
 
 struct circle_bucket {
         uint64_t bid;
@@ -284,22 +285,33 @@ static struct err *walk_last_copies(struct pass *p)
 
 /* The walk runs once for each set of failures, however many epochs that takes. If it began again in each epoch, the
  * circle might never get its turn. The end of a bucket's delay counts like a further failure. */
-static struct err *repair_last_copies(struct pass *p)
+static void plan_last_copies(struct pass *p)
 {
         struct last_copies *walk = &p->memory.last_copies;
         uint64_t failures = p->roll.reports != NULL ? digest_failures(p) : 0;
-        int64_t began = clock_mono_ns();
         for (size_t stop = 1; failures != 0 && stop < count_stops(p); stop += 2)
                 failures += bucket_of(p, stop) != NULL &&
                             is_delayed(p->node, p->snap, bucket_of(p, stop), &p->roll);
-        if (failures == 0)
-                *walk = (struct last_copies){ .laps = 0 };
-        else if (failures != walk->failures)
+        if (failures == 0 || walk->laps == 0)
+                *walk = (struct last_copies){ .failures = walk->failures };
+        if (failures != 0 && failures != walk->failures) {
+                walk->prolonged = walk->laps > 0;
                 walk->laps = walk->at.stage == STAGE_SINGLE ? 1 : 2;
+        }
         walk->failures = failures;
+}
+
+static struct err *repair_last_copies(struct pass *p)
+{
+        struct last_copies *walk = &p->memory.last_copies;
+        int64_t began = clock_mono_ns();
         bool walks = walk->laps > 0;
-        for (; walk->laps > 0; walk->laps--)
-                TRY(walk_last_copies(p));
+        struct err *e = NULL;
+        while (walk->laps > 0 && (e = walk_last_copies(p)) == NULL)
+                walk->laps--;
+        if (walk->prolonged)
+                walk->owed_ns += (clock_mono_ns() - began) / LAST_COPIES_FACTOR;
+        TRY(e);
         mutex_lock(&p->node->work->lock);
         p->memory.last_copies_epoch = p->snap->placement.epoch;
         p->node->work->repair = p->memory;
@@ -406,6 +418,46 @@ static struct err *walk_circle(struct pass *p)
         return walked ? finish_stop(p, first, key, &left) : NULL;
 }
 
+/* The circle's turn ends when its time is up, and it has left the position at which it began. */
+struct turn {
+        struct pass *pass;
+        struct repair_step step; /* the pass's own */
+        struct repair_position from;
+        int64_t end_ns;
+        bool over;
+};
+
+static bool turn_goes_on(void *arg, const struct flow_moved *so_far)
+{
+        struct turn *t = arg;
+        const struct repair_position *a = &t->from, *b = &t->pass->memory.circle;
+        if (t->step.go_on != NULL && !t->step.go_on(t->step.arg, so_far))
+                return false;
+        t->over = clock_mono_ns() >= t->end_ns &&
+                  (a->stage != b->stage || a->bid != b->bid ||
+                   !str_eq((struct str){ a->key, a->n }, (struct str){ b->key, b->n }));
+        return !t->over;
+}
+
+/* While the failures change faster than the walk for last copies ends, the circle would never begin. */
+static struct err *give_circle_its_turn(struct pass *p)
+{
+        int64_t *owed_ns = &p->memory.last_copies.owed_ns, began = clock_mono_ns();
+        struct turn t = { p, p->step, p->memory.circle, began + *owed_ns, false };
+        if (*owed_ns <= 0)
+                return NULL;
+        p->step.go_on = turn_goes_on;
+        p->step.arg = &t;
+        struct err *e = walk_circle(p);
+        p->step = t.step;
+        p->sum.left = p->single_left = 0; /* the circle meets them again */
+        *owed_ns = e != NULL ? *owed_ns - (clock_mono_ns() - began) : 0;
+        if (!t.over || err_code(e) != ERR_CANCELLED)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 /* ---- clean or not ---- */
 
 /* Counts what keeps the replicated buckets from being done, apart from the names that have failed in this round. */
@@ -479,8 +531,11 @@ static struct err *run_round(struct pass *p)
         int64_t began = clock_mono_ns();
         TRY(flow__space_limit_new(p->snap, &p->step.limit));
         TRY(renew_circle(p));
-        if (p->node->work != NULL)
+        if (p->node->work != NULL) {
+                plan_last_copies(p);
+                TRY(give_circle_its_turn(p));
                 TRY(repair_last_copies(p));
+        }
         TRY(walk_circle(p));
         if (p->circle->expires_ns == 0)
                 p->circle->expires_ns = clock_mono_ns() + REST_FACTOR * (clock_mono_ns() - began);
@@ -505,7 +560,7 @@ struct err *flow_rebalance_round(struct node *n, struct repair_circle *circle, u
         struct pass p = { .node = n, .snap = s, .circle = circle };
         p.step = (struct repair_step){ .node = n,
                                        .snap = s,
-                                       .workers = MAX(1u, MIN(workers, WORKERS_MAX)),
+                                       .workers = MAX(1u, MIN(workers, STEP_WORKERS_MAX)),
                                        .go_on = go_on,
                                        .arg = arg,
                                        .sum = &p.sum };

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cluster/test_util.h"
 #include "flow/layout/calls.h"
+#include "flow/own/claim.h"
 #include "flow/repair/pass.h"
 #include "flow/repair/slices.h"
 #include "flow/replica/health.h"
@@ -52,9 +53,11 @@ static struct {
         unsigned count; /* of each bucket's objects */
 
         unsigned silent, doubtful; /* a peer, or NOBODY */
+        bool drained; /* this target is, and its slices have reached their new targets */
         bool limited;              /* all peers have reached space.lowwm */
         uint64_t baseline;         /* of all peers */
         unsigned steps;            /* calls of go_on until the next epoch; 0: none comes */
+        int64_t step_ns;           /* how long each of them takes */
         _Atomic int64_t skipped_ns;
         unsigned calls, sent, requests;
         size_t bytes;
@@ -126,6 +129,35 @@ MOCK(bool, cluster_is_ending, (struct cluster * c))
         return false;
 }
 
+MOCK(bool, cluster_has_lease, (struct cluster * c, int64_t now))
+{
+        (void)c, (void)now;
+        return true;
+}
+
+MOCK(bool, cluster_gate_enter, (struct cluster * c, uint64_t epoch, struct gate_pass *ret))
+{
+        (void)c, (void)epoch, (void)ret;
+        return true;
+}
+
+MOCK(void, cluster_gate_leave, (struct cluster * c, struct gate_pass pass))
+{
+        (void)c, (void)pass;
+}
+
+MOCK(struct err *, flow__claim,
+     (struct node * n, uint64_t bid, struct str name, int64_t deadline, struct flow_claim *ret))
+{
+        (void)n, (void)bid, (void)name, (void)deadline, (void)ret;
+        return NULL;
+}
+
+MOCK(void, flow__unclaim, (struct node * n, struct flow_claim *c))
+{
+        (void)n, (void)c;
+}
+
 MOCK(int64_t, cluster_time_ns, (struct cluster * c))
 {
         (void)c;
@@ -177,6 +209,10 @@ static void report_names(unsigned peer, struct str body, struct buf *out)
 static int slice_at(struct str name, unsigned peer)
 {
         int index = place_in(&w.before, name, 6, peer), k = 0;
+        if (index < 0 && w.drained)
+                return place_in(&w.snap.placement, name, 6, peer) >= 0
+                               ? place_in(&w.before, name, 6, 0)
+                               : -1;
         if (index >= 0 || !object_of(name)->slices.repaired)
                 return index;
         for (unsigned t = 0; t < peer; t++)
@@ -273,7 +309,7 @@ static struct placement place(struct set *set, uint64_t epoch, unsigned zones)
 {
         unsigned n = 0;
         for (unsigned i = 0; i < w.snap.member_count; i++) {
-                if (!w.members[i].up)
+                if (!w.members[i].up || (i == 0 && w.drained))
                         continue;
                 memcpy(set->ids[n], w.members[i].target, sizeof(set->ids[n]));
                 set->digests[n] = placement_digest(str_of(set->ids[n]));
@@ -412,6 +448,7 @@ static void take_down(uint32_t targets, unsigned zones)
 static bool go_on(void *arg, const struct flow_moved *so_far)
 {
         (void)arg, (void)so_far;
+        w.skipped_ns += w.step_ns;
         if (w.steps > 0 && --w.steps == 0)
                 w.snap.placement.epoch++;
         return true;
@@ -563,6 +600,40 @@ static void test_repairs_make_progress_while_epochs_keep_coming(void **state)
                 }
                 assert_true(run_job());
                 assert_all_were_compared();
+                stop(state);
+        }
+}
+
+/* Two targets stay down. A third one comes and goes faster than the walk for last copies ends. */
+static void test_repairs_make_progress_while_the_failures_keep_changing(void **state)
+{
+        const uint32_t lost = 1u << 1 | 1u << 2;
+        (void)state;
+        start(13, 0, 1000);
+        w.step_ns = 10 * NS_PER_MS;
+        take_down(lost, 0);
+        for (unsigned epochs = 0; count_unrepaired() > 0; epochs++) {
+                assert_true(epochs < 60);
+                w.doubtful = epochs % 2 == 0 ? 7 : NOBODY;
+                w.steps = 8;
+                assert_false(run_job());
+        }
+}
+
+/* The holders may have changed since a batch was compared. */
+static void test_old_reports_do_not_justify_a_drop(void **state)
+{
+        for (unsigned slow = 0; slow < 2; slow++) {
+                start(13, 0, 10);
+                EACH_OBJECT(b, o)
+                o->record.repaired = true;
+                w.step_ns = slow ? 2 * STEP_REPORT_AGE_NS : 0;
+                w.drained = true;
+                take_down(0, 0);
+                assert_true(run_job());
+                EACH_OBJECT(b, o)
+                assert_true((o->record.request > 0) == slow &&
+                            (o->slices.request > 0) == (slow && b == SLICED));
                 stop(state);
         }
 }
@@ -732,6 +803,9 @@ int main(void)
                 cmocka_unit_test_teardown(test_a_circle_ends_with_its_baseline, stop),
                 cmocka_unit_test_teardown(test_repairs_make_progress_while_epochs_keep_coming,
                                           stop),
+                cmocka_unit_test_teardown(
+                        test_repairs_make_progress_while_the_failures_keep_changing, stop),
+                cmocka_unit_test_teardown(test_old_reports_do_not_justify_a_drop, stop),
                 cmocka_unit_test_teardown(test_last_copies_come_first, stop),
                 cmocka_unit_test_teardown(test_a_zone_is_one_failure, stop),
                 cmocka_unit_test_teardown(

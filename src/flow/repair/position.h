@@ -27,6 +27,8 @@ struct repair_memory {
                 struct repair_position at;
                 uint64_t failures; /* a digest of the failures that the walk is for */
                 unsigned laps;     /* how often it has yet to reach the last name */
+                bool prolonged;    /* the failures have changed before it ended */
+                int64_t owed_ns;   /* the circle's share of the time since then */
         } last_copies;
         uint64_t
                 last_copies_epoch; /* the last epoch in which that walk has ended, or was not needed */

@@ -259,7 +259,7 @@ static struct err *place_chunk(struct sweep *w, unsigned n)
         uint64_t bytes = 0; /* rebuilding a slice reads as much as the object has */
         for (unsigned i = w->first; i < w->first + n; i++)
                 bytes += size_of(w, i) * layout_data(finding(w, i)->ref.layout);
-        flow__paced_each(w->node, w->step->workers,
+        flow__paced_each(w->node, flow__step_workers(w->step, bytes / MAX(n, 1u)),
                          flow__workers_beside_clients(w->node, bytes / MAX(n, 1u)), n, place_one,
                          w);
         for (unsigned k = 0; k < n; k++)

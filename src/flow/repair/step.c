@@ -3,6 +3,9 @@
 
 #include "flow/own/gate.h"
 
+#define SHORT_FILE_MAX ((uint64_t)2 << 20)
+#define SHORT_FILES_FACTOR 4u
+
 void flow__step_advance(struct repair_step *step, struct str key)
 {
         struct repair_position *p = step->position;
@@ -26,6 +29,14 @@ void flow__step_leave(struct repair_step *step, struct str name)
                 buf_fini(&due->names);
                 *due = (struct repair_due){ .all = true };
         }
+}
+
+/* A file of a megabyte takes a hard disk less time than one flush. Files that arrive together share their flushes, and
+ * those of their records, and the disk can sort their writes. */
+unsigned flow__step_workers(const struct repair_step *step, uint64_t mean_size)
+{
+        bool shares = step->workers > 1 && mean_size <= SHORT_FILE_MAX;
+        return shares ? MIN(SHORT_FILES_FACTOR * step->workers, STEP_WORKERS_MAX) : step->workers;
 }
 
 struct err *flow__step_check(const struct repair_step *step)

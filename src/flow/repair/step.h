@@ -7,6 +7,7 @@
 #include "flow/replica/walk.h"
 
 #define STEP_CHUNK 256u /* names or slices that are repaired side by side */
+#define STEP_WORKERS_MAX 64u
 /* A batch can take hours. A surplus copy is not dropped on the strength of older reports than this. */
 #define STEP_REPORT_AGE_NS (60 * NS_PER_SEC)
 
@@ -41,6 +42,8 @@ struct repair_step {
 void flow__step_advance(struct repair_step *step, struct str key);
 /* Notes a name that a later round must visit again. One thread at a time. */
 void flow__step_leave(struct repair_step *step, struct str name);
+/* How many workers repair items of this mean size. */
+unsigned flow__step_workers(const struct repair_step *step, uint64_t mean_size);
 /* CONFLICT if another epoch has begun. */
 MUST_CHECK struct err *flow__step_check(const struct repair_step *step);
 
