@@ -82,8 +82,16 @@ size_t placement_choose(const uint64_t *candidates, const uint32_t *weights, siz
 /* The best candidates of one round, in order. No two have the same domain. */
 struct round {
         struct draw draws[PLACEMENT_SPREAD_MAX];
+        uint64_t distances[PLACEMENT_SPREAD_MAX]; /* of these draws */
         unsigned *at, n, want;
 };
+
+/* As beats(). The distance is at least 1 - hash / 2^64, which rules out most candidates without a logarithm. */
+static inline bool beats_place(const struct round *r, struct draw d, unsigned place)
+{
+        return (~d.hash >> 32) * r->draws[place].weight <= r->distances[place] * d.weight &&
+               beats(d, r->draws[place]);
+}
 
 static bool is_among(const unsigned *at, unsigned n, unsigned i)
 {
@@ -107,9 +115,11 @@ static void enter(struct round *r, unsigned place, unsigned i, struct draw d)
         r->n += place == r->n;
         for (; place > 0 && beats(d, r->draws[place - 1]); place--) {
                 r->draws[place] = r->draws[place - 1];
+                r->distances[place] = r->distances[place - 1];
                 r->at[place] = r->at[place - 1];
         }
         r->draws[place] = d;
+        r->distances[place] = distance(d.hash);
         r->at[place] = i;
 }
 
@@ -126,10 +136,10 @@ unsigned placement_spread(const uint64_t *candidates, const uint32_t *weights, c
                 r.want = want - have;
                 for (unsigned i = 0; i < n; i++) {
                         struct draw d = draw_of(candidates, weights, i, digest);
-                        if (r.n == r.want && !beats(d, r.draws[r.n - 1]))
+                        if (r.n == r.want && !beats_place(&r, d, r.n - 1))
                                 continue;
                         unsigned place = rival_of(&r, domains, i);
-                        if ((place == r.n || beats(d, r.draws[place])) && !is_among(ret, have, i))
+                        if ((place == r.n || beats_place(&r, d, place)) && !is_among(ret, have, i))
                                 enter(&r, place, i, d);
                 }
                 ASSERT(r.n > 0);
