@@ -322,9 +322,10 @@ struct err *api__relay_member(struct api_req *r, const struct cluster_member *m,
         struct err *e = pass_on(r, m, target, &answered, &index);
         if (e == NULL || answered)
                 return e;
-        log_err_limited(LOG_WARN, LOG_FOLDER, e, "request %lu for node %s", (unsigned long)r->rq->id, m->id);
-        http_resp_reset(r->rs);
-        api_reply_empty(r, 502);
+        static const struct api_error_row bad_gateway = { 502, "", "InternalError" };
+        api__reply_err_as(
+                r, err_wrap(e, "node %s did not respond", m->target[0] != '\0' ? m->target : m->id),
+                &bad_gateway);
         return NULL;
 }
 

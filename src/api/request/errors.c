@@ -121,7 +121,11 @@ struct err *api_explain_cancel(const struct api_req *r, struct err *e)
 void api_reply_err(struct api_req *r, struct err *e)
 {
         e = api_explain_cancel(r, e);
-        const struct api_error_row *row = api_error_row(e->code);
+        api__reply_err_as(r, e, api_error_row(e->code));
+}
+
+void api__reply_err_as(struct api_req *r, struct err *e, const struct api_error_row *row)
+{
         char message[2048];
         err_text(e, message, sizeof(message));
         if (row->status >= 500 && row->status != 501 && row->status != 507)

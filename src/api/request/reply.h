@@ -34,5 +34,7 @@ struct api_error_row {
 };
 /* The row of a code. */
 const struct api_error_row *api_error_row(enum err_code code);
+/* As api_reply_err(), with another row than that of the error's code. */
+void api__reply_err_as(struct api_req *r, struct err *e, const struct api_error_row *row);
 
 #endif
