@@ -39,12 +39,13 @@ static const struct cli_option demote_options[] = { { 'f', "force", NULL, "do no
 static const struct cli_option du_options[] = {
         { 'd', "depth", "N", "show directories down to this depth (default 1)", CLI_NOTHING },
         { 0, "versions", NULL, "also show noncurrent versions, on lines of their own", CLI_NOTHING },
-        { 'a', "all", NULL, "also show noncurrent versions and unfinished multipart uploads", CLI_NOTHING },
+        { 'a', "all", NULL, "also show noncurrent versions, unfinished uploads and unflushed appends", CLI_NOTHING },
         { 0 },
 };
 #define OPT_BEGUN_BEFORE { 0, "older-than", "DURATION", "only uploads that began at least this long ago, such as 7d", CLI_NOTHING }
-static const struct cli_option uploads_ls_options[] = { OPT_BEGUN_BEFORE, { 0 } };
-static const struct cli_option uploads_rm_options[] = { OPT_RECURSIVE("all uploads in a bucket or directory"), OPT_BEGUN_BEFORE, OPT_DRY_RUN, { 0 } };
+#define OPT_APPENDS { 0, "appends", NULL, "also appends that have not been flushed", CLI_NOTHING }
+static const struct cli_option uploads_ls_options[] = { OPT_BEGUN_BEFORE, OPT_APPENDS, { 0 } };
+static const struct cli_option uploads_rm_options[] = { OPT_RECURSIVE("all uploads in a bucket or directory"), OPT_BEGUN_BEFORE, OPT_APPENDS, OPT_DRY_RUN, { 0 } };
 static const struct cli_option promote_options[] = {
         OPT_RECURSIVE("include subdirectories"),
         { 0, "overwrite", NULL, "replace existing objects", CLI_NOTHING },
@@ -359,7 +360,8 @@ static const struct cli_command commands[] = {
                       "  orlop du --depth 3 ais://data/train/",
           .options = du_options, .max_args = 1000, .complete = CLI_URI, .run = cli__run_du },
         { .name = "uploads ls", .synopsis = "URI", .summary = "list unfinished multipart uploads",
-          .details = "The columns are the upload ID, the time when it began, the size of its parts, and the object.",
+          .details = "The columns are the upload ID, the time when it began, the size of its parts, and the object.\n"
+                     "An append's size includes the object that it began with.",
           .examples = "  orlop uploads ls ais://data",
           .options = uploads_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_uploads_ls },
         { .name = "uploads rm", .synopsis = "URI [ID]", .summary = "abort unfinished multipart uploads and delete their parts",
@@ -688,6 +690,7 @@ static const struct cli_command commands[] = {
                       "  orlop cluster placement set NODE=4TiB",
           .options = moving_options, .min_args = 1, .max_args = 1024, .run = cli__run_placement_set },
         { .name = "cluster rebalance status", .synopsis = "", .summary = "show the progress of the rebalance",
+          .details = "The counts begin again at each change of the nodes. In JSON, it is complete only if waits_for is empty.",
           .examples = "  orlop cluster rebalance status --wait",
           .options = moving_options, .run = cli__run_rebalance_status },
         { .name = "cluster rebalance start", .synopsis = "", .summary = "move objects to the targets that own them",

@@ -98,6 +98,21 @@ static void print_total(struct usage *u, const struct cli_uri *at)
         u->objects = u->bytes = 0;
 }
 
+/* Few buckets have any, so the others get no line. */
+static int append_usage(struct usage *u, const struct cli_uri *at)
+{
+        bool listed;
+        u->kind = "unflushed appends";
+        int code = cli_s3_each_append(u->cli, at, NULL, add, u, &listed);
+        if (!listed)
+                cli__error("warning: unflushed appends to %s are not counted: that requires a "
+                           "cluster of release 0.6.0 or later whose upgrade is finished",
+                           at->bucket.name);
+        if (!code && u->objects > 0)
+                print_total(u, at);
+        return code;
+}
+
 /* What takes space without being listed. A cloud stores the versions of its buckets itself. */
 static int hidden_usage(struct usage *u, const struct cli_uri *at)
 {
@@ -116,7 +131,7 @@ static int hidden_usage(struct usage *u, const struct cli_uri *at)
                         return code;
                 print_total(u, at);
         }
-        return CLI_OK;
+        return u->uploads ? append_usage(u, at) : CLI_OK;
 }
 
 static int usage_of(struct usage *u, const char *text)

@@ -160,9 +160,11 @@ static int add_parts(const struct cli *c, struct str root, const struct xml_node
         return CLI_OK;
 }
 
-int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
-                       bool (*selects)(void *arg, const struct orlop_entry *e),
-                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg)
+/* With `appends_listed` it asks for appends. */
+static int each_unfinished(const struct cli *c, const struct cli_uri *u,
+                           bool (*selects)(void *arg, const struct orlop_entry *e),
+                           bool (*fn)(void *arg, const struct orlop_entry *e), void *arg,
+                           bool *appends_listed)
 {
         AUTO_ARENA struct arena a;
         const struct xml_node *page = NULL;
@@ -172,6 +174,8 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                 AUTO_BUF struct buf query = BUF_INIT;
                 buf_adds(&query, STR("uploads="));
                 add_parameter(&query, "prefix", str_of(u->object));
+                if (appends_listed)
+                        add_parameter(&query, "x-orlop-appends", STR("true"));
                 if (page) {
                         add_parameter(&query, "key-marker", xml_child_text(page, "NextKeyMarker"));
                         add_parameter(&query, "upload-id-marker",
@@ -184,6 +188,10 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                                    u->bucket.name);
                 if (code)
                         return code;
+                if (appends_listed && !xml_child(page, "OrlopAppends")) {
+                        *appends_listed = false;
+                        return CLI_OK;
+                }
                 for (const struct xml_node *upload = xml_child(page, "Upload"); upload;
                      upload = xml_same(upload)) {
                         struct orlop_entry e = {
@@ -203,6 +211,22 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                 }
         } while (is_truncated(page));
         return CLI_OK;
+}
+
+int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
+                       bool (*selects)(void *arg, const struct orlop_entry *e),
+                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg)
+{
+        return each_unfinished(c, u, selects, fn, arg, NULL);
+}
+
+int cli_s3_each_append(const struct cli *c, const struct cli_uri *u,
+                       bool (*selects)(void *arg, const struct orlop_entry *e),
+                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg,
+                       bool *ret_listed)
+{
+        *ret_listed = true;
+        return each_unfinished(c, u, selects, fn, arg, ret_listed);
 }
 
 int cli_s3_abort_upload(const struct cli *c, const struct orlop_bucket *b,

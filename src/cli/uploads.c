@@ -1,4 +1,4 @@
-/* cli/uploads.c: listing and aborting unfinished multipart uploads. */
+/* cli/uploads.c: listing and aborting unfinished multipart uploads and appends. */
 #include <string.h>
 
 #include "cli/s3_call.h"
@@ -71,6 +71,13 @@ static int run(struct selection *s, const struct cli_args *a)
                 return cli__usage(a, e);
         s->until_ns = age_ns > 0 ? clock_wall_ns() - age_ns : INT64_MAX;
         int code = cli__uri(a->pos[0], &s->at);
+        bool listed = true;
+        if (!code && cli_has(a, "appends"))
+                code = cli_s3_each_append(s->cli, &s->at, is_selected, take, s, &listed);
+        if (!listed)
+                return cli__fail_err(
+                        err_new(ERR_UNSUPPORTED, "--appends requires a cluster of release 0.6.0 or "
+                                                 "later whose upgrade is finished"));
         return code ? code : cli_s3_each_upload(s->cli, &s->at, is_selected, take, s);
 }
 
@@ -89,7 +96,8 @@ int cli__run_uploads_rm(struct cli *c, const struct cli_args *a)
         if (code || s.code)
                 return code ? code : s.found > 0 ? CLI_PARTIAL : s.code;
         if (s.found == 0)
-                cli__error("no unfinished upload of %s matches%s", a->pos[0],
-                           s.recursive ? "" : "; use -r for a bucket or a directory");
+                cli__error("no unfinished upload of %s matches%s%s", a->pos[0],
+                           s.recursive ? "" : "; use -r for a bucket or a directory",
+                           cli_has(a, "appends") ? "" : "; use --appends for unflushed appends");
         return s.found > 0 ? CLI_OK : CLI_NOT_FOUND;
 }

@@ -35,6 +35,7 @@ struct s3_list_head {
         unsigned max_keys;
         bool url;         /* encoding-type=url */
         bool fetch_owner; /* V2 */
+        bool appends;     /* UPLOADS: the entries are unflushed appends */
 };
 struct s3_list_tail {
         bool truncated;

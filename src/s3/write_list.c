@@ -60,6 +60,8 @@ void s3_write_list_begin(struct buf *b, const struct s3_list_head *h)
                 s3__write_key(b, "Delimiter", h->delimiter, h->url);
         if (h->url)
                 xml_cstr(b, "EncodingType", "url");
+        if (h->appends)
+                xml_bool(b, "OrlopAppends", true);
 }
 
 static void write_object(struct buf *b, const struct s3_list_head *h, const struct s3_list_entry *e, const char *name)

@@ -19,6 +19,7 @@
 #define UPLOADS_MAX 1000u
 #define OWNED_IN                                                                                   \
         "owned-in" /* between members: list the uploads that the target owns in this epoch */
+#define APPENDS "x-orlop-appends" /* list unflushed appends instead, from feature level 12 */
 
 struct one {
         struct str key, id, by;
@@ -28,6 +29,7 @@ struct one {
 struct all {
         struct s3_req *q;
         const struct s3_list_head *page; /* null: all uploads are wanted */
+        bool appends;
         struct one *list;
         size_t n, cap;
 };
@@ -121,7 +123,8 @@ static struct err *add_listed(void *all, const struct upload_info *u)
 
 static struct err *add_scope(struct all *l, enum upload_scope scope)
 {
-        return flow_uploads_each(l->q->r->node, l->q->r->bucket, scope, add_listed, l);
+        return (l->appends ? flow_appends_each : flow_uploads_each)(l->q->r->node, l->q->r->bucket,
+                                                                    scope, add_listed, l);
 }
 
 static void add_param(struct buf *b, const char *name, struct str value)
@@ -152,6 +155,8 @@ static struct err *add_from(struct all *l, const struct s3_list_head *h,
         add_param(&target, "delimiter", h->delimiter);
         add_param(&target, "key-marker", h->marker);
         add_param(&target, "upload-id-marker", h->id_marker);
+        if (l->appends)
+                add_param(&target, APPENDS, STR("true"));
         if (indexed)
                 buf_printf(&target, "&" OWNED_IN "=%lu",
                            (unsigned long)l->q->r->snap->placement.epoch);
@@ -254,7 +259,8 @@ static bool all_targets_are_up(const struct snapshot *s)
 static bool try_indexes(struct all *l, const struct s3_list_head *h)
 {
         const struct snapshot *s = l->q->r->snap;
-        if (h->prefix.n == 0 || !all_targets_are_up(s) || !flow_uploads_can_be_found(s))
+        if (l->appends || h->prefix.n == 0 || !all_targets_are_up(s) ||
+            !flow_uploads_can_be_found(s))
                 return false;
         AUTO_ERR struct err *e = gather_indexed(l, h);
         if (e != NULL) {
@@ -285,17 +291,24 @@ static struct err *gather_all(struct all *l, const struct s3_list_head *h)
         return NULL;
 }
 
-static bool read_epoch(const struct s3_req *q, uint64_t *ret)
+static struct str own_param(const struct s3_req *q, const char *name)
 {
         for (struct str rest = q->r->rq->query, key, value; http_query_next(&rest, &key, &value);)
-                if (str_eq(key, STR(OWNED_IN)))
-                        return str_u64(value, ret);
-        return false;
+                if (str_eq(key, str_of(name)))
+                        return value;
+        return STR_NONE;
+}
+
+/* A member that asks has checked the level, which this node may not have learned yet. */
+static bool wants_appends(const struct s3_req *q)
+{
+        return str_eq(own_param(q, APPENDS), STR("true")) &&
+               (q->passed_on || q->r->snap->feature_level >= FEATURE_LEVEL_12);
 }
 
 struct err *s3__list_uploads(struct s3_req *q)
 {
-        AUTO_ALL struct all l = { .q = q };
+        AUTO_ALL struct all l = { .q = q, .appends = wants_appends(q) };
         uint64_t epoch;
         AUTO_BUF struct buf b = BUF_INIT;
         struct str prefix = s3_param(q, S3_P_PREFIX), encoding = s3_param(q, S3_P_ENCODING_TYPE);
@@ -303,12 +316,14 @@ struct err *s3__list_uploads(struct s3_req *q)
                                   .delimiter = s3_param(q, S3_P_DELIMITER), .marker = s3_param(q, S3_P_KEY_MARKER),
                                   .id_marker = s3_param(q, S3_P_UPLOAD_ID_MARKER), .url = str_eq(encoding, STR("url")) };
         struct s3_owner owner;
+        h.appends = l.appends;
         TRY(s3_judge(q, s3_target_count(&q->t, S3_P_MAX_UPLOADS, UPLOADS_MAX, UPLOADS_MAX,
                                         &h.max_keys, &q->fault)));
         /* A node of an earlier release expects all uploads. */
         l.page = q->passed_on && s3_param(q, S3_P_MAX_UPLOADS).p == NULL ? NULL : &h;
         if (q->passed_on) {
-                TRY(read_epoch(q, &epoch) ? add_indexed(&l, &h, epoch) : add_local(&l));
+                TRY(str_u64(own_param(q, OWNED_IN), &epoch) ? add_indexed(&l, &h, epoch)
+                                                            : add_local(&l));
                 keep_page(&l);
                 return tell(q, &l);
         }

@@ -6,7 +6,7 @@
 
 /* Returns e, the result of the piece `a`, which has ended. `handle` is that of the request.
  * An error discards the append if its client has no handle yet. So does a refusal by a quota,
- * because the pieces would count against that quota and no request can abort an append. */
+ * because the pieces would count against that quota and AIStore's clients cannot abort an append. */
 MUST_CHECK struct err *flow_append_failed(struct node *n, const struct bucket *b, struct str name,
                                           struct str handle, const struct flow_append *a,
                                           struct err *e);

@@ -7,9 +7,9 @@
 #include <stdio.h>
 
 #include "flow/crypt/plaintext.h"
+#include "flow/object/append_list.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/upload_index.h"
-#include "flow/object/upload_list.h"
 #include "flow/object/upload_quota.h"
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
@@ -30,12 +30,14 @@ static const struct cluster_node *named_target(const struct snapshot *s, struct 
 
 const struct cluster_node *flow_upload_target(const struct snapshot *s, const struct bucket *b, struct str name, struct str id)
 {
+        id = flow__plain_upload_id(id);
         return flow__upload_is_replicated(id) ? snapshot_owner_of(s, snapshot_digest(b, name)) : named_target(s, id);
 }
 
 struct err *flow_upload_missing(const struct snapshot *s, struct str id)
 {
         uint64_t digest;
+        id = flow__plain_upload_id(id);
         if (flow__upload_is_replicated(id))
                 return err_new(ERR_UNAVAILABLE, "no target is active");
         if (id.n <= UPLOAD_RANDOM_ID || !str_from_base36(str_skip(id, UPLOAD_RANDOM_ID), &digest))
@@ -49,12 +51,12 @@ struct err *flow_upload_missing(const struct snapshot *s, struct str id)
         return flow__no_upload(id);
 }
 
-/* The store's id of an upload whose parts are here. NOT_OWNER, and as flow_upload_missing(). */
-static struct err *own_upload(struct node *n, struct str id, struct str *ret)
+struct err *flow__own_upload(struct node *n, struct str id, struct str *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         uint64_t digest;
-        if (id.n <= UPLOAD_RANDOM_ID || !str_from_base36(str_skip(id, UPLOAD_RANDOM_ID), &digest))
+        if (flow__names_append(id) || id.n <= UPLOAD_RANDOM_ID ||
+            !str_from_base36(str_skip(id, UPLOAD_RANDOM_ID), &digest))
                 return flow__no_upload(id);
         if (n->store == NULL || s->target == NULL || s->target->digest != digest)
                 return named_target(s, id) != NULL ? err_static(ERR_NOT_OWNER) : flow_upload_missing(s, id);
@@ -103,7 +105,7 @@ struct err *flow__upload_find(struct node *n, const struct bucket *b, struct str
                 ret->custom = ret->record.custom;
                 return NULL;
         }
-        TRY(own_upload(n, id, &ret->id));
+        TRY(flow__own_upload(n, id, &ret->id));
         return store_upload_custom(n->store, &ret->key, ret->id, a, &ret->custom);
 }
 
@@ -117,7 +119,7 @@ struct err *flow__upload_info(struct node *n, const struct bucket *b, struct str
                 *ret = (struct upload_info){ id, name, u.custom, u.created_ns };
                 return NULL;
         }
-        TRY(own_upload(n, id, &local_id));
+        TRY(flow__own_upload(n, id, &local_id));
         TRY(store_upload_info(n->store, &(struct obj_key){ b->bid, name }, local_id, a, ret));
         ret->id = id;
         return NULL;
@@ -139,8 +141,12 @@ struct err *flow_upload_custom(struct node *n, const struct bucket *b, struct st
                                struct str *ret)
 {
         AUTO_UPLOAD struct upload_record u = { .node = NULL };
+        if (flow__names_append(id)) {
+                *ret = STR_NONE;
+                return flow__append_exists(n, b, name, id, a);
+        }
         if (!flow__upload_is_replicated(id)) {
-                TRY(own_upload(n, id, &id));
+                TRY(flow__own_upload(n, id, &id));
                 return store_upload_custom(n->store, &(struct obj_key){ b->bid, name }, id, a, ret);
         }
         TRY(flow__upload_locate(n, b, name, id, &u));
@@ -151,6 +157,8 @@ struct err *flow_upload_custom(struct node *n, const struct bucket *b, struct st
 
 struct err *flow_upload_abort(struct node *n, const struct bucket *b, struct str name, struct str id)
 {
+        if (flow__names_append(id))
+                return flow__append_drop(n, b, name, id);
         AUTO_ARENA struct arena a;
         AUTO_FOUND struct upload u;
         arena_init(&a, 1024, 0);
@@ -291,6 +299,8 @@ void flow_part_abort(struct flow_part *p)
 struct err *flow_upload_parts(struct node *n, const struct bucket *b, struct str name, struct str id, struct arena *a,
                               struct upload_part **ret, unsigned *ret_n)
 {
+        if (flow__names_append(id))
+                return flow__append_pieces(n, b, name, id, a, ret, ret_n);
         AUTO_FOUND struct upload u;
         struct upload_parts parts;
         TRY(flow__upload_find(n, b, name, id, false, a, &u));
@@ -320,8 +330,8 @@ static struct err *visit_local(void *arg, const struct upload_info *stored)
         return w->visit(w->arg, &u);
 }
 
-static struct err *each_local(struct node *n, const struct bucket *b, upload_visit_fn *visit,
-                              void *arg)
+static struct err *each_local(struct node *n, const struct bucket *b, enum upload_kind kind,
+                              upload_visit_fn *visit, void *arg)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         char digest[16], path[STORE_PATH_MAX];
@@ -330,15 +340,22 @@ static struct err *each_local(struct node *n, const struct bucket *b, upload_vis
         if (store_away(n->store, path))
                 return err_new(ERR_UNAVAILABLE, "cannot list uploads: mountpath %s is unavailable", path);
         struct local_walk w = { str_base36(s->target->digest, digest), visit, arg };
-        return store_uploads_each(n->store, b->bid, visit_local, &w);
+        return kind == UPLOAD_APPEND ? store_appends_each(n->store, b->bid, visit_local, &w)
+                                     : store_uploads_each(n->store, b->bid, visit_local, &w);
+}
+
+struct err *flow__unfinished_each(struct node *n, const struct bucket *b, enum upload_kind kind,
+                                  enum upload_scope scope, upload_visit_fn *visit, void *arg)
+{
+        if (scope != UPLOADS_REPLICATED)
+                TRY(each_local(n, b, kind, visit, arg));
+        return scope == UPLOADS_LOCAL
+                       ? NULL
+                       : flow__upload_records_each(n, b, kind, scope == UPLOADS_OWNED, visit, arg);
 }
 
 struct err *flow_uploads_each(struct node *n, const struct bucket *b, enum upload_scope scope,
                               upload_visit_fn *visit, void *arg)
 {
-        if (scope != UPLOADS_REPLICATED)
-                TRY(each_local(n, b, visit, arg));
-        return scope == UPLOADS_LOCAL
-                       ? NULL
-                       : flow__upload_records_each(n, b, scope == UPLOADS_OWNED, visit, arg);
+        return flow__unfinished_each(n, b, UPLOAD_MULTIPART, scope, visit, arg);
 }

@@ -3,6 +3,7 @@
 #ifndef ORLOP_FLOW_OBJECT_UPLOAD_H
 #define ORLOP_FLOW_OBJECT_UPLOAD_H
 
+#include "flow/object/upload_list.h"
 #include "flow/object/upload_records.h"
 #include "flow/write/writer.h"
 
@@ -19,6 +20,12 @@ static inline void flow__upload_forget(struct upload *u)
         flow__upload_close(&u->record);
 }
 #define AUTO_FOUND __attribute__((cleanup(flow__upload_forget)))
+/* The store's ID of an upload whose parts are here. NOT_OWNER, and as flow_upload_missing(). */
+MUST_CHECK struct err *flow__own_upload(struct node *n, struct str id, struct str *ret);
+/* As flow_uploads_each(), for either kind. */
+MUST_CHECK struct err *flow__unfinished_each(struct node *n, const struct bucket *b,
+                                             enum upload_kind kind, enum upload_scope scope,
+                                             upload_visit_fn *visit, void *arg);
 /* Finds it. `exclusive` is as for flow__upload_open(). *ret must be forgotten in any case. UPLOAD_NOT_FOUND, NOT_OWNER. */
 MUST_CHECK struct err *flow__upload_find(struct node *n, const struct bucket *b, struct str name, struct str id, bool exclusive,
                                          struct arena *a, struct upload *ret);

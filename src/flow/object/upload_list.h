@@ -18,5 +18,9 @@ enum upload_scope {
 MUST_CHECK struct err *flow_uploads_each(struct node *n, const struct bucket *b,
                                          enum upload_scope scope, upload_visit_fn *visit,
                                          void *arg);
+/* The same for the appends that have not been flushed. flow_upload_parts() and flow_upload_abort() accept their IDs. */
+MUST_CHECK struct err *flow_appends_each(struct node *n, const struct bucket *b,
+                                         enum upload_scope scope, upload_visit_fn *visit,
+                                         void *arg);
 
 #endif

@@ -462,12 +462,14 @@ static void visit_upload(void *arg, const struct flow_list_entry *e)
         buf_add(&l->about, &info, sizeof(info));
 }
 
-static struct err *each_in_system_bucket(struct node *n, const struct bucket *b, struct listing *l,
+static struct err *each_in_system_bucket(struct node *n, const struct bucket *b,
+                                         enum upload_kind kind, struct listing *l,
                                          upload_visit_fn *visit, void *arg)
 {
         char prefix[UPLOAD_KEY_TARGET_AT + 1];
         AUTO_BUF struct buf after = BUF_INIT;
-        snprintf(prefix, sizeof(prefix), UPLOAD_KEY_MAGIC "%c/%016lx/", UPLOAD_MULTIPART, (unsigned long)b->bid);
+        snprintf(prefix, sizeof(prefix), UPLOAD_KEY_MAGIC "%c/%016lx/", kind,
+                 (unsigned long)b->bid);
         struct flow_list_options o = { .prefix = str_of(prefix),
                                        .page_size = UPLOADS_PAGE,
                                        .full = true,
@@ -496,14 +498,14 @@ static struct err *each_in_system_bucket(struct node *n, const struct bucket *b,
         return NULL;
 }
 
-struct err *flow__upload_records_each(struct node *n, const struct bucket *b, bool owned,
-                                      upload_visit_fn *visit, void *arg)
+struct err *flow__upload_records_each(struct node *n, const struct bucket *b, enum upload_kind kind,
+                                      bool owned, upload_visit_fn *visit, void *arg)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_ARENA struct arena a;
         AUTO_LISTING struct listing l = { .snap = s, .arena = &a, .owned = owned };
         arena_init(&a, 0, UPLOADS_PAGE_BYTES);
         for (size_t at = 0; (l.uploads = flow_next_uploads_bucket(s, &at)) != NULL;)
-                TRY(each_in_system_bucket(n, b, &l, visit, arg));
+                TRY(each_in_system_bucket(n, b, kind, &l, visit, arg));
         return NULL;
 }

@@ -73,8 +73,9 @@ struct upload_parts {
 /* Lists them. */
 MUST_CHECK struct err *flow__upload_list_parts(const struct upload_record *u, unsigned after, struct arena *a,
                                                struct upload_parts *ret);
-/* Visits the replicated multipart uploads to a bucket: those that this target owns, or all. */
-MUST_CHECK struct err *flow__upload_records_each(struct node *n, const struct bucket *b, bool owned,
+/* Visits the replicated uploads or appends to a bucket: those that this target owns, or all. */
+MUST_CHECK struct err *flow__upload_records_each(struct node *n, const struct bucket *b,
+                                                 enum upload_kind kind, bool owned,
                                                  upload_visit_fn *visit, void *arg);
 
 /* Adds the bytes of a bucket's parts and pieces that this target owns to *sum. */

@@ -57,11 +57,24 @@ struct err *store_upload_parts(struct store *s, const struct obj_key *key, struc
 #define PAGE 128u
 
 struct upload_page {
+        enum upload_row_kind kind;
         struct arena arena;
         struct buf from; /* the first key of the next page; empty at the start and at the end */
         struct upload_info uploads[PAGE];
         unsigned n;
 };
+
+static struct err *decode(enum upload_row_kind kind, struct str key, struct str value,
+                          struct upload_row *ret)
+{
+        struct append_row append;
+
+        if (kind == UPLOAD_ROW)
+                return upload_row_decode(key, value, ret);
+        TRY(append_row_decode(key, value, &append));
+        *ret = (struct upload_row){ .name = append.name, .created_ns = append.created_ns };
+        return NULL;
+}
 
 static struct err *add_upload(struct upload_page *p, struct str key, struct str value)
 {
@@ -70,7 +83,7 @@ static struct err *add_upload(struct upload_page *p, struct str key, struct str 
         struct upload_info *u = &p->uploads[p->n];
 
         TRY(upload_row_key_parse(key, &k));
-        TRY(upload_row_decode(key, value, &row));
+        TRY(decode(p->kind, key, value, &row));
         u->created_ns = row.created_ns;
         u->id = str_arena(&p->arena, str_of(k.id));
         u->name = str_arena(&p->arena, row.name);
@@ -84,7 +97,7 @@ static struct err *add_upload(struct upload_page *p, struct str key, struct str 
 static struct err *list_mountpath(struct mountpath *mp, uint64_t bid, struct upload_page *p)
 {
         char from[UPLOAD_KEY_MAX], to[UPLOAD_KEY_MAX];
-        struct str end, start = upload_row_range(bid, UPLOAD_ROW, STR_NONE, from, to, &end);
+        struct str end, start = upload_row_range(bid, p->kind, STR_NONE, from, to, &end);
         struct disk_iter *it;
         struct err *e = NULL;
 
@@ -120,9 +133,10 @@ static struct err *read_page(struct store *s, struct mountpath *mp, uint64_t bid
                                         "cannot list uploads: a mountpath has left service");
 }
 
-struct err *store_uploads_each(struct store *s, uint64_t bid, upload_visit_fn *visit, void *arg)
+static struct err *visit_all(struct store *s, uint64_t bid, enum upload_row_kind kind,
+                             upload_visit_fn *visit, void *arg)
 {
-        struct upload_page p = { .from = BUF_INIT };
+        struct upload_page p = { .kind = kind, .from = BUF_INIT };
         struct err *e = NULL;
 
         arena_init(&p.arena, 0, 0);
@@ -136,6 +150,11 @@ struct err *store_uploads_each(struct store *s, uint64_t bid, upload_visit_fn *v
         arena_fini(&p.arena);
         buf_fini(&p.from);
         return e;
+}
+
+struct err *store_uploads_each(struct store *s, uint64_t bid, upload_visit_fn *visit, void *arg)
+{
+        return visit_all(s, bid, UPLOAD_ROW, visit, arg);
 }
 
 static struct err *add_size(void *arg, const struct upload_key *k, struct str key, struct str value)
@@ -175,6 +194,24 @@ struct err *store_add_unfinished(struct store *s, uint64_t bid, uint64_t *sum)
 }
 
 /* ---- appends of a bucket ---- */
+
+struct err *store_appends_each(struct store *s, uint64_t bid, upload_visit_fn *visit, void *arg)
+{
+        return visit_all(s, bid, UPLOAD_ROW_APPEND, visit, arg);
+}
+
+struct err *store_append_info(struct store *s, const struct obj_key *key, struct str id,
+                              struct upload_part *ret)
+{
+        AUTO_MOUNTPATH struct mountpath *mp = NULL;
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct append_row row;
+        struct str row_key;
+
+        TRY(append_find(s, key, id, &b, &row, &row_key, &mp));
+        *ret = (struct upload_part){ .part = 1, .size = row.size, .mtime_ns = row.created_ns };
+        return NULL;
+}
 
 struct append_count {
         int64_t since_ns;

@@ -1,4 +1,4 @@
-/* store/upload/list.h: the unfinished multipart uploads on this node's disks. Threads: workers. */
+/* store/upload/list.h: the unfinished multipart uploads and appends on this node's disks. Threads: workers. */
 #ifndef ORLOP_STORE_UPLOAD_LIST_H
 #define ORLOP_STORE_UPLOAD_LIST_H
 
@@ -13,5 +13,11 @@ MUST_CHECK struct err *store_upload_info(struct store *s, const struct obj_key *
 /* Visits the uploads of a bucket in no order, with one page of them in memory. */
 MUST_CHECK struct err *store_uploads_each(struct store *s, uint64_t bid, upload_visit_fn *visit,
                                           void *arg);
+/* The same for appends. `created_ns` is the time of the last piece. */
+MUST_CHECK struct err *store_appends_each(struct store *s, uint64_t bid, upload_visit_fn *visit,
+                                          void *arg);
+/* Describes the data of an append as one part. NOT_FOUND. */
+MUST_CHECK struct err *store_append_info(struct store *s, const struct obj_key *key, struct str id,
+                                         struct upload_part *ret);
 
 #endif
