@@ -146,7 +146,12 @@ def test_three_failed_disks_block_only_their_objects():
             assert w.expect(w.get("data", name))[2] == body(name)
         for name in sorted(lost)[:2]:
             assert w.get("data", name)[0] == 503
-        assert "mountpath detach" in orlop(c, "health", check=False).stdout
+        assert w.request("GET", "/s3/data")[0] == 503
+        advice = re.findall(r'"orlop (mountpath detach [^"]+)"', orlop(c, "health", check=False).stdout)
+        assert len(advice) == 3
+        for command in advice:
+            orlop(c, *command.split())
+        assert until("a listing", lambda: w.names("data")) == sorted(set(names) - lost)
 
 
 def test_a_request_for_a_dead_node_names_it():

@@ -24,7 +24,7 @@ def begin(w, bucket, name, *pieces):
 def large_files(cluster):
     disks = [disk for m in cluster.targets for disk in m.dirs]
     try:
-        return [f for disk in disks for f in disk.glob("orlop/*/**/*") if f.parent.name != "reserve" and f.stat().st_size == 9 * MIB]
+        return [f for disk in disks for f in disk.glob("orlop/*/**/*") if not {"reserve", "records", "control"} & set(f.parts) and f.stat().st_size > MIB]
     except FileNotFoundError:
         return ["being deleted"]
 
@@ -43,8 +43,8 @@ def test_they_are_counted_listed_and_removed(admin, user, bucket, gateway, redun
         for at in (None, gateway):
             listed = {u["uri"]: u["bytes"] for u in lines(user, "uploads", "ls", "--appends", top, at=at)}
             assert listed == {f"{top}/{name}": 1500 for name in handles} | {f"{top}/d/upload": 0}
-        (counted,) = [line for line in user.orlop("du", "--all", top).stdout.splitlines() if "unflushed appends" in line]
-        assert "8.8 KiB" in counted
+        counted = [line.split()[:3] for line in user.orlop("du", "--all", top).stdout.splitlines() if "unflushed appends" in line]
+        assert counted == [["8.8", "KiB", "6"]] * 2  # the folder, and the bucket
 
         user.orlop("uploads", "rm", "-r", top)
         assert "--appends" in user.orlop("uploads", "rm", "-r", top, status=None).stderr

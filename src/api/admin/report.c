@@ -43,6 +43,7 @@ struct report {
         uint64_t totals[CENSUS_CLASSES];
         unsigned targets_lost; /* down, not responding or with a disk down, and with objects that may be nowhere else */
         bool repairing;
+        bool named_awaited_disks;
         bool serving; /* this node has a lease */
         int64_t delay_ns; /* until the copies of a target that is down are replaced */
         double rate; /* objects per second */
@@ -355,8 +356,31 @@ static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
         return copies > 1 ? json_sprintf("%u copies", copies) : json_string("1 copy");
 }
 
+/* Disks that fail in a settled cluster begin no epoch, so add_disk_blocker() has not named them. */
+static void add_awaited_disks(struct report *r)
+{
+        if (r->named_awaited_disks || flow_any_unreplicated(r->snap) != NULL)
+                return;
+        r->named_awaited_disks = true;
+        for (unsigned i = 0; i < r->snap->member_count; i++) {
+                const struct cluster_member *m = &r->snap->members[i];
+                const json_t *disks = json_object_get(json_array_get(r->shares, i), "disks");
+                for (size_t k = 0; k < json_array_size(disks); k++) {
+                        const json_t *d = json_array_get(disks, k);
+                        if (json_is_true(json_object_get(d, "away")) &&
+                            !snapshot_is_pending(r->snap, str_of(m->target)))
+                                say(r->blockers,
+                                    "mountpath %s of node %s may have the last copies of objects: "
+                                    "bring it back, or declare it lost with "
+                                    "\"orlop mountpath detach %s --node %s\"",
+                                    text(d, "path"), m->id, text(d, "path"), m->target);
+                }
+        }
+}
+
 /* Whether objects may have left no trace on the targets that are up, so that nobody counts them. */
-static bool may_hide_losses(const struct report *r, const struct bucket *b, const char *uri, struct roll_call *roll)
+static bool may_hide_losses(struct report *r, const struct bucket *b, const char *uri,
+                            struct roll_call *roll)
 {
         char missing[NODE_ID_MAX + 1] = "", why[256];
         if (b->props.redundancy <= 1 || r->targets_lost == 0 || flow_is_cache(b))
@@ -366,6 +390,8 @@ static bool may_hide_losses(const struct report *r, const struct bucket *b, cons
                 say(r->problems, "%s could not be checked for missing objects: %s", uri, err_text(e, why, sizeof(why)));
         else if (missing[0] != '\0')
                 say(r->problems, "objects of %s may have all their copies on targets that are down or lack a disk, such as %s", uri, missing);
+        if (e == NULL && missing[0] != '\0')
+                add_awaited_disks(r);
         return e != NULL || missing[0] != '\0';
 }
 
