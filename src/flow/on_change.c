@@ -53,6 +53,8 @@
 
 #define SETTLED_DELAY_NS (30 * NS_PER_SEC)
 #define PURGE_AGAIN_NS (60 * NS_PER_SEC) /* after one that failed */
+#define DECLARED_DOWN_NS                                                                           \
+        (15 * NS_PER_SEC) /* a new primary has by then declared all missing targets down */
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
 #define REPAIR_REST_MAX_NS (3600 * NS_PER_SEC)
 #define LOST_CHUNKS_EVERY_NS (2 * NS_PER_SEC)
@@ -202,6 +204,15 @@ static bool take_due_locked(struct task *t, int64_t *due_ns)
         return due;
 }
 
+/* Keeps the earliest time. */
+static void note_running(struct node *n, int64_t in_ns)
+{
+        int64_t at = cluster_time_ns(n->cluster) + in_ns, known = atomic_load(&n->work->running_ns);
+        while ((known == 0 || at < known) &&
+               !atomic_compare_exchange_weak(&n->work->running_ns, &known, at))
+                continue;
+}
+
 static struct err *expire(void *arg)
 {
         struct node *n = arg;
@@ -219,6 +230,8 @@ static struct err *expire(void *arg)
                 memcpy(&id, codings.p + at, sizeof(id));
                 e = err_first(e, store_slices_drop(n->store, id));
         }
+        if (cluster_has_lease(n->cluster, clock_mono_ns()))
+                note_running(n, DECLARED_DOWN_NS);
         flow__baseline_renew(n);
         flow__list_cursors_expire(w->cursors, clock_mono_ns());
         flow__owner_runs_expire(w->owner_runs, clock_mono_ns());
@@ -607,6 +620,9 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
         store_set_epoch(n->store, after->placement.epoch);
         if (after->feature_level >= FEATURE_LEVEL_12)
                 store_note_homes(n->store);
+        if (n->work != NULL && before != NULL && before->earlier_count > 0 &&
+            after->earlier_count == 0)
+                note_running(n, 0);
         follow_tombstones(n, after);
         follow_first_copies(n, after);
         log_err(LOG_ERROR, LOG_FOLDER, flow__note_new_owners(n, after), "disks that were declared lost");

@@ -45,6 +45,8 @@ struct flow_grant {
 };
 struct flow_work {
         int64_t started_ns; /* clock_mono */
+        _Atomic int64_t
+                running_ns; /* cluster time: a target that is down from later on had started; 0: not known yet */
         uint64_t name_bytes_max; /* replica/name_limit.h */
         struct flow_pace pace;
         atomic_int stream_slots; /* replica/chain.h */

@@ -59,6 +59,22 @@ def test_repairs_stop_at_the_low_watermark_while_a_zone_is_down(root):
         until("the repair of the others", lambda: counts()[0]["ais://three"]["healthy"] == 40, None, 0.5)
 
 
+def test_a_second_failure_ends_the_delay_on_nodes_that_have_just_started():
+    with Cluster(0, 4, both=1, mountpaths=1, secure=True) as cluster:
+        cluster.rebalanced()
+        admin = Account(cluster, "admin", cluster.access.token)
+        admin.orlop("config", "set", "redundancy.repair_delay=1h")
+        admin.orlop("bucket", "create", "ais://data")
+        fill(cluster, "data", [f"{i:02}" for i in range(60)])
+        assert cluster.members[1].stop() == 0
+        cluster.members[1].start()
+        cluster.settle().rebalanced()
+        for member in cluster.members[3:]:
+            member.kill()
+        cluster.wait_map(lambda smap: len(smap["tmap"]) == 3)
+        until("the repair", lambda: admin.json("health", status=None)["buckets"][0]["healthy"] == 60, None, 0.5)
+
+
 def bytes_sent(member):
     devices = pathlib.Path(f"/proc/{member.pid}/net/dev").read_text().splitlines()[2:]
     return sum(int(line.partition(":")[2].split()[8]) for line in devices)

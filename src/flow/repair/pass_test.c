@@ -755,6 +755,10 @@ static void test_a_zone_is_one_failure(void **state)
                              CONFIG_SCOPE_CLUSTER, NULL));
         take_down(1u << 1 | 1u << 2, 3);
         assert_true(!is_delayed(COPIES) && !is_delayed(SLICED));
+        w.node.work->started_ns = clock_mono_ns(); /* they may be slower to start than this node */
+        assert_true(is_delayed(COPIES));
+        w.node.work->running_ns = w.members[2].down_ns - 1;
+        assert_false(is_delayed(COPIES));
         take_down(1u << 1, 3);
         assert_true(is_delayed(COPIES) && is_delayed(SLICED));
         take_down(1u << 1 | 1u << 4, 3);

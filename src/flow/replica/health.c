@@ -310,10 +310,19 @@ bool flow_repair_is_limited(struct node *n, const struct snapshot *s)
         return usage.pct_max >= config_int(s->config, "space.lowwm") && flow_domain_down(s) != NULL;
 }
 
+/* Whether the targets that are down may merely be slower to start than this one. */
+static bool may_be_starting(struct node *n, int64_t last_down_ns, int64_t delay_ns)
+{
+        int64_t running_ns = atomic_load(&n->work->running_ns);
+        return clock_mono_ns() - n->work->started_ns <= delay_ns &&
+               (running_ns == 0 || last_down_ns <= running_ns);
+}
+
 /* A second failure ends the delay, except while the whole cluster may still be starting. */
 int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const struct bucket *b)
 {
-        int64_t delay = config_int(s->config, "redundancy.repair_delay"), first_down = INT64_MAX;
+        int64_t delay = config_int(s->config, "redundancy.repair_delay"), first_down = INT64_MAX,
+                last_down = 0;
         unsigned down = 0;
         if (s->placement.n < bucket_copies(&b->props) || snapshot_bucket_is_settled(s, b->bid))
                 return 0; /* no target could take a further copy, or none is missing */
@@ -332,9 +341,11 @@ int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const st
                                 return 0; /* it was started again with empty disks */
                         down++;
                         first_down = MIN(first_down, m->down_ns);
+                        last_down = MAX(last_down, m->down_ns);
                 }
         }
-        if (down == 0 || (down > 1 && clock_mono_ns() - n->work->started_ns > delay && !is_one_failure(s, b)))
+        if (down == 0 ||
+            (down > 1 && !may_be_starting(n, last_down, delay) && !is_one_failure(s, b)))
                 return 0;
         return MAX(first_down + delay - cluster_time_ns(n->cluster), (int64_t)0);
 }
