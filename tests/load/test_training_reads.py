@@ -251,6 +251,23 @@ def test_some_epochs_get_no_plans(six, monkeypatch):
     assert epoch(six, "far", objects).plans == 0
 
 
+def test_a_small_member_of_a_missing_slice_costs_no_whole_stripe():
+    members = samples(10 * KIB, 256)
+    with nodes(6) as c:
+        data = fill(c, "small", "4+2", shard(members))["shard.tar"]
+        owner, _ = indexed(c, "small", members)
+        of_data = [path for path in data_files(c) if any(data[i * 64 * KIB:][:64 * KIB] in path.read_bytes() for i in range(4))]
+        victim = next(m for m in reversed(c.members) if m is not owner and any(path.is_relative_to(m.dir) for path in of_data))
+        assert victim.stop() == 0
+        c.wait_map(lambda smap: len(smap["tmap"]) == 5)
+        others = types.SimpleNamespace(root=c.root, members=[m for m in c.members if m is not victim])
+        assert batch(others, owner, "small", shuffled(members, 2), "shard.tar").between < 2
+        for start, size in (0, 1), (1, 64 * KIB), *((i * 61 * KIB, 20 * KIB + i) for i in range(1, 9)), (len(data) - 5, 5):
+            with owner.wire() as w:
+                reply = w.request("GET", "/s3/small/shard.tar", None, {"Range": f"bytes={start}-{start + size - 1}"})
+            check(w.expect(reply, 206)[2], data[start:start + size])
+
+
 def test_a_node_requests_all_slices_before_it_waits(six):
     (name, data), = fill(six, "together", "4+2", samples(MIB, 1)).items()
     owner = owner_of(six, "together", name)

@@ -35,6 +35,13 @@ struct input {
         uint64_t at, end;
 };
 
+/* A short part of a slice that was computed from the same bytes of the others. */
+struct column {
+        unsigned slice;
+        uint64_t from, end;
+        char bytes[];
+};
+
 struct slice_reader {
         struct node *node;
         uint64_t bid, size;
@@ -46,6 +53,8 @@ struct slice_reader {
         unsigned surveys;          /* 1: the likely targets were asked; 2: all were */
         uint64_t run, next, until; /* of the object: sequential reads began at `run`, and will reach `until` */
         uint64_t computes_until;   /* not 0: it computes a slice of this target up to this offset */
+        struct column *column;     /* the last one, or null */
+        bool exact;                /* a column is being read */
         /* While decoding: */
         struct ec_codec *codec;
         unsigned char *pieces; /* `width` of them, EC_UNIT apart */
@@ -56,7 +65,8 @@ struct slice_reader {
 /* How far a slice will be read. Decoding needs whole pieces. */
 static uint64_t slice_end(const struct slice_reader *r, unsigned slice)
 {
-        if (r->in[slice].state == IN_GAP) /* a longer request could fail on a later gap */
+        if (r->exact ||
+            r->in[slice].state == IN_GAP) /* a longer request could fail on a later gap */
                 return 0;
         if (r->computes_until > 0)
                 return r->computes_until;
@@ -383,6 +393,52 @@ static struct err *load_stripe(struct slice_reader *r, const struct position *at
         return NULL;
 }
 
+static void stop_decoding(struct slice_reader *r)
+{
+        ec_codec_free(r->codec);
+        free(r->pieces);
+        r->codec = NULL;
+        r->pieces = NULL;
+}
+
+static struct err *load_column(struct slice_reader *r, unsigned slice, uint64_t from, size_t length)
+{
+        ASSERT(r->pieces == NULL && length <= EC_UNIT);
+        AUTO_FREE struct column *c = malloc(sizeof(*c) + length);
+        if (c == NULL)
+                return err_static(ERR_NO_MEMORY);
+        r->exact = true;
+        struct err *e = start_decoding(r);
+        if (e == NULL)
+                e = load_pieces(r, &(struct position){ .stripe = from, .piece = (uint32_t)length },
+                                UINT32_C(1) << slice);
+        if (e == NULL) {
+                *c = (struct column){ slice, from, from + length };
+                memcpy(c->bytes, r->pieces + (size_t)slice * EC_UNIT, length);
+                free(r->column);
+                r->column = c;
+                c = NULL;
+        }
+        r->exact = false;
+        stop_decoding(r);
+        return e;
+}
+
+/* A short range of a missing slice costs D times its size, instead of a whole stripe. */
+static struct err *read_column(struct slice_reader *r, const struct position *at, char *p,
+                               size_t length)
+{
+        uint64_t from = ec_slice_offset(at, at->slice);
+        const struct column *c = r->column;
+        if (c == NULL || c->slice != at->slice || from < c->from || from + length > c->end) {
+                uint64_t end = MIN(MAX(slice_end(r, at->slice), from + length), from + at->left);
+                TRY(load_column(r, at->slice, from, (size_t)(end - from)));
+        }
+        if (p != NULL)
+                memcpy(p, r->column->bytes + (from - r->column->from), length);
+        return NULL;
+}
+
 /* ---- the object ---- */
 
 /* Reads within one piece, or with p null only prepares that. */
@@ -391,6 +447,8 @@ static struct err *read_piece(struct slice_reader *r, const struct position *at,
         while (r->pieces == NULL) {
                 if (read_slice(r, at->slice, ec_slice_offset(at, at->slice), p, length))
                         return NULL;
+                if (r->surveys > 0 && r->segments.runs != NULL && r->until - r->run <= EC_UNIT)
+                        return read_column(r, at, p, length);
                 TRY(r->surveys == 0 ? survey(r) : start_decoding(r));
         }
         TRY(load_stripe(r, at));
@@ -486,10 +544,10 @@ static void close_slices(void *reader)
         for (unsigned i = 0; i < r->width; i++)
                 close_input(&r->in[i]);
         flow__unpin(r->node, &r->pin);
-        ec_codec_free(r->codec);
+        stop_decoding(r);
         flow__segments_fini(&r->segments);
         free(r->table);
-        free(r->pieces);
+        free(r->column);
         free(r);
 }
 
