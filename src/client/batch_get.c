@@ -2,7 +2,7 @@
  *
  * Where several targets have them, each is asked for its own at the same time, so that none passes contents through
  * another one. The answers stay as they came; a batch is a list of places in them. When a target can not give its part,
- * the same is asked for without naming one, and the cluster finds a way.
+ * the same is asked for without naming one, and the cluster finds a way. Under a limit of requests, a batch is one request.
  *
  * With `plans`, the targets omit large erasure-coded objects, which are then read from their slices by GETs of their own.
  * What fails there is requested in another batch, without plans. */
@@ -16,6 +16,7 @@
 #define AT_ONCE 32u
 #define PLANS_AT_ONCE 8u /* each has a connection for each data slice */
 #define PIECES 8u /* of a batch that lacks too much: 256 items, of which a tenth is missing, then need one more round */
+#define UNSPLIT_NS (60 * NS_PER_SEC) /* after a rate limit has refused a part */
 #define LOOK_NS (100 * NS_PER_MS) /* for an interruption */
 
 struct orlop_batch {
@@ -102,6 +103,8 @@ static void do_part(struct work *w, unsigned i)
         struct orlop_error error;
         bool cut_off;
         enum orlop_code code = get_part(w, x, false, &cut_off, &error);
+        if (code && error.status == 429)
+                w->h->unsplit_until_ns = clock_mono_ns() + UNSPLIT_NS;
         if ((x->target ? !is_final(code) : cut_off) && !w->quit) {
                 client__owners_forget(w->h);
                 code = get_part(w, x, true, &cut_off, &error);
@@ -240,7 +243,8 @@ static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct o
         struct client_part all = { .items = items, .contents = x->items, .n = x->n };
         struct sorted s = { .nparts = 0 };
         bool cancelled = false;
-        struct owners *o = x->n > 0 && x->n <= UINT32_MAX ? client__owners(w->h, &cancelled) : NULL;
+        bool splits = x->n > 0 && x->n <= UINT32_MAX && clock_mono_ns() >= w->h->unsplit_until_ns;
+        struct owners *o = splits ? client__owners(w->h, &cancelled) : NULL;
         if (cancelled)
                 return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
         bool sorted = o && sort(&s, o, w->b, items, x->n);

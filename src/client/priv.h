@@ -40,6 +40,7 @@ struct orlop {
         bool (*interrupted)(void *arg); /* of the options; may be null */
         void *interrupted_arg;
         atomic_bool redirects; /* a body was redirected: ask before sending the next ones */
+        _Atomic int64_t unsplit_until_ns;  /* batch_get.c: a rate limit has refused a part */
         _Atomic int64_t no_plans_until_ns; /* get.c: a target with a slice could not be reached */
         atomic_bool has_reached_others;  /* send.c: a request has reached another node than its endpoint */
         _Atomic int64_t redirect_ns;     /* send.c: how long the last redirect took */

@@ -53,6 +53,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.batch([item["objname"] for item in json.loads(body)["in"]], None if self.server is mock.servers[0] else target)
 
     def batch(self, names, target):
+        if target and self.server.mock.refuses_parts:
+            self.reply(429)
+            return
         self.server.mock.asked.append((target, names))
         if target:
             self.server.mock.on_batch(names)
@@ -77,6 +80,7 @@ class Mock(contextlib.AbstractContextManager):
         self.urls = {f"t{i}": f"http://127.0.0.1:{first + 1 + i}" for i in range(targets)}
         self.asked, self.probes, self.connections, self.done = [], [], collections.Counter(), threading.Event()
         self.on_probe, self.on_batch, self.on_redirect = lambda handler: handler.reply(200), lambda names: None, lambda: None
+        self.refuses_parts = False
         self.thread = threading.Thread(target=self.accept)
         self.thread.start()
         self.client = Liborlop(f"http://127.0.0.1:{first}", "ais://b")
@@ -115,6 +119,16 @@ def test_each_target_gives_its_own_on_a_kept_connection(targets):
             assert mock.batch(names[:count]) == {name: owners[name] for name in names[:count]}
             assert len(mock.asked) == len({owners[name] for name in names[:count]})
         assert sum(mock.connections[server] for server in mock.servers[1:]) <= targets + len(mock.probes), "only probes need more"
+
+
+def test_a_batch_is_one_request_after_a_rate_limit():
+    names = [str(i) for i in range(60)]
+    with Mock(6) as mock:
+        mock.refuses_parts = True
+        assert set(mock.batch(names).values()) == {None}
+        mock.refuses_parts = False
+        mock.batch(names)
+        assert mock.asked == [(None, names)]
 
 
 def ignore_probe(handler):
