@@ -154,6 +154,17 @@ def test_three_failed_disks_block_only_their_objects():
         assert until("a listing", lambda: w.names("data")) == sorted(set(names) - lost)
 
 
+def test_a_summary_counts_the_objects_of_a_failed_disk():
+    with Cluster(0, 3, both=1, mountpaths=2) as c, c.rebalanced().wire(timeout=60) as w:
+        w.expect(w.create_bucket("data"))
+        for i in range(100):
+            w.expect(w.put("data", str(i), b"x"))
+        c.admin("set-config", {"rebalance": {"enabled": False}})
+        shutil.rmtree(c.members[1].dirs[1])
+        until("the failed disk", lambda: "it is taken out of service" in c.members[1].log())
+        assert json.loads(orlop(c, "--json", "bucket", "head", "ais://data").stdout)["objects"] == 100
+
+
 def test_a_request_for_a_dead_node_names_it():
     with Cluster(0, 1, both=1, mountpaths=1) as c, c.rebalanced().wire() as w:
         victim = c.members[1]

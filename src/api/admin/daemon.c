@@ -432,6 +432,14 @@ static struct err *delete_mountpath(struct api_req *r)
                 return err_new(ERR_INVALID, "invalid action \"" STR_FMT "\"", STR_ARG(r->env.action));
         TRY(mountpath_path(r, &path));
         TRY(api_param_bool(r, "dntres", &no_resilver));
+        if (!no_resilver && flow_any_unreplicated(r->snap) &&
+            store_mountpath_hangs(r->node->store, path))
+                return err_new(
+                        ERR_CONFLICT,
+                        "mountpath %s does not respond, so its objects cannot be moved: wait until "
+                        "it returns, "
+                        "or declare its objects lost with `orlop mountpath detach --give-up`",
+                        path);
         TRY(store_mountpath_detach(r->node->store, path, no_resilver, &changed));
         return after_mountpath(r, changed, !no_resilver);
 }

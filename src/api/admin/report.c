@@ -85,12 +85,18 @@ static void add_disk_blocker(struct report *r, const struct cluster_member *m, c
                 bck_text(&single->bck, uri);
         bool away = json_is_true(json_object_get(d, "away"));
         if (away && single == NULL && snapshot_is_pending(r->snap, str_of(m->target)))
-                say(r->blockers, "the repair of mountpath %s of node %s is not complete. It needs no action if other targets have all of "
-                                 "its objects. Otherwise bring it back, or declare it lost with \"orlop mountpath detach %s --node %s\"",
+                say(r->blockers,
+                    "the repair of mountpath %s of node %s is not complete. It needs no action if "
+                    "other targets have all of "
+                    "its objects. Otherwise bring it back, or declare it lost with \"orlop "
+                    "mountpath detach %s --node %s --give-up\"",
                     path, m->id, path, m->target);
         else if (away && single != NULL)
-                say(r->blockers, "mountpath %s of node %s may have the only copy of objects of %s: bring it back, or declare it lost with "
-                                 "\"orlop mountpath detach %s --node %s\"; \"orlop fsck --rebuild\" repairs damaged metadata",
+                say(r->blockers,
+                    "mountpath %s of node %s may have the only copy of objects of %s: bring it "
+                    "back, or declare it lost with "
+                    "\"orlop mountpath detach %s --node %s --give-up\"; \"orlop fsck --rebuild\" "
+                    "repairs damaged metadata",
                     path, m->id, uri, path, m->target);
         else if (m->up && strcmp(text(d, "state"), store_fault_text(DISK_DAMAGED)) == 0)
                 say(r->blockers, "mountpath %s of node %s stays in service while %s needs it: stop the node and run \"orlop fsck --rebuild\"",
@@ -372,7 +378,7 @@ static void add_awaited_disks(struct report *r)
                                 say(r->blockers,
                                     "mountpath %s of node %s may have the last copies of objects: "
                                     "bring it back, or declare it lost with "
-                                    "\"orlop mountpath detach %s --node %s\"",
+                                    "\"orlop mountpath detach %s --node %s --give-up\"",
                                     text(d, "path"), m->id, text(d, "path"), m->target);
                 }
         }

@@ -323,9 +323,10 @@ struct err *api__relay_member(struct api_req *r, const struct cluster_member *m,
         if (e == NULL || answered)
                 return e;
         static const struct api_error_row bad_gateway = { 502, "", "InternalError" };
-        api__reply_err_as(
-                r, err_wrap(e, "node %s did not respond", m->target[0] != '\0' ? m->target : m->id),
-                &bad_gateway);
+        api__reply_err_as(r,
+                          err_wrap(e, "node %s did not respond, but may have received the request",
+                                   m->target[0] != '\0' ? m->target : m->id),
+                          &bad_gateway);
         return NULL;
 }
 

@@ -3,6 +3,7 @@
  * The rows found so far are the job's result; they are replaced as the walk goes on, and stay with the job's history.
  * While cached objects move between targets, one may be counted twice or not at all. */
 #include "flow/object/condition.h"
+#include "flow/replica/health.h"
 #include "jobs/core/ask.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
@@ -113,13 +114,15 @@ static bool counts_by_list(const struct snapshot *s, const struct bucket *b, con
 
 /* This target's share of the sum. While the owners may lack their objects, one
  * target lists the whole bucket instead. If that has begun since the start, as after a crash, others may have counted their
- * shares already, so this target finds its own in the listing. */
+ * shares already, so this target finds its own in the listing. So does a target that has lost a disk. */
 static struct err *count_share(struct job *j, const struct snapshot *s, const struct bucket *b, struct str prefix,
                                struct summary_args *a, struct flow_summary *ret)
 {
         TRY(check_countable(s, b));
         bool whole = counts_by_list(s, b, a);
-        if (!needs_listing(s, b, a))
+        bool lacks_records = b->props.redundancy > 1 && flow_is_authoritative(b) &&
+                             flow_awaits_replicas(job_node(j), s);
+        if (!needs_listing(s, b, a) && !lacks_records)
                 return flow_summary(job_node(j), b, prefix, go_on, a, ret);
         *ret = (struct flow_summary){ .objects = 0 };
         unsigned tries = 0;
