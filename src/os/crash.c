@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -153,6 +154,14 @@ static struct frames_text *begin_report(int sig)
         return &crash.report;
 }
 
+static void store_report(struct str report)
+{
+        int flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC;
+        int fd = crash.to_file ? open(crash.path, flags, 0600) : -1;
+        if (fd >= 0)
+                write_all(fd, report);
+}
+
 static NORETURN void finish_report(int sig, const void *context)
 {
         struct frames_text *t = &crash.report;
@@ -165,11 +174,14 @@ static NORETURN void finish_report(int sig, const void *context)
         frames_add_program(t);
         frames_take(context, &frames);
         frames_add_stack(t, &frames);
-        crash_print((struct str){ t->p, t->n });
-        int flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC;
-        int fd = crash.to_file ? open(crash.path, flags, 0600) : -1;
-        if (fd >= 0)
-                write_all(fd, (struct str){ t->p, t->n });
+        /* The disk may hang, so the log comes first, unless it is blocked. */
+        const struct str report = { t->p, t->n };
+        bool blocked = poll(&(struct pollfd){ .fd = STDERR_FILENO, .events = POLLOUT }, 1, 0) == 0;
+        if (blocked)
+                store_report(report);
+        crash_print(report);
+        if (!blocked)
+                store_report(report);
         die(sig);
 }
 

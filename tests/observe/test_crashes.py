@@ -80,6 +80,7 @@ def test_the_first_process_of_a_container_ends_although_its_log_is_blocked(tmp_p
         os.close(filler)
         os.kill(int(Path(f"/proc/{container.pid}/task/{container.pid}/children").read_text()), signal.SIGSEGV)
         assert container.wait(PATIENCE) == 128 + signal.SIGSEGV
+        assert "SIGSEGV" in (tmp_path / "orlop-crash.txt").read_text()
     finally:
         container.kill()
         container.wait()
