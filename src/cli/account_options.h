@@ -33,6 +33,7 @@ static const struct cli_option login_options[] = {
         { 0, "prefix", "BUCKET/PREFIX=ro|rw", "allow the objects with this prefix, by a generated policy; end a folder with a slash; may be repeated", CLI_NOTHING }
 static const struct cli_option user_options[] = {
         OPT_PASSWORD,
+        { 0, "no-password", NULL, "give the user no password, as FIPS mode requires", CLI_NOTHING },
         { 0, "role", "NAME", "give the user this role; may be repeated", CLI_NOTHING },
         { 0, "admin", NULL, "make the user an administrator", CLI_NOTHING },
         OPT_POLICY,

@@ -17,6 +17,7 @@ struct usage {
         const struct cli *cli;
         const struct orlop_bucket *bucket;
         bool versions, uploads;        /* are counted too */
+        bool found;                    /* anything of any kind */
         const char *kind;              /* what is being counted; null: current objects */
         int code;                      /* of the first bucket that failed */
         unsigned depth, open;          /* directories below the URI that have begun */
@@ -95,6 +96,7 @@ static void print_total(struct usage *u, const struct cli_uri *at)
 {
         close_levels(u, NULL);
         print_line(u, at->object, u->objects, u->bytes);
+        u->found |= u->objects > 0;
         u->objects = u->bytes = 0;
 }
 
@@ -152,10 +154,12 @@ static int usage_of(struct usage *u, const char *text)
                 return CLI_OK; /* told by cli__flush */
         if (r)
                 return cli__fail(&e, "list %s", orlop_uri_text(&at.bucket, at.object, uri, sizeof(uri)));
-        if (n > 0 && u->objects == 0)
-                cli__error("warning: %s is empty or does not exist", text);
+        u->found = false;
         print_total(u, &at);
-        return hidden_usage(u, &at);
+        code = hidden_usage(u, &at);
+        if (!code && n > 0 && !u->found)
+                cli__error("warning: %s is empty or does not exist", text);
+        return code;
 }
 
 static bool usage_of_bucket(void *arg, const struct orlop_summary *s)

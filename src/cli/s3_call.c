@@ -70,18 +70,30 @@ int cli_s3_presign_for(const char *endpoint, struct arena *a, const struct cli_s
         return e || !call->query ? cli__fail_err(e ? e : err_static(ERR_NO_MEMORY)) : CLI_OK;
 }
 
-int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
-                const struct xml_node **ret)
+/* With `denied`, a 403 is not printed either, and sets it. */
+static int call_s3(const struct cli *c, struct arena *a, const struct orlop_call *call,
+                   const struct xml_node **ret, bool *denied)
 {
         static const struct xml_limits limits = { .bytes = 16 << 20, .depth = 16, .nodes = 100000 };
         struct orlop_reply *r;
         struct orlop_error error;
-        if (orlop_call(c->h, call, &r, &error))
+        enum orlop_code code = orlop_call(c->h, call, &r, &error);
+        if (code && denied && error.status == 403) {
+                *denied = true;
+                return CLI_FAILED;
+        }
+        if (code)
                 return error.code == ORLOP_NOT_FOUND ? CLI_NOT_FOUND
                                                      : cli__fail(&error, "%s: S3 API", c->command);
         struct err *e = ret ? xml_parse(a, str_of(orlop_reply_body(r, NULL)), &limits, ret) : NULL;
         orlop_reply_free(r);
         return e ? cli__fail_err(err_wrap(e, "response of the server")) : CLI_OK;
+}
+
+int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
+                const struct xml_node **ret)
+{
+        return call_s3(c, a, call, ret, NULL);
 }
 
 /* ---- unfinished uploads ---- */
@@ -114,11 +126,11 @@ static int authorize(const struct cli *c, struct arena *a, struct orlop_call *ca
 }
 
 static int get(const struct cli *c, struct arena *a, struct str path, struct buf *query,
-               const struct xml_node **ret)
+               const struct xml_node **ret, bool *denied)
 {
         struct orlop_call call = { .method = "GET", .path = path.p, .query = buf_cstr(query) };
         int code = authorize(c, a, &call);
-        return code ? code : cli_s3_call(c, a, &call, ret);
+        return code ? code : call_s3(c, a, &call, ret, denied);
 }
 
 static void add_parameter(struct buf *query, const char *name, struct str value)
@@ -135,7 +147,7 @@ static bool is_truncated(const struct xml_node *page)
 }
 
 static int add_parts(const struct cli *c, struct str root, const struct xml_node *upload,
-                     uint64_t *bytes)
+                     uint64_t *bytes, bool *denied)
 {
         AUTO_ARENA struct arena a;
         const struct xml_node *page = NULL;
@@ -147,7 +159,7 @@ static int add_parts(const struct cli *c, struct str root, const struct xml_node
                         add_parameter(&query, "part-number-marker",
                                       xml_child_text(page, "NextPartNumberMarker"));
                 int code = get(c, &a, upload_path(&a, root, xml_child_text(upload, "Key")), &query,
-                               &page);
+                               &page, denied);
                 if (code)
                         return code;
                 for (const struct xml_node *part = xml_child(page, "Part"); part;
@@ -170,6 +182,7 @@ static int each_unfinished(const struct cli *c, const struct cli_uri *u,
         const struct xml_node *page = NULL;
         arena_init(&a, 0, SIZE_MAX / 2);
         const struct str root = uploads_root(c, &a, &u->bucket);
+        bool warned = false;
         do {
                 AUTO_BUF struct buf query = BUF_INIT;
                 buf_adds(&query, STR("uploads="));
@@ -181,7 +194,7 @@ static int each_unfinished(const struct cli *c, const struct cli_uri *u,
                         add_parameter(&query, "upload-id-marker",
                                       xml_child_text(page, "NextUploadIdMarker"));
                 }
-                int code = get(c, &a, root, &query, &page);
+                int code = get(c, &a, root, &query, &page, NULL);
                 if (code == CLI_NOT_FOUND)
                         cli__error("the uploads of %s cannot be listed: the cluster has no such "
                                    "bucket, or is too old to list a namespace's uploads",
@@ -203,7 +216,15 @@ static int each_unfinished(const struct cli *c, const struct cli_uri *u,
                                 return cli__fail_err(err_static(ERR_NO_MEMORY));
                         if (selects && !selects(arg, &e))
                                 continue;
-                        code = add_parts(c, root, upload, &e.size);
+                        bool denied = false;
+                        code = add_parts(c, root, upload, &e.size, appends_listed ? &denied : NULL);
+                        if (denied && !warned)
+                                cli__error(
+                                        "warning: the sizes of unflushed appends, such as that to "
+                                        "%s, count as 0: reading them requires permission to write",
+                                        e.name);
+                        warned |= denied;
+                        code = denied ? CLI_OK : code;
                         if (code == CLI_NOT_FOUND) /* it has finished meanwhile */
                                 continue;
                         if (code || !fn(arg, &e))

@@ -344,7 +344,11 @@ int cli__run_user_add(struct cli *c, const struct cli_args *a)
         AUTO_BUF struct buf password = BUF_INIT, body = BUF_INIT;
         char made[PASSWORD_MADE + 1];
         struct json_w w;
-        bool given = cli_has(a, "password-file");
+        bool given = cli_has(a, "password-file"), without = cli_has(a, "no-password");
+        if (given && without)
+                return cli__usage(a,
+                                  err_new(ERR_INVALID,
+                                          "--password-file and --no-password exclude each other"));
         int code = check_roles(c, a);
         if (!code && given)
                 code = cli__password(a, &password);
@@ -355,14 +359,17 @@ int cli__run_user_add(struct cli *c, const struct cli_args *a)
         jw_object(&w, NULL);
         jw_cstr(&w, "id", a->pos[0]);
         jw_bool(&w, "warn", true);
-        jw_str(&w, "pass", given ? text_value(buf_str(&password)) : str_of(made));
+        if (without)
+                jw_bool(&w, "no_password", true);
+        else
+                jw_str(&w, "pass", given ? text_value(buf_str(&password)) : str_of(made));
         write_roles(a, &w);
         struct err *e = cli__write_policy(a, &w);
         jw_object_end(&w);
         code = e != NULL ? cli__usage(a, e) : cli__authn_call(c, "POST", USERS, NULL, &body, NULL);
         wipe(&password);
         wipe(&body);
-        if (code || given) {
+        if (code || given || without) {
                 if (!code)
                         cli__done(c, a->pos[0], "added");
                 return code;

@@ -50,8 +50,10 @@ struct err *password_require_support(void)
         ERR_clear_error();
         if (!missing)
                 return NULL;
-        return err_new(ERR_UNSUPPORTED, "passwords require scrypt, which this node's OpenSSL does not offer, as in FIPS mode; "
-                                        "use access keys, tokens or an identity provider instead");
+        return err_new(ERR_UNSUPPORTED, "passwords require scrypt, which this node's OpenSSL does "
+                                        "not offer, as in FIPS mode; "
+                                        "add users with --no-password, and give them access keys "
+                                        "or use an identity provider");
 }
 
 struct err *password_hash(struct str password, char ret[static PASSWORD_TEXT_MAX])

@@ -66,9 +66,11 @@ def test_removing_one_frees_the_deleted_object(cluster, admin, bucket, redundanc
         w.expect(w.put(bucket, "log", bytes(9 * MIB)))
         begin(w, bucket, "log", b"")
     admin.orlop("rm", f"ais://{bucket}/log")
-    assert [u["bytes"] for u in lines(admin, "uploads", "ls", "--appends", f"ais://{bucket}")] == [9 * MIB]
+    (listed,) = lines(admin, "uploads", "ls", "--appends", f"ais://{bucket}")
+    assert listed["bytes"] == 9 * MIB
+    assert admin.orlop("du", "--all", f"ais://{bucket}/log").stderr == ""
     assert large_files(cluster)
-    admin.orlop("uploads", "rm", "--appends", f"ais://{bucket}/log")
+    admin.orlop("uploads", "rm", f"ais://{bucket}/log", listed["id"])
     until("the space to be free", lambda: not large_files(cluster))
 
 
@@ -81,6 +83,7 @@ def test_its_id_is_no_upload(admin, bucket, redundancy):
         (listed,) = lines(admin, "uploads", "ls", "--appends", f"ais://{bucket}")
         assert w.upload_part(bucket, "log", listed["id"], 1, b"other")[0] == 404
         assert w.upload_complete(bucket, "log", listed["id"], [1])[0] == 404
+        assert "requires permission to write" in reader.orlop("du", "--all", f"ais://{bucket}").stderr
         assert reader.orlop("uploads", "rm", "--appends", f"ais://{bucket}/log", status=None).returncode != 0
         w.expect(w.flush(bucket, "log", handle))
         assert w.expect(w.get(bucket, "log"))[2] == b"line"

@@ -90,7 +90,7 @@ class Guest:
         with self.console.open("w") as console:
             self.process = subprocess.Popen(
                 [*system.qemu, "-accel", "tcg", "-nodefaults", "-no-reboot", "-display", "none",
-                 "-serial", "stdio", "-kernel", next(system.root.glob("boot/vmlinuz-*")), "-initrd", folder / "initramfs",
+                 "-serial", "stdio", "-kernel", max(system.root.glob("boot/vmlinuz-*")), "-initrd", folder / "initramfs",
                  "-append", f"console={system.console} quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check",
                  "-drive", f"file={folder}/disk,format=raw,if=virtio,cache=unsafe",
                  "-netdev", f"user,id=net,restrict=on{forwards}", "-device", "virtio-net-pci,netdev=net,romfile="],

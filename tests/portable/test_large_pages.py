@@ -88,9 +88,9 @@ def stop_all(guest):
 def guest():
     with tempfile.TemporaryDirectory(prefix="orlop-qemu-", dir="/var/tmp") as name:
         install(pathlib.Path(name, "root"))
-        with Guest(pathlib.Path(name), [], ["fuse", "crc32c"], [], LARGE_PAGES) as g:
+        with Guest(pathlib.Path(name), [], [], [], LARGE_PAGES) as g:
             g.run(f"export ORLOP_ENDPOINT={NODE} ORLOP_CA_FILE=/cert.pem PYTHONHOME=/usr PYTHONPATH=/python HOME=/tmp")
-            g.run(f"mount -t tracefs tracefs {TRACE} && modprobe fuse")
+            g.run(f"mount -t tracefs tracefs {TRACE}")
             start_node(g, 1, "--init")
             for i in (2, 3, 4):
                 start_node(g, i, "--join $(orlop cluster token 2>/dev/null)")

@@ -298,8 +298,11 @@ struct err *authn_user_add(struct api_req *r)
         json_t *roles;
         TRY(authn_body(r));
         struct str name = json_str(json_get_nocase(r->env.doc, "id")), password = json_str(json_get_nocase(r->env.doc, "pass"));
-        if (name.n == 0 || password.n == 0)
+        bool without = json_is_true(json_get_nocase(r->env.doc, "no_password"));
+        if (name.n == 0 || (password.n == 0 && !without))
                 return err_new(ERR_INVALID, "a user requires a name and a password");
+        if (password.n > 0 && without)
+                return err_new(ERR_INVALID, "pass and no_password exclude each other");
         json_t *policy = json_get_nocase(r->env.doc, "policy");
         if (policy != NULL)
                 TRY(policies_check_identity(r, policy));
