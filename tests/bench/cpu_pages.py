@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Checks that the CPU figures of the README and of the sizing guide follow from the table in benchmarks.md.
+"""Checks that the CPU figures of the README and of the sizing guide follow from the tables in benchmarks.md.
 
-`./dev bench cpu --write` writes that table and the others. With --write, this script derives the others again."""
+`./dev bench cpu --write` and `./dev bench samples --write` write those tables and the others. With --write, this script derives the others again."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ LARGE_ROWS = ("PUT of 140 MiB", "first GET of 140 MiB", "second GET of 140 MiB")
 PARTS, RANGES = "PUT of 140 MiB in parts", "first GET of 140 MiB in ranges"
 ROWS = (*SMALL_ROWS[1:], *LARGE_ROWS[1:], RANGES, SMALL_ROWS[0], LARGE_ROWS[0], PARTS)
 NGINX, AISTORE, MINIO, ORLOP, GATEWAY = COLUMNS = ("nginx", "AIStore", "MinIO", "Orlop", "Orlop + gateway")
+SAMPLE_COLUMNS = ("10 KiB", "110 KiB", "1 MiB", "110 KiB in shards")
 README, SIZING = ROOT / "README.md", ROOT / "docs/deploy/sizing.md"
 
 Table = dict[str, dict[str, str]]  # the cells by row and column
@@ -34,20 +35,24 @@ def render(table: Table, rows: tuple[str, ...], columns: tuple[str, ...]) -> str
     return markdown(["CPU ms per object", *columns], [[row, *(table[row].get(column, "–") for column in columns)] for row in rows])
 
 
-def split(page: pathlib.Path) -> tuple[str, str, str]:
+def render_samples(table: Table) -> str:
+    return markdown(["CPU µs per sample", *SAMPLE_COLUMNS], [[row, *map(cells.__getitem__, SAMPLE_COLUMNS)] for row, cells in table.items()])
+
+
+def split(page: pathlib.Path, mark: str = "cpu") -> tuple[str, str, str]:
     """The text before, between and after the marks."""
-    text, begin = page.read_text(), "<!-- cpu: begin -->\n"
-    start, end = text.index(begin) + len(begin), text.index("<!-- cpu: end -->")
+    text, begin = page.read_text(), f"<!-- {mark}: begin -->\n"
+    start, end = text.index(begin) + len(begin), text.index(f"<!-- {mark}: end -->")
     return text[:start], text[start:end], text[end:]
 
 
-def replace(page: pathlib.Path, text: str) -> None:
-    before, _, after = split(page)
+def replace(page: pathlib.Path, text: str, mark: str = "cpu") -> None:
+    before, _, after = split(page, mark)
     page.write_text(before + text + after)
 
 
-def published() -> Table:
-    head, _, *rows = (line.strip("| ").split(" | ") for line in split(PAGE)[1].splitlines() if line.startswith("|"))
+def published(mark: str = "cpu") -> Table:
+    head, _, *rows = (line.strip("| ").split(" | ") for line in split(PAGE, mark)[1].splitlines() if line.startswith("|"))
     return {row[0]: dict(zip(head[1:], row[1:], strict=True)) for row in rows}
 
 
@@ -60,16 +65,17 @@ def cores(table: Table) -> str:
     return markdown(["Cores for 100 Gb/s of large objects", "All nodes together", "All gateways together"], rows)
 
 
-def derived() -> dict[pathlib.Path, str]:
+def derived() -> dict[tuple[pathlib.Path, str], str]:
     """The README has both the rows that Orlop wins and those that it loses."""
     table = published()
-    return {README: render(table, (SMALL_ROWS[1], LARGE_ROWS[1], SMALL_ROWS[0], LARGE_ROWS[0]), (NGINX, AISTORE, MINIO, ORLOP)),
-            SIZING: cores(table)}
+    batches = {row: cells for row, cells in published("samples").items() if row.endswith("batch")}
+    return {(README, "cpu"): render(table, (SMALL_ROWS[1], LARGE_ROWS[1], SMALL_ROWS[0], LARGE_ROWS[0]), (NGINX, AISTORE, MINIO, ORLOP)),
+            (README, "samples"): render_samples(batches), (SIZING, "cpu"): cores(table)}
 
 
 def write_derived() -> None:
-    for page, text in derived().items():
-        replace(page, text)
+    for (page, mark), text in derived().items():
+        replace(page, text, mark)
 
 
 def main() -> None:
@@ -77,7 +83,7 @@ def main() -> None:
     parser.add_argument("--write", action="store_true", help="update the README and the sizing guide")
     if parser.parse_args().write:
         write_derived()
-    if stale := [page.name for page, text in derived().items() if split(page)[1] != text]:
+    if stale := sorted({page.name for (page, mark), text in derived().items() if split(page, mark)[1] != text}):
         sys.exit(f"the CPU figures of {' and '.join(stale)} differ from {PAGE.name}: run tests/bench/cpu_pages.py --write")
     print(f"cpu: the figures of the README and the sizing guide follow from {PAGE.name}")
 

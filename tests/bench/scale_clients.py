@@ -15,12 +15,13 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+from lib.liborlop import Liborlop
 from lib.node import BINARY, until
 from lib.wire import Follower
 
 MIB = 1 << 20
 DATA = os.urandom(8 * MIB)
-SAMPLE, BATCH, MODEL_PARTS = 110_000, 16, 6
+SAMPLE, BATCH, MODEL_PARTS, EPOCH = 110_000, 16, 6, 4
 OBJECTS_PER_NODE, LARGE_PER_NODE = 64, 8
 
 
@@ -70,6 +71,12 @@ class Clients:
         names = [{"objname": f"samples/{next(self.reads) % self.objects}"} for _ in range(BATCH)]
         data = self.send("GET", "/v1/ml/moss/bench", json.dumps({"in": names, "strm": True}).encode())[1]
         return checked(data.count(DATA[:SAMPLE]) == BATCH, BATCH * SAMPLE)
+
+    def get_epoch(self) -> int:
+        if not hasattr(self.local, "liborlop"):
+            self.local.liborlop = Liborlop(f"http://{random.choice(self.hosts)}:{self.port}", "ais://bench")
+        names = [f"many/{next(self.reads) % self.objects}" for _ in range(EPOCH)]
+        return sum(checked(data == DATA[:MIB], MIB) for _, data in self.local.liborlop.epoch(names, EPOCH))
 
     def get_by_command(self) -> int:
         command = [str(pathlib.Path(BINARY).with_name("orlop")), "--endpoint", f"http://{random.choice(self.hosts)}:{self.port}"]

@@ -1,4 +1,4 @@
-"""The stores of `./dev bench cpu`, each with TLS, and an S3 client for them. They run in a network that has only loopback."""
+"""The stores of `./dev bench cpu` and `samples`, each with TLS, and an S3 client for them. They run in a network that has only loopback."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ import threading
 import time
 import urllib.parse
 import zlib
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from lib.minio import isolate
@@ -30,6 +31,20 @@ Body = bytes | memoryview | None
 class Certificate(NamedTuple):
     cert: pathlib.Path
     key: pathlib.Path
+
+
+class Shape(NamedTuple):
+    """AIStore has only the nodes and disks."""
+
+    nodes: int = NODES
+    disks: int = DISKS
+    redundancy: str = "3"
+    encrypted: bool = False
+    prefix: Sequence[str] = ()  # of a node's command
+    options: Sequence[str] = ()
+
+
+TUTORIAL = Shape()
 
 
 def prepare_network(folder: pathlib.Path) -> Certificate:
@@ -54,13 +69,16 @@ class Store:
     key: tuple[str, str] | None = None
     has_parts: bool = True
     redirects: bool = False
+    endpoints: Sequence[str] = ()  # of the native API
+    token: str = ""
+    admin_token: str = ""
 
     def __post_init__(self) -> None:
         self.tls, self.local = ssl.create_default_context(cafile=self.files.cert), threading.local()
 
     def exchange(self, method: str, url: str, body: Body, headers: dict[str, str]) -> tuple[http.client.HTTPResponse, bytes]:
-        to = urllib.parse.urlsplit(url)
-        if self.key:
+        to, given = urllib.parse.urlsplit(url), dict(headers)
+        if self.key and not to.path.startswith("/v1/"):
             query = dict(urllib.parse.parse_qsl(to.query, keep_blank_values=True))
             headers = Request(url, method, to.path, query, headers).sign(*self.key, payload="UNSIGNED-PAYLOAD").headers
         kept = self.local.__dict__.pop(to.netloc, None)
@@ -72,7 +90,7 @@ class Store:
         except (ConnectionError, ssl.SSLError):
             if kept is None:
                 raise
-            return self.exchange(method, url, body, {k: v for k, v in headers.items() if k == "Range"})  # it was idle for too long
+            return self.exchange(method, url, body, given)  # it was idle for too long
         data = response.read()
         self.local.__dict__[to.netloc] = connection
         return response, data
@@ -86,18 +104,21 @@ class Store:
         assert response.status < 300, f"{method} {url}: {response.status} {data[:300]!r}"
         return response, data
 
+    def native(self, method: str, url: str, body: bytes, token: str) -> bytes:
+        return self.request(method, url, body, **({"Authorization": f"Bearer {token}"} if token else {}))[1]
+
     def await_request(self, method: str, path: str, body: Body = None) -> Store:
         until(f"{method} {path} at {self.urls[0]}", lambda: self.request(method, path, body), 180, every=0.5, despite=AssertionError)
         return self
 
 
 def start_orlop(daemon: pathlib.Path, command: pathlib.Path, folder: pathlib.Path, files: Certificate,
-                stack: contextlib.ExitStack) -> tuple[Store, Store]:
+                stack: contextlib.ExitStack, shape: Shape = TUTORIAL) -> tuple[Store, Store]:
     """The tutorial's cluster: directly, and behind a gateway without secrets and without a cache."""
-    for name in "token.key", "password":
+    for name in "token.key", "password", "seal.keys":
         (folder / name).touch(0o600)
         (folder / name).write_text(os.urandom(32).hex())
-    ports = [free_port(3) for _ in range(NODES + 1)]
+    ports = [free_port(3) for _ in range(shape.nodes + 1)]
     endpoint = f"https://{HOST}:{ports[0]}"
     admin = subprocess.check_output([command, "token", "make", "--key", folder / "token.key", "--user", "root", "--admin"], text=True)
     env = {**os.environ, "ORLOP_ENDPOINT": endpoint, "ORLOP_CA_FILE": str(files.cert), "ORLOP_TOKEN": admin.strip()}
@@ -105,18 +126,23 @@ def start_orlop(daemon: pathlib.Path, command: pathlib.Path, folder: pathlib.Pat
     def orlop(*words: str) -> str:
         return until(" ".join(words), lambda: subprocess.run([command, *words], env=env, capture_output=True, text=True, check=True), 180).stdout
 
-    pids = [start(stack, folder, daemon, "--listen", f"{HOST}:{port}", "--s3-listen", f"{HOST}:{port + 1}", "--cluster-listen", f"{HOST}:{port + 2}",
+    pids = [start(stack, folder, *shape.prefix, daemon, *shape.options, *(["--s3-seal-keys", folder / "seal.keys"] if shape.encrypted else []),
+                  "--listen", f"{HOST}:{port}", "--s3-listen", f"{HOST}:{port + 1}", "--cluster-listen", f"{HOST}:{port + 2}",
                   "--tls-cert", files.cert, "--tls-key", files.key, "--token-key", folder / "token.key", "--log-level", "error",
-                  *(["--join", orlop("cluster", "token").split()[0]] if i > 0 else ["--init"]), *(folder / f"{i}-{d}" for d in range(DISKS)))
-            for i, port in enumerate(ports[:NODES])]
-    until("the cluster", lambda: f"{NODES} targets, settled" in orlop("cluster", "show"), 180)
-    orlop("bucket", "create", "ais://bench")
+                  *(["--join", orlop("cluster", "token").split()[0]] if i > 0 else ["--init"]), *(folder / f"{i}-{d}" for d in range(shape.disks)))
+            for i, port in enumerate(ports[:-1])]
+    until("the cluster", lambda: f"{shape.nodes} targets, settled" in orlop("cluster", "show"), 180)
+    orlop("bucket", "create", "ais://bench", "-p", f"redundancy={shape.redundancy}")
+    if shape.encrypted:
+        orlop("bucket", "settings", "set", "ais://bench", "encryption", "on")
     orlop("role", "add", "trainers", "--bucket", "bench=rw")
     orlop("user", "add", "alice", "--role", "trainers", "--password-file", str(folder / "password"))
     access, secret = re.findall(r"^(?:access|secret) key\s+(\S+)", orlop("s3", "key", "add", "alice"), re.M)
+    token = orlop("login", "alice", "--password-file", str(folder / "password")).strip()
     gateway = start(stack, folder, daemon, "--role", "gateway", "--endpoint", endpoint, "--ca-file", files.cert, "--log-level", "error",
                     "--listen", f"127.0.0.1:{ports[-1]}", "--s3-listen", f"127.0.0.1:{ports[-1] + 1}")
-    return (Store([f"https://{HOST}:{port + 1}/bench" for port in ports[:NODES]], [pids], folder, files, (access, secret)),
+    return (Store([f"https://{HOST}:{port + 1}/bench" for port in ports[:-1]], [pids], folder, files, (access, secret),
+                  endpoints=[f"https://{HOST}:{port}" for port in ports[:-1]], token=token, admin_token=admin.strip()),
             Store([f"http://127.0.0.1:{ports[-1] + 1}/bench"], [pids, [gateway]], folder, files, (access, secret)))
 
 
@@ -130,9 +156,10 @@ def start_minio(folder: pathlib.Path, files: Certificate, stack: contextlib.Exit
     return Store([f"https://{HOST}:{port}/bench" for port in ports], [pids], folder, files, KEY).await_request("PUT", "")
 
 
-def start_aistore(programs: pathlib.Path, folder: pathlib.Path, files: Certificate, stack: contextlib.ExitStack) -> Store:
+def start_aistore(programs: pathlib.Path, folder: pathlib.Path, files: Certificate, stack: contextlib.ExitStack,
+                  shape: Shape = TUTORIAL) -> Store:
     """Each node is a proxy and a target. `programs` has aisnode, and the cluster configuration ais.json."""
-    ports = {(i, role): free_port(3) for i in range(NODES) for role in ("proxy", "target")}
+    ports = {(i, role): free_port(3) for i in range(shape.nodes) for role in ("proxy", "target")}
     primary, pids = f"https://{HOST}:{ports[0, 'proxy']}", []
     config = json.loads((programs / "ais.json").read_text())
     config["proxy"] = dict.fromkeys(("primary_url", "original_url", "discovery_url"), primary)
@@ -142,12 +169,13 @@ def start_aistore(programs: pathlib.Path, folder: pathlib.Path, files: Certifica
         net = {key + suffix: value for k, suffix in enumerate(("", "_intra_control", "_intra_data"))
                for key, value in (("hostname", HOST), ("port", str(port + k)))}
         local = {"confdir": str(home), "log_dir": str(home / "log"), "host_net": net, "fspaths": {},
-                 "test_fspaths": {"root": f"{home}/", "count": DISKS, "instance": i + 1}}
+                 "test_fspaths": {"root": f"{home}/", "count": shape.disks, "instance": i + 1}}
         (home / "ais.json").write_text(json.dumps(config))
         (home / "local.json").write_text(json.dumps(local))
-        pids.append(start(stack, home, programs / "aisnode", f"-config={home}/ais.json", f"-local_config={home}/local.json", f"-role={role}", f"-ntargets={NODES}"))
+        pids.append(start(stack, home, programs / "aisnode", f"-config={home}/ais.json", f"-local_config={home}/local.json", f"-role={role}", f"-ntargets={shape.nodes}"))
         time.sleep(0.5)  # the primary must be first
-    store = Store([f"https://{HOST}:{ports[i, 'proxy']}/s3/bench" for i in range(NODES)], [pids], folder, files, redirects=True)
+    endpoints = [f"https://{HOST}:{ports[i, 'proxy']}" for i in range(shape.nodes)]
+    store = Store([f"{url}/s3/bench" for url in endpoints], [pids], folder, files, redirects=True, endpoints=endpoints)
     store.await_request("GET", f"{primary}/v1/health?prr=true")
     return store.await_request("POST", f"{primary}/v1/buckets/bench?provider=ais", b'{"action":"create-bck"}')
 

@@ -84,14 +84,18 @@ class Liborlop:
 
     def epoch(self, names: Sequence[str], batch: int, missing_ok: bool = False) -> Iterator[tuple[str, bytes | None]]:
         """Reads one request ahead. None: the sample is missing."""
-        items = (_Item * len(names))(*(_Item(name.encode()) for name in names))
+        return ((names[i], data) for i, data in self.epoch_of([(name, None) for name in names], batch, missing_ok))
+
+    def epoch_of(self, names: Sequence[tuple[str, str | None]], batch: int, missing_ok: bool = False) -> Iterator[tuple[int, bytes | None]]:
+        """The same for pairs of an object and a member. It yields their indexes."""
+        items = (_Item * len(names))(*(_Item(name.encode(), member and member.encode()) for name, member in names))
         options = _Epoch(c.addressof(items), len(names), batch=batch, ahead=1, missing_ok=missing_ok)
         epoch, sample = c.c_void_p(), _Sample()
         self._call("epoch_open", self.handle, self.bucket, c.byref(options), c.byref(epoch))
         try:
             for _ in names:
                 self._call("epoch_next", epoch, c.byref(sample))
-                yield names[sample.index], c.string_at(sample.data, sample.size) if sample.data else None
+                yield sample.index, c.string_at(sample.data, sample.size) if sample.data else None
         finally:
             self.lib.orlop_epoch_close(epoch)
 
