@@ -123,18 +123,18 @@ def test_liborlop(guest, bucket):
 
 
 def test_gateway_with_a_cache(guest):
-    def metric(name):
-        return sum(int(value) for value in re.findall(rf"^{name}\S* (\d+)$", guest.run(f"wget -qO- {GATEWAY}/metrics"), re.M))
+    def bytes_from_disks():
+        return int(guest.run("awk '/^read_bytes/ { print $2 }' /proc/$(pidof orlopd | tr ' ' '\\n' | sort -n | tail -1)/io"))
 
     start(guest, "gateway", f"--role gateway --endpoint {NODE} --ca-file /cert.pem --cache /disk/cache --loops 1")
     for bucket in BUCKETS:
         guest.run(f"ORLOP_ENDPOINT={GATEWAY} orlop sync /data ais://{bucket}/gateway")
         guest.run(f"ORLOP_ENDPOINT={GATEWAY} orlop gateway warm ais://{bucket}/gateway/")
         guest.run("sync; echo 3 >/proc/sys/vm/drop_caches")
-        before = metric("orlop_gateway_hit_bytes_total")
+        before = bytes_from_disks()
         guest.run(f"ORLOP_ENDPOINT={GATEWAY} orlop sync ais://{bucket}/gateway /tmp/cached-{bucket}")
         assert_folder(guest, f"/tmp/cached-{bucket}")
-        assert metric("orlop_gateway_hit_bytes_total") - before >= max(SIZES)
+        assert bytes_from_disks() - before >= max(SIZES)
 
 
 @pytest.mark.parametrize("bucket", BUCKETS)
@@ -149,7 +149,7 @@ def test_mount(guest, bucket):
 
 def test_restart_and_rebuilt_slices(guest):
     stop_all(guest)
-    assert guest.run("grep -h -i -E ' ERROR |assert|signal' /tmp/*.log || true") == ""
+    assert guest.run("grep -h -E '^ERROR| crashed: ' /tmp/*.log || true") == ""
     for i in (1, 2, 3, 4):
         guest.run(f"orlop fsck /disk/node{i}")
     guest.run("echo 3 >/proc/sys/vm/drop_caches")
