@@ -76,9 +76,9 @@ static int run(struct selection *s, const struct cli_args *a)
             (cli_has(a, "appends") || (s->id && str_starts(str_of(s->id), STR("append-")))))
                 code = cli_s3_each_append(s->cli, &s->at, is_selected, take, s, &listed);
         if (!listed)
-                return cli__fail_err(
-                        err_new(ERR_UNSUPPORTED, "--appends requires a cluster of release 0.6.0 or "
-                                                 "later whose upgrade is finished"));
+                return cli__fail_err(err_new(ERR_UNSUPPORTED,
+                                             "--appends requires a cluster of release 0.6.0 or "
+                                             "later whose upgrade is finished"));
         return code ? code : cli_s3_each_upload(s->cli, &s->at, is_selected, take, s);
 }
 

@@ -30,6 +30,7 @@ ALLOWED = {
     "flow/object/upload.c": "multipart uploads that are not replicated",
     "flow/object/complete.c": "completed multipart uploads",
     "flow/object/append.c": "appends",
+    "flow/object/append_list.c": "unflushed appends, which are no objects",
     "flow/cloud/copy.c": "the way of cloud buckets",
     "flow/migrate/": "objects that the old slices restore",
     "flow/changes/record.c": "entries of the change log",

@@ -53,11 +53,11 @@ static struct {
         unsigned count; /* of each bucket's objects */
 
         unsigned silent, doubtful; /* a peer, or NOBODY */
-        bool drained; /* this target is, and its slices have reached their new targets */
-        bool limited;              /* all peers have reached space.lowwm */
-        uint64_t baseline;         /* of all peers */
-        unsigned steps;            /* calls of go_on until the next epoch; 0: none comes */
-        int64_t step_ns;           /* how long each of them takes */
+        bool drained;      /* this target is, and its slices have reached their new targets */
+        bool limited;      /* all peers have reached space.lowwm */
+        uint64_t baseline; /* of all peers */
+        unsigned steps;    /* calls of go_on until the next epoch; 0: none comes */
+        int64_t step_ns;   /* how long each of them takes */
         _Atomic int64_t skipped_ns;
         unsigned calls, sent, requests;
         size_t bytes;

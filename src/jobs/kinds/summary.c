@@ -100,16 +100,18 @@ static struct err *check_countable(const struct snapshot *s, const struct bucket
 }
 
 /* Whether the owners may lack their objects. */
-static bool needs_listing(const struct snapshot *s, const struct bucket *b, const struct summary_args *a)
+static bool needs_listing(const struct snapshot *s, const struct bucket *b, const struct summary_args *a,
+                          bool lacks_records)
 {
-        return flow_is_authoritative(b) && (a->lists || (b->props.redundancy > 1 && !snapshot_bucket_is_settled(s, b->bid)));
+        bool moves = lacks_records || !snapshot_bucket_is_settled(s, b->bid);
+        return flow_is_authoritative(b) && (a->lists || (b->props.redundancy > 1 && moves));
 }
 
 /* All targets must count in the same way, so the choice must not change when a rebalance begins or completes. Only a plan
  * below feature level 7 does not record it. */
 static bool counts_by_list(const struct snapshot *s, const struct bucket *b, const struct summary_args *a)
 {
-        return (a->lists || !a->resumes) && needs_listing(s, b, a);
+        return (a->lists || !a->resumes) && needs_listing(s, b, a, false);
 }
 
 /* This target's share of the sum. While the owners may lack their objects, one
@@ -120,9 +122,7 @@ static struct err *count_share(struct job *j, const struct snapshot *s, const st
 {
         TRY(check_countable(s, b));
         bool whole = counts_by_list(s, b, a);
-        bool lacks_records = b->props.redundancy > 1 && flow_is_authoritative(b) &&
-                             flow_awaits_replicas(job_node(j), s);
-        if (!needs_listing(s, b, a) && !lacks_records)
+        if (!needs_listing(s, b, a, flow_awaits_replicas(job_node(j), s)))
                 return flow_summary(job_node(j), b, prefix, go_on, a, ret);
         *ret = (struct flow_summary){ .objects = 0 };
         unsigned tries = 0;
