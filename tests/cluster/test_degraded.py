@@ -154,6 +154,18 @@ def test_three_failed_disks_block_only_their_objects():
         assert until("a listing", lambda: w.names("data")) == sorted(set(names) - lost)
 
 
+def test_the_last_complete_target_may_not_stop():
+    """The object's own disks survive, but listings would fail."""
+    with Cluster(0, 2, both=1, mountpaths=2) as c, c.rebalanced().wire(timeout=60) as w:
+        w.expect(w.create_bucket("data"))
+        w.expect(w.put("data", "o", bytes(100_000)))
+        c.admin("set-config", {"rebalance": {"enabled": False}})
+        for m in c.members[:2]:
+            shutil.rmtree(next(disk for disk in m.dirs if not any(disk.glob("orlop/content/??/*"))))
+            until("the failed disk", lambda m=m: "it is taken out of service" in m.log())
+        assert "should not stop" in orlop(c, "health", "--without", c.members[2].ids()["target"], check=False).stdout
+
+
 def test_a_summary_counts_the_objects_of_a_failed_disk():
     with Cluster(0, 3, both=1, mountpaths=2) as c, c.rebalanced().wire(timeout=60) as w:
         w.expect(w.create_bucket("data"))

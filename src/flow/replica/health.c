@@ -41,6 +41,10 @@ static bool may_be_outdated(const struct counting *c, struct str name, const str
         for (unsigned i = 0; i < n; i++)
                 if (!flow_is_listed(c->without, reports[i].target))
                         scratch[kept++] = reports[i];
+        /* A target may stop only if listings continue too, and they ignore which disk a target has lost. */
+        for (unsigned i = 0; i < kept && c->without != NULL; i++)
+                if (scratch[i].spared)
+                        scratch[i].doubtful = scratch[i].disk_away = true;
         return flow__judge(c->snap, c->bucket, snapshot_digest(c->bucket, name), scratch, kept, 0).missing != NULL;
 }
 
