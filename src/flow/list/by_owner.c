@@ -137,8 +137,9 @@ struct err *flow__owner_runs_new(size_t bytes, struct owner_runs **ret)
 /* Drops the runs that were last used before that time, and those that do not fit. */
 static void trim_locked(struct owner_runs *all, int64_t used_before_ns)
 {
-        while (!list_empty(&all->runs)) {
-                struct owner_run *r = LIST_ENTRY(all->runs.prev, struct owner_run, link);
+        for (struct list *at = all->runs.prev; at != &all->runs;) {
+                struct owner_run *r = LIST_ENTRY(at, struct owner_run, link);
+                at = at->prev;
                 if (r->used_ns >= used_before_ns && all->bytes <= all->bytes_max)
                         return;
                 list_remove(&r->link);
