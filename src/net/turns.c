@@ -181,9 +181,12 @@ void net__turn_add(struct conn *c)
 
 void net__turn_drop(struct conn *c)
 {
+        struct net_turns *t = &c->lp->turns;
         list_remove(&c->again);
-        c->lp->turns.queued[c->place] -= c->queued;
+        t->queued[c->place] -= c->queued;
         c->queued = false;
+        if (list_empty(&t->waits[c->place]))
+                t->waiting &= ~(UINT64_C(1) << c->place);
 }
 
 /* Takes who goes on now out of one place: one connection, or without others all. False: it waits for workers. */

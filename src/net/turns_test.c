@@ -78,6 +78,23 @@ static void test_alone(void **state)
         end(&f);
 }
 
+/* A stopped loop has no next round, and would repeat this one for ever. */
+static void test_closed_connection_waits_no_longer(void **state)
+{
+        struct fixture f;
+        struct conn *first;
+        bool more;
+        (void)state;
+        begin(&f);
+        assert_false(waits(&f.other));
+        assert_false(waits(&f.busy[0]));
+        assert_true(waits(&f.busy[1]));
+        net__turn_drop(&f.busy[1]);
+        assert_int_equal(turn(&f, &first, &more), 0);
+        assert_false(more);
+        end(&f);
+}
+
 static void test_each_once(void **state)
 {
         struct fixture f;
@@ -269,6 +286,7 @@ static void test_shedding(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_shedding),
+                cmocka_unit_test(test_closed_connection_waits_no_longer),
                 cmocka_unit_test(test_alone), cmocka_unit_test(test_each_once), cmocka_unit_test(test_workers),
                                             cmocka_unit_test(test_fills_the_gaps),
                                             cmocka_unit_test(test_lets_pass), cmocka_unit_test(test_nodes) };
