@@ -53,8 +53,8 @@
 
 #define SETTLED_DELAY_NS (30 * NS_PER_SEC)
 #define PURGE_AGAIN_NS (60 * NS_PER_SEC) /* after one that failed */
-#define DECLARED_DOWN_NS                                                                           \
-        (15 * NS_PER_SEC) /* a new primary has by then declared all missing targets down */
+/* A new primary has by then declared all missing targets down. */
+#define DECLARED_DOWN_NS (15 * NS_PER_SEC)
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
 #define REPAIR_REST_MAX_NS (3600 * NS_PER_SEC)
 #define LOST_CHUNKS_EVERY_NS (2 * NS_PER_SEC)

@@ -394,10 +394,10 @@ static bool may_hide_losses(struct report *r, const struct bucket *b, const char
         AUTO_ERR struct err *e = flow_replica_missing(r->api->node, r->snap, b, roll, missing);
         if (e != NULL)
                 say(r->problems, "%s could not be checked for missing objects: %s", uri, err_text(e, why, sizeof(why)));
-        else if (missing[0] != '\0')
+        else if (missing[0] != '\0') {
                 say(r->problems, "objects of %s may have all their copies on targets that are down or lack a disk, such as %s", uri, missing);
-        if (e == NULL && missing[0] != '\0')
                 add_awaited_disks(r);
+        }
         return e != NULL || missing[0] != '\0';
 }
 

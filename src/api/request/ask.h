@@ -40,8 +40,8 @@ MUST_CHECK struct err *api__relay_primary(struct api_req *r, bool *ret_done);
 /* After a handler ended with NOT_PRIMARY, since this node leads no more: passes the request on;
  * takes e. */
 MUST_CHECK struct err *api__relay_again(struct api_req *r, struct err *e);
-/* Passes a request on to this member, as a request for `target` ("/v1/daemon?what=…", raw). One
- * that can not be reached: 502, as in AIStore, with the cause in the body. */
+/* Passes a request on to this member, as a request for `target` ("/v1/daemon?what=…", raw). If the
+ * member does not respond, the response is 502, as in AIStore, with the cause in its body. */
 MUST_CHECK struct err *api__relay_member(struct api_req *r, const struct cluster_member *m, struct str target);
 /* Passes a request on to its object's owner, as one attempt of api__do_at(). */
 MUST_CHECK struct err *api__relay_owner(struct api_req *r, const struct cluster_member *m, bool *ret_again);

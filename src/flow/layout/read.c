@@ -65,8 +65,8 @@ struct slice_reader {
 /* How far a slice will be read. Decoding needs whole pieces. */
 static uint64_t slice_end(const struct slice_reader *r, unsigned slice)
 {
-        if (r->exact ||
-            r->in[slice].state == IN_GAP) /* a longer request could fail on a later gap */
+        /* In a gap, a longer request could fail on a later one. */
+        if (r->exact || r->in[slice].state == IN_GAP)
                 return 0;
         if (r->computes_until > 0)
                 return r->computes_until;
