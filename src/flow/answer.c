@@ -267,7 +267,7 @@ static void submit(struct receipt *r, struct item *it)
         if (store_put_small_async(r->node->store, &key, it->data.p, it->data.n, &attrs, item_done, it))
                 return;
         struct str rest = it->data;
-        struct err *e = flow__install(r->node, &it->parcel, r->epoch, it->confirmed, read_item, &rest, &result);
+        struct err *e = flow__install(r->node, &it->parcel, r->epoch, it->confirmed, true, read_item, &rest, &result);
         struct put_result as_put = { .stamp = result.winner, .superseded = result.superseded };
         item_done(it, e, &as_put);
 }
@@ -377,7 +377,7 @@ static struct err *receive_one(struct receipt *r, struct parcel_stream *in, stru
                 TRY(store_admit_move(r->node->store, &(struct obj_key){ p->bid, p->name }, p->meta.size));
         if (!p->meta.tombstone && p->meta.size <= store_small_max(r->node->store))
                 return gather(r, in, p, confirmed, slot);
-        TRY(flow__install(r->node, p, r->epoch, confirmed, read_stream, in, &result));
+        TRY(flow__install(r->node, p, r->epoch, confirmed, true, read_stream, in, &result));
         r->results[slot] = result;
         if (result.fate == PARCEL_TAKEN)
                 count_taken(r->node, p);

@@ -20,6 +20,7 @@
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/faults.h"
+#include "store/headroom.h"
 #include "store/mirror/mirror.h"
 #include "store/put.h"
 #include "store/put_direct.h"
@@ -134,6 +135,12 @@ void store_put_set_direct(struct put *p, bool direct)
 {
         ASSERT(!p->writer && !p->chunks);
         p->direct = p->plan.direct = direct;
+}
+
+void store_put_mark_as_move(struct put *p)
+{
+        ASSERT(p->size == 0);
+        p->joined.moves = true;
 }
 
 bool store_put_is_complete(const struct put *p)

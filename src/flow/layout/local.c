@@ -46,6 +46,8 @@ struct err *flow__slice_begin(struct node *n, uint64_t bid, const struct layout_
         if (moves)
                 TRY(store_admit_move(n->store, &key, size));
         TRY(store_put_begin(n->store, &key, (int64_t)size, ret));
+        if (moves)
+                store_put_mark_as_move(*ret);
         store_put_set_direct(*ret, true);
         return NULL;
 }

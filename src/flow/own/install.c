@@ -5,6 +5,7 @@
 #include "flow/own/pace.h"
 #include "flow/own/parcel.h"
 #include "os/clock.h"
+#include "store/headroom.h"
 
 #define STEP (256u * 1024u) /* bytes per read */
 
@@ -85,11 +86,14 @@ struct err *flow__install_put(struct node *n, const struct parcel *p, uint64_t e
         return NULL;
 }
 
-struct err *flow__receive_copy(struct node *n, const struct parcel *p, source_fn *read, void *arg, struct put **ret)
+struct err *flow__receive_copy(struct node *n, const struct parcel *p, bool moves, source_fn *read,
+                               void *arg, struct put **ret)
 {
         struct obj_key key = { p->bid, p->name };
         struct put *put;
         TRY(store_put_begin(n->store, &key, (int64_t)p->meta.size, &put));
+        if (moves)
+                store_put_mark_as_move(put);
         struct cksum_ctx *sum = cksum_new(p->meta.cksum_type);
         struct err *e = copy_bytes(n, p, put, sum, read, arg);
         if (e == NULL)
@@ -104,13 +108,14 @@ struct err *flow__receive_copy(struct node *n, const struct parcel *p, source_fn
 }
 
 struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch,
-                          uint64_t confirmed, source_fn *read, void *arg, struct parcel_result *ret)
+                          uint64_t confirmed, bool moves, source_fn *read, void *arg,
+                          struct parcel_result *ret)
 {
         struct put *put = NULL;
         ASSERT(!p->absent && !p->meta.moved);
         store_clock_observe(n->store, p->meta.stamp.hlc);
         if (p->meta.tombstone)
                 return take_tombstone(n, p, epoch, confirmed, ret);
-        TRY(flow__receive_copy(n, p, read, arg, &put));
+        TRY(flow__receive_copy(n, p, moves, read, arg, &put));
         return flow__install_put(n, p, epoch, confirmed, put, ret);
 }

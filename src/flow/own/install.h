@@ -12,7 +12,7 @@
 /* Installs a copy (not absent, not moved) whose bytes `read` gives, at the gate of `epoch`,
  * which it enters itself. confirmed: the epoch to be recorded. CONFLICT: another epoch by now. */
 MUST_CHECK struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch,
-                                     uint64_t confirmed, source_fn *read, void *arg,
+                                     uint64_t confirmed, bool moves, source_fn *read, void *arg,
                                      struct parcel_result *ret);
 /* The same with a put that has the data, which it ends. The caller has observed the copy's stamp. */
 MUST_CHECK struct err *flow__install_put(struct node *n, const struct parcel *p, uint64_t epoch,
@@ -20,7 +20,8 @@ MUST_CHECK struct err *flow__install_put(struct node *n, const struct parcel *p,
                                          struct parcel_result *ret);
 /* What is recorded of a copy; strings are the parcel's. */
 void flow__given_attrs(const struct parcel *p, uint64_t confirmed, struct put_attrs *ret);
-/* Only writes and verifies the data. The caller ends *ret. */
-MUST_CHECK struct err *flow__receive_copy(struct node *n, const struct parcel *p, source_fn *read, void *arg, struct put **ret);
+/* Only writes and verifies the data. The caller ends *ret. moves: see store/headroom.h. */
+MUST_CHECK struct err *flow__receive_copy(struct node *n, const struct parcel *p, bool moves,
+                                          source_fn *read, void *arg, struct put **ret);
 
 #endif

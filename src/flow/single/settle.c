@@ -173,7 +173,7 @@ static struct err *fetch(struct settling *s)
         if (parcel_content_size(&s->newest) > 0 || (!s->newest.meta.tombstone && !s->newest.meta.marker))
                 TRY(flow__peer_open(s->node, &peer, s->key.bid, s->key.name, s->newest.meta.stamp,
                                     &reply));
-        TRY(flow__install(s->node, &s->newest, s->epoch, s->partial ? 0 : s->epoch, read_reply, reply, &result));
+        TRY(flow__install(s->node, &s->newest, s->epoch, s->partial ? 0 : s->epoch, false, read_reply, reply, &result));
         return result.superseded ? err_static(ERR_CONFLICT) : NULL;
 }
 

@@ -139,9 +139,10 @@ static struct err *end_chunk(struct chunk_writer *w)
 static struct err *begin_chunk(struct chunk_writer *w)
 {
         w->size = chunk_plan_next(&w->plan, w->into->n, w->offset);
-        w->disk = joined_choose(w->into, w->home,
-                                w->plan.size < 0 ? MIN(w->size, ROOM_UNKNOWN) : w->size,
-                                w->plan.turn);
+        uint64_t needed = w->plan.size < 0 ? MIN(w->size, ROOM_UNKNOWN) : w->size;
+        w->disk = joined_choose(w->into, w->home, needed, w->plan.turn);
+        if (w->into->moves)
+                TRY(store__admit_move_to(w->disk, needed));
         TRY(blame(w->disk, joined_create(w->home, w->disk, w->size, &w->file)));
         if (w->plan.direct)
                 disk_writer_go_direct(w->disk, w->file, (int64_t)w->size);
