@@ -27,8 +27,8 @@ void store_mountpath_tested(struct store *s, const char *path, bool passed);
 /* As store_mountpath_fail() for a disk that hangs. Waiting commits end with UNAVAILABLE, and may still reach the
  * disk. BUSY: that is not possible now, as when a request waits for the disk inside the kernel. */
 MUST_CHECK struct err *store_mountpath_abandon(struct store *s, unsigned index);
-/* Says that the caller holds a key's write lock while it writes this data. The writes then end with UNAVAILABLE if the
- * disk hangs, at the cost of a copy. After a failed write, the put must be aborted. */
+/* Says that the caller holds a key's write lock, or a scarce worker, while it writes this data. The writes then end with
+ * UNAVAILABLE if the disk hangs, at the cost of a copy. After a failed write, the put must be aborted. */
 void store_put_under_lock(struct put *p);
 /* Whether the put's disk was taken out for a hang. That disk cannot return before the put has ended. Never blocks. */
 bool store_put_disk_has_left(const struct put *p);

@@ -280,7 +280,7 @@ static struct err *write_data(struct put *p, const void *data, size_t n)
 struct err *store_put_write(struct put *p, const void *data, size_t n)
 {
         struct err *e = before_commit(p->mp, &p->key, write_data(p, data, n));
-        p->lost |= store_is_unstored(e);
+        p->lost |= store_is_unstored(e) || (p->under_lock && err_code(e) == ERR_UNAVAILABLE);
         return e;
 }
 

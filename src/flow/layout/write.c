@@ -63,11 +63,18 @@ static struct err *disk_error(const struct filling *f, struct err *e)
         return err_code(e) == ERR_IO && !f->moves ? store_unstored(e) : e;
 }
 
+static struct err *begin_here(const struct filling *f, struct output *o)
+{
+        TRY(flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->moves, &o->put));
+        flow__guard_background_put(o->put);
+        return NULL;
+}
+
 static struct err *begin(struct filling *f, const struct snapshot *s, struct output *o)
 {
         AUTO_BUF struct buf target = BUF_INIT;
         if (flow__is_self(s, o->to->target))
-                return disk_error(f, flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->moves, &o->put));
+                return disk_error(f, begin_here(f, o));
         const struct slice_store_args q = { .of = { f->bid, *f->ref }, .index = o->index, .size = f->segments.slice_size,
                                             .epoch = f->epoch, .moves = f->moves, .streamed = f->streamed };
         struct rpc_request rq = flow__data_request(q.size);

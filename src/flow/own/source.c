@@ -2,6 +2,7 @@
  * they are. */
 #include "flow/own/source.h"
 
+#include "flow/own/cause.h"
 #include "os/backoff.h"
 #include "os/clock.h"
 #include "store/faults.h"
@@ -74,6 +75,13 @@ uint64_t flow__small_max(const struct node *n)
         return n->store != NULL ? store_small_max(n->store) : STORE_SMALL_MAX_DEFAULT;
 }
 
+void flow__guard_background_put(struct put *put)
+{
+        struct change_cause cause = flow_cause();
+        if (cause.request == 0 && cause.client == NULL)
+                store_put_under_lock(put);
+}
+
 /* The file is created only with the first data, which the caller cannot receive a second time. */
 static struct err *begin_on_present_disk(struct node *n, const struct obj_key *key, int64_t size, struct put **ret)
 {
@@ -103,6 +111,7 @@ struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const
         int64_t size = (int64_t)s->size;
         /* A completion can wait for a failing disk. Other callers may hold a write lock. */
         TRY(s->parts != NULL ? flow__store_put_begin(n, key, size, &put) : store_put_begin(n->store, key, size, &put));
+        flow__guard_background_put(put);
         struct err *e = flow__source_each(s, to_put, put);
         if (e != NULL)
                 store_put_abort(put);

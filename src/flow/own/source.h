@@ -52,6 +52,9 @@ MUST_CHECK struct err *flow__source_each(const struct flow_source *s, sink_fn *s
 MUST_CHECK struct err *flow__source_cksum(const struct flow_source *s, enum cksum_type type, char ret[static CKSUM_HEX_MAX]);
 /* The largest data that is stored inside its metadata record. A gateway assumes the default. */
 uint64_t flow__small_max(const struct node *n);
+/* Unless this thread serves a client's request, the put's writes then end if its disk hangs. Jobs,
+ * conversions and repairs share few workers, so those that wait in the kernel would stop all others. */
+void flow__guard_background_put(struct put *put);
 /* store_put_begin() for a client's write. In a replicated bucket it waits until a failed disk is taken out. */
 MUST_CHECK struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int64_t size, struct put **ret);
 /* Begins a put, and copies a source into it. */

@@ -40,8 +40,10 @@ static struct err *begin_copies(struct write_stream *x, const struct bucket *int
                         buf_printf(&x->holders, "%s,", p->ids[h.at[i]]);
         }
         TRY(buf_err(&x->holders));
-        if (x->chain.put != NULL)
+        if (x->chain.put != NULL) {
+                flow__guard_background_put(x->chain.put);
                 store_put_set_direct(x->chain.put, true);
+        }
         flow__chain_connect(&x->chain, &key, buf_str(&x->holders));
         return check_owner_has_copy(x, false);
 }

@@ -135,6 +135,7 @@ struct err *flow__writer_begin(struct flow_writer *w, struct node *n, const stru
                 TRY(flow__room_check(n, b, name, (uint64_t)subject->size));
         TRY(flow__object_err(flow__store_put_begin(n, &subject->key, subject->size, &w->put), b,
                              name));
+        flow__guard_background_put(w->put);
         store_put_set_direct(w->put, plan->is_direct);
         if (plan->memory_max > 0)
                 store_put_buffer(w->put, s3_sealed_size(plan->memory_max));
