@@ -61,6 +61,20 @@ static size_t make_clear(struct test_half *h, const unsigned char *p, size_t n, 
         return TEST_HEAD + body;
 }
 
+/* A raw run has only a type and a length. It is accepted where records in clear are. */
+static void send_run(struct test_wire *w, struct expected *x, const unsigned char *p, size_t n)
+{
+        const unsigned char head[] = { 0xC2, 0, 0, (unsigned char)(n >> 8), (unsigned char)n };
+        test_wire_raw(w, head, sizeof(head));
+        test_wire_raw(w, p, n);
+        w->to.seq++;
+        x->over = x->over || n == 0;
+        if (!x->over) {
+                memcpy(x->data + x->n, p, n);
+                x->n += n;
+        }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -82,6 +96,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 at += 2 + len;
                 if (kind % 8 == ENTRY_RAW && len > 0 && p[0] == 0xC1)
                         continue; /* its sum might be right */
+                if (kind % 8 == ENTRY_RAW && len > 0 && p[0] == 0xC2 && w.ours->take_clear) {
+                        send_run(&w, &x, p + 1, len - 1);
+                        continue;
+                }
                 if (kind % 8 == ENTRY_RAW) {
                         test_wire_raw(&w, p, len);
                         x.over = x.over || len > 0;
