@@ -2,6 +2,7 @@
 #include "store/disks/reads.h"
 
 #include "base/hash.h"
+#include "os/cached.h"
 #include "os/clock.h"
 #include "store/disks/background.h"
 #include "store/large_read.h"
@@ -23,6 +24,14 @@ struct err *__wrap_large_io_read(const struct shared_fd *file, void *p, size_t n
         TRY(__real_large_io_read(file, p, n, offset));
         late_read_is_right = !memory_is_released && memcmp(p, data, SIZE) == 0;
         return NULL;
+}
+
+__typeof__(cached_pread) __wrap_cached_pread, __real_cached_pread;
+
+/* The request falls back to the page cache, which the real disk could fill in time. */
+ssize_t __wrap_cached_pread(int fd, void *p, size_t n, int64_t offset)
+{
+        return disk_hangs ? 0 : __real_cached_pread(fd, p, n, offset);
 }
 
 static void release(void *owner, char *p, size_t size)
