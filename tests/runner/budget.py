@@ -87,8 +87,9 @@ def left_out(everything: list[Script], commits: list[list[str]], release: int) -
 
 
 def left_out_minutes(everything: list[Script], chosen: list[Script]) -> float:
-    """With the builds that they need, and without the scripts that have not been measured."""
-    return sum(times.scheduled_minutes(s) for s in table.with_needs(everything, chosen) if not s.unmeasured)
+    """With the builds that they need. No run is shorter than its longest script."""
+    run = table.with_needs(everything, chosen)
+    return max([sum(map(times.scheduled_minutes, run)), *(times.seconds(s)[0] / 60 for s in run if not s.background)])
 
 
 def check(everything: list[Script]) -> tuple[list[str], list[str]]:
@@ -96,7 +97,7 @@ def check(everything: list[Script]) -> tuple[list[str], list[str]]:
     scripts = table.in_form(everything, long=False)
     peripheral = _peripheral(scripts)
     faults = [f"{s.name} has no time in tests/times.txt; run ./dev test --record {s.name}"
-              for s in everything if not (s.seconds or s.unmeasured)]
+              for s in everything if not s.seconds]
     faults += [f"{s.name} is in no group" for s in scripts if not s.group.name]
     always = table.with_needs(scripts, [s for s in scripts if s not in peripheral or s.smoke])
     faults += [f"{s.name} is peripheral, but is needed by every run" for s in always if s in peripheral]
@@ -116,6 +117,4 @@ def check(everything: list[Script]) -> tuple[list[str], list[str]]:
                for name, used, limit in parts if used > limit]
     if peripheral:
         lines.append(f"{PERIPHERAL:14} {_minutes(peripheral):5.1f} minutes, of which a run has at most {peripheral[0].group.minutes:g}")
-    if unmeasured := [s.name for s in everything if s.unmeasured]:
-        lines.append(f"not measured yet, and not counted: {' '.join(unmeasured)}")
     return lines, faults

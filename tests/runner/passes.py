@@ -1,6 +1,7 @@
 """Remembers which scripts have passed, and on which files, so that `--left-out` can be stopped and continued.
 
-A pass holds until the script's command changes, or a file changes whose own script it is (budget.own_scripts)."""
+A pass holds until the script's command changes, or a file changes whose own script it is (budget.own_scripts).
+A failure holds until the script passes."""
 
 from __future__ import annotations
 
@@ -23,7 +24,7 @@ class Tree(TypedDict):
 class Pass(TypedDict):
     release: str  # the commit of the previous release
     command: str
-    tree: Tree
+    tree: Tree | None  # None: the script has failed
 
 
 def _digest(file: str) -> str:
@@ -48,14 +49,21 @@ def _read() -> dict[str, Pass]:
         raise TableError(f"{FILE} is damaged; remove it to start again") from None
 
 
-def note(script: Script, release: str, tree: Tree, passed: bool) -> None:
+def note(script: Script, release: str, tree: Tree, outcome: str) -> None:
     """`tree` is the one at the start of the run. A script that did not pass loses its earlier pass."""
     known = _read()
-    known.pop(script.name, None)
-    if passed:
-        known[script.name] = {"release": release, "command": script.command, "tree": tree}
+    if outcome != "skip":
+        known[script.name] = {"release": release, "command": script.command, "tree": tree if outcome == "ok" else None}
+    elif script.name in known and known[script.name]["tree"]:
+        del known[script.name]
     FILE.with_suffix(".new").write_text(json.dumps(known))
     FILE.with_suffix(".new").replace(FILE)
+
+
+def failed(scripts: list[Script], release: str) -> set[Script]:
+    """The scripts that have failed, and have not passed since."""
+    names = {name for name, last in _read().items() if last["release"] == release and not last["tree"]}
+    return {s for s in scripts if s.name in names}
 
 
 def valid(scripts: list[Script], release: str) -> set[Script]:
@@ -64,9 +72,8 @@ def valid(scripts: list[Script], release: str) -> set[Script]:
     to_repeat: dict[str, set[Script]] = {}  # by the tree of the pass, which most scripts share
     for script in scripts:
         passed = known.get(script.name)
-        if not passed or (passed["release"], passed["command"]) != (release, script.command):
+        if not passed or (passed["release"], passed["command"]) != (release, script.command) or not (tree := passed["tree"]):
             continue
-        tree = passed["tree"]
         if (key := json.dumps(tree)) not in to_repeat:
             to_repeat[key] = ({s for file in _changed_files(tree) for s in budget.own_scripts(scripts, file)}
                               if changes.has_commit(tree["commit"]) else set(scripts))

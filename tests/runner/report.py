@@ -50,13 +50,11 @@ def omissions(scripts: list[Script], reason: str, arguments: str) -> list[str]:
     return [f"not run: the scripts for the changed files that {reason} ({len(scripts)}). Run them with:\n  ./dev test {arguments}"]
 
 
-def remaining(scripts: list[Script], passed: int, minutes: float) -> str:
+def remaining(since: str, scripts: list[Script], passed: int, minutes: float) -> str:
     """How far the check of a release is."""
-    if not scripts:
-        return f"left out of CI: all {passed} scripts have passed"
-    unmeasured = sum(s.unmeasured for s in scripts)
-    return (f"left out of CI: {passed} scripts have passed, and {len(scripts)} remain; about {minutes:.0f} minutes with their builds"
-            + (f", without {unmeasured} that have not been measured" if unmeasured else ""))
+    state = (f"{passed} scripts have passed, and {len(scripts)} remain; about {minutes:.0f} minutes with their builds"
+             if scripts else f"all {passed} scripts have passed")
+    return f"left out of CI since {since[:8]}: {state}"
 
 
 def summary(results: list[Result], omitted: list[str], seconds: float) -> str:

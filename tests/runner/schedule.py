@@ -60,6 +60,11 @@ class Result:
         return {0: "ok", SKIPPED: "skip"}.get(status, "FAIL")
 
     @property
+    def lacks_a_part(self) -> bool:
+        """Whether a case was skipped for a reason that CI would not accept."""
+        return not all(map(verdict.is_expected, self.attempts[-1].skips))
+
+    @property
     def wall(self) -> float:
         return sum(a.wall for a in self.attempts)
 
@@ -72,18 +77,22 @@ def next_to_start(ready: list[Script], running: Collection[Script], cores: float
     """The first ready script that fits beside the running ones.
 
     Foreground and background scripts each have a budget of cores. A script that lacks only CPU
-    holds back the later ones of its kind, because light scripts would otherwise starve it."""
+    holds back the later ones of its kind, because light scripts would otherwise starve it. One of
+    them may start if the held script will fit beside it once the heaviest running script has ended."""
     locked = {lock for script in running for lock in script.locks}
     reserved = BACKGROUND_SHARE * sum(times.weight(s) for s in running if s.background)
-    full = set()
+    held: dict[bool, float] = {}  # the weight of the first script of each kind that lacks CPU
     for script in ready:
-        if script.background in full or locked.intersection(script.locks):
+        if locked.intersection(script.locks):
             continue
         beside = [times.weight(s) for s in running if s.background == script.background]
         budget = cores if script.background else cores - reserved
-        if not beside or sum(beside) + times.weight(script) <= budget + 1e-6:
+        if not beside:
             return script
-        full.add(script.background)
+        later = max(held.get(script.background, 0) - max(beside), 0)
+        if sum(beside) + later + times.weight(script) <= budget + 1e-6:
+            return script
+        held.setdefault(script.background, times.weight(script))
     return None
 
 

@@ -52,7 +52,6 @@ class Script:
     repeated: bool = False
     weekly: bool = False
     turn: tuple[int, int] = (1, 1)  # `turn=2/3`: the second of every three releases
-    unmeasured: bool = False  # tests/times.txt has dashes for it
     seconds: tuple[float, float] | None = None  # the wall time and the CPU time of tests/times.txt
 
     @property

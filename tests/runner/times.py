@@ -12,7 +12,6 @@ from runner.table import Script, TableError
 HEADER = """\
 # The seconds that each script takes on the reference machine: two cores of a 2 GHz Xeon.
 # `./dev test --record STEP...` writes this file, and scales the times of another machine.
-# A long script with dashes has not been measured yet. It runs alone until it has been.
 #
 # SCRIPT                             WALL    CPU
 """
@@ -23,14 +22,14 @@ MIN_WEIGHT = 0.2
 UNRECORDED = (60.0, 36.0)
 
 
-def _read(path: pathlib.Path) -> dict[str, tuple[float, float] | None]:
-    recorded: dict[str, tuple[float, float] | None] = {}
+def _read(path: pathlib.Path) -> dict[str, tuple[float, float]]:
+    recorded: dict[str, tuple[float, float]] = {}
     for number, line in enumerate(path.read_text().splitlines() if path.exists() else [], 1):
         if line.strip() and not line.startswith("#"):
             try:
                 name, wall, cpu = line.split()
-                recorded[name] = both = None if wall == cpu == "-" else (float(int(wall)), float(int(cpu)))
-                if both and min(both) < 1:
+                recorded[name] = (float(int(wall)), float(int(cpu)))
+                if min(recorded[name]) < 1:
                     raise ValueError
             except ValueError:
                 raise TableError(f"{path}:{number}: expected 'SCRIPT WALL CPU', in whole seconds from 1") from None
@@ -41,9 +40,7 @@ def load(path: pathlib.Path, scripts: list[Script]) -> list[str]:
     """Gives the scripts their recorded times. Returns the recorded names that no script has."""
     recorded = _read(path)
     for script in scripts:
-        listed = script.name in recorded
         script.seconds = recorded.pop(script.name, None)
-        script.unmeasured = script.long and listed and not script.seconds
     return list(recorded)
 
 
@@ -56,8 +53,6 @@ def weight(script: Script) -> float:
     """The cores that the script keeps busy."""
     if script.background:  # Its wall time says only how busy the machine was.
         return script.cpu or 1
-    if script.unmeasured:
-        return math.inf
     wall, cpu = seconds(script)
     return max(cpu / wall, script.cpu, MIN_WEIGHT)
 
@@ -96,6 +91,5 @@ def record(path: pathlib.Path, measured: dict[str, tuple[float, float]], speed: 
     recorded = _read(path)
     for name, (wall, cpu) in measured.items():
         recorded[name] = (wall + min(wall, cpu) * (speed - 1), cpu * speed)
-    cells = {name: [f"{max(value, 1):.0f}" for value in both] if both else ["-", "-"] for name, both in recorded.items()}
-    rows = [f"{name:34} {wall:>6} {cpu:>6}\n" for name, (wall, cpu) in sorted(cells.items())]
+    rows = [f"{name:34} {max(wall, 1):6.0f} {max(cpu, 1):6.0f}\n" for name, (wall, cpu) in sorted(recorded.items())]
     path.write_text(HEADER + "".join(rows))
