@@ -94,7 +94,8 @@ static struct err *fetch_stream(struct installing *in, const struct parcel *row,
         TRY((in->replaces ? store_put_begin_replacement : store_put_begin)(
                 n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
         store_put_under_lock(put);
-        if (needs_admission(in))
+        bool may_wait = in->o->data.complete || in->o->data.may_defer; /* unlike a new write */
+        if (may_wait && !bck_is_remote(&in->bucket->bck))
                 store_put_mark_as_move(put);
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
         char *step = bulk_take();

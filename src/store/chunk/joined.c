@@ -86,15 +86,18 @@ static struct err *write_file(struct joined *j, struct mountpath *home, const st
 {
         AUTO_BUF struct buf self = BUF_INIT;
         struct mountpath *disk = source ? joined_choose(j, home, chunk->size, 0) : home;
-        struct content_writer *w;
+        struct content_writer *w = NULL;
         part_self_encode(key, STR(""), j->n + 1, &self);
         TRY(buf_err(&self));
-        if (j->moves && source)
-                TRY(store__admit_move_to(disk, chunk->size));
-        TRY(store__space_take(disk, chunk->size));
-        TRY(joined_create(home, disk, chunk->size, &w));
-        chunk->id = content_writer_id(w);
-        struct err *e = source ? copy_bytes(source, chunk->size, disk, &w) : NULL;
+        uint64_t promised = j->moves ? chunk->size : 0;
+        TRY(promised > 0 ? store__promise_move(disk, promised)
+                         : store__space_take(disk, chunk->size));
+        struct err *e = joined_create(home, disk, chunk->size, &w);
+        if (!e) {
+                chunk->id = content_writer_id(w);
+                e = source ? copy_bytes(source, chunk->size, disk, &w) : NULL;
+        }
+        atomic_fetch_sub(&disk->promised, promised);
         if (!e)
                 return disk_writer_finish(disk, w, buf_str(&self), false);
         disk_writer_abort(disk, w);

@@ -17,8 +17,9 @@ MUST_CHECK struct err *store__space_take(struct mountpath *mp, uint64_t bytes);
 uint64_t store__space_room(struct mountpath *mp);
 /* The most that a repair or a rebalance may still write to a mountpath (store/headroom.h). */
 uint64_t store__room_for_moves(struct mountpath *mp);
-/* store_admit_move() for one file on this mountpath. */
-MUST_CHECK struct err *store__admit_move_to(struct mountpath *mp, uint64_t size);
+/* store_admit_move() for one file on this mountpath. It adds the size to mp->promised, so that
+ * concurrent moves cannot share their room. The caller subtracts it when it has written the file. */
+MUST_CHECK struct err *store__promise_move(struct mountpath *mp, uint64_t size);
 /* Ends store_refuses_moves(), because space has been freed. */
 void store__moves_may_resume(struct store *s);
 /* Before a delete that may move a small version to another key, which writes its data again. On a full disk, this waits

@@ -417,11 +417,19 @@ uint64_t store__room_for_moves(struct mountpath *mp)
         return room - MIN(room, atomic_load(&mp->promised));
 }
 
-struct err *store__admit_move_to(struct mountpath *mp, uint64_t size)
+/* The promises are read first: one that ends afterwards is counted twice, but none is missed. */
+struct err *store__promise_move(struct mountpath *mp, uint64_t size)
 {
-        uint64_t room = store__room_for_moves(mp);
+        uint64_t others = atomic_fetch_add(&mp->promised, size);
+        struct fs_usage fs;
+        AUTO_ERR struct err *broken = fs_usage(mp->orlop_fd, &fs);
+        uint64_t room = broken ? 0 : room_for_moves(mp->store->space, &fs);
 
-        return size <= room ? NULL : refuse_move(mp, room, size);
+        room -= MIN(room, others);
+        if (size <= room)
+                return NULL;
+        atomic_fetch_sub(&mp->promised, size);
+        return refuse_move(mp, room, size);
 }
 
 struct err *store_admit_move(struct store *s, const struct obj_key *key, uint64_t size)
