@@ -198,8 +198,9 @@ def test_a_damaged_member_comes_from_another_copy(six):
         check(call(owner, "GET", f"/v1/objects/damaged/shard.tar?archpath={name}"), data)
 
 
-@pytest.mark.parametrize("size, count", [(50 * KIB, 48), (110 * KIB, 48), (MIB, 24), (5 * MIB, 2)])
+@pytest.mark.parametrize("size, count", [(50 * KIB, 192), (110 * KIB, 96), (MIB, 24), (5 * MIB, 2)])
 def test_ciphertext_is_read_once_and_directly(six, size, count):
+    """Each node must get more than its memory, or it rightly caches its objects."""
     objects = fill(six, f"secret-{size}", "1", samples(size, count), ENCRYPTED)
     cost = epoch(six, f"secret-{size}", objects, 1 if size > 2 * MIB else 4)
     assert cost.between == 0 and cost.disk < 1.15 and cost.cached < 0.35 and cost.reads <= 2 + size // (2 * MIB)
