@@ -71,9 +71,14 @@ static struct err *copy_bytes(const struct installing *in, struct http_reply *re
 }
 
 /* Whether the data may take only the room for repairs. A cache makes room by eviction instead. */
+static bool takes_room_for_repairs(const struct installing *in)
+{
+        return (in->o->data.complete || in->o->data.may_defer) && !bck_is_remote(&in->bucket->bck);
+}
+
 static bool needs_admission(const struct installing *in)
 {
-        return in->o->data.complete && !bck_is_remote(&in->bucket->bck);
+        return in->o->data.complete && takes_room_for_repairs(in);
 }
 
 static struct err *admit_repair(const struct installing *in, const struct parcel *row)
@@ -94,8 +99,7 @@ static struct err *fetch_stream(struct installing *in, const struct parcel *row,
         TRY((in->replaces ? store_put_begin_replacement : store_put_begin)(
                 n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
         store_put_under_lock(put);
-        bool may_wait = in->o->data.complete || in->o->data.may_defer; /* unlike a new write */
-        if (may_wait && !bck_is_remote(&in->bucket->bck))
+        if (takes_room_for_repairs(in))
                 store_put_mark_as_move(put);
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
         char *step = bulk_take();
