@@ -79,6 +79,11 @@ def samples(size, count):
     return {f"{size}-{i}": DATA[i * 4099:][:size] for i in range(count)}
 
 
+def ballast():
+    """A node judges the size of a bucket by the objects that it owns, so each must own one that exceeds its memory."""
+    return samples(260 * KIB, 80)
+
+
 def shard(members):
     with tarfile.open(fileobj=(out := io.BytesIO()), mode="w", format=tarfile.USTAR_FORMAT) as tar:
         for name, data in members.items():
@@ -215,7 +220,7 @@ def test_a_batch_uses_its_own_copy_of_ciphertext(six):
 
 
 def test_slices_are_read_once_and_directly(six):
-    objects = fill(six, "sliced", "4+2", samples(MIB, 24))
+    fill(six, "sliced", "4+2", (objects := samples(MIB, 24)) | ballast())
     with measured(six, objects) as cost:
         for name, data in objects.items():
             check(call(six.members[0], "GET", f"/s3/sliced/{name}"), data)
@@ -224,7 +229,7 @@ def test_slices_are_read_once_and_directly(six):
 
 def test_an_epoch_follows_plans_from_one_mib_on(six):
     large, small = samples(MIB, 16) | samples(9 * MIB + 1, 1), samples(MIB - 1, 2) | samples(KIB, 2) | samples(0, 1)
-    fill(six, "plans", "4+2", large | small)
+    fill(six, "plans", "4+2", large | small | ballast())
     cost = epoch(six, "plans", large)
     assert (cost.between, cost.plans) == (0, 1) and cost.disk < 1.05 and cost.cached < 0.2
     assert epoch(six, "plans", small).plans == 0
