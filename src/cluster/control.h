@@ -96,11 +96,13 @@ struct cluster_mountpath {
 #define FEATURE_LEVEL_9 9
 /* The level of release 0.4.0. */
 #define FEATURE_LEVEL_10 10
-/* The level of the previous release. */
+/* The level of release 0.5.0. */
 #define FEATURE_LEVEL_11 11
+/* The level of the previous release. */
+#define FEATURE_LEVEL_12 12
 /* The newest level. Formats and calls that the previous release does not know may be used only at this level. A new cluster
  * starts with it; an existing one reaches it when the operator finishes the upgrade. */
-#define FEATURE_LEVEL_12 12
+#define FEATURE_LEVEL_13 13
 
 /* One state of the cluster: immutable. Everything reachable from it lives as long as a reference to it is held. */
 struct cluster_key;

@@ -9,7 +9,7 @@ import sys
 
 import calls
 
-NEWER = "FEATURE_LEVEL_(9|10|11|12)"
+NEWER = "FEATURE_LEVEL_(9|10|11|12|13)"
 OLDER = re.compile(rf"\b(?!{NEWER}\b)FEATURE_LEVEL_\w+|\bfeature_level *[<>=!]=? *[1-9]")
 ALLOWED = {
     "cluster/control.h": "defines the levels",
