@@ -1,7 +1,11 @@
 """Text that users see uses the glossary's terms: the messages in src/ and python/orlop, and the pages of the manual.
 
 Only phrases that cannot mean anything else are listed. Names in `code`, flags and identifiers are not text.
-The architecture page is left out, because it translates the source code's own terms."""
+The architecture page is left out, because it translates the source code's own terms.
+
+New comments use those terms too, and name their subject instead of starting with a pronoun.
+
+Usage: wording.py [COMMIT]     checks the comments that are new since COMMIT (default: release 0.6.0)"""
 
 import ast
 import pathlib
@@ -9,6 +13,10 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator
+
+import comments
+import new_code
+from new_code import Finding
 
 INSTEAD = {
     r"can not": "cannot",
@@ -40,6 +48,11 @@ FIXED = (
 DESIGN_TERMS = ("settled", "unsettled")  # states of a placement, which docs/design/cluster.md defines
 PATTERNS = [(re.compile(rf"(?<![\w/.-])({old})(?![\w/-])", re.I), new) for old, new in INSTEAD.items()]
 C_TOKEN = re.compile(r"""/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])*'|(?:_Static_assert|static_assert|mutex_init)\([^;]*;|((?:"(?:\\.|[^"\\\n])*"\s*)+)""", re.S)
+SENTENCE = re.compile(r"\S.*?(?:[.!?](?=\s)|\n\s*\n|\Z)", re.S)
+# Code, quotations, paths and identifiers. Moving code often renames them.
+NOT_PROSE = re.compile(r"""`[^`]*`|"[^"]*"|[\w.#-]*\w(?:[_/][\w.#/-]*\w|\.[ch]\b|\(\))(?:\(\))?""")
+# A pronoun among the first two words of a comment has no noun to refer to.
+NO_SUBJECT = re.compile(r"(?:[a-z]+ )?(it|its|they|them|their|those|who|what)\b(?!-)", re.I)
 
 
 def texts(name: str) -> Iterator[tuple[int, str]]:
@@ -59,8 +72,24 @@ def texts(name: str) -> Iterator[tuple[int, str]]:
             yield number, re.sub(r"`[^`]*`|\]\([^)]*\)", "", line)
 
 
+def check_comments(name: str, source: str) -> Iterator[Finding]:
+    """A finding's key is its sentence, so a sentence that is only wrapped differently is not new."""
+    for first_line, comment in comments.of(name, source):
+        for number, sentence in enumerate(SENTENCE.finditer(comment)):
+            line = first_line + comment.count("\n", 0, sentence.start())
+            prose = " ".join(NOT_PROSE.sub("_", sentence[0]).split())
+            if number == 0 and (found := NO_SUBJECT.match(prose)):
+                yield Finding(line, prose, f'instead of "{found[1]}", name the subject')
+            for pattern, better in PATTERNS:
+                if (found := pattern.search(prose)) and found[0] not in DESIGN_TERMS:
+                    yield Finding(line, prose, f'instead of "{found[0]}", write: {better}')
+
+
 def main() -> int:
     findings = 0
+    for finding in new_code.findings(check_comments, *sys.argv[1:]):
+        findings += 1
+        print(f"wording: {finding}")
     for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
         for number, text in texts(name) if pathlib.Path(name).is_file() else ():
             if any(fixed in text for fixed in FIXED):
