@@ -26,7 +26,6 @@ from . import (
     _renames,
     _sides,
     _splitting,
-    _succession,
     _versions,
 )
 from ._access import Access
@@ -429,7 +428,7 @@ class Blocks(Selection):
             )
             return self.split_by_place(weights, seed, self._format.run)
         _sides.refuse_moved(frozen, 'by="text"' if frozen.unit == "text" else 'a column of IDs, as in by="id"')
-        if _succession.is_split_by_values(frozen):
+        if _sides.is_split_by_values(frozen):
             _sides.warn_of_edits(frozen)
             if not frozen._keys:
                 return self.split_by(None, weights, seed)

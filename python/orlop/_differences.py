@@ -18,7 +18,7 @@ from operator import itemgetter
 from typing import IO, Literal, NamedTuple
 from zlib import crc32
 
-from . import _core, _engines, _formats, _inventory, _succession
+from . import _core, _engines, _formats, _inventory, _sides
 from ._frozen_file import TABLE_UNITS
 from ._identity import columns_of, data_of, key_of
 from ._sample_list import SampleList
@@ -191,7 +191,7 @@ class Comparison:
 
     def _of_rows(self, files: Container[str]) -> Iterator[Change]:
         old, new = self._old, self._new
-        if not all(side._method > 1 and _succession.is_split_by_values(side) for side in (old, new)):
+        if not all(side._method > 1 and _sides.is_split_by_values(side) for side in (old, new)):
             self._leave_out("row", "a table has more than 4 GiB and no stored keys, or was frozen by release 0.1.3")
             return
         try:

@@ -12,7 +12,13 @@ from ._sample_list import SampleList
 from .errors import Invalid
 
 REDRAWS = "draws all sides again, so earlier models were trained on samples of the new held-out part and must not be evaluated on it"
+_KEYED_BYTES = 4 << 30  # the most that split() reads unasked
 _log = logging.getLogger("orlop")
+
+
+def is_split_by_values(table: SampleList) -> bool:
+    """Whether the rows have stored keys, or are few enough for split() to read them. Others are split by their place."""
+    return bool(table._keys) or (all("columns" in file for file in table._files) and sum(table._memory) <= _KEYED_BYTES)
 
 
 def refuse_moved(frozen: SampleList, redrawing: str = "", basis: str = "identity") -> None:

@@ -16,13 +16,13 @@ from . import _csv, _formats, _renames, _sides, shards
 from ._formats import File
 from ._identity import columns_of
 from ._sample_list import SampleList
+from ._sides import is_split_by_values
 from ._streams import Version
 from ._templates import Form
 from .bucket import Bucket
 from .errors import Changed, Denied, Invalid, NotFound
 
 _COMPARED_KEYS = 100_000
-_KEYED_BYTES = 4 << 30  # the most that split() reads unasked
 
 
 def _named(frozen: SampleList) -> Iterator[tuple[str, int]]:
@@ -61,11 +61,6 @@ def _are_edited(earlier: SampleList, table: SampleList, rewritten: set[str], old
     before, after = _keys(earlier, rewritten, modulus), _keys(table, rewritten, modulus)
     gone, come = before - _keys(table, new, modulus), after - _keys(earlier, old, modulus)
     return min(len(gone), len(come)) > max(len(before) / 2, len(earlier._keys) / modulus / 10)
-
-
-def is_split_by_values(table: SampleList) -> bool:
-    """Whether the rows have stored keys, or are few enough for split() to read them. Others are split by their place."""
-    return bool(table._keys) or (all("columns" in file for file in table._files) and sum(table._memory) <= _KEYED_BYTES)
 
 
 def of_size(earlier: SampleList, table: SampleList) -> dict[str, str]:

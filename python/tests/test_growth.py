@@ -117,7 +117,7 @@ def test_a_row_keeps_its_side_in_any_format(node, bucket, monkeypatch):
 
 def test_a_large_corpus_is_split_by_place_until_that_would_move_rows(bucket, caplog, monkeypatch):
     monkeypatch.setattr(orlop._builders, "_MOST_KEYS", 70)
-    monkeypatch.setattr(orlop._succession, "_KEYED_BYTES", 100)
+    monkeypatch.setattr(orlop._sides, "_KEYED_BYTES", 100)
     small = held_out(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 60))}, "small")))
     outgrown = load(frozen(bucket, "lines", {"b": jsonl(rows(60, 90))}, "small"))
     with pytest.raises(orlop.Invalid, match="only one of them is small enough.*by="):
