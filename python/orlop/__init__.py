@@ -11,7 +11,8 @@ of WebDataset's archives, and `orlop.corpus` text and tokens for language models
 checkpoint.
 """
 
-from . import _printable, checkpoints  # noqa: F401 (it filters the logger)
+from . import _moved, checkpoints  # noqa: F401 (_moved lets old pickles load)
+from ._client import _printable  # noqa: F401 (it filters the logger)
 from ._core import Epoch, Sample
 from ._core import version as __version__
 from .bucket import Bucket, Entry, Info

@@ -9,9 +9,9 @@ import sys
 import time
 from functools import partial
 
-from . import _reports
-from ._csv import QUOTINGS, TYPES
-from ._templates import Form
+from ._changes import _reports
+from ._sets._templates import Form
+from ._tables._csv import QUOTINGS, TYPES
 from .errors import Invalid, NotFound, TimedOut, Unreachable
 from .frozen import UNITS, Frozen, freeze
 

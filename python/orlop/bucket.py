@@ -9,7 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from multiprocessing.context import get_spawning_popen
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 
-from . import _core, _markers, _replication
+from . import _core
+from ._client import _markers, _replication
 from .errors import Changed, Error, Exists, Invalid, NotFound
 
 if TYPE_CHECKING:

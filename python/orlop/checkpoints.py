@@ -17,8 +17,9 @@ import uuid
 from pathlib import Path
 from typing import Any
 
-from . import _login, _saves, _streams
-from ._saves import Save
+from ._client import _login, _streams
+from ._saving import _saves
+from ._saving._saves import Save
 from .bucket import Bucket, locate, locate_object
 from .errors import Changed, Denied, Error, Invalid, NotFound
 

@@ -17,17 +17,18 @@ from typing import Any
 
 import numpy
 
-from . import _engines, _orders, _sides
-from ._blocks import Blocks, Objects, Selection
-from ._cursors import are_level, furthest, position_of
-from ._manifests import Joined, Manifest
-from ._packing import Packed
-from ._shares import Deal, Progress
-from ._shares import progress as _progress
-from ._source import Bad, copy_out
-from ._splitting import bounds
-from ._templates import ObjectsArgument, forms_of
-from ._tokenizing import Tokenizer
+from ._corpora import _orders
+from ._corpora._blocks import Blocks, Objects, Selection
+from ._corpora._manifests import Joined, Manifest
+from ._corpora._shares import Deal, Progress
+from ._corpora._shares import progress as _progress
+from ._corpora._splitting import bounds
+from ._loader._cursors import are_level, furthest, position_of
+from ._sets import _engines, _sides
+from ._sets._source import Bad, copy_out
+from ._sets._templates import ObjectsArgument, forms_of
+from ._tokens._packing import Packed
+from ._tokens._tokenizing import Tokenizer
 from .bucket import Bucket, Name
 from .errors import Invalid
 from .frozen import Frozen, _source_of

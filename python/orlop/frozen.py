@@ -15,29 +15,20 @@ from functools import partial
 from itertools import chain, islice
 from typing import Any
 
-from . import (
-    _aliases,
-    _csv,
-    _engines,
-    _formats,
-    _indexing,
-    _listing,
-    _reuse,
-    _streams,
-    _succession,
-    _templates,
-    _versions,
-)
-from ._builders import BlockBuilder, Builder
-from ._frozen_file import BLOCK_UNITS as BLOCK_UNITS
-from ._frozen_file import SUFFIX as SUFFIX
-from ._frozen_file import TABLE_UNITS
-from ._frozen_file import UNITS as UNITS
-from ._frozen_file import is_frozen as is_frozen
-from ._listing import listing as listing
-from ._sample_list import SampleList
-from ._source import Bad, Source
-from ._templates import ObjectsArgument
+from ._changes import _succession
+from ._client import _streams
+from ._sets import _engines, _indexing, _listing, _reuse, _templates, _versions
+from ._sets._builders import BlockBuilder, Builder
+from ._sets._frozen_file import BLOCK_UNITS as BLOCK_UNITS
+from ._sets._frozen_file import SUFFIX as SUFFIX
+from ._sets._frozen_file import TABLE_UNITS
+from ._sets._frozen_file import UNITS as UNITS
+from ._sets._frozen_file import is_frozen as is_frozen
+from ._sets._listing import listing as listing
+from ._sets._sample_list import SampleList
+from ._sets._source import Bad, Source
+from ._sets._templates import ObjectsArgument
+from ._tables import _aliases, _csv, _formats
 from .bucket import AHEAD_BYTES, Bucket, Name, locate
 from .errors import Damaged, Exists, Invalid, NotFound
 
@@ -260,7 +251,7 @@ def freeze(
         if unknown := [column for column in told.types or () if column not in columns]:
             raise Invalid(f"`types` has the column {unknown[0]!r}, but the columns of {where} are {list(columns)}")
         if forms and len(builder):
-            from ._pinning import pin  # which requires NumPy
+            from ._changes._pinning import pin  # which requires NumPy
 
             builder.pins = pin(SampleList._unstored(home, name, *builder.encode()), forms)
     else:

@@ -30,8 +30,9 @@ from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.mapping import FSMap
 from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 
-from . import _core, _fs_bulk, _presign, _streams
-from ._fs_bulk import AWAY, Plan, chunks, each
+from . import _core
+from ._client import _fs_bulk, _presign, _streams
+from ._client._fs_bulk import AWAY, Plan, chunks, each
 from .bucket import _PAGE, Bucket, Entry, _raw, join_endpoints
 from .errors import Changed, Denied, Error, Invalid, NotFound
 

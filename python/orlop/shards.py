@@ -15,7 +15,7 @@ from itertools import filterfalse, islice
 from typing import Any
 
 from . import _core
-from ._markers import is_folder
+from ._client._markers import is_folder
 from .bucket import Bucket
 from .errors import Invalid
 

@@ -22,13 +22,16 @@ from torch.utils.data import (
     default_collate,
 )
 
-from . import _accelerate, _audit, _dcp, _frameworks, _lightning, _passes, _skipping, _streams
-from ._cursors import position_of
-from ._orders import LANES, Order
-from ._position import Position
-from ._ranks import Peers
-from ._shares import Share
-from ._source import Source, copy_out
+from ._client import _streams
+from ._corpora._orders import LANES, Order
+from ._corpora._shares import Share
+from ._loader import _accelerate, _audit, _frameworks, _lightning, _passes
+from ._loader._cursors import position_of
+from ._loader._position import Position
+from ._loader._ranks import Peers
+from ._saving import _dcp
+from ._sets import _skipping
+from ._sets._source import Source, copy_out
 from .bucket import AHEAD_BYTES, Bucket, Name, locate_object
 from .frozen import Frozen, _source_of
 
@@ -411,7 +414,7 @@ def storage_writer(where: str, **options: Any) -> Any:
     """For torch.distributed.checkpoint.save(): a checkpoint of many processes below "ais://bucket/prefix".
 
     If an overwrite is interrupted, the folder has no checkpoint that loads. So give each checkpoint a new folder."""
-    from ._dcp_storage import Writer
+    from ._saving._dcp_storage import Writer
 
     path, provider = _fsspec_path(where)
     return Writer(path, **provider, **options)
@@ -419,7 +422,7 @@ def storage_writer(where: str, **options: Any) -> Any:
 
 def storage_reader(where: str, **options: Any) -> Any:
     """For torch.distributed.checkpoint.load()."""
-    from ._dcp_storage import Reader
+    from ._saving._dcp_storage import Reader
 
     path, provider = _fsspec_path(where)
     return Reader(path, **provider, **options)

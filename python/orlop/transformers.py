@@ -22,7 +22,10 @@ from typing import Any
 import torch.distributed as dist
 from transformers import TrainerCallback
 
-from . import _saves, _streams, _versions, checkpoints
+from . import checkpoints
+from ._client import _streams
+from ._saving import _saves
+from ._sets import _versions
 from .checkpoints import _MARKER
 from .errors import Changed, Error, Exists, Invalid, NotFound, TimedOut
 

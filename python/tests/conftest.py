@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import socket
+import subprocess
 import sys
 
 import pytest
@@ -12,7 +13,7 @@ import pytest
 import orlop
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests"))
-from lib.orlop import Node, scratch  # noqa: E402
+from lib.orlop import ROOT, Node, scratch  # noqa: E402
 
 # Tests fork their ranks, and GNU OpenMP hangs in a child if the parent has started its threads.
 assert "torch" not in sys.modules, "PyTorch reads these when it is imported"
@@ -89,4 +90,22 @@ def earlier_corpora(node):
 
 @pytest.fixture
 def small_tasks(monkeypatch):
-    monkeypatch.setattr("orlop._tokenizing.TASK_BYTES", 1)
+    monkeypatch.setattr("orlop._tokens._tokenizing.TASK_BYTES", 1)
+
+
+@pytest.fixture(scope="session")
+def in_release_0_6(node, tmp_path_factory):
+    """Runs a program with the Python files of release 0.6.0 and today's C extension, and returns its output."""
+    folder = tmp_path_factory.mktemp("released")
+    archive = subprocess.run(["git", "-C", ROOT, "archive", "d874a0df:python", "orlop"], capture_output=True)
+    if archive.returncode:
+        pytest.skip("this clone has no history with release 0.6.0")
+    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+    shutil.copy(orlop._core.__file__, folder / "orlop")
+
+    def run(program, *arguments):
+        program = f"import orlop, sys; assert orlop.__file__.startswith({str(folder)!r})\n{program}"
+        environment = {**os.environ, "PYTHONPATH": str(folder), "ORLOP_ENDPOINT": node.url}
+        return subprocess.run([sys.executable, "-c", program, *arguments], env=environment, stdout=subprocess.PIPE, check=True).stdout
+
+    return run

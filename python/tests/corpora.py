@@ -16,7 +16,7 @@ import pytest
 import zstandard
 
 import orlop
-from orlop import _formats
+from orlop._tables import _formats
 from orlop.corpus import load, mix
 
 SEED = int(os.environ.get("SEED", "1")) if os.environ.get("LONG") == "1" else 1

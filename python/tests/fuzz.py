@@ -8,7 +8,9 @@ from contextlib import suppress
 import atheris
 
 with atheris.instrument_imports(include=["orlop"]):
-    from orlop import Invalid, _csv, _footers, _identity, _pins
+    from orlop import Invalid
+    from orlop._sets import _pins
+    from orlop._tables import _csv, _footers, _identity
 
 import numpy
 from corpora import parquet, rows

@@ -10,7 +10,7 @@ import torch
 
 import orlop
 import orlop.torch as ot
-from orlop import _streams
+from orlop._client import _streams
 
 
 @pytest.fixture(autouse=True)

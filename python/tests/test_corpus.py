@@ -25,8 +25,10 @@ from corpora import (
 )
 
 import orlop
-from orlop import _core, _formats, _orders
-from orlop._shares import Deal, progress, with_deal
+from orlop import _core
+from orlop._corpora import _orders
+from orlop._corpora._shares import Deal, progress, with_deal
+from orlop._tables import _formats
 from orlop.corpus import load, mix
 
 LINES = jsonl(rows(0, 50))

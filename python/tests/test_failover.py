@@ -17,7 +17,7 @@ import orlop
 import orlop.torch as ot
 from lib.orlop import ROOT, Cluster, Node, free_port, make_cert, scratch, until
 from lib.tokens import token
-from orlop import _streams
+from orlop._client import _streams
 
 COMMAND = ROOT / "build/release/orlop"
 CODED = {"enabled": True, "data_slices": 1, "parity_slices": 1}

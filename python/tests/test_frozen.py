@@ -16,7 +16,7 @@ from torch.utils.data import DataLoader
 
 import orlop
 from lib.orlop import Node
-from orlop import _streams
+from orlop._client import _streams
 from orlop.torch import Objects, Samples
 
 

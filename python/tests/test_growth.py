@@ -18,9 +18,13 @@ from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, metric, npy,
 
 import orlop
 from lib.orlop import ROOT
-from orlop import _core, _engines, _formats, _splitting, _tokenizing
-from orlop._functions import settings_of
-from orlop._identity import data_of
+from orlop import _core
+from orlop._corpora import _splitting
+from orlop._sets import _engines
+from orlop._tables import _formats
+from orlop._tables._identity import data_of
+from orlop._tokens import _tokenizing
+from orlop._tokens._functions import settings_of
 from orlop.corpus import load, mix
 
 WEIGHTS = [0.7, 0.2, 0.1]
@@ -109,15 +113,15 @@ def test_a_row_keeps_its_side_in_any_format(node, bucket, monkeypatch):
     for each in sets[:3]:
         load(each).split([2, 1])
     assert bytes_sent(node) == before
-    monkeypatch.setattr(orlop._builders, "_MOST_KEYS", 59)
+    monkeypatch.setattr(orlop._sets._builders, "_MOST_KEYS", 59)
     sets.append(frozen(bucket, "lines", {"a": jsonl(table)}, "e"))
     expected = held_out(load(sets[0]))
     assert all(held_out(load(each, columns=["n"])) == held_out(load(each), by=list(table[0])) == expected for each in sets)
 
 
 def test_a_large_corpus_is_split_by_place_until_that_would_move_rows(bucket, caplog, monkeypatch):
-    monkeypatch.setattr(orlop._builders, "_MOST_KEYS", 70)
-    monkeypatch.setattr(orlop._sides, "_KEYED_BYTES", 100)
+    monkeypatch.setattr(orlop._sets._builders, "_MOST_KEYS", 70)
+    monkeypatch.setattr(orlop._sets._sides, "_KEYED_BYTES", 100)
     small = held_out(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 60))}, "small")))
     outgrown = load(frozen(bucket, "lines", {"b": jsonl(rows(60, 90))}, "small"))
     with pytest.raises(orlop.Invalid, match="only one of them is small enough.*by="):
@@ -190,7 +194,7 @@ def test_objects_keep_their_sides(bucket, with_versions, caplog):
 
 def test_runs_and_mistakes_of_a_split(bucket, monkeypatch, caplog):
     monkeypatch.setattr(_formats, "BLOCK_BYTES", 500)
-    monkeypatch.setattr(orlop._blocks, "_STRATA_BYTES", 0)
+    monkeypatch.setattr(orlop._corpora._blocks, "_STRATA_BYTES", 0)
     corpus = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 3000))}))
     corpus.split([99, 1])
     assert "pass run=" in caplog.text
@@ -240,7 +244,7 @@ def test_freezing_one_per_cent_more_reads_at_most_three(node, bucket, unit, writ
 @pytest.mark.parametrize("unit", ["lines", "objects"])
 def test_tokenizing_reuses_unchanged_files(node, bucket, monkeypatch, caplog, unit):
     monkeypatch.setattr(_tokenizing, "TASK_BYTES", 1 << 20)
-    monkeypatch.setattr(orlop._blocks, "_OBJECTS_PER_BLOCK", 1)
+    monkeypatch.setattr(orlop._corpora._blocks, "_OBJECTS_PER_BLOCK", 1)
     left_out = -1
 
     def tokenize(sample):

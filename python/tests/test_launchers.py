@@ -7,7 +7,7 @@ import warnings
 import pytest
 
 import orlop
-from orlop import _launchers
+from orlop._client import _launchers
 from orlop.torch import Samples
 
 SLURM = "SLURM_PROCID", "SLURM_STEP_NUM_TASKS"

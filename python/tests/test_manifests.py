@@ -13,7 +13,8 @@ from torch.utils.data import DataLoader, WeightedRandomSampler
 
 import orlop
 from lib.orlop import ROOT
-from orlop import _formats, _manifests
+from orlop._corpora import _manifests
+from orlop._tables import _formats
 from orlop.corpus import load, mix
 from orlop.torch import Samples
 

@@ -13,8 +13,9 @@ from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, npy, parquet
 from torch.utils.data import DataLoader
 
 import orlop
-from orlop import _builders, _differences, _pinning, _sample_list
 from orlop.__main__ import main
+from orlop._changes import _differences, _pinning
+from orlop._sets import _builders, _sample_list
 from orlop.corpus import load
 from orlop.torch import Samples
 

@@ -1,6 +1,8 @@
 """The states, checkpoints, frozen data sets and token counts of each release continue as they did in that release."""
 
+import importlib.util
 import json
+import pickle
 import re
 import tarfile
 
@@ -49,3 +51,32 @@ def test_a_run_continues(node, bucket, release, tmp_path):
     state = {**recording.opened("folder-own", node.url).state_dict(), "step": 0}
     with pytest.raises(dcp.CheckpointException, match="Missing key.*loader.step"):
         dcp.load({"loader": state}, checkpoint_id=tmp_path / "folder-own")
+
+
+PICKLING = """
+import pathlib, pickle
+from orlop.corpus import load, mix
+from orlop.torch import Objects, Samples
+
+uri = sys.argv[1]
+for unit in "objects", "lines", "rows", "tokens":
+    orlop.freeze(f"{uri}/{unit}", f"{uri}/{unit}.frozen", unit=unit)
+table = orlop.freeze(f"{uri}/csv", f"{uri}/csv.frozen", unit="rows", objects={"data": "objects/{n:02}"})
+lines, rows = load(f"{uri}/lines.frozen"), load(f"{uri}/rows.frozen")
+parts = [lines.split([3, 1])[0], rows.split([3, 1], run=2)[1], load(table), load(f"{uri}/objects.frozen").map(bytes)]
+parts += [load(f"{uri}/tokens.frozen", window=4), load(f"{uri}/objects.frozen").pack(5, bytes)]
+data = [Samples(mix(parts), batch_size=4, decode=str), Samples(f"{uri}/objects/", batch_size=4), Objects(f"{uri}/objects.frozen")]
+data[0].advance(3)
+pickled, modules = pickle.dumps(data), [path.stem for path in pathlib.Path(orlop.__file__).parent.glob("*.py")]
+sys.stdout.buffer.write(pickle.dumps((pickled, [list(each) for each in data], modules)))
+"""
+
+
+def test_pickled_data_sets_load(node, bucket, in_release_0_6, monkeypatch):
+    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+    for name, data in {**recording.corpus_files(), "csv/a.csv": b"n, m\n1,2\n3,4\n"}.items():
+        bucket.put(name, data)
+    pickled, expected, modules = pickle.loads(in_release_0_6(PICKLING, bucket.uri))
+    assert b"orlop._blocks" in pickled
+    assert [list(data) for data in pickle.loads(pickled)] == expected
+    assert [name for name in modules if not importlib.util.find_spec(f"orlop.{name}")] == []

@@ -94,7 +94,7 @@ def test_a_later_copy_is_no_reason_to_warn(bucket, caplog):
 
 
 def test_a_large_folder_does_not_hide_the_next(bucket, caplog, monkeypatch):
-    monkeypatch.setattr("orlop._saves._FILES_PER_FOLDER", 2)
+    monkeypatch.setattr("orlop._saving._saves._FILES_PER_FOLDER", 2)
     put(bucket, "5/.metadata", *(f"data/{n}.jpg" for n in range(9)), "data0/model.pt")
     assert newest(bucket.uri) == f"{bucket.uri}/5" and "later: data0/." in caplog.text
 
@@ -260,7 +260,7 @@ def test_a_job_is_told_once_when_its_login_ends(monkeypatch, caplog):
         for token, count in (login, 1), (key, 0):
             monkeypatch.setenv("ORLOP_TOKEN", token)
             for start in ot.Samples, ot.Objects, newest, lambda where: ot.Samples(orlop.corpus.load(f"{where}/a.frozen")):
-                monkeypatch.setattr("orlop._login._warned", set())
+                monkeypatch.setattr("orlop._client._login._warned", set())
                 caplog.clear()
                 start("ais://data"), start("ais://data")
                 assert caplog.text.count("a login that expires at 20") == count

@@ -15,7 +15,7 @@ from torchdata.stateful_dataloader import StatefulDataLoader
 from training import number
 
 import orlop
-from orlop._shares import Share
+from orlop._corpora._shares import Share
 from orlop.corpus import load
 from orlop.torch import Objects, Samples
 

@@ -12,8 +12,9 @@ import pytest
 from corpora import SEED, frozen, jsonl, npy, numbers, parquet
 
 import orlop
-from orlop import _formats, _orders
-from orlop._shares import Deal, progress, with_deal
+from orlop._corpora import _orders
+from orlop._corpora._shares import Deal, progress, with_deal
+from orlop._tables import _formats
 from orlop.corpus import load, mix
 
 CLASSES, EACH, BATCH = 16, 256, 32
@@ -111,7 +112,7 @@ def test_a_poor_shuffle_is_reported_and_the_remedy_works(bucket, with_versions, 
 def test_strands_and_strata_have_each_sample_once(bucket, monkeypatch, method, budget):
     monkeypatch.setattr(orlop.frozen, "_METHOD", method)
     monkeypatch.setattr(_formats, "BLOCK_BYTES", 100)
-    monkeypatch.setattr(orlop._blocks, "_STRATA", range(7, 8))
+    monkeypatch.setattr(orlop._corpora._blocks, "_STRATA", range(7, 8))
     corpus = load(frozen(bucket, "lines", {"a": jsonl(range(2000))}), shuffle_bytes=budget)
     train, rest = corpus.split([4, 1], seed=SEED)
     assert sorted(n for part in (train, *rest.split([1, 2, 3], seed=SEED)) for n in part) == list(range(2000))

@@ -10,7 +10,8 @@ import pytest
 from corpora import SEED, frozen, jsonl, keep_versions, parquet, rows, tar
 
 import orlop
-from orlop import _renames, _succession, _versions
+from orlop._changes import _succession
+from orlop._sets import _renames, _versions
 from orlop.corpus import load
 
 

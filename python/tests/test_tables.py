@@ -17,8 +17,8 @@ from corpora import bytes_sent, frozen, jsonl, parquet
 
 import orlop
 from lib.orlop import ROOT, Node
-from orlop import _csv, _formats
 from orlop.__main__ import main
+from orlop._tables import _csv, _formats
 from orlop.corpus import load
 
 TEXTS = 'say "é"', "a,b;c\td", "two\r\n\nlines", "", "NA"
@@ -256,10 +256,10 @@ def test_freezing_in_a_cloud_fetches_only_footers(node, bucket):
 READER = """
 import re, sys, orlop.corpus
 rows = orlop.corpus.load(sys.argv[1], endpoint=sys.argv[2])._order
-groups = orlop._layouts.Groups(rows.sizes, rows.memory(), rows.groups, 7, 0)
+groups = orlop._corpora._layouts.Groups(rows.sizes, rows.memory(), rows.groups, 7, 0)
 n = int(groups._ends[3])
 del groups
-print(sum(1 for _ in orlop._orders.read(rows, 7, 0, [orlop._shares.Progress([n], [0], 16)], 0, {})))
+print(sum(1 for _ in orlop._corpora._orders.read(rows, 7, 0, [orlop._corpora._shares.Progress([n], [0], 16)], 0, {})))
 print(re.search(r"VmHWM:\\s+(\\d+)", open("/proc/self/status").read())[1])
 assert "torch" not in sys.modules
 """
@@ -276,7 +276,7 @@ def test_2500_files_of_1000_row_groups(node, bucket):
     blocks = numpy.tile(numpy.array(one._blocks).reshape(-1, 5), (2500, 1))
     blocks[:, 0] = numpy.arange(2500).repeat(1000)
     header = {"bucket": bucket.uri, "unit": "rows", "samples": 2500 * len(one), "files": one._files * 2500, "method": 2}
-    bucket.put("all.frozen", orlop._frozen_file.encode(3, header, blocks.data, bytes(one._memory) * 2500))
+    bucket.put("all.frozen", orlop._sets._frozen_file.encode(3, header, blocks.data, bytes(one._memory) * 2500))
     uri = orlop.Frozen(f"{bucket.uri}/all.frozen", endpoint=node.url).uri
     before = bytes_sent(node)
     count, peak_kib = map(int, subprocess.check_output([sys.executable, "-c", READER, uri, node.url], cwd="/").split())

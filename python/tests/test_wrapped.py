@@ -15,7 +15,7 @@ from torch.utils.data import ChainDataset, DataLoader, IterableDataset
 from torchdata.stateful_dataloader import StatefulDataLoader
 from training import number
 
-from orlop import _frameworks
+from orlop._loader import _frameworks
 from orlop.corpus import mix
 from orlop.torch import Samples
 

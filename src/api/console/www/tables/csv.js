@@ -1,4 +1,4 @@
-// CSV and TSV. The dialect is detected by the rules of python/orlop/_csv.py, so that both find the same rows.
+// CSV and TSV. The dialect is detected by the rules of python/orlop/_tables/_csv.py, so that both find the same rows.
 import { commonType } from './values.js';
 
 const PROBED = 200;

@@ -1,4 +1,4 @@
-// The templates of a frozen manifest, such as "images/{id:05}.jpg", as python/orlop/_templates.py fills them.
+// The templates of a frozen manifest, such as "images/{id:05}.jpg", as python/orlop/_sets/_templates.py fills them.
 import { entriesOf, Label, textOf } from './values.js';
 
 const FIELD = /\{([^{}:!]+)(?::0(\d{1,2})d?)?\}/g;

@@ -1,0 +1,1 @@
+"""Helpers of `Bucket` and of the file system: large objects, logins and folder markers."""

@@ -1,0 +1,1 @@
+"""Corpora: blocks of samples, their order, their splits, and each reader's part."""

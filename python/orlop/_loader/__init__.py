@@ -1,0 +1,1 @@
+"""The loader behind `orlop.torch.Samples`: passes, positions, and the frameworks around it."""

@@ -1,0 +1,1 @@
+"""Checkpoints: what a job has saved, and storage for torch.distributed.checkpoint."""

@@ -1,0 +1,1 @@
+"""The file formats of corpora: Parquet, CSV, JSON Lines, text and token arrays."""

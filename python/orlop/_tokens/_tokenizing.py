@@ -1,0 +1,227 @@
+"""The passes that tokenize a whole corpus on an engine: the count for packing, and writing token arrays."""
+
+from __future__ import annotations
+
+import logging
+import tempfile
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import chain
+from typing import Any
+
+import numpy
+
+from .. import _core, frozen
+from .._client._streams import Version
+from .._corpora._blocks import Chunk, Selection
+from .._corpora._layouts import permutation
+from .._corpora._orders import Reader, digest_of
+from .._sets import _builders, _engines, _reuse
+from .._sets._indexing import Reporter
+from .._sets._source import Bad, name_of
+from .._tables import _formats
+from ..bucket import Bucket
+from ..errors import Invalid, NotFound, _add_note
+from ._functions import code_of, settings_of
+
+TASK_BYTES = 4 << 20
+_LARGEST_TASK_BYTES = 256 << 20
+_TASKS = 1024
+_PROBED_DOCUMENTS = 4
+_MOST_PROBES, _ARRAYS_PER_PROBE = 8, 64
+
+Task = tuple[int, int]  # a range of blocks
+
+
+def strands_of(chunk: Chunk, strands: int) -> Any:
+    """The strand of each document of an unshuffled chunk (_packing.py). It is the same in every epoch."""
+    first = digest_of(chunk.block, chunk.number) % strands
+    return (permutation(len(chunk.rows), 0, -4, chunk.block, chunk.number) + first) % strands
+
+
+def _digest(documents: Iterable[Any]) -> int:
+    return digest_of([_core.xxh64(tokens.astype("int64").tobytes()) for tokens in documents])
+
+
+@dataclass
+class Tokenizer:
+    documents: Selection
+    function: Callable[[Any], Sequence[int] | None]
+    eos: int | None
+
+    def tokens(self, sample: Any) -> Any:
+        if type(sample) is Bad:
+            raise sample.error
+        try:
+            result = self.function(sample)
+        except Exception as e:
+            _add_note(e, f"while tokenizing the sample {name_of(sample)!r}")
+            raise
+        if result is None:
+            return numpy.empty(0, "int64")
+        tokens = numpy.asarray(memoryview(result) if isinstance(result, bytes) else result)
+        if tokens.ndim != 1 or (len(tokens) and tokens.dtype.kind not in "iu"):
+            raise Invalid(f"tokenize must return a flat sequence of integers, not {result!r:.80}")
+        return tokens if self.eos is None else numpy.append(tokens, self.eos)
+
+    def key(self) -> int:
+        """Identifies the documents, and the tokenizer by its first results."""
+        with ThreadPoolExecutor(1) as pool:
+            span = range(min(self.documents.size, _PROBED_DOCUMENTS))
+            first = self.documents.samples(0, span, Reader(0, None, pool, {}, {}))
+            return digest_of(self.documents.identity, [self.tokens(sample).tolist() for sample in first])
+
+    def _tasks(self) -> list[Task]:
+        sums = numpy.cumsum(self.documents.memory())
+        total = int(sums[-1])
+        step = min(max(total // _TASKS, TASK_BYTES), _LARGEST_TASK_BYTES)
+        firsts = numpy.unique(sums.searchsorted(numpy.arange(0, total, step), "right")).tolist()
+        return list(zip(firsts, [*firsts[1:], len(sums)]))
+
+    def _read(self, task: Task, found: Reporter) -> Iterator[tuple[Chunk, Iterator[Any]]]:
+        def chunks() -> Iterator[Chunk]:
+            return chain.from_iterable(self.documents.chunks(block, None, 0) for block in range(*task))
+
+        done = int(self.documents.sizes[: task[0]].sum())
+        with ThreadPoolExecutor(1) as pool:
+            for chunk, samples in zip(chunks(), self.documents.fetch(chunks(), Reader(0, None, pool, {}, {}))):
+                yield chunk, map(self.tokens, samples)
+                found(done := done + len(chunk.rows))
+
+    def journal(self, *job: Any) -> _engines.Journal:
+        return _engines.Journal(self.documents.identity, code_of(getattr(self.function, "__code__", None)), self.eos, job)
+
+    def _run(
+        self, work: Callable[..., Any], journal: _engines.Journal, engine: Any, progress: Callable[[int], object], **how: Any
+    ) -> Iterator[Any]:
+        tasks, done = self._tasks(), 0
+        # The same code can have another vocabulary or threshold now, so one finished task is done again.
+        if (earlier := journal.get(tasks[0])) is not None:
+            (again,) = _engines.run(partial(work, Reporter()), tasks[:1], engine, 1)
+            if again["digest"] != earlier["digest"]:
+                journal.remove()
+        for i, result in enumerate(journal.run(partial(work, Reporter(progress)), tasks, engine, **how)):
+            progress(done := done + int(self.documents.sizes[slice(*tasks[i])].sum()))
+            yield result
+
+    def _count(self, strands: int, found: Reporter, task: Task) -> dict[str, Any]:
+        by_chunk: list[list[int]] = [[] for _ in range(*task)]
+        by_strand = numpy.zeros((len(by_chunk), strands), "int64")
+        for chunk, documents in self._read(task, found):
+            lengths = list(map(len, documents))
+            by_chunk[chunk.block - task[0]].append(sum(lengths))
+            numpy.add.at(by_strand[chunk.block - task[0]], strands_of(chunk, strands), lengths)
+        return {"tokens": by_chunk, "strands": by_strand.tolist(), "digest": digest_of(by_chunk)}
+
+    def count(
+        self, strands: int, journal: _engines.Journal, engine: Any, progress: Callable[[int], object]
+    ) -> dict[str, Any]:
+        """For each block, the tokens in each of its chunks and strands."""
+        counts: dict[str, Any] = {"tokens": [], "strands": []} if strands > 1 else {"tokens": []}
+        for result in self._run(partial(self._count, strands), journal, engine, progress):
+            for key, blocks in counts.items():
+                blocks += result[key]
+        return counts
+
+    def _write(self, bucket: Bucket, folder: str, dtype: Any, found: Reporter, task: Task) -> dict[str, Any]:
+        limits, count, digest, probe = numpy.iinfo(dtype), 0, 0, None
+        with tempfile.TemporaryFile() as file:
+
+            def write_header() -> int:
+                file.seek(0)
+                header = {"descr": dtype.str, "fortran_order": False, "shape": (count,)}
+                numpy.lib.format.write_array_header_1_0(file, header)
+                return file.tell()
+
+            start = write_header()
+            for _, chunk in self._read(task, found):
+                tokens = numpy.concatenate(documents := list(chunk), dtype="int64", casting="unsafe")
+                probe = _digest(documents) if probe is None else probe
+                if len(wrong := tokens[(tokens < limits.min) | (tokens > limits.max)]):
+                    raise Invalid(f"the token {wrong[0]} does not fit the type {dtype}: choose another dtype")
+                file.write(data := tokens.astype(dtype).tobytes())
+                count, digest = count + len(tokens), digest_of(digest, _core.xxh64(data))
+            padded = write_header()
+            assert padded == start, "NumPy pads the header to 128 bytes"
+            file.seek(0)
+            # The digest in the name keeps the arrays of other data sets from being overwritten.
+            bucket.put(name := f"{folder}/{task[0]:09}-{digest:016x}.npy", file)
+        version = Version(bucket, name)
+        entry = {**_formats.describe(name, version), "dtype": dtype.str, "probe": probe}
+        # A cloud's object has a checksum only while it is cached.
+        if entry["checksum"] and bucket.uri.startswith("ais:") and "source" not in version.info.metadata:
+            entry.update(etag="", version="")  # They differ each time the task runs.
+        block = _formats.Block(0, start, entry["size"], count, 1)
+        return {"file": entry, "blocks": [(block, entry["size"])], "digest": digest}
+
+    def _probe(self, units: Any) -> int:
+        """The digest of the first chunk of these units, as _write() has stored it."""
+        documents = self.documents.of_units(units)
+        first = next(documents.chunks(int(numpy.flatnonzero(documents.sizes)[0]), None, 0))
+        with ThreadPoolExecutor(1) as pool:
+            return _digest(map(self.tokens, next(documents.fetch(iter([first]), Reader(0, None, pool, {}, {})))))
+
+    def _reusable(self, earlier: frozen.Frozen, key: int, signatures: Any, bucket: Bucket) -> list[tuple[int, Any]]:
+        """The arrays whose documents are all still there, each with the numbers of its signatures."""
+        kept, order, at = [], signatures.argsort(), 0
+        for i, file in enumerate(earlier._files if earlier._tokenizer == key else ()):
+            own, at = numpy.array(earlier._signatures[at : at + file["signatures"]], "uint64"), at + file["signatures"]
+            units = order[signatures.searchsorted(own, sorter=order) % len(signatures)]
+            if own.all() and (signatures[units] == own).all() and _is_stored(bucket, file):
+                kept.append((i, units))
+        probes = kept[:: max(_ARRAYS_PER_PROBE, -(-len(kept) // _MOST_PROBES))]
+        if earlier._tokenizer != key or any(self._probe(numpy.sort(u)) != earlier._files[i]["probe"] for i, u in probes):
+            why = "has another tokenizer, eos or dtype, or was not written by this release's tokenize()"
+        elif not signatures.any():
+            why = "can be reused only for a frozen data set of documents"
+        else:
+            return kept
+        logging.getLogger("orlop").warning("%s %s, so all documents are tokenized again", earlier.uri, why)
+        return []
+
+    def write(
+        self, to: str, dtype: str, overwrite: bool, previous: Any, engine: Any, progress: Callable[[int], object]
+    ) -> frozen.Frozen:
+        """Arrays that are reused come first, so that the windows of a corpus that only grows stay the same."""
+        if str(dtype) not in (names := ("uint8", "uint16", "int16", "uint32", "int32", "int64")):
+            raise Invalid(f"dtype must be one of {', '.join(names)}, not {dtype!r}")
+        bucket, name = frozen._destination(to, overwrite, self.documents.options)
+        key, signatures = digest_of(settings_of(self.function), self.eos, str(dtype)), self.documents.signatures()
+        builder = _builders.BlockBuilder(bucket, "tokens", frozen._new_method("tokens"), tokenizer=key)
+        is_new = numpy.ones(len(signatures), bool)
+        if (earlier := frozen._previous(previous, bucket, name, "tokens", "choose another name")) is not None:
+            for i, units in self._reusable(earlier, key, signatures, bucket):
+                builder.add(earlier._files[i], _reuse.blocks_of(earlier, i))
+                builder.signatures.frombytes(signatures[units].tobytes())
+                is_new[units] = False
+        journal: _engines.Journal = _engines.NoJournal()
+        if is_new.any():
+            rest = self if is_new.all() else replace(self, documents=self.documents.of_units(numpy.flatnonzero(is_new)))
+            folder = f"{name.removesuffix(frozen.SUFFIX)}.tokens/{rest.documents.identity:016x}"
+            journal, reused = rest.journal(bucket.uri, folder, key), self.documents.size - rest.documents.size
+            work = partial(rest._write, bucket, folder, numpy.dtype(dtype))
+            results = rest._run(
+                work, journal, engine, lambda n: progress(reused + n), is_valid=lambda r: _is_stored(bucket, r["file"])
+            )
+            for result, own in zip(results, rest._by_task(signatures[is_new]), strict=True):
+                builder.add({**result["file"], "signatures": len(own)}, result["blocks"])
+                builder.signatures.frombytes(own.tobytes())
+        if len(builder) == 0:
+            journal.remove()
+            raise Invalid(f"tokenize returned no tokens for any of the {self.documents.size} documents")
+        stored = frozen._store(builder, bucket, name, earlier)
+        journal.remove()
+        return stored
+
+    def _by_task(self, signatures: Any) -> list[Any]:
+        before = numpy.cumsum(self.documents.sizes)[[stop - 1 for _, stop in self._tasks()[:-1]]]
+        return numpy.split(signatures, numpy.cumsum(self.documents.units()).searchsorted(before, "right"))
+
+
+def _is_stored(bucket: Bucket, file: _formats.File) -> bool:
+    try:
+        return _formats.is_same(file, Version(bucket, file["name"]))
+    except NotFound:
+        return False
