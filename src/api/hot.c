@@ -40,7 +40,7 @@
 #include "flow/object/direct.h"
 #include "flow/own/limits.h"
 #include "flow/own/owner.h"
-#include "flow/replica/alone.h"
+#include "flow/read/alone.h"
 #include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"

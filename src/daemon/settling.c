@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "cluster/successor.h"
 #include "daemon/disks.h"
-#include "flow/replica/health.h"
+#include "flow/repair/policy.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 

@@ -43,7 +43,7 @@ struct node {
 /* Where an object may be opened. At the last three, NOT_OWNER means: send the request to the owner. */
 enum flow_place {
         FLOW_AT_OWNER,
-        FLOW_AT_HOLDER, /* also at another holder, if that can answer alone (replica/alone.h) */
+        FLOW_AT_HOLDER, /* also at another holder, if that can answer alone (read/alone.h) */
         FLOW_ALONE,     /* only in that way, also at the owner */
         FLOW_NEARBY, /* at another node, if that saves a transfer: it has a copy, reads the slices, or caches it */
         FLOW_HOT, /* at another node in any case, which caches what it does not store */
@@ -86,7 +86,7 @@ static inline bool flow_object_decrypts(const struct flow_object *o)
 MUST_CHECK struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
 /* The same, or what the cloud says; then `copies` is 0. */
 MUST_CHECK struct err *flow_head(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
-/* The same, also at another holder if that can answer alone (replica/alone.h). */
+/* The same, also at another holder if that can answer alone (read/alone.h). */
 MUST_CHECK struct err *flow_head_at_holder(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
 
 struct flow_put_options {

@@ -21,7 +21,7 @@ MUTATING = re.compile(r"\bstore_(put_(commit|small_async|marker|tombstone)|copy_
 # Paths below src/ that may make such calls, and why.
 ALLOWED = {
     "store/": "the store itself",
-    "flow/replica/txn.c": "the commit of a write, a delete or new metadata",
+    "flow/txn/txn.c": "the commit of a write, a delete or new metadata",
     "flow/object/put.c": "small writes on the event loop",
     "flow/object/change.c": "changes that no client sees",
     "flow/object/rename.c": "renames",

@@ -42,8 +42,8 @@ ROOMS = {
     "store": ["records", "content", "chunk commit disks mirror upload .", "fsck"],
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
-    "flow": ["crypt", "own", "single", "replica layout", "migrate", "repair", "protocol", "list", "cloud", "read write object changes",
-             "accounts", "site", "hub", "shard", "batch", "."],
+    "flow": ["crypt", "own", "single", "replica", "layout", "txn", "repair", "migrate", "protocol", "list", "cloud",
+             "read write object changes", "accounts", "site", "hub", "shard", "batch", "."],
 }
 
 # Files in the largest knot of a folder, at most: lower a number when you have made it smaller.

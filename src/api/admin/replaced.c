@@ -9,7 +9,7 @@
 #include "api/state.h"
 #include "base/log.h"
 #include "cluster/successor.h"
-#include "flow/replica/health.h"
+#include "flow/repair/count.h"
 
 static bool has_other_copies(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll)
 {

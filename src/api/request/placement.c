@@ -2,7 +2,7 @@
 #include "api/request/placement.h"
 
 #include "api/request/address.h"
-#include "flow/replica/alone.h"
+#include "flow/read/alone.h"
 #include "gateway/wire.h"
 #include "meta/hub.h"
 

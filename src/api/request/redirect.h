@@ -75,7 +75,7 @@ void api__route_sender(struct api_req *r);
 MUST_CHECK struct err *api__route_object(struct api_req *r, bool *ret_done);
 /* The target that the request names, else its object's owner; null: there is none. UNAVAILABLE, NOT_FOUND. */
 MUST_CHECK struct err *api__target_of(struct api_req *r, const struct cluster_node **ret);
-/* Whether the request is a read that any holder of its object may answer (flow/replica/alone.h). */
+/* Whether the request is a read that any holder of its object may answer (flow/read/alone.h). */
 bool api__any_holder_answers(const struct api_req *r);
 /* Whether this node is busy, and the request is liborlop's first one for a long response. */
 bool api__may_pass_on(struct api *a, const struct http_req *rq, uint64_t length);

@@ -4,7 +4,7 @@
 #include "auth/grant.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/own/owner.h"
-#include "flow/replica/alone.h"
+#include "flow/read/alone.h"
 #include "os/clock.h"
 
 bool s3_cached_wants(const struct http_req *rq)

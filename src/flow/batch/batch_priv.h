@@ -47,7 +47,7 @@ struct batch_entry {
         enum batch_offer offer;      /* made to the owner */
         bool omitted;                /* see flow_batch_omitted() */
         bool offer_failed;           /* none is made again */
-        bool alone;                  /* this node reads it as a holder that answers alone (replica/alone.h) */
+        bool alone;                  /* this node reads it as a holder that answers alone (read/alone.h) */
         bool needs_owner;            /* a holder could not do that */
         struct content *failed_copy; /* stays open until the batch ends */
         struct batch_place place;    /* set at both targets if the owner accepted it */

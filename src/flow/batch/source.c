@@ -4,7 +4,7 @@
  * reads its own copy only if it has heard of the object before, and other holders are asked only if they are near or the
  * owner fails. Members of archives stay with the owner until it fails, because each holder would build its own index. */
 #include "flow/batch/batch_priv.h"
-#include "flow/replica/alone.h"
+#include "flow/read/alone.h"
 #include "flow/replica/choice.h"
 #include "flow/replica/confirmed.h"
 #include "flow/replica/holders.h"

@@ -16,7 +16,7 @@
 #include "flow/changes/gap.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/etag.h"
-#include "flow/replica/txn.h"
+#include "flow/txn/txn.h"
 #include "flow/work.h"
 #include "meta/weights.h"
 #include "os/clock.h"

@@ -8,7 +8,7 @@
 #include "flow/replica/install.h"
 #include "flow/replica/local.h"
 #include "flow/replica/sources.h"
-#include "flow/replica/txn.h"
+#include "flow/txn/txn.h"
 #include "meta/hub.h"
 #include "net/http_client.h"
 #include "os/clock.h"

@@ -4,6 +4,7 @@
 #include "ec/slice.h"
 #include "flow/migrate/slices.h"
 #include "flow/own/begin.h"
+#include "flow/repair/walk.h"
 #include "flow/replica/local.h"
 
 #define STEP ((size_t)256 * 1024)

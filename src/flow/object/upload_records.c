@@ -5,12 +5,12 @@
 #include <stdio.h>
 
 #include "flow/list/scoped.h"
-#include "flow/own/call.h"
-#include "flow/write/commit.h"
 #include "flow/object/upload_sweep.h"
-#include "flow/replica/txn.h"
+#include "flow/own/call.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/local.h"
+#include "flow/txn/txn.h"
+#include "flow/write/commit.h"
 #include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/random.h"

@@ -7,8 +7,8 @@
 
 #include "flow/changes/record.h"
 #include "flow/list/scoped.h"
-#include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
+#include "flow/txn/txn.h"
 #include "os/clock.h"
 
 #define LOOKS_MAX 16 /* versions that change places while they are looked for */

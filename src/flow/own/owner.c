@@ -40,7 +40,7 @@ static bool loses_holder(const struct placement *p, const struct snapshot *s, co
 
 /* Rule 1: until the newest epoch is open, only keys that this node owned all the way since the one that is.
  *
- * A former holder answers reads until it has heard of the epoch (replica/alone.h), so no new state may become visible
+ * A former holder answers reads until it has heard of the epoch (read/alone.h), so no new state may become visible
  * without it before that. A read of a replicated bucket shows only what is confirmed already. */
 static bool is_open(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t digest, bool changes)
 {

@@ -8,8 +8,8 @@
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/pins.h"
+#include "flow/read/alone.h"
 #include "flow/read/version.h"
-#include "flow/replica/alone.h"
 #include "flow/replica/sources.h"
 #include "host/cache.h"
 

@@ -7,8 +7,8 @@
 #include "flow/cloud/range.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
+#include "flow/read/alone.h"
 #include "flow/read/holders.h"
-#include "flow/replica/alone.h"
 #include "flow/work.h"
 #include "os/clock.h"
 

@@ -15,12 +15,12 @@
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
 #include "flow/repair/peers.h"
+#include "flow/repair/walk.h"
 #include "flow/replica/install.h"
 #include "flow/replica/placeholder.h"
 #include "flow/replica/predecessor.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/sync.h"
-#include "flow/replica/walk.h"
 #include "flow/work.h"
 #include "os/clock.h"
 

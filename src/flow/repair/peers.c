@@ -1,7 +1,7 @@
 /* flow/repair/peers.c: see peers.h. */
 #include "flow/repair/peers.h"
 
-#include "flow/replica/health.h"
+#include "flow/repair/policy.h"
 #include "flow/work.h"
 #include "os/backoff.h"
 

@@ -7,10 +7,10 @@
 
 #include "base/log.h"
 #include "flow/layout/calls.h"
-#include "flow/layout/findings.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
 #include "flow/own/pins.h"
+#include "flow/repair/findings.h"
 #include "flow/repair/peers.h"
 
 #define LOGGED_MAX 5u /* failures of one pass */

@@ -4,7 +4,7 @@
 
 #include "flow/own/owner.h"
 #include "flow/repair/position.h"
-#include "flow/replica/walk.h"
+#include "flow/repair/walk.h"
 
 #define STEP_CHUNK 256u /* names or slices that are repaired side by side */
 #define STEP_WORKERS_MAX 64u

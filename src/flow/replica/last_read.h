@@ -1,6 +1,6 @@
 /* flow/replica/last_read.h: when an object was last read at its other holders. Threads: workers.
  *
- * A holder that answers a read (alone.h) stores the access time only in its own record. The owner
+ * A holder that answers a read (read/alone.h) stores the access time only in its own record. The owner
  * must therefore ask the holders before it evicts the object. */
 #ifndef ORLOP_FLOW_REPLICA_LAST_READ_H
 #define ORLOP_FLOW_REPLICA_LAST_READ_H

@@ -7,7 +7,6 @@
 #include "flow/own/install.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
-#include "flow/replica/health.h"
 #include "flow/replica/predecessor.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/sync.h"
@@ -140,4 +139,12 @@ struct err *flow__repair_from_surplus(struct node *n, const struct snapshot *s, 
         if (!flow__is_losing_copies(s, b) || owner == NULL || !flow__is_self(s, owner->id))
                 return err_static(ERR_UNSUPPORTED);
         return repair_once(n, s, b, key, repair_single);
+}
+
+void flow__repair_soon(struct node *n, const struct snapshot *s, const struct bucket *b)
+{
+        uint64_t due = 0;
+        if (snapshot_bucket_is_settled(s, b->bid) && !atomic_compare_exchange_strong(&n->work->repair_bid, &due, b->bid) &&
+            due != b->bid)
+                atomic_store(&n->work->repair_bid, SEVERAL_BUCKETS);
 }

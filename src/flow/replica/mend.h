@@ -13,5 +13,8 @@ MUST_CHECK struct err *flow__replica_mend(struct node *n, const struct snapshot 
  * dropped yet. UNSUPPORTED: there are none, or this node is not the owner. */
 MUST_CHECK struct err *flow__repair_from_surplus(struct node *n, const struct snapshot *s, const struct bucket *b,
                                                  struct str key);
+/* Asks for a pass of flow_replica_repair(), because copies were seen to differ. */
+void flow__repair_soon(struct node *n, const struct snapshot *s, const struct bucket *b);
+#define SEVERAL_BUCKETS UINT64_MAX /* in flow_work.repair_bid */
 
 #endif

@@ -3,8 +3,10 @@
 #ifndef ORLOP_FLOW_REPLICA_PREDECESSOR_H
 #define ORLOP_FLOW_REPLICA_PREDECESSOR_H
 
-#include "flow/replica/walk.h"
+#include "flow/replica/calls.h"
 #include "flow/work.h"
+
+struct walk_batch; /* repair/walk.h */
 
 struct flow_predecessor {
         /* At the owner, under the name's write lock. If the old slices have an object or a delete that is newer than
@@ -21,7 +23,7 @@ struct flow_predecessor {
         /* As flow__replica_walk(), over the names of which this target has old slices. Only the batch's names and their
          * reports are set. */
         struct err *(*walk)(struct node *n, const struct snapshot *s, const struct bucket *b,
-                            walk_batch_fn *fn, void *arg);
+                            struct err *(*fn)(void *arg, const struct walk_batch *batch), void *arg);
 };
 
 #endif

@@ -169,7 +169,7 @@ static struct err *adopt(struct syncing *y, const struct sync_request *rq, struc
         return revision_cmp(ret->revision, revision) == 0 ? NULL : err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
 }
 
-/* Such a holder may answer reads as soon as it has any record (alone.h), and a late message can replace a placeholder.
+/* Such a holder may answer reads as soon as it has any record (read/alone.h), and a late message can replace a placeholder.
  * It lacks at most the name's first write, so its copy does not take long. */
 static bool must_get_writes(const struct syncing *y, const struct replica_report *r)
 {
@@ -326,7 +326,7 @@ static struct err *lock_and_take_over(struct syncing *y, int64_t deadline)
 {
         struct revision unused;
         unsigned left_out;
-        TRY(cluster_wait_open(y->node->cluster, y->snap->placement.epoch, deadline)); /* a write-back is a change (alone.h) */
+        TRY(cluster_wait_open(y->node->cluster, y->snap->placement.epoch, deadline)); /* a write-back is a change (read/alone.h) */
         return lock_and_sync(y, &(struct sync_request){ .ret_left_out = &left_out }, deadline, &unused);
 }
 

@@ -16,7 +16,7 @@
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
-#include "flow/replica/txn.h"
+#include "flow/txn/txn.h"
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "os/date.h"

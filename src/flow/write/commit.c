@@ -2,8 +2,8 @@
 #include "flow/write/commit.h"
 
 #include "flow/changes/record.h"
-#include "flow/layout/layout.h"
 #include "flow/cloud/object.h"
+#include "flow/layout/layout.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -12,7 +12,7 @@
 #include "flow/own/claim.h"
 #include "flow/own/limits.h"
 #include "flow/own/parts.h"
-#include "flow/replica/txn.h"
+#include "flow/txn/txn.h"
 #include "meta/features.h"
 #include "os/clock.h"
 #include "os/date.h"

@@ -1,7 +1,7 @@
 /* flow/write/owner.c: see owner.h and docs/format/layout.md.
  *
  * A commit is an ordinary write whose source says what the targets have already. If that is incomplete or belongs to an
- * earlier epoch, the transaction (replica/txn.c) reads the source and stores the data as for any other write. */
+ * earlier epoch, the transaction (txn/txn.c) reads the source and stores the data as for any other write. */
 #include "flow/write/owner.h"
 
 #include "flow/layout/read.h"

@@ -6,9 +6,9 @@
  *
  * While a target is down or a rebalance runs, this node may own names of which it has no record. A page then comes from
  * the cluster's listing of this node's names, which is complete or fails. */
-#include "flow/object/condition.h"
 #include "flow/list/scoped.h"
-#include "flow/replica/health.h"
+#include "flow/object/condition.h"
+#include "flow/repair/count.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/names.h"
 #include "jobs/core/walk.h"

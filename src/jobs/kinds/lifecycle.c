@@ -17,7 +17,7 @@
 #include "flow/list/scoped.h"
 #include "flow/own/bulk.h"
 #include "flow/own/cause.h"
-#include "flow/replica/health.h"
+#include "flow/repair/count.h"
 #include "flow/site/hold.h"
 #include "flow/site/message.h"
 #include "flow/site/sites.h"

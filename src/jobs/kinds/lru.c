@@ -12,11 +12,11 @@
  * ones for copies that were refused, and any when writes are about to run out of space or a quota is exceeded. */
 #include "jobs/kinds/lru_plan.h"
 
-#include "flow/hub/hub.h"
 #include "flow/cloud/cache.h"
 #include "flow/cloud/holders.h"
 #include "flow/cloud/pieces.h"
-#include "flow/replica/health.h"
+#include "flow/hub/hub.h"
+#include "flow/repair/count.h"
 #include "flow/replica/last_read.h"
 #include "flow/site/hold.h"
 #include "flow/site/sites.h"

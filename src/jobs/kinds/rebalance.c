@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "cluster/handover.h"
-#include "flow/replica/health.h"
+#include "flow/repair/policy.h"
 #include "flow/site/losses.h"
 #include "jobs/core/docs.h"
 #include "jobs/core/launch.h"

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "cluster/disk_losses.h"
 #include "flow/repair/pass.h"
-#include "flow/replica/health.h"
+#include "flow/repair/policy.h"
 #include "jobs/core/job.h"
 #include "jobs/core/walk.h"
 #include "meta/hub.h"

@@ -1,11 +1,11 @@
 /* jobs/kinds/space.c: cleanup-store: removes left-over work, trash, contents without a record, indexes of archives that are
  * gone, and cached pieces that no bucket uses. These belong to no bucket. It never removes misplaced objects. */
 #include "base/log.h"
-#include "flow/repair/slices.h"
 #include "flow/cloud/pieces.h"
-#include "flow/replica/lost_chunks.h"
-#include "flow/shard/shard.h"
 #include "flow/object/upload_sweep.h"
+#include "flow/repair/lost_chunks.h"
+#include "flow/repair/slices.h"
+#include "flow/shard/shard.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "jobs/kinds/empty_objects.h"

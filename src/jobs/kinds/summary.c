@@ -3,7 +3,7 @@
  * The rows found so far are the job's result; they are replaced as the walk goes on, and stay with the job's history.
  * While cached objects move between targets, one may be counted twice or not at all. */
 #include "flow/object/condition.h"
-#include "flow/replica/health.h"
+#include "flow/repair/policy.h"
 #include "jobs/core/ask.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"

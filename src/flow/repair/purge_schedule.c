@@ -1,5 +1,5 @@
-/* flow/replica/purge_schedule.c: see purge_schedule.h. */
-#include "flow/replica/purge_schedule.h"
+/* flow/repair/purge_schedule.c: see purge_schedule.h. */
+#include "flow/repair/purge_schedule.h"
 
 #include "base/macros.h"
 #include "os/backoff.h"

@@ -1,8 +1,8 @@
-/* flow/replica/health.h: how well the objects of a replicated bucket are protected.
+/* flow/repair/count.h: how well the objects of a replicated bucket are protected.
  *
  * A bucket is replicated if b->props.redundancy is above 1. Threads: workers. */
-#ifndef ORLOP_FLOW_REPLICA_HEALTH_H
-#define ORLOP_FLOW_REPLICA_HEALTH_H
+#ifndef ORLOP_FLOW_REPAIR_COUNT_H
+#define ORLOP_FLOW_REPAIR_COUNT_H
 
 #include "flow/census.h"
 #include "flow/replica/roll_call.h"
@@ -29,19 +29,5 @@ MUST_CHECK struct err *flow_replica_missing(struct node *n, const struct snapsho
 bool flow_is_at_owners(struct node *n, const struct snapshot *s, uint64_t bid);
 /* At the owner: whether the name's latest revision is the one with this stamp, and is stored here. */
 bool flow_replica_is_latest(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, struct stamp head);
-/* In how many nanoseconds the copies of a target that is down are replaced, or 0 if nothing is delayed
- * (`redundancy.repair_delay`). */
-int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const struct bucket *b);
-/* The label of a failure domain that has several targets, all of which are down, or null. */
-const char *flow_domain_down(const struct snapshot *s);
-/* Whether this target takes only the repairs of last copies: such a domain is down, and a disk has reached `space.lowwm`. */
-bool flow_repair_is_limited(struct node *n, const struct snapshot *s);
-/* A bucket with objects that this target's last pass of the current rebalance could not put in place, or null. */
-const struct bucket *flow_repair_stuck_in(struct node *n, const struct snapshot *s);
-/* Whether this target has lost a disk, and replicated buckets are not restored on it yet. */
-bool flow_awaits_replicas(struct node *n, const struct snapshot *s);
-/* Asks for a pass of flow_replica_repair(), because copies were seen to differ. */
-void flow__repair_soon(struct node *n, const struct snapshot *s, const struct bucket *b);
-#define SEVERAL_BUCKETS UINT64_MAX /* in flow_work.repair_bid */
 
 #endif

@@ -1,8 +1,8 @@
-/* flow/replica/alone.h: a holder that answers a read without its owner (docs/design/redundancy.md#reads-at-any-holder).
+/* flow/read/alone.h: a holder that answers a read without its owner (docs/design/redundancy.md#reads-at-any-holder).
  *
  * Only the current version of an object that exists is answered in this way. Threads: workers, unless noted. */
-#ifndef ORLOP_FLOW_REPLICA_ALONE_H
-#define ORLOP_FLOW_REPLICA_ALONE_H
+#ifndef ORLOP_FLOW_READ_ALONE_H
+#define ORLOP_FLOW_READ_ALONE_H
 
 #include "flow/flow.h"
 

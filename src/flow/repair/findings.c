@@ -1,5 +1,5 @@
-/* flow/layout/findings.c: see findings.h. */
-#include "flow/layout/findings.h"
+/* flow/repair/findings.c: see findings.h. */
+#include "flow/repair/findings.h"
 
 #include "flow/census.h"
 #include "flow/layout/calls.h"

@@ -1,10 +1,10 @@
-/* flow/replica/txn.h (inside flow): one change of an object by its owner, in any bucket that is not
+/* flow/txn/txn.h (inside flow): one change of an object by its owner, in any bucket that is not
  * erasure-coded. Between begin and end the caller makes exactly one changing call of the store.
  *
  * The begin makes this node the key's owner and enters the gate. In a replicated bucket the end also
  * waits until all holders have the result. Threads: workers. */
-#ifndef ORLOP_FLOW_REPLICA_TXN_H
-#define ORLOP_FLOW_REPLICA_TXN_H
+#ifndef ORLOP_FLOW_TXN_TXN_H
+#define ORLOP_FLOW_TXN_TXN_H
 
 #include "flow/layout/write.h"
 #include "flow/own/begin.h"

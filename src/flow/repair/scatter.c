@@ -1,5 +1,5 @@
-/* flow/replica/scatter.c: see scatter.h. */
-#include "flow/replica/scatter.h"
+/* flow/repair/scatter.c: see scatter.h. */
+#include "flow/repair/scatter.h"
 
 #include "net/rpc.h"
 #include "os/clock.h"

@@ -1,9 +1,9 @@
-/* flow/replica/readable.h (inside flow): whether a name can be read although its copies or slices lack chunks.
+/* flow/repair/readable.h (inside flow): whether a name can be read although its copies or slices lack chunks.
  *
  * Holders that lack different chunks have the data between them. This reads one byte of each chunk, the way a client's
  * read would find it. Threads: workers. TIMEOUT: the deadline (clock_mono) has passed. */
-#ifndef ORLOP_FLOW_REPLICA_READABLE_H
-#define ORLOP_FLOW_REPLICA_READABLE_H
+#ifndef ORLOP_FLOW_REPAIR_READABLE_H
+#define ORLOP_FLOW_REPAIR_READABLE_H
 
 #include "flow/layout/local.h"
 

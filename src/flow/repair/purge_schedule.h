@@ -1,9 +1,9 @@
-/* flow/replica/purge_schedule.h: decides when the tombstones of replicated buckets are purged.
+/* flow/repair/purge_schedule.h: decides when the tombstones of replicated buckets are purged.
  *
  * All times are cluster_time_ns(), the clock of the tombstones' own stamps. No other clock tells their
  * age, because this one can stand still or run at half speed (docs/design/time.md). Pure. */
-#ifndef ORLOP_FLOW_REPLICA_PURGE_SCHEDULE_H
-#define ORLOP_FLOW_REPLICA_PURGE_SCHEDULE_H
+#ifndef ORLOP_FLOW_REPAIR_PURGE_SCHEDULE_H
+#define ORLOP_FLOW_REPAIR_PURGE_SCHEDULE_H
 
 #include <stdbool.h>
 #include <stdint.h>

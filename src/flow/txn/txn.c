@@ -1,10 +1,10 @@
-/* flow/replica/txn.c: see txn.h and docs/design/redundancy.md.
+/* flow/txn/txn.c: see txn.h and docs/design/redundancy.md.
  *
  * A replicated write stages its data at the holders, takes the name's write lock, and commits here with
  * an unconfirmed revision. Every refusal comes before that commit. After it, the rows that changed are
  * sent to the holders. If one does not take them, the whole name is sent, under the next epoch if need
  * be, until the holders have it or the time is up. */
-#include "flow/replica/txn.h"
+#include "flow/txn/txn.h"
 
 #include "flow/layout/later.h"
 #include "flow/own/damage.h"

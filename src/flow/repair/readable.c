@@ -1,5 +1,5 @@
-/* flow/replica/readable.c: see readable.h. */
-#include "flow/replica/readable.h"
+/* flow/repair/readable.c: see readable.h. */
+#include "flow/repair/readable.h"
 
 #include "flow/layout/read.h"
 #include "flow/replica/ranges.h"

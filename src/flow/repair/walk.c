@@ -1,10 +1,10 @@
-/* flow/replica/walk.c: see walk.h. Each batch has a scan of its own, because an open scan keeps old
+/* flow/repair/walk.c: see walk.h. Each batch has a scan of its own, because an open scan keeps old
  * states of the records alive. */
-#include "flow/replica/walk.h"
+#include "flow/repair/walk.h"
 
 #include "flow/layout/layout.h"
+#include "flow/repair/scatter.h"
 #include "flow/replica/placeholder.h"
-#include "flow/replica/scatter.h"
 #include "flow/replica/specs.h"
 
 #define ONE_WAIT_NS (2 * NS_PER_SEC)

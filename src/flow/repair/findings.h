@@ -1,12 +1,12 @@
-/* flow/layout/findings.h (inside flow): finding the slices of many layouts, for the walks of repairs and health.
+/* flow/repair/findings.h (inside flow): finding the slices of many layouts, for the walks of repairs and health.
  *
  * A layout is sent only to the targets that should have its slices, now or in an unsettled placement. Threads: one
  * worker. */
-#ifndef ORLOP_FLOW_LAYOUT_FINDINGS_H
-#define ORLOP_FLOW_LAYOUT_FINDINGS_H
+#ifndef ORLOP_FLOW_REPAIR_FINDINGS_H
+#define ORLOP_FLOW_REPAIR_FINDINGS_H
 
 #include "flow/layout/local.h"
-#include "flow/replica/scatter.h"
+#include "flow/repair/scatter.h"
 
 struct slice_finding {
         struct layout_ref ref;

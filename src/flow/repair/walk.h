@@ -1,10 +1,10 @@
-/* flow/replica/walk.h (inside flow): walking this node's names of a replicated bucket in batches, with
+/* flow/repair/walk.h (inside flow): walking this node's names of a replicated bucket in batches, with
  * what the other holders have of each. The rebalance and the health count share it. Workers.
  *
  * A name is sent only to its holders in the current and the unsettled placements. A batch grows with the number of
  * targets, so that the calls stay full (scatter.h). */
-#ifndef ORLOP_FLOW_REPLICA_WALK_H
-#define ORLOP_FLOW_REPLICA_WALK_H
+#ifndef ORLOP_FLOW_REPAIR_WALK_H
+#define ORLOP_FLOW_REPAIR_WALK_H
 
 #include "flow/replica/calls.h"
 

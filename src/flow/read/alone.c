@@ -1,9 +1,9 @@
-/* flow/replica/alone.c: see alone.h.
+/* flow/read/alone.c: see alone.h.
  *
  * A revision becomes visible only when all holders of its epoch have it. So if this node has been a holder all along
  * and has lost nothing, no visible revision is newer than its record. If the record's own revision is confirmed too,
  * it is the current one. own/owner.c and sync.c make sure that no write leaves such a holder out. */
-#include "flow/replica/alone.h"
+#include "flow/read/alone.h"
 
 #include "flow/own/begin.h"
 #include "flow/replica/calls.h"

@@ -1,9 +1,9 @@
-/* flow/replica/scatter.h (inside flow): sending each item of a long list only to the targets that it concerns.
+/* flow/repair/scatter.h (inside flow): sending each item of a long list only to the targets that it concerns.
  *
  * A walk adds items until the scatter is full. The calls then carry at least half of SCATTER_CALL_MAX items on
  * average, whatever the number of targets. Threads: one worker. */
-#ifndef ORLOP_FLOW_REPLICA_SCATTER_H
-#define ORLOP_FLOW_REPLICA_SCATTER_H
+#ifndef ORLOP_FLOW_REPAIR_SCATTER_H
+#define ORLOP_FLOW_REPAIR_SCATTER_H
 
 #include "flow/flow.h"
 #include "net/rpc_fields.h"

@@ -1,6 +1,6 @@
-/* flow/replica/lost_chunks.c: see lost_chunks.h. */
+/* flow/repair/lost_chunks.c: see lost_chunks.h. */
 #define LOG_FOLDER "flow"
-#include "flow/replica/lost_chunks.h"
+#include "flow/repair/lost_chunks.h"
 
 #include "base/log.h"
 #include "flow/replica/local.h"

@@ -1,7 +1,7 @@
-/* flow/replica/lost_chunks.h: frees the chunks that a lost disk has left on its node's other disks
+/* flow/repair/lost_chunks.h: frees the chunks that a lost disk has left on its node's other disks
  * (docs/design/large-objects.md). Threads: workers. */
-#ifndef ORLOP_FLOW_REPLICA_LOST_CHUNKS_H
-#define ORLOP_FLOW_REPLICA_LOST_CHUNKS_H
+#ifndef ORLOP_FLOW_REPAIR_LOST_CHUNKS_H
+#define ORLOP_FLOW_REPAIR_LOST_CHUNKS_H
 
 #include "flow/flow.h"
 

@@ -1,5 +1,5 @@
-/* flow/replica/purge_schedule_test.c: tombstones are purged soon after they are old enough, and never before. */
-#include "flow/replica/purge_schedule.h"
+/* flow/repair/purge_schedule_test.c: tombstones are purged soon after they are old enough, and never before. */
+#include "flow/repair/purge_schedule.h"
 
 #include "os/test_util.h"
 
