@@ -116,10 +116,9 @@ SCENARIOS = {
         "mkdir third; orlopd data second; store b/a", "orlop cat ais://b/a",
         {"orlop mountpath detach DIR": "until orlop mountpath detach $PWD/third; do sleep 0.2; done", "attach DIR": "attach $PWD/third",
          "orlop bucket props set ais://b mirror": "while orlop mountpath ls | has third; do sleep 0.2; done; orlop bucket props set --wait ais://b mirror",
-         "orlop job start cleanup-store --lost-disks --wait":
-         "until orlop job start cleanup-store --lost-disks --wait 2>why; do cat why; has 'is currently running' <why || exit 1; sleep 0.2; done",
          "orlop bucket removed": "store old/a; orlop bucket rm --force ais://b ais://old; orlop bucket removed",
          "purge ais://b": "purge --force ais://old"}),
+    "reference/disks": Scenario(NODE + "store b/a", "orlop cat ais://b/a"),
     "operate/managing-a-cluster": Scenario(
         "", "until orlop cluster nodes | grep -c target | has '^1$'; do sleep 0.2; done",
         {"TOKEN /data": "$(orlop cluster token) second",
