@@ -31,7 +31,7 @@ if(ORLOP_PYTHON)
 endif()
 
 # Lowest first.
-foreach(folder base os net meta archive ec host gateway s3 auth store backend cluster flow etl jobs api daemon client mount cli bench)
+foreach(folder base os net meta archive ec host gateway s3 auth store backend cluster flow etl jobs api daemon client mount cli)
   add_subdirectory(src/${folder})
 endforeach()
 add_subdirectory(tests)

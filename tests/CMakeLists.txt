@@ -1,3 +1,4 @@
-# Programs that tests talk to; not installed.
+# Programs that tests use; not installed.
+add_subdirectory(bench)
 add_subdirectory(diff)
 add_subdirectory(conversations)

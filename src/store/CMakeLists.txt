@@ -1,9 +1,9 @@
 # RocksDB is behind this folder; with ORLOP_STORE_MEM an in-memory double takes its place (ThreadSanitizer can not see into RocksDB).
 if(ORLOP_STORE_MEM)
-  orlop_library(store USES meta os base EXCLUDE records/rocksdb.c records/rocksdb_files.c records/rocksdb_iter.c bench_main.c)
+  orlop_library(store USES meta os base EXCLUDE records/rocksdb.c records/rocksdb_files.c records/rocksdb_iter.c)
   target_compile_definitions(orlop-store PUBLIC ORLOP_STORE_MEM=1)
 else()
-  orlop_library(store USES meta os base EXCLUDE records/mem.c bench_main.c LIBS rocksdb)
+  orlop_library(store USES meta os base EXCLUDE records/mem.c LIBS rocksdb)
 endif()
 foreach(t commit_commit commit_decide_fail fsck_fail records_journal torture)
   if(TARGET store_${t}_test)
@@ -19,6 +19,3 @@ endif()
 if(TARGET store_fsck_fail_test)
   target_link_options(store_fsck_fail_test PRIVATE -Wl,--wrap=fault_before -Wl,--wrap=records_get -Wl,--wrap=records_iter_error)
 endif()
-# Figures of this folder alone: build/…/orlop-store-bench DIR
-add_executable(orlop-store-bench EXCLUDE_FROM_ALL bench_main.c)
-target_link_libraries(orlop-store-bench PRIVATE orlop-store)

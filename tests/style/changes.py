@@ -65,7 +65,7 @@ BUDGETS = {"cloud": 55, "authoritative": 10, "coded": 53}
 def sources() -> Iterator[tuple[str, str]]:
     """The product's files, with their comments blanked out."""
     for path in sorted(pathlib.Path("src").rglob("*.[ch]")):
-        if not re.search(r"(_test|_fuzz)\.c$|^test_|^bench_main", path.name):
+        if not re.search(r"(_test|_fuzz)\.c$|^test_", path.name):
             text = re.sub(r"/\*.*?\*/", lambda m: "\n" * m.group().count("\n"), path.read_text(), flags=re.S)
             yield str(path.relative_to("src")), text
 

@@ -13,7 +13,7 @@ import sys
 
 ORDER = [
     "base", "os", "net", "meta", "archive", "ec", "host", "gateway", "s3", "auth", "store", "backend", "cluster", "flow", "etl", "jobs", "api",
-    "daemon", "client", "mount", "cli", "bench",
+    "daemon", "client", "mount", "cli",
 ]
 
 
@@ -31,7 +31,6 @@ MAY = {
     "flow": below("flow"), "etl": below("etl"), "jobs": below("jobs"), "api": below("api"), "daemon": below("daemon"),
     "client": {"base", "os", "net", "meta", "archive"}, "cli": {"base", "os", "net", "meta", "archive", "auth", "s3", "backend", "client"},
     "mount": {"base", "os", "meta", "client"},
-    "bench": below("jobs"),
 }
 
 # The rooms of a folder, lowest first; "." is the folder itself. A room may use those before it. Rooms in one

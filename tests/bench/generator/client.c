@@ -1,4 +1,4 @@
-/* bench/client.c: one client of the load: sends a request, reads its answer to the last byte, notes the time that took,
+/* generator/client.c: one client of the load: sends a request, reads its answer to the last byte, notes the time that took,
  * and goes on. It follows redirects when asked to, over one kept connection per address; the time then is that of the
  * whole way. What is large is announced first ("Expect: 100-continue") where a redirect may come, as clients do.
  *
@@ -12,7 +12,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "bench/load.h"
+#include "load.h"
 #include "os/clock.h"
 #include "os/sock.h"
 

@@ -1,4 +1,4 @@
-/* store/bench_main.c: figures of the store alone, without HTTP: orlop-store-bench DIR [THREADS [SECONDS [NAMES]]].
+/* bench/store_main.c: figures of the store alone, without HTTP: orlop-store-bench DIR [THREADS [SECONDS [NAMES]]].
  *
  * DIR must be empty or hold an earlier run's store; it is left as it is, so that a second run measures the start with
  * what the first one stored. Not part of the library.

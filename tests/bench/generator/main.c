@@ -1,4 +1,4 @@
-/* bench/main.c: orlop-bench, the load generator: see README.md. Starts the threads, waits until the time is over or
+/* generator/main.c: orlop-bench, the load generator: see README.md. Starts the threads, waits until the time is over or
  * everything was sent, and prints one line:
  * RESULT requests µs bytes errors p50 p99 max p99.9 redirects (latencies in µs).
  *
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "bench/load.h"
+#include "load.h"
 #include "os/clock.h"
 #include "os/file.h"
 

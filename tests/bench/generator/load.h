@@ -1,4 +1,4 @@
-/* bench/load.h (inside bench): what is asked for, the figures of one thread, and its connections (client.c).
+/* generator/load.h: the requested load, the figures of one thread, and its connections (client.c).
  *
  * A worker and its clients belong to the worker's loop thread; the main thread reads them when it has ended. */
 #ifndef ORLOP_BENCH_LOAD_H

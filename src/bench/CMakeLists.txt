@@ -1,1 +1,0 @@
-orlop_program(orlop-bench USES os base SOURCES main.c client.c)
