@@ -1,6 +1,7 @@
 """Azure Blob Storage for tests, by its REST reference: Shared Key, block blobs, lists with opaque marks.
 
-Modes: "lake", a hierarchical namespace, where directories are blobs and '/' sorts first; "short", at most so many names a page."""
+Modes: "lake", a hierarchical namespace, where directories are blobs and '/' sorts first; "short", at most so many names a page;
+"snapshots", the set of names whose blobs have snapshots."""
 
 import base64
 import hashlib
@@ -121,6 +122,10 @@ class Azure(Request):
             assert old is not None
             self.tagging(old, "Tags")
         elif self.command == "DELETE":
+            snapshots = cloud.modes.get("snapshots", set())
+            if name in snapshots and "x-ms-delete-snapshots" not in self.headers:
+                raise Refused(409, "SnapshotsPresent")
+            snapshots.discard(name)
             del blobs[name]
             self.answer(202)
         elif self.command != "PUT":

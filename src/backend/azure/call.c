@@ -77,6 +77,10 @@ static struct err *refused(const struct cloud_call *c, struct http_reply *r, str
         enum err_code why = str_eq(code, STR("BlobAlreadyExists")) ? ERR_PRECONDITION : cloud_code(status);
         if (str_eq(code, STR("BlobArchived"))) /* as S3's InvalidObjectState */
                 why = ERR_FORBIDDEN;
+        if (str_eq(code, STR("SnapshotsPresent"))) { /* as for a locked object: a retry cannot succeed */
+                why = ERR_FORBIDDEN;
+                message = STR("the blob has snapshots, which Orlop does not delete. Delete the snapshots in Azure first");
+        }
         if (str_eq(code, STR("InvalidBlobOrBlock"))) /* Put Block: all block IDs of a blob must have the same length */
                 message = STR("another program has probably left uncommitted blocks under this name. "
                               "Writing an object of at most 16 MiB with this name discards them");

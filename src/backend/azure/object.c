@@ -54,14 +54,13 @@ struct err *azure_get(struct backends *be, const struct bucket *b, struct str na
         return open_object(&c, a, ret, ret_body);
 }
 
+/* Without the header x-ms-delete-snapshots, Azure refuses to delete a blob that has snapshots. */
 struct err *azure_delete(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *condition)
 {
-        static const struct http_header all = { { "x-ms-delete-snapshots", 21 }, { "include", 7 } };
         AUTO_ARENA struct arena a;
         AUTO_REPLY struct http_reply *r = NULL;
         arena_init(&a, 4096, 0);
-        struct cloud_call c = { .be = be, .bucket = b, .method = "DELETE", .key = name, .headers = &all,
-                                .nheaders = 1 };
+        struct cloud_call c = { .be = be, .bucket = b, .method = "DELETE", .key = name };
         TRY(cloud_add_condition(&c, condition, "\"", &a));
         return azure_send(&c, &a, &r);
 }
