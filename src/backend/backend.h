@@ -122,8 +122,9 @@ bool backend_can_create(const struct bck *b);
 MUST_CHECK struct err *backend_bucket_create(struct backends *be, const struct bucket *b);
 /* Destroys the remote bucket with all its objects. Requires backend_can_create(). */
 MUST_CHECK struct err *backend_bucket_destroy(struct backends *be, const struct bucket *b);
-/* Names of this node's own buckets where a bucket of this provider and cluster would live, in order; in the arena. */
-MUST_CHECK struct err *backend_bucket_names(struct backends *be, const struct bck *of, struct arena *a, struct str **ret, unsigned *ret_n);
+/* Lists the buckets of the provider and the attached cluster that `of` names, sorted, in the arena. Unless `of` has a
+ * namespace, all namespaces of an attached cluster are included. Names that Orlop does not allow are left out. */
+MUST_CHECK struct err *backend_buckets(struct backends *be, const struct bck *of, struct arena *a, struct bck **ret, size_t *ret_n);
 
 struct backend_entry {
         struct str name;

@@ -251,9 +251,35 @@ struct err *backend_bucket_destroy(struct backends *be, const struct bucket *b)
         return understood(backend__ops_of(&b->bck)->bucket_destroy(be, b));
 }
 
-struct err *backend_bucket_names(struct backends *be, const struct bck *of, struct arena *a, struct str **ret, unsigned *ret_n)
+static struct err *buckets_from_names(struct backends *be, const struct bck *of, struct arena *a, struct bck **ret, size_t *ret_n)
 {
-        return understood(backend__ops_of(of)->bucket_names(be, of, a, ret, ret_n));
+        struct str *names;
+        unsigned count;
+        TRY(backend__ops_of(of)->bucket_names(be, of, a, &names, &count));
+        *ret = arena_alloc(a, ((size_t)count + 1) * sizeof(**ret));
+        if (*ret == NULL)
+                return err_static(ERR_NO_MEMORY);
+        *ret_n = 0;
+        for (unsigned i = 0; i < count; i++) {
+                AUTO_ERR struct err *invalid = bck_name_check(names[i]);
+                struct bck b = *of;
+                if (invalid == NULL && str_copy(b.name, sizeof(b.name), names[i]))
+                        (*ret)[(*ret_n)++] = b;
+        }
+        return NULL;
+}
+
+static int compare_buckets(const void *a, const void *b)
+{
+        return bck_cmp(a, b);
+}
+
+struct err *backend_buckets(struct backends *be, const struct bck *of, struct arena *a, struct bck **ret, size_t *ret_n)
+{
+        backend_buckets_fn *list = backend__ops_of(of)->buckets;
+        TRY(understood((list != NULL ? list : buckets_from_names)(be, of, a, ret, ret_n)));
+        qsort(*ret, *ret_n, sizeof(**ret), compare_buckets);
+        return NULL;
 }
 
 struct err *backend_list(struct backends *be, const struct bucket *b, const struct backend_list *l, struct arena *a, struct backend_entry **ret, unsigned *ret_n,

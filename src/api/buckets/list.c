@@ -37,6 +37,7 @@
 /* What a list of buckets is asked for. */
 struct wanted {
         bool all_providers, any_namespace, any_remote, system;
+        bool local_only; /* without the buckets of attached clusters */
         bool unknown;   /* those alone, or */
         bool clouds;    /* those too that the cluster does not know yet, */
         struct bck of;  /* of this place */
@@ -48,13 +49,22 @@ static bool is_wanted(const struct api_req *r, const struct wanted *w, const str
 {
         if (!w->all_providers && b->provider != w->provider)
                 return false;
-        if (w->any_remote && !b->ns_uuid[0])
+        if (b->ns_uuid[0] ? w->local_only : w->any_remote)
                 return false;
-        if (!w->any_namespace && (strcmp(b->ns_uuid, w->uuid) != 0 || strcmp(b->ns_name, w->name) != 0))
+        bool whole_cluster = w->uuid[0] && !w->name[0];
+        if (!w->any_namespace && (strcmp(b->ns_uuid, w->uuid) != 0 || (!whole_cluster && strcmp(b->ns_name, w->name) != 0)))
                 return false;
         if (r->env.name.n)
                 return str_eq(r->env.name, str_of(b->name));
         return w->system || !bck_is_system(b);
+}
+
+/* As in AIStore, a list without a namespace omits attached clusters: `ais rmb --all` destroys every bucket in that list.
+ * Orlop's released clients expect those buckets. They send presence=2, except that `orlop bucket ls --all` sends none. */
+static bool lists_attached_clusters(const struct api_req *r)
+{
+        return api__asks_presence(r) ||
+               (api_param(r, "presence").n == 0 && str_starts(http_req_header(r->rq, STR("User-Agent")), STR("orlop/")));
 }
 
 static struct err *decode_wanted(struct api_req *r, struct wanted *w)
@@ -67,6 +77,7 @@ static struct err *decode_wanted(struct api_req *r, struct wanted *w)
         /* wire: whatever remote cluster, any namespace of it */
         w->any_remote = str_eq(space, STR("@@#"));
         w->any_namespace = space.n == 0 || str_eq(space, STR("@")) || w->any_remote;
+        w->local_only = space.n == 0 && !lists_attached_clusters(r);
         w->unknown = str_eq(presence, STR("5"));
         TRY(api_param_bool(r, "sys", &w->system));
         if (provider.n)

@@ -112,21 +112,13 @@ struct err *api__cloud_adopt(struct api_req *r, const struct bck *bck)
 struct err *api__cloud_buckets(struct api_req *r, const struct bck *of, struct str name,
                                struct bck **list, size_t *n)
 {
-        struct str *names;
-        unsigned count;
-        TRY(backend_bucket_names(r->node->backends, of, r->arena, &names, &count));
-        *list = arena_alloc(r->arena, (count + 1) * sizeof(**list));
-        if (*list == NULL)
-                return err_static(ERR_NO_MEMORY);
+        size_t count;
+        TRY(backend_buckets(r->node->backends, of, r->arena, list, &count));
         *n = 0;
-        for (unsigned i = 0; i < count; i++) {
-                struct bck b = *of;
-                struct err *e = bck_name_check(names[i]);
-                str_copy(b.name, sizeof(b.name), names[i]);
-                if (e == NULL && snapshot_bucket(r->snap, &b) == NULL &&
-                    (name.n == 0 || str_eq(name, names[i])))
+        for (size_t i = 0; i < count; i++) {
+                struct bck b = (*list)[i];
+                if (snapshot_bucket(r->snap, &b) == NULL && (name.n == 0 || str_eq(name, str_of(b.name))))
                         (*list)[(*n)++] = b;
-                err_free(e); /* one whose name we do not know how to say */
         }
         return NULL;
 }

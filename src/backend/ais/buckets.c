@@ -44,23 +44,25 @@ static struct err *bucket_destroy(struct backends *be, const struct bucket *b)
         return ais_send(&c, &a, &r);
 }
 
-static struct err *bucket_names(struct backends *be, const struct bck *of, struct arena *a, struct str **ret, unsigned *ret_n)
+static struct err *list_buckets(struct backends *be, const struct bck *of, struct arena *a, struct bck **ret, size_t *ret_n)
 {
         struct bucket any = { .bck = *of };
         AUTO_JSON json_t *list = NULL;
         size_t i;
         json_t *item;
         any.bck.name[0] = '\0';
-        *ret_n = 0;
         TRY(ais_ask(&(struct ais_call){ .be = be, .bucket = &any, .method = "GET" }, a, &list));
         *ret = arena_alloc(a, (json_array_size(list) + 1) * sizeof(**ret));
         if (*ret == NULL)
                 return err_static(ERR_NO_MEMORY);
+        *ret_n = 0;
         json_array_foreach(list, i, item) {
                 struct bck b;
                 TRY(bck_from_json(item, &b));
-                if (b.ns_uuid[0] == '\0' && strcmp(b.ns_name, of->ns_name) == 0)
-                        (*ret)[(*ret_n)++] = str_arena(a, str_of(b.name));
+                if (b.ns_uuid[0] != '\0' || (of->ns_name[0] != '\0' && strcmp(b.ns_name, of->ns_name) != 0))
+                        continue;
+                memcpy(b.ns_uuid, of->ns_uuid, sizeof(b.ns_uuid));
+                (*ret)[(*ret_n)++] = b;
         }
         return NULL;
 }
@@ -436,7 +438,7 @@ const struct backend_ops backend__ais = {
         .bucket_head = bucket_head,
         .bucket_create = bucket_create,
         .bucket_destroy = bucket_destroy,
-        .bucket_names = bucket_names,
+        .buckets = list_buckets,
         .list = list,
         .head = head,
         .get = get,

@@ -113,6 +113,8 @@ typedef struct err *backend_bucket_head_fn(struct backends *be, const struct buc
 typedef struct err *backend_bucket_create_fn(struct backends *be, const struct bucket *b);
 typedef struct err *backend_bucket_names_fn(struct backends *be, const struct bck *of,
                                             struct arena *a, struct str **ret, unsigned *ret_n);
+typedef struct err *backend_buckets_fn(struct backends *be, const struct bck *of, struct arena *a,
+                                       struct bck **ret, size_t *ret_n);
 typedef struct err *backend_list_fn(struct backends *be, const struct bucket *b,
                                     const struct backend_list *l, struct arena *a,
                                     struct backend_entry **ret, unsigned *ret_n, bool *ret_more);
@@ -156,6 +158,7 @@ struct backend_ops {
         backend_bucket_head_fn *bucket_head;
         backend_bucket_create_fn *bucket_create, *bucket_destroy; /* both may be null */
         backend_bucket_names_fn *bucket_names;
+        backend_buckets_fn *buckets; /* replaces bucket_names where buckets have namespaces */
         backend_list_fn *list; /* the arena is its own */
         backend_head_fn *head;
         backend_get_fn *get;
