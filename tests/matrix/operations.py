@@ -350,7 +350,7 @@ def both(name: str, run: Callable[..., None], **arguments: object) -> list[Opera
 
 OPERATIONS = [
     *both("put", put),
-    Operation("conditional put", S3, functools.partial(put, if_absent=True)),
+    *both("conditional put", put, if_absent=True),
     *both("copy", copy, onto=True),
     *both("copy", copy, onto=False),
     *both("multipart", at_once(begin_multipart)),
