@@ -58,10 +58,14 @@ SCENARIOS = {
         "orlopd --s3-webhook hook=http://127.0.0.1:8080/ data; store data/a; key ann",
         "orlop bucket settings show ais://data | has ObjectCreated", {"::NAME": "::hook"}),
     "use/cloud-buckets": Scenario(
-        OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store images/train/a tables/a paid/a open/a; "
+        OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store images/train/a tables/a paid/a; "
         "AWS_ENDPOINT_URL=http://127.0.0.1:8081/s3 STORAGE_EMULATOR_HOST=http://127.0.0.1:8081 orlopd data",
         "orlop cat ais://images/train/a ais://@far/tables/a",
-        {"s3://NAME": "s3://paid", "buckets/NAME": "buckets/open", "far.example.org:8080": "127.0.0.1:8081"}),
+        {"s3://NAME": "s3://paid", "far.example.org:8080": "127.0.0.1:8081"}),
+    "reference/cloud-providers": Scenario(
+        OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store paid/a open/a; AWS_ENDPOINT_URL=http://127.0.0.1:8081/s3 orlopd data; "
+        """orlop config set backend='{"aws": {}}'""",
+        "orlop cat s3://paid/a s3://open/a", {"s3://NAME": "s3://paid", "buckets/NAME": "buckets/open"}),
     "train/batches-and-shards": Scenario(
         "orlopd --download-from 127.0.0.1/32 data; mkdir in; for i in {0000..0099}; do echo $i >in/train-$i.jpg; done; "
         "store {images,shards,train}/x; orlop put -r in ais://images/; orlop shard create in ais://shards/shard-%03d.tar",
