@@ -59,7 +59,8 @@ def test_the_example(add_gateway, cluster, user, bucket, tmp_path, way, client):
         gateway.tls = False
         # Nothing listens at the proxy's address, so a client that ignores no_proxy fails.
         settings = "export http_proxy=http://127.0.0.1:1\n" + GATEWAY.replace(":9000", f":{gateway.start().cluster_port}")
-    script = KEY + settings + PREPARE.get(client, "") + re.sub(r"\btrain\b", bucket, text)
+    example = re.sub(r"\btrain\b", bucket, text)
+    script = KEY + settings + PREPARE.get(client, "") + example + example  # readers repeat an example
     done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], cwd=tmp_path, env=env, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0 and "hello" in done.stdout, done.stderr[-2000:]
     assert user.orlop("ls", "-r", f"ais://{bucket}").stdout
