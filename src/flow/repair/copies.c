@@ -329,7 +329,7 @@ static struct err *run_batch(void *arg, const struct walk_batch *batch)
         return NULL;
 }
 
-/* A name that is only in the old slices has no record, by which a later round could find it. */
+/* A name that is only in the old slices has no record, by which a later attempt could find it. */
 static struct err *walk_old_slices(struct pass *p)
 {
         uint64_t before = atomic_load(&p->left);

@@ -1,8 +1,9 @@
 /* flow/repair/pass.c: see pass.h and docs/design/redundancy.md.
  *
- * A round has three parts: the walk for last copies, the circle, and the decision whether this target is clean. The
- * circle's stops are the buckets with one copy, and then the names and the slices of each replicated bucket. Only the
- * circle counts: each stop is due until it has been walked whole, and each name until it was in order. */
+ * An attempt walks the buckets for last copies, runs the main walk, and decides whether this target is clean. A walk
+ * moves a cursor through phases: first all buckets with one copy, and then the names and the slices of each replicated
+ * bucket. The job's backlog says what is still due. Only the main walk shortens the backlog: a phase is due until that
+ * walk has covered all of it, and a name is due until all of its holders have it. */
 #define LOG_FOLDER "flow"
 #include "flow/repair/pass.h"
 
@@ -25,21 +26,27 @@
 
 #define REPAIR_WORKERS 4u
 #define OPEN_WAIT_NS (10 * NS_PER_SEC)
-#define LEFT_BYTES_MAX ((size_t)16 << 20) /* of the names that a circle remembers */
+#define LEFT_BYTES_MAX ((size_t)16 << 20) /* of the names in a backlog */
 #define PEERS_WAIT_NS (5 * NS_PER_SEC)    /* targets begin a rebalance at different times */
 #define REST_FACTOR 9
-#define LAST_COPIES_FACTOR                                                                         \
-        3 /* they get so many times as long as the circle, if both must take turns */
+/* If the two walks must share the time, the walk for last copies gets so many times as much. */
+#define LAST_COPIES_FACTOR 3
 
-struct circle_bucket {
+struct backlog_bucket {
         uint64_t bid;
-        struct repair_due due[2]; /* its names, and its slices */
+        struct repair_due names, slices;
+};
+
+/* One phase of a walk. The cursor is at its end if `bucket` is the backlog's count. */
+struct cursor {
+        enum repair_phase phase;
+        size_t bucket; /* an index in the backlog; unused in PHASE_SINGLE */
 };
 
 struct pass {
         struct node *node;
         const struct snapshot *snap;
-        struct repair_circle *circle;
+        struct repair_backlog *backlog;
         struct repair_step step; /* what all steps share */
         struct repair_memory memory;
         struct roll_call roll;
@@ -88,43 +95,43 @@ static bool awaits_target(const struct snapshot *s, const struct bucket *b,
 
 /* ---- what is due ---- */
 
-static void free_buckets(struct repair_circle *circle)
+static void free_buckets(struct repair_backlog *backlog)
 {
-        for (size_t i = 0; i < circle->count; i++) {
-                buf_fini(&circle->buckets[i].due[0].names);
-                buf_fini(&circle->buckets[i].due[1].names);
+        for (size_t i = 0; i < backlog->count; i++) {
+                buf_fini(&backlog->buckets[i].names.names);
+                buf_fini(&backlog->buckets[i].slices.names);
         }
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the only pointer to it is cleared below */
-        free(circle->buckets);
-        circle->buckets = NULL;
-        circle->count = 0;
+        free(backlog->buckets);
+        backlog->buckets = NULL;
+        backlog->count = 0;
 }
 
-void flow_circle_fini(struct repair_circle *circle)
+void flow_backlog_fini(struct repair_backlog *backlog)
 {
-        free_buckets(circle);
-        memset(circle, 0, sizeof(*circle));
+        free_buckets(backlog);
+        memset(backlog, 0, sizeof(*backlog));
 }
 
 static int by_bid(const void *a, const void *b)
 {
-        uint64_t x = ((const struct circle_bucket *)a)->bid,
-                 y = ((const struct circle_bucket *)b)->bid;
+        uint64_t x = ((const struct backlog_bucket *)a)->bid,
+                 y = ((const struct backlog_bucket *)b)->bid;
         return (x > y) - (x < y);
 }
 
-/* Gives the circle the buckets of the snapshot. Everything is due in one that it did not have. */
+/* Gives the backlog the buckets of the snapshot. Everything is due in a bucket that is new to the backlog. */
 static struct err *list_buckets(struct pass *p)
 {
-        struct repair_circle *c = p->circle;
+        struct repair_backlog *c = p->backlog;
         size_t count = p->snap->bucket_count;
-        struct circle_bucket *buckets = calloc(count + 1, sizeof(*buckets));
+        struct backlog_bucket *buckets = calloc(count + 1, sizeof(*buckets));
         if (buckets == NULL)
                 return err_static(ERR_NO_MEMORY);
         for (size_t i = 0; i < count; i++) {
                 const struct bucket *b = snapshot_bucket_at(p->snap, i);
-                struct circle_bucket fresh = { b->bid, { { .all = true }, { .all = true } } };
-                struct circle_bucket *known =
+                struct backlog_bucket fresh = { b->bid, { .all = true }, { .all = true } };
+                struct backlog_bucket *known =
                         c->count > 0 ? bsearch(&fresh, c->buckets, c->count, sizeof(fresh), by_bid)
                                      : NULL;
                 buckets[i] = known != NULL ? *known : fresh;
@@ -140,15 +147,15 @@ static struct err *list_buckets(struct pass *p)
         return NULL;
 }
 
-static struct err *read_basis(struct pass *p, struct circle_basis *ret)
+static struct err *read_basis(struct pass *p, struct backlog_basis *ret)
 {
         struct store *store = p->node->store;
         char path[STORE_PATH_MAX];
-        *ret = (struct circle_basis){ .epoch = p->snap->placement.epoch,
-                                      .losses = store_losses(store),
-                                      .lacks = store_lacks(store).losses,
-                                      .joined = store_disks_joined(store),
-                                      .away = store_away(store, path) };
+        *ret = (struct backlog_basis){ .epoch = p->snap->placement.epoch,
+                                       .losses = store_losses(store),
+                                       .lacks = store_lacks(store).losses,
+                                       .joined = store_disks_joined(store),
+                                       .away = store_away(store, path) };
         if (p->node->work != NULL)
                 TRY(flow__baseline_begin(p->node, p->snap, &ret->baseline));
         for (size_t i = 0; i < p->snap->bucket_count && p->roll.reports == NULL; i++)
@@ -163,15 +170,15 @@ static struct err *read_basis(struct pass *p, struct circle_basis *ret)
 }
 
 /* No other rebalance starts while this one runs, so it must also repair a disk that any target has lost meanwhile. A
- * roll call does not show the second lost disk of one target, so the circle then expires by time. */
-static struct err *renew_circle(struct pass *p)
+ * roll call does not show the second lost disk of one target, so the backlog is then renewed by time. */
+static struct err *renew_backlog(struct pass *p)
 {
-        struct repair_circle *c = p->circle;
-        struct circle_basis now;
+        struct repair_backlog *c = p->backlog;
+        struct backlog_basis now;
         TRY(read_basis(p, &now));
         if (memcmp(&now, &c->basis, sizeof(now)) != 0 ||
             (now.doubts != 0 && clock_mono_ns() >= c->expires_ns)) {
-                flow_circle_fini(c);
+                flow_backlog_fini(c);
                 c->basis = now;
                 if (now.baseline != 0)
                         log_info("the rebalance compares only the objects that changed after epoch "
@@ -181,49 +188,68 @@ static struct err *renew_circle(struct pass *p)
         return list_buckets(p);
 }
 
-/* ---- stops ---- */
+/* ---- the cursor ---- */
 
-/* Stop 0 has the buckets with one copy. The circle's i-th bucket has the stops 2i + 1 and 2i + 2. */
-static size_t count_stops(const struct pass *p)
+static const struct cursor first_phase = { .phase = PHASE_SINGLE };
+
+static bool is_at_end(const struct pass *p, struct cursor c)
 {
-        return 1 + 2 * p->circle->count;
+        return c.phase != PHASE_SINGLE && c.bucket == p->backlog->count;
 }
 
-static struct repair_position start_of(const struct pass *p, size_t stop)
+static struct cursor next_phase(struct cursor c)
 {
-        if (stop == 0)
-                return (struct repair_position){ .stage = STAGE_SINGLE };
-        return (struct repair_position){ .stage = stop % 2 == 1 ? STAGE_NAMES : STAGE_SLICES,
-                                         .bid = p->circle->buckets[(stop - 1) / 2].bid };
+        if (c.phase == PHASE_NAMES)
+                return (struct cursor){ PHASE_SLICES, c.bucket };
+        return (struct cursor){ PHASE_NAMES, c.phase == PHASE_SINGLE ? 0 : c.bucket + 1 };
 }
 
-/* The stop of a position. If its bucket is gone, the position moves to the next stop, which may be beyond the last. */
-static size_t find_stop(const struct pass *p, struct repair_position *at)
+/* Returns the first phase in place of the end. */
+static struct cursor wrap(const struct pass *p, struct cursor c)
 {
-        const struct repair_circle *c = p->circle;
-        size_t i = 0;
-        if (at->stage == STAGE_SINGLE)
-                return 0;
-        while (i < c->count && c->buckets[i].bid < at->bid)
-                i++;
-        if (i < c->count && c->buckets[i].bid == at->bid)
-                return 2 * i + (at->stage == STAGE_NAMES ? 1 : 2);
-        *at = start_of(p, i < c->count ? 2 * i + 1 : 0);
-        return 2 * i + 1;
+        return is_at_end(p, c) ? first_phase : c;
 }
 
-/* The stop's bucket if it is replicated, or null. */
-static const struct bucket *bucket_of(const struct pass *p, size_t stop)
+static size_t count_phases(const struct pass *p)
 {
-        const struct bucket *b =
-                stop > 0 ? snapshot_bucket_by_id(p->snap, p->circle->buckets[(stop - 1) / 2].bid)
-                         : NULL;
+        return 1 + 2 * p->backlog->count;
+}
+
+static struct repair_position start_of(const struct pass *p, struct cursor c)
+{
+        uint64_t bid = c.phase == PHASE_SINGLE ? 0 : p->backlog->buckets[c.bucket].bid;
+        return (struct repair_position){ .phase = c.phase, .bid = bid };
+}
+
+/* Returns the cursor of a saved position. If the position's bucket is gone, both move to the next bucket. After the
+ * last bucket, the cursor is at its end and the position is the beginning. */
+static struct cursor seek(const struct pass *p, struct repair_position *at)
+{
+        const struct repair_backlog *backlog = p->backlog;
+        struct cursor c = { .phase = PHASE_NAMES };
+        if (at->phase == PHASE_SINGLE)
+                return first_phase;
+        while (!is_at_end(p, c) && backlog->buckets[c.bucket].bid < at->bid)
+                c.bucket++;
+        if (!is_at_end(p, c) && backlog->buckets[c.bucket].bid == at->bid)
+                c.phase = at->phase;
+        else
+                *at = start_of(p, wrap(p, c));
+        return c;
+}
+
+/* Returns the bucket with this index in the backlog if that bucket is replicated, and otherwise null. */
+static const struct bucket *replicated_bucket(const struct pass *p, size_t index)
+{
+        const struct bucket *b = snapshot_bucket_by_id(p->snap, p->backlog->buckets[index].bid);
         return b != NULL && is_replicated(p, b) ? b : NULL;
 }
 
-static struct repair_due *due_at(const struct pass *p, size_t stop)
+static struct repair_due *due_at(const struct pass *p, struct cursor c)
 {
-        return &p->circle->buckets[(stop - 1) / 2].due[(stop - 1) % 2];
+        ASSERT(c.phase != PHASE_SINGLE && !is_at_end(p, c));
+        struct backlog_bucket *b = &p->backlog->buckets[c.bucket];
+        return c.phase == PHASE_NAMES ? &b->names : &b->slices;
 }
 
 static bool is_due(const struct repair_due *due)
@@ -231,14 +257,14 @@ static bool is_due(const struct repair_due *due)
         return due->all || due->names.n > 0;
 }
 
-/* Walks a range of a replicated bucket's stop. The position follows, if the step has one. */
-static struct err *run_step(struct pass *p, size_t stop, struct repair_step *step)
+/* Walks a range of a replicated bucket's names or slices. The step's position, if any, follows the walk. */
+static struct err *run_step(struct pass *p, struct cursor c, struct repair_step *step)
 {
         if (step->position != NULL) {
-                *step->position = start_of(p, stop);
+                *step->position = start_of(p, c);
                 flow__step_advance(step, step->range.from);
         }
-        return stop % 2 == 1 ? flow__copies_step(step) : flow__slices_step(step);
+        return c.phase == PHASE_NAMES ? flow__copies_step(step) : flow__slices_step(step);
 }
 
 /* ---- last copies ---- */
@@ -267,38 +293,40 @@ static uint64_t digest_failures(const struct pass *p)
         return count > 1 ? sum : 0;
 }
 
-/* Walks from its position to the last stop. What fails is left to the circle. */
+/* Walks from the saved position to the last phase. Names that fail are left to the main walk. */
 static struct err *walk_last_copies(struct pass *p)
 {
         struct repair_position from = p->memory.last_copies.at;
-        for (size_t stop = find_stop(p, &from); stop < count_stops(p); stop++, from.n = 0) {
+        for (struct cursor c = seek(p, &from); !is_at_end(p, c); c = next_phase(c), from.n = 0) {
                 struct repair_step step = p->step;
-                step.bucket = bucket_of(p, stop);
+                step.bucket = c.phase != PHASE_SINGLE ? replicated_bucket(p, c.bucket) : NULL;
                 step.range.from = (struct str){ from.key, from.n };
                 step.position = &p->memory.last_copies.at;
                 step.last_copies = true;
                 if (step.bucket != NULL && !is_delayed(p->node, p->snap, step.bucket, &p->roll))
-                        TRY(run_step(p, stop, &step));
+                        TRY(run_step(p, c, &step));
         }
-        p->memory.last_copies.at = start_of(p, 0);
+        p->memory.last_copies.at = start_of(p, first_phase);
         p->sum.left = 0;
         return NULL;
 }
 
-/* The walk runs once for each set of failures, however many epochs that takes. If it began again in each epoch, the
- * circle might never get its turn. The end of a bucket's delay counts like a further failure. */
+/* The walk for last copies runs once for each set of failures, however many epochs that takes. If that walk began again
+ * in each epoch, the main walk might never run. The end of a bucket's delay counts like a further failure. */
 static void plan_last_copies(struct pass *p)
 {
         struct last_copies *walk = &p->memory.last_copies;
         uint64_t failures = p->roll.reports != NULL ? digest_failures(p) : 0;
-        for (size_t stop = 1; failures != 0 && stop < count_stops(p); stop += 2)
-                failures += bucket_of(p, stop) != NULL &&
-                            is_delayed(p->node, p->snap, bucket_of(p, stop), &p->roll);
-        if (failures == 0 || walk->laps == 0)
+        for (size_t i = 0; failures != 0 && i < p->backlog->count; i++) {
+                const struct bucket *b = replicated_bucket(p, i);
+                failures += b != NULL && is_delayed(p->node, p->snap, b, &p->roll);
+        }
+        if (failures == 0 || walk->walks_left == 0)
                 *walk = (struct last_copies){ .failures = walk->failures };
         if (failures != 0 && failures != walk->failures) {
-                walk->prolonged = walk->laps > 0;
-                walk->laps = walk->at.stage == STAGE_SINGLE ? 1 : 2;
+                walk->prolonged = walk->walks_left > 0;
+                /* A walk that is under way has passed names which the new failure may concern. */
+                walk->walks_left = walk->at.phase == PHASE_SINGLE ? 1 : 2;
         }
         walk->failures = failures;
 }
@@ -307,10 +335,10 @@ static struct err *repair_last_copies(struct pass *p)
 {
         struct last_copies *walk = &p->memory.last_copies;
         int64_t began = clock_mono_ns();
-        bool walks = walk->laps > 0;
+        bool walks = walk->walks_left > 0;
         struct err *e = NULL;
-        while (walk->laps > 0 && (e = walk_last_copies(p)) == NULL)
-                walk->laps--;
+        while (walk->walks_left > 0 && (e = walk_last_copies(p)) == NULL)
+                walk->walks_left--;
         if (walk->prolonged)
                 walk->owed_ns += (clock_mono_ns() - began) / LAST_COPIES_FACTOR;
         TRY(e);
@@ -324,7 +352,7 @@ static struct err *repair_last_copies(struct pass *p)
                      : NULL;
 }
 
-/* ---- the circle ---- */
+/* ---- the main walk ---- */
 
 /* Objects that have moved are gone, so the walk from the beginning needs no end before `from`. */
 static struct err *visit_single(struct pass *p, const struct repair_position *from)
@@ -332,39 +360,40 @@ static struct err *visit_single(struct pass *p, const struct repair_position *fr
         struct repair_step step = p->step;
         uint64_t before = p->sum.left;
         bool whole = from->bid == 0 && from->n == 0;
-        if (p->circle->single_done)
+        if (p->backlog->single_done)
                 return NULL;
-        p->memory.circle = *from;
-        step.position = &p->memory.circle;
+        p->memory.main_walk = *from;
+        step.position = &p->memory.main_walk;
         step.range.from = (struct str){ from->key, from->n };
         TRY(flow__single_step(&step));
         p->single_left += p->sum.left - before;
-        p->circle->single_done = whole && p->sum.left == before;
+        p->backlog->single_done = whole && p->sum.left == before;
         return NULL;
 }
 
-/* Walks what is due in a range of a stop, and adds what fails to *left. *ret_walked: it was due, and not delayed. */
-static struct err *visit(struct pass *p, size_t stop, struct walk_range range,
+/* Walks the due names in a range of a phase, and adds those that fail to *left. *ret_walked is false if nothing was due,
+ * or if the bucket's repair is delayed. */
+static struct err *visit(struct pass *p, struct cursor c, struct walk_range range,
                          struct repair_due *left, bool *ret_walked)
 {
         struct repair_step step = p->step;
-        const struct bucket *b = bucket_of(p, stop);
-        const struct repair_due *due = due_at(p, stop);
+        const struct bucket *b = replicated_bucket(p, c.bucket);
+        const struct repair_due *due = due_at(p, c);
         *ret_walked = false;
         if (b == NULL || !is_due(due))
                 return NULL;
-        if (stop % 2 == 1)
+        if (c.phase == PHASE_NAMES)
                 TRY(flow__roll_call(p->node, p->snap, b, &p->roll));
         if (is_delayed(p->node, p->snap, b, &p->roll))
                 return NULL;
         step.bucket = b;
         step.range = due->all ? range : (struct walk_range){ .only = buf_str(&due->names) };
-        if (b->redundancy_before[0].epoch <= p->circle->basis.baseline)
-                step.range.baseline = p->circle->basis.baseline;
-        step.position = due->all ? &p->memory.circle : NULL;
+        if (b->redundancy_before[0].epoch <= p->backlog->basis.baseline)
+                step.range.baseline = p->backlog->basis.baseline;
+        step.position = due->all ? &p->memory.main_walk : NULL;
         step.left = left;
-        step.left_max = LEFT_BYTES_MAX / count_stops(p);
-        TRY(run_step(p, stop, &step));
+        step.left_max = LEFT_BYTES_MAX / count_phases(p);
+        TRY(run_step(p, c, &step));
         if (step.failures > 0)
                 note_stuck(p->node, p->snap, b->bid);
         p->stuck |= step.failures > 0;
@@ -378,50 +407,56 @@ static void due_fini(struct repair_due *due)
 }
 #define AUTO_DUE __attribute__((cleanup(due_fini)))
 
-/* Visits the last or only range of a stop. Afterwards only *left is due there. */
-static struct err *finish_stop(struct pass *p, size_t stop, struct str to, struct repair_due *left)
+/* Visits the last or only range of a phase. Afterwards only *left is due in that phase. */
+static struct err *finish_phase(struct pass *p, struct cursor c, struct str to,
+                                struct repair_due *left)
 {
         bool walked;
-        TRY(visit(p, stop, (struct walk_range){ .to = to }, left, &walked));
+        TRY(visit(p, c, (struct walk_range){ .to = to }, left, &walked));
         if (walked) {
-                struct repair_due old = *due_at(p, stop);
-                *due_at(p, stop) = *left;
+                struct repair_due old = *due_at(p, c);
+                *due_at(p, c) = *left;
                 *left = old;
         }
         return NULL;
 }
 
-static struct err *visit_whole(struct pass *p, size_t stop)
+static struct err *visit_whole(struct pass *p, struct cursor c)
 {
         AUTO_DUE struct repair_due left = { .all = false };
-        const struct repair_position beginning = start_of(p, 0);
-        return stop == 0 ? visit_single(p, &beginning) : finish_stop(p, stop, STR_NONE, &left);
+        const struct repair_position beginning = start_of(p, first_phase);
+        return c.phase == PHASE_SINGLE ? visit_single(p, &beginning)
+                                       : finish_phase(p, c, STR_NONE, &left);
 }
 
-/* If the position is inside a stop, that stop is visited twice: first behind the position, and last before it. */
-static struct err *walk_circle(struct pass *p)
+/* Visits every phase, from the saved position on, and wraps around. If the position is inside a phase, that phase is
+ * visited in two parts: the names from the position on come first, and the names before the position come last. */
+static struct err *run_main_walk(struct pass *p)
 {
         AUTO_DUE struct repair_due left = { .all = false };
-        struct repair_position start = p->memory.circle;
-        size_t stops = count_stops(p), first = find_stop(p, &start) % stops;
+        struct repair_position start = p->memory.main_walk;
+        const struct cursor first = wrap(p, seek(p, &start));
         const struct str key = { start.key, start.n };
-        bool split = first == 0 ? start.bid != 0 : key.n > 0 && due_at(p, first)->all,
-             walked = false;
+        bool single = first.phase == PHASE_SINGLE, walked = false;
+        bool split = single ? start.bid != 0 : key.n > 0 && due_at(p, first)->all;
         if (!split)
                 TRY(visit_whole(p, first));
-        else if (first == 0)
+        else if (single)
                 TRY(visit_single(p, &start));
         else
                 TRY(visit(p, first, (struct walk_range){ .from = key }, &left, &walked));
-        for (size_t i = 1; i < stops; i++)
-                TRY(visit_whole(p, (first + i) % stops));
-        if (split && first == 0)
+        struct cursor c = first;
+        for (size_t i = 1; i < count_phases(p); i++) {
+                c = wrap(p, next_phase(c));
+                TRY(visit_whole(p, c));
+        }
+        if (split && single)
                 TRY(visit_whole(p, first));
-        return walked ? finish_stop(p, first, key, &left) : NULL;
+        return walked ? finish_phase(p, first, key, &left) : NULL;
 }
 
-/* The circle's turn ends when its time is up, and it has left the position at which it began. */
-struct turn {
+/* A time slice of the main walk. The slice ends when its time is up and the walk has made progress. */
+struct time_slice {
         struct pass *pass;
         struct repair_step step; /* the pass's own */
         struct repair_position from;
@@ -429,30 +464,31 @@ struct turn {
         bool over;
 };
 
-static bool turn_goes_on(void *arg, const struct flow_moved *so_far)
+static bool slice_goes_on(void *arg, const struct flow_moved *so_far)
 {
-        struct turn *t = arg;
-        const struct repair_position *a = &t->from, *b = &t->pass->memory.circle;
+        struct time_slice *t = arg;
+        const struct repair_position *a = &t->from, *b = &t->pass->memory.main_walk;
         if (t->step.go_on != NULL && !t->step.go_on(t->step.arg, so_far))
                 return false;
         t->over = clock_mono_ns() >= t->end_ns &&
-                  (a->stage != b->stage || a->bid != b->bid ||
+                  (a->phase != b->phase || a->bid != b->bid ||
                    !str_eq((struct str){ a->key, a->n }, (struct str){ b->key, b->n }));
         return !t->over;
 }
 
-/* While the failures change faster than the walk for last copies ends, the circle would never begin. */
-static struct err *give_circle_its_turn(struct pass *p)
+/* Gives the main walk the time that is owed to it. Otherwise the main walk would never begin while the failures change
+ * faster than the walk for last copies ends. */
+static struct err *run_main_walk_briefly(struct pass *p)
 {
         int64_t *owed_ns = &p->memory.last_copies.owed_ns, began = clock_mono_ns();
-        struct turn t = { p, p->step, p->memory.circle, began + *owed_ns, false };
+        struct time_slice t = { p, p->step, p->memory.main_walk, began + *owed_ns, false };
         if (*owed_ns <= 0)
                 return NULL;
-        p->step.go_on = turn_goes_on;
+        p->step.go_on = slice_goes_on;
         p->step.arg = &t;
-        struct err *e = walk_circle(p);
+        struct err *e = run_main_walk(p);
         p->step = t.step;
-        p->sum.left = p->single_left = 0; /* the circle meets them again */
+        p->sum.left = p->single_left = 0; /* the full main walk counts those names again */
         *owed_ns = e != NULL ? *owed_ns - (clock_mono_ns() - began) : 0;
         if (!t.over || err_code(e) != ERR_CANCELLED)
                 return e;
@@ -462,21 +498,23 @@ static struct err *give_circle_its_turn(struct pass *p)
 
 /* ---- clean or not ---- */
 
-/* Counts what keeps the replicated buckets from being done, apart from the names that have failed in this round. */
+/* Counts the reasons why the repair of replicated buckets is incomplete. Names that failed in this attempt are counted
+ * elsewhere. */
 static uint64_t count_waiting(struct pass *p)
 {
         uint64_t waiting = 0;
         bool unwalked = false;
-        for (size_t stop = 1; stop < count_stops(p); stop += 2) {
-                const struct bucket *b = bucket_of(p, stop);
+        for (size_t i = 0; i < p->backlog->count; i++) {
+                const struct backlog_bucket *due = &p->backlog->buckets[i];
+                const struct bucket *b = replicated_bucket(p, i);
                 if (b == NULL)
                         continue;
-                unwalked |= due_at(p, stop)->all || due_at(p, stop + 1)->all;
-                waiting += awaits_target(p->snap, b, &p->roll) || is_due(due_at(p, stop)) ||
-                           is_due(due_at(p, stop + 1));
+                unwalked |= due->names.all || due->slices.all;
+                waiting += awaits_target(p->snap, b, &p->roll) || is_due(&due->names) ||
+                           is_due(&due->slices);
         }
         if (!unwalked)
-                p->memory.circle = start_of(p, 0);
+                p->memory.main_walk = start_of(p, first_phase);
         for (size_t i = 0; i < p->snap->bucket_count; i++)
                 waiting += awaits_conversion(snapshot_bucket_at(p->snap, i));
         return waiting;
@@ -498,12 +536,13 @@ static struct err *account_for_disks(struct pass *p)
                          path, path);
         }
         TRY(flow__note_new_owners(p->node, p->snap));
-        struct err *e =
-                p->sum.left == 0 ? store_rebalanced(p->node->store, p->circle->basis.joined) : NULL;
+        struct err *e = p->sum.left == 0
+                                ? store_rebalanced(p->node->store, p->backlog->basis.joined)
+                                : NULL;
         if (err_code(e) != ERR_BUSY)
                 return e;
         err_free(e);
-        flow_circle_fini(p->circle);
+        flow_backlog_fini(p->backlog);
         p->sum.left++;
         return NULL;
 }
@@ -512,14 +551,14 @@ static struct err *account_for_disks(struct pass *p)
  * own keys in those buckets is here again then. */
 static struct err *conclude(struct pass *p)
 {
-        const struct circle_basis basis = p->circle->basis;
+        const struct backlog_basis basis = p->backlog->basis;
         uint64_t waiting = count_waiting(p);
         p->sum.left = MAX(p->sum.left, p->single_left + waiting);
         if (p->node->work != NULL && p->sum.left == 0) {
                 struct err *e = flow__baseline_end(p->node, p->snap, basis.baseline, p->step.go_on,
                                                    p->step.arg, &p->sum);
                 if (e != NULL) {
-                        flow_circle_fini(p->circle);
+                        flow_backlog_fini(p->backlog);
                         return e;
                 }
         }
@@ -528,27 +567,27 @@ static struct err *conclude(struct pass *p)
         return account_for_disks(p);
 }
 
-static struct err *run_round(struct pass *p)
+static struct err *run_attempt(struct pass *p)
 {
         int64_t began = clock_mono_ns();
         TRY(flow__space_limit_new(p->snap, &p->step.limit));
-        TRY(renew_circle(p));
+        TRY(renew_backlog(p));
         if (p->node->work != NULL) {
                 plan_last_copies(p);
-                TRY(give_circle_its_turn(p));
+                TRY(run_main_walk_briefly(p));
                 TRY(repair_last_copies(p));
         }
-        TRY(walk_circle(p));
-        if (p->circle->expires_ns == 0)
-                p->circle->expires_ns = clock_mono_ns() + REST_FACTOR * (clock_mono_ns() - began);
+        TRY(run_main_walk(p));
+        if (p->backlog->expires_ns == 0)
+                p->backlog->expires_ns = clock_mono_ns() + REST_FACTOR * (clock_mono_ns() - began);
         if (p->node->work != NULL && !p->stuck)
                 note_stuck(p->node, p->snap, 0);
         return conclude(p);
 }
 
-struct err *flow_rebalance_round(struct node *n, struct repair_circle *circle, uint64_t epoch,
-                                 unsigned workers, flow_go_on_fn *go_on, void *arg,
-                                 struct flow_moved *ret)
+struct err *flow_rebalance_attempt(struct node *n, struct repair_backlog *backlog, uint64_t epoch,
+                                   unsigned workers, flow_go_on_fn *go_on, void *arg,
+                                   struct flow_moved *ret)
 {
         if (n->store == NULL) {
                 *ret = (struct flow_moved){ 0, 0, 0 };
@@ -559,7 +598,7 @@ struct err *flow_rebalance_round(struct node *n, struct repair_circle *circle, u
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         if (s->placement.epoch != epoch)
                 return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
-        struct pass p = { .node = n, .snap = s, .circle = circle };
+        struct pass p = { .node = n, .snap = s, .backlog = backlog };
         p.step = (struct repair_step){ .node = n,
                                        .snap = s,
                                        .workers = MAX(1u, MIN(workers, STEP_WORKERS_MAX)),
@@ -570,7 +609,7 @@ struct err *flow_rebalance_round(struct node *n, struct repair_circle *circle, u
                 LOCK_SCOPE(&n->work->lock);
                 p.memory = n->work->repair;
         }
-        struct err *e = run_round(&p);
+        struct err *e = run_attempt(&p);
         if (n->work != NULL) {
                 LOCK_SCOPE(&n->work->lock);
                 if (p.memory.last_copies_epoch >=
@@ -587,8 +626,8 @@ struct err *flow_rebalance_round(struct node *n, struct repair_circle *circle, u
 struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers,
                                 flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
 {
-        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
-        return flow_rebalance_round(n, &circle, epoch, workers, go_on, arg, ret);
+        AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
+        return flow_rebalance_attempt(n, &backlog, epoch, workers, go_on, arg, ret);
 }
 
 /* ---- outside a rebalance ---- */

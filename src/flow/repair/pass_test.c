@@ -464,12 +464,12 @@ static void forget_counts(void)
 }
 
 /* Returns whether the target may report that it is clean. */
-static bool run(struct repair_circle *circle)
+static bool run(struct repair_backlog *backlog)
 {
         struct flow_moved moved;
         forget_counts();
-        struct err *e = flow_rebalance_round(&w.node, circle, w.snap.placement.epoch, 1, go_on,
-                                             NULL, &moved);
+        struct err *e = flow_rebalance_attempt(&w.node, backlog, w.snap.placement.epoch, 1, go_on,
+                                               NULL, &moved);
         if (err_code(e) != ERR_CONFLICT) {
                 assert_ok(e);
                 return moved.left == 0;
@@ -480,8 +480,8 @@ static bool run(struct repair_circle *circle)
 
 static bool run_job(void)
 {
-        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
-        return run(&circle);
+        AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
+        return run(&backlog);
 }
 
 static unsigned count_unrepaired(void)
@@ -582,7 +582,7 @@ static void test_only_a_target_that_responded_has_a_report(void **state)
         assert_int_equal(names, w.count);
 }
 
-/* ---- the circle ---- */
+/* ---- the main walk ---- */
 
 static void test_repairs_make_progress_while_epochs_keep_coming(void **state)
 {
@@ -639,7 +639,7 @@ static void test_old_reports_do_not_justify_a_drop(void **state)
         }
 }
 
-static void test_a_circle_wraps_around(void **state)
+static void test_the_main_walk_wraps_around(void **state)
 {
         (void)state;
         start(13, 0, 600); /* 9 chunks */
@@ -652,68 +652,69 @@ static void test_a_circle_wraps_around(void **state)
         }
 }
 
-static void test_a_round_retries_only_what_failed(void **state)
+static void test_an_attempt_retries_only_what_failed(void **state)
 {
         (void)state;
         start(13, 0, 600);
         take_down(1u << 1, 0);
         for (unsigned slices = 0; slices < 2; slices++) {
-                AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
+                AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
                 struct item *x = degraded(slices, 300);
                 x->repaired = false;
                 x->fails = true;
-                w.steps = slices ? 8 : 2; /* the next circle meets it before it wraps around */
+                w.steps = slices ? 8
+                                 : 2; /* the next main walk meets the name before it wraps around */
                 assert_false(run_job());
-                assert_false(run(&circle));
-                assert_false(run(&circle));
+                assert_false(run(&backlog));
+                assert_false(run(&backlog));
                 assert_non_null(flow_repair_stuck_in(&w.node, &w.snap));
                 x->fails = false;
-                assert_true(run(&circle));
+                assert_true(run(&backlog));
                 assert_true(x->repaired && w.sent == x->sent && w.requests == 1);
                 assert_null(flow_repair_stuck_in(&w.node, &w.snap));
         }
 }
 
-static void test_a_circle_begins_again(void **state)
+static void test_the_backlog_is_renewed(void **state)
 {
-        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
+        AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
         (void)state;
         start(13, 0, 100);
         take_down(1u << 1, 0);
         degraded(false, 0)->fails = true;
-        assert_false(run(&circle));
+        assert_false(run(&backlog));
 
         w.snap.placement.epoch++;
-        assert_false(run(&circle));
+        assert_false(run(&backlog));
         assert_all_were_compared();
 
         w.doubtful = 7;
-        assert_false(run(&circle));
+        assert_false(run(&backlog));
         assert_all_were_compared();
         w.skipped_ns += 3600 * NS_PER_SEC; /* it may have lost another disk */
-        assert_false(run(&circle));
+        assert_false(run(&backlog));
         assert_all_were_compared();
 
         w.doubtful = NOBODY;
-        assert_false(run(&circle));
-        circle.basis.joined--; /* a disk has joined since */
-        assert_false(run(&circle));
+        assert_false(run(&backlog));
+        backlog.basis.joined--; /* a disk has joined since */
+        assert_false(run(&backlog));
         assert_all_were_compared();
 }
 
-static void test_a_circle_ends_with_its_baseline(void **state)
+static void test_the_backlog_ends_with_its_baseline(void **state)
 {
-        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
+        AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
         (void)state;
         start(13, 0, 100);
         w.baseline = 1;
         w.node.work->baseline.epoch = 1;
         w.node.work->baseline.disks_joined = store_disks_joined(w.node.store);
         take_down(0, 0);
-        assert_true(run(&circle));
+        assert_true(run(&backlog));
         assert_int_equal(w.objects[COPIES][0].record.sent, 0);
         w.baseline = 0;
-        assert_true(run(&circle));
+        assert_true(run(&backlog));
         assert_true(w.objects[COPIES][0].record.sent > 0);
 }
 
@@ -749,7 +750,7 @@ static bool is_delayed(unsigned bucket)
 
 static void test_a_zone_is_one_failure(void **state)
 {
-        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
+        AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
         (void)state;
         start(12, 3, 100);
         assert_ok(config_set(w.config, STR("redundancy.repair_delay"), STR("10m"),
@@ -765,19 +766,19 @@ static void test_a_zone_is_one_failure(void **state)
         take_down(1u << 1 | 1u << 4, 3);
         assert_true(is_delayed(COPIES) && !is_delayed(SLICED));
 
-        assert_false(run(&circle));
-        assert_false(run(&circle));
+        assert_false(run(&backlog));
+        assert_false(run(&backlog));
         EACH_OBJECT(b, o)
         assert_int_equal(o->record.repaired, b == SLICED && o->record.left < 3);
         assert_ok(config_set(w.config, STR("redundancy.repair_delay"), STR("0s"),
                              CONFIG_SCOPE_CLUSTER, NULL));
-        assert_true(run(&circle));
+        assert_true(run(&backlog));
         assert_int_equal(count_unrepaired(), 0);
 }
 
 static void test_repairs_stop_at_the_low_watermark_while_a_zone_is_down(void **state)
 {
-        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
+        AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
         (void)state;
         start(12, 4, 300);
         w.limited = true;
@@ -785,7 +786,7 @@ static void test_repairs_stop_at_the_low_watermark_while_a_zone_is_down(void **s
         assert_null(flow_domain_down(&w.snap));
         take_down(1u << 1 | 1u << 5 | 1u << 9 | 1u << 2, 4);
         assert_string_equal(flow_domain_down(&w.snap), "zone=1");
-        assert_false(run(&circle));
+        assert_false(run(&backlog));
         assert_true(w.requests > 0);
         EACH_OBJECT(b, o)
         {
@@ -794,7 +795,7 @@ static void test_repairs_stop_at_the_low_watermark_while_a_zone_is_down(void **s
         }
         assert_null(flow_repair_stuck_in(&w.node, &w.snap));
         w.limited = false;
-        assert_true(run(&circle));
+        assert_true(run(&backlog));
         assert_int_equal(count_unrepaired(), 0);
 }
 
@@ -802,10 +803,10 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_teardown(test_only_a_target_that_responded_has_a_report, stop),
-                cmocka_unit_test_teardown(test_a_circle_wraps_around, stop),
-                cmocka_unit_test_teardown(test_a_round_retries_only_what_failed, stop),
-                cmocka_unit_test_teardown(test_a_circle_begins_again, stop),
-                cmocka_unit_test_teardown(test_a_circle_ends_with_its_baseline, stop),
+                cmocka_unit_test_teardown(test_the_main_walk_wraps_around, stop),
+                cmocka_unit_test_teardown(test_an_attempt_retries_only_what_failed, stop),
+                cmocka_unit_test_teardown(test_the_backlog_is_renewed, stop),
+                cmocka_unit_test_teardown(test_the_backlog_ends_with_its_baseline, stop),
                 cmocka_unit_test_teardown(test_repairs_make_progress_while_epochs_keep_coming,
                                           stop),
                 cmocka_unit_test_teardown(

@@ -9,26 +9,26 @@
 
 #define REPAIR_KEY_MAX 1056u /* a longer key is cut off, which gives an earlier position */
 
-enum repair_stage {
-        STAGE_SINGLE, /* the objects of all buckets with one copy */
-        STAGE_NAMES,  /* the names of one replicated bucket */
-        STAGE_SLICES, /* the slices of that bucket */
+enum repair_phase {
+        PHASE_SINGLE, /* the objects of all buckets with one copy */
+        PHASE_NAMES,  /* the names of one replicated bucket */
+        PHASE_SLICES, /* the slices of that bucket */
 };
 /* All zero: the beginning. */
 struct repair_position {
-        enum repair_stage stage;
+        enum repair_phase phase;
         uint64_t bid;
         size_t n;
         char key[REPAIR_KEY_MAX];
 };
 struct repair_memory {
-        struct repair_position circle;
+        struct repair_position main_walk;
         struct last_copies {
                 struct repair_position at;
-                uint64_t failures; /* a digest of the failures that the walk is for */
-                unsigned laps;     /* how often it has yet to reach the last name */
-                bool prolonged;    /* the failures have changed before it ended */
-                int64_t owed_ns;   /* the circle's share of the time since then */
+                uint64_t failures;   /* a digest of the failures that the walk is for */
+                unsigned walks_left; /* how often the walk has yet to reach the last name */
+                bool prolonged;      /* the failures have changed before it ended */
+                int64_t owed_ns;     /* the main walk's share of the time since then */
         } last_copies;
         uint64_t
                 last_copies_epoch; /* the last epoch in which that walk has ended, or was not needed */

@@ -447,7 +447,7 @@ static struct err *walk(struct walk *w)
 {
         TRY(buf_err(&w->after));
         while (!w->ended) {
-                *w->step->position = (struct repair_position){ .stage = STAGE_SINGLE, .bid = w->bid };
+                *w->step->position = (struct repair_position){ .phase = PHASE_SINGLE, .bid = w->bid };
                 flow__step_advance(w->step, buf_str(&w->after));
                 TRY(may_go_on(w->pass, w->go_on, w->arg));
                 TRY(walk_some(w));

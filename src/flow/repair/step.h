@@ -40,7 +40,7 @@ struct repair_step {
 
 /* Notes that the walk has dealt with everything before `key`. */
 void flow__step_advance(struct repair_step *step, struct str key);
-/* Notes a name that a later round must visit again. One thread at a time. */
+/* Notes a name that a later attempt must visit again. One thread at a time. */
 void flow__step_leave(struct repair_step *step, struct str name);
 /* How many workers repair items of this mean size. */
 unsigned flow__step_workers(const struct repair_step *step, uint64_t mean_size);

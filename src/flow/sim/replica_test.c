@@ -656,13 +656,13 @@ static bool rebalance(struct cluster *c)
         for (unsigned i = 0; i < NAMES && sim.baselines; i++)
                 had[i] = report_at(c, &histories[i]);
         sim.rebalances++;
-        struct repair_circle circle = c->circle; /* another rebalance may run during this one's calls */
-        c->circle = (struct repair_circle){ .count = 0 };
-        AUTO_ERR struct err *e = flow_rebalance_round(&c->node, &circle, epoch, 1, NULL, NULL, &moved);
-        flow_circle_fini(&c->circle);
-        c->circle = circle;
+        struct repair_backlog backlog = c->backlog; /* another rebalance may run during this one's calls */
+        c->backlog = (struct repair_backlog){ .count = 0 };
+        AUTO_ERR struct err *e = flow_rebalance_attempt(&c->node, &backlog, epoch, 1, NULL, NULL, &moved);
+        flow_backlog_fini(&c->backlog);
+        c->backlog = backlog;
         if (moved.left == 0 || losses != sim.losses)
-                flow_circle_fini(&c->circle);
+                flow_backlog_fini(&c->backlog);
         sim.rebalances--;
         if (err_code(e) == ERR_MOUNTPATH_NOT_FOUND)
                 return c->running && epoch == w.epochs.current.epoch;

@@ -85,7 +85,7 @@ static void bring_up(struct cluster *c)
                 return;
         SAY("%s is up", c->id);
         if (!c->running)
-                flow_circle_fini(&c->circle);
+                flow_backlog_fini(&c->backlog);
         if (sim.baselines && !c->running) {
                 require(c->crashed || flow_baseline_save(&c->node) == NULL,
                         "a target does not stop");
@@ -170,7 +170,7 @@ static bool rebalance_all(void)
                 if (sim.loss_pending || sim.faults ||
                     doubtful[i]) /* only a job that begins after a loss repairs it */
                         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
-                                flow_circle_fini(&c->circle);
+                                flow_backlog_fini(&c->backlog);
         }
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
                 if (c->member && c->up)

@@ -70,7 +70,7 @@ struct cluster {
         uint32_t weight; /* 0: no target has one */
         bool crashed;    /* and has not been started again */
         uint64_t since;  /* the epoch with which it came back */
-        struct repair_circle circle; /* of a rebalance that has left something */
+        struct repair_backlog backlog; /* of a rebalance that has left something */
         unsigned busy;   /* requests in progress: it cannot restart before they have ended */
 };
 struct late_call {
@@ -828,7 +828,7 @@ static int world_close(void **state)
                 http_server_stop(c->server, clock_mono_ns() + NS_PER_SEC);
                 http_server_free(c->server);
                 rpc_server_free(c->rpc);
-                flow_circle_fini(&c->circle);
+                flow_backlog_fini(&c->backlog);
                 flow_stop(&c->node);
                 cluster_unpin(c->view != NULL ? &c->view->pub : NULL);
         }
@@ -873,7 +873,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
         for (unsigned i = 0; i < TARGETS; i++) {
                 struct cluster *c = &w.t[i];
                 flow_stop(&c->node);
-                flow_circle_fini(&c->circle);
+                flow_backlog_fini(&c->backlog);
                 c->node.store = w.stores[i];
                 c->member = c->up = c->running = i < members;
                 c->doubtful = c->drained = c->crashed = false;

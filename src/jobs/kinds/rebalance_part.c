@@ -31,7 +31,7 @@
 /* One pass. */
 struct pass {
         struct job *job;
-        struct repair_circle *circle;
+        struct repair_backlog *backlog;
         struct flow_moved before, so_far; /* passes before; this one */
 };
 
@@ -61,7 +61,7 @@ static struct err *one_pass(struct pass *p, uint64_t epoch, bool *ret_done)
         struct err *e;
 
         p->so_far = moved;
-        e = flow_rebalance_round(n, p->circle, epoch, workers_of(n), go_on, p, &moved);
+        e = flow_rebalance_attempt(n, p->backlog, epoch, workers_of(n), go_on, p, &moved);
         if (e)
                 moved = p->so_far;
         p->before.objects += moved.objects;
@@ -82,8 +82,8 @@ static struct err *one_pass(struct pass *p, uint64_t epoch, bool *ret_done)
 
 static struct err *move_all(struct job *j, const struct job_plan *p)
 {
-        AUTO_CIRCLE struct repair_circle circle = { .count = 0 };
-        struct pass pass = { .job = j, .circle = &circle };
+        AUTO_BACKLOG struct repair_backlog backlog = { .count = 0 };
+        struct pass pass = { .job = j, .backlog = &backlog };
         struct backoff retry = { .first_ns = FIRST_PAUSE_NS, .max_ns = LONGEST_PAUSE_NS };
         bool done = false;
 
