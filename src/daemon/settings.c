@@ -157,7 +157,7 @@ static const struct setting table[] = {
              "domains for virtual-hosted-style requests (BUCKET.NAME)"),
         TEXT("s3-redirect", "ORLOP_S3_REDIRECT", s3_redirect, "SIZE",
              "redirect GETs of at least SIZE to the node with the data; all S3 clients must follow "
-             "redirects; requires feature level 9 (default: off)"),
+             "redirects (default: off)"),
         SWITCH("s3-no-v2", "ORLOP_S3_NO_V2", s3_no_v2,
                "refuse requests signed with signature version 2 (HMAC-SHA1)"),
         TEXT("s3-day", "ORLOP_S3_DAY", s3_day, "DURATION",
