@@ -94,7 +94,7 @@ class Corpus:
     def _documents(self, call: str) -> Selection:
         if isinstance(self._order, Joined):
             raise Invalid(f"{call}() cannot read a manifest's objects: load them with load(bucket, names=manifest.column(...))")
-        return self._selection(call)
+        return self._selection(call).as_written()
 
     def _of(self, part: Selection) -> Corpus:
         return Corpus(self._order.around(part) if isinstance(self._order, Joined) else part)
@@ -262,7 +262,7 @@ def load(
         table = Blocks(source.names, columns, window, stride, partitions, shuffle_bytes)
         if manifest and manifest.columns:
             table.with_columns(manifest.columns)  # which refuses unknown columns
-        return Corpus(Joined(table, manifest) if manifest else table)
+        return Corpus(Joined(table.as_written(), manifest) if manifest else table)
     source.warn_of_markers()
     return Corpus(Objects(source, None, shuffle_bytes))
 

@@ -28,7 +28,7 @@ from ._sets._listing import listing as listing
 from ._sets._sample_list import SampleList
 from ._sets._source import Bad, Source
 from ._sets._templates import ObjectsArgument
-from ._tables import _aliases, _csv, _formats
+from ._tables import _aliases, _csv, _floats, _formats
 from .bucket import AHEAD_BYTES, Bucket, Name, locate
 from .errors import Damaged, Exists, Invalid, NotFound
 
@@ -135,12 +135,14 @@ def _engine_for(tasks: list[list[Any]], unit: str) -> int | None:
 def _add_files(builder: BlockBuilder, results: Iterator[Any], report: Callable[[int], object]) -> None:
     reported = set()
     for result in _csv.check_headers(builder.bucket.uri, results):
-        builder.add(result["file"], result["blocks"], b64decode(result.get("keys", "")))
+        builder.add(result["file"], result["blocks"], b64decode(result.get("keys", "")), result["floats"])
         for note in result["notes"]:
             if note not in reported:
                 logging.getLogger("orlop").warning("%s, %r: %s", builder.bucket.uri, result["file"]["name"], note)
                 reported.add(note)
         report(len(builder))
+    if builder.floats.is_incomplete and _floats.TOO_MANY not in reported:
+        logging.getLogger("orlop").warning("%s: %s", builder.bucket.uri, _floats.TOO_MANY)
 
 
 def _check_tables(where: str, names: list[str], told: _csv.Told) -> bool:
@@ -245,7 +247,8 @@ def freeze(
     if unit in BLOCK_UNITS:
         builder = BlockBuilder(bucket, unit, method, table=told.given() if method > 2 else None)
         found = _indexing.Reporter(lambda samples: report(len(builder) + samples))
-        results = journal.run(_indexing.Indexer(bucket, unit, method, target, dtype, told, found), tasks, engine)
+        indexer = _indexing.Indexer(bucket, unit, method, target, dtype, told, found)
+        results = journal.run(indexer, tasks, engine, lambda result: "floats" in result)  # unlike the results of 0.6.0
         _add_files(builder, known.merged(files, results), report)
         columns = dict.fromkeys(column for file in builder._files for column in _aliases.accepted(file))
         if unknown := [column for column in told.types or () if column not in columns]:

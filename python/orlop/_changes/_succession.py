@@ -186,7 +186,7 @@ def since(earlier: SampleList, new: SampleList, forms: Mapping[str, Form]) -> tu
 
 
 def warn_of_method(earlier: SampleList | None, frozen: SampleList) -> None:
-    if earlier is None or frozen._method > 2 or earlier.digest == frozen.digest:
+    if earlier is None or frozen._method > 2 or earlier._identity == frozen._identity:
         return
     if len(earlier) != len(frozen) or not frozen._has_blocks or of_files(earlier, frozen):
         logging.getLogger("orlop").warning(

@@ -20,7 +20,7 @@ from .. import _core
 from .._sets import _renames, _sides, _versions
 from .._sets._sample_list import SampleList
 from .._sets._source import Source
-from .._tables import _aliases, _csv, _folders, _formats
+from .._tables import _aliases, _csv, _floats, _folders, _formats
 from .._tables._formats import Block
 from ..errors import Invalid
 from . import _keys, _splitting
@@ -100,6 +100,10 @@ class Selection(Sequential):
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"identity": state["digest"], **state})  # Earlier releases pickled no identity.
+
+    def as_written(self) -> Selection:
+        """The same samples without converted numbers, so that names and tokens do not depend on other lines."""
+        return self
 
     @abstractmethod
     def keys(self, by: Any) -> Any:
@@ -255,6 +259,7 @@ class Blocks(Selection):
     _nulls: dict[str, None] = {}  # the columns that a file or line may lack
     _aliased: _aliases.Aliases = {}  # of all files, unless columns are chosen
     _partitions: Sequence[dict[str, Any]] = ()  # for each file
+    _float_tree: _floats.Tree = {}  # the fields of JSON Lines whose integers become floats
     _open_files = _OPEN_FILES
     _arrays: Any = None  # the table of the arrays, if windows span them
 
@@ -292,7 +297,7 @@ class Blocks(Selection):
                 )
         else:
             self._choose_columns(columns, partitions)
-        super().__init__(table, digest_of(frozen.digest, window, stride))
+        super().__init__(table, digest_of(frozen._identity, window, stride))
 
     def _select(self, sizes: Any, rows: dict[int, Any], digest: int) -> None:
         vars(self).pop("_access", None)
@@ -312,7 +317,7 @@ class Blocks(Selection):
         frozen, files = self._frozen, self._frozen._files
         stored = dict.fromkeys(column for file in files for column in _aliases.shown(file))
         aliases = {old: new for file in files for old, new in file.get("aliases", {}).items()}
-        self._aliased = aliases if columns is None else {}
+        self._aliased, self._float_tree = aliases if columns is None else {}, frozen._float_tree
         folders = _folders.partitions([file["name"] for file in files])
         if partitions and not folders[0]:
             raise Invalid(f"partitions=True requires folders such as lang=en, and {frozen.uri} has none")
@@ -336,6 +341,11 @@ class Blocks(Selection):
             self._format = _csv.Records(self._columns, files)
         else:
             self._format = _formats.Rows(self._columns)
+
+    def as_written(self) -> Blocks:
+        other = copy.copy(self)
+        other._float_tree = {}
+        return other
 
     def with_columns(self, columns: Sequence[str]) -> Blocks:
         """The same rows, for reading them in their stored order."""
@@ -468,12 +478,12 @@ class Blocks(Selection):
         return _keys.of_rows(self, by)
 
     def whole(self, blocks: Iterable[int]) -> Iterator[Iterable[Any]]:
-        """The samples of each chunk of these blocks, selected or not."""
+        """The samples of each chunk of these blocks, selected or not. Their numbers are as written, since splits refer to those."""
         opened = self.opener()
         for block in map(self._block, blocks):
             counts = (min(block.chunk_rows, block.rows - first) for first in range(0, block.rows, block.chunk_rows))
             for stored in self.stored(block, enumerate(map(numpy.arange, counts)), opened):
-                yield self.decoded(block.file, stored, None)
+                yield self._parsed(block.file, stored, None)
 
     def file_signature(self, number: int) -> int:
         """It covers the file's data and how that is read. It is 0 if the bucket does not identify the data."""
@@ -520,6 +530,10 @@ class Blocks(Selection):
         return self._format.read(version, file, block, wanted)
 
     def decoded(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None) -> Iterable[Any]:
+        samples = self._parsed(file, stored, tensor)
+        return map(partial(_floats.converted, self._float_tree), samples) if self._float_tree else samples
+
+    def _parsed(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None) -> Iterable[Any]:
         if isinstance(self._format, _formats.Windows):
             return stored  # type: ignore[no-any-return]
         uri, blank = f"{self._frozen.bucket.uri}/{self._frozen._files[file]['name']}", self._blank(file)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
+from functools import partial
 from itertools import chain, islice
 from typing import Any
 
@@ -19,7 +20,7 @@ from .._sets._templates import (
     _filled as _filled,  # Release 0.3.0 pickled these two under this module's name.
 )
 from .._sets._templates import _paired as _paired
-from .._tables import _aliases, _folders
+from .._tables import _aliases, _floats, _folders
 from ..bucket import AHEAD_BYTES, Bucket
 from ..errors import Invalid, NotFound
 from . import _splitting
@@ -197,7 +198,7 @@ class Manifest:
         return [bucket for bucket, _ in located] if type(name) is list else located[0][0]
 
     def join(self, rows: list[Any], read: Read) -> Iterator[Any]:
-        """The rows with their objects; a Bad for each row that lacks one."""
+        """The rows with their objects; a Bad for each row that lacks one. `rows` have their numbers as written."""
         if (kinds := set(map(type, rows))) not in ({dict}, {_aliases.Aliased}):
             raise Invalid("a manifest requires rows with columns, but this one has lines that are not JSON objects")
         (key, names, values), *others = [(key, *self._column(namer, rows, read)) for key, namer in self._namers.items()]
@@ -205,7 +206,8 @@ class Manifest:
         joined = _with_objects(key, copies, names, values)
         for key, _, values in others:
             joined = _with_objects(key, joined, names, values)
-        return joined
+        tree = self._table._float_tree if self._table is not None else None
+        return map(partial(_floats.converted, tree), joined) if tree else joined
 
 
 def _with_objects(key: str, rows: Iterator[Any], names: list[Any], values: Iterator[Any]) -> Iterator[Any]:

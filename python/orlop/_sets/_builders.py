@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from .. import shards
-from .._tables import _formats
+from .._tables import _floats, _formats
 from ..bucket import Bucket, _raw
 from . import _pins
 from ._frozen_file import BLOCK_FORMATS, FORMAT, HISTORY_FORMAT, PINS_FORMAT, START, encode
@@ -100,12 +100,16 @@ class BlockBuilder:
         self._files: list[_formats.File] = []
         self._blocks, self._memory, self._samples = array("q"), array("q"), 0
         self.pins: _pins.Encoded | None = None
+        self.floats, self._floats_of_files = _floats.Found(), list[str]()
         self.history: History = {}
 
     def __len__(self) -> int:
         return self._samples
 
-    def add(self, file: _formats.File, blocks: Iterable[tuple[Sequence[int], int]], keys: bytes = b"") -> None:
+    def add(
+        self, file: _formats.File, blocks: Iterable[tuple[Sequence[int], int]], keys: bytes = b"", floats: Iterable[Sequence[str]] = ()
+    ) -> None:
+        self._floats_of_files.append(self.floats.add_file(sorted(map(tuple, floats))))
         for (_, start, stop, rows, chunk_rows), memory in blocks:
             if rows:
                 self._blocks.extend((len(self._files), start, stop, rows, chunk_rows))
@@ -117,15 +121,23 @@ class BlockBuilder:
             del self._keys[:]
 
     def encode(self) -> tuple[bytes, bytes]:
+        start, rest = self._encode({})
+        if self._unit != "lines":
+            return start, rest
+        del rest  # It can have 400 MB.
+        floats = {"fields": list(self.floats.fields), "files": self._floats_of_files}
+        return self._encode({"identity": START.unpack(start)[3], "floats": floats})
+
+    def _encode(self, last: dict[str, object]) -> tuple[bytes, bytes]:
         header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
         number, pins = BLOCK_FORMATS[self._method], b""
         if self.pins:
             number, header["pins"], pins = max(number, PINS_FORMAT), self.pins.header, self.pins.tables
         if self._method == 1:
-            return encode(number, header, pins, self._blocks)
+            return encode(number, header | last, pins, self._blocks)
         more = {**self._more, "signatures": len(self.signatures), "keys": len(self._keys), "moved": self.moved}
         header.update(method=self._method, **{key: value for key, value in more.items() if value})
         if history := _encoded(self.history):
             number, header["history"] = HISTORY_FORMAT, len(history)
         tables = self.signatures, history, pins, self._keys, bytes(len(self._keys) % 2 * 4), self._blocks, self._memory
-        return encode(number, header, *tables)
+        return encode(number, header | last, *tables)

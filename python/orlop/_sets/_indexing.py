@@ -13,7 +13,7 @@ from typing import Any
 
 from .. import _core, shards
 from .._client._streams import Buffered, Uncached, Version
-from .._tables import _csv, _formats
+from .._tables import _csv, _floats, _formats
 from ..bucket import Bucket, Info
 from ..errors import Invalid
 
@@ -73,8 +73,8 @@ class Indexer:
     found: Reporter
 
     def __call__(self, task: list[Any]) -> dict[str, Any]:
-        """The file's entry in the header, its blocks with their memory, the keys of its rows, and notes for the user."""
-        name, notes, keys = task[0], list[str](), array("I")
+        """The file's entry in the header, its blocks with their memory, the keys of its rows, its fields with floats, and notes for the user."""
+        name, notes, keys, floats = task[0], list[str](), array("I"), _floats.Found()
         is_csv = self.unit == "rows" and (self.told.delimiter or _csv.kind_of(name))
         reads_all = is_csv or self.unit in ("lines", "text")
         version = (Buffered if reads_all else Version if self.bucket.uri.startswith("ais:") else Uncached)(self.bucket, name)
@@ -83,7 +83,8 @@ class Indexer:
             blocks = _csv.index(version, file, self.target, self.told, self.method, self.found, notes, keys)
         elif reads_all:
             wanted = keys if self.method > 2 else None
-            blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text", wanted))
+            blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text", wanted, floats))
+            notes += [_floats.TOO_MANY] if floats.is_incomplete else []
             if self.method == 1:
                 file.pop("columns", None)
         elif self.unit == "rows":
@@ -92,4 +93,4 @@ class Indexer:
             blocks = [(block, version.size) for block in _formats.index_tokens(version, file, self.bucket, self.dtype)]
         if isinstance(version, Uncached):
             version._confirm()
-        return {"file": file, "blocks": blocks, "keys": b64encode(keys).decode(), "notes": notes}
+        return {"file": file, "blocks": blocks, "keys": b64encode(keys).decode(), "floats": list(floats.fields), "notes": notes}

@@ -13,7 +13,7 @@ from itertools import accumulate
 from typing import Any
 
 from .. import _core
-from .._tables import _csv, _formats
+from .._tables import _csv, _floats, _formats
 from .._tables._formats import Block, File
 from ..bucket import Bucket, Entry, _raw
 from ._sample_list import SampleList
@@ -49,6 +49,7 @@ class Index:
     def __init__(self, earlier: SampleList | None, bucket: Bucket, told: _csv.Told, dtype: str | None) -> None:
         self._bucket = bucket
         self._numbers: dict[int, int] = {}  # by signature
+        self._lacks_floats = earlier is not None and earlier.unit == "lines" and earlier._floats is None
         if earlier is None or earlier._tokenizer is not None or earlier._told != told.given():
             return
         self._earlier = earlier
@@ -61,7 +62,7 @@ class Index:
                 self._numbers[signature] = i
 
     def has(self, file: File) -> bool:
-        return _formats.signature(self._bucket, file) in self._numbers
+        return not self._lacks_floats and _formats.signature(self._bucket, file) in self._numbers
 
     def merged(self, files: list[File], results: Any) -> Iterator[Any]:
         """The result for each file. `results` has those of the files that this index lacks."""
@@ -69,6 +70,9 @@ class Index:
             for file in files:
                 if (number := self._numbers.get(_formats.signature(self._bucket, file))) is None:
                     yield next(results)
+                elif self._lacks_floats:  # The file keeps its blocks, to which saved positions refer.
+                    again = next(results)
+                    yield {**self._file(number, file), "floats": again["floats"], "notes": again["notes"]}
                 else:
                     yield self._file(number, file) if self._earlier._has_blocks else self._shard(number)
 
@@ -82,7 +86,8 @@ class Index:
         file, own = {**earlier._files[number], **now}, _range_of(earlier._blocks[::_WIDTH], number)
         keys = earlier._keys[self._first_rows[own.start] : self._first_rows[own.stop]]
         notes = [_csv.guess_note(file["columns"])] if file.get("guessed") else []
-        return {"file": file, "blocks": blocks_of(earlier, number), "keys": b64encode(keys), "notes": notes}
+        floats = _floats.of_file(earlier._floats, number) if earlier._floats else []
+        return {"file": file, "blocks": blocks_of(earlier, number), "keys": b64encode(keys), "floats": floats, "notes": notes}
 
     def _shard(self, number: int) -> list[list[tuple[str, int]]]:
         earlier = self._earlier

@@ -10,7 +10,7 @@ from typing import Any
 
 from .. import _core, shards
 from .._client import _streams
-from .._tables import _formats
+from .._tables import _floats, _formats
 from ..bucket import Bucket, Name, locate
 from ..errors import Damaged, Denied, Invalid, NotFound
 from ._frozen_file import BLOCK_FORMATS, BLOCK_UNITS, START, UNITS, cached
@@ -80,6 +80,8 @@ class SampleList(Sequence[Name]):
 
     def _parse_blocks(self, header: dict[str, Any], at: int) -> None:
         self._samples, self._files = int(header["samples"]), list(header["files"])
+        self._floats: dict[str, Any] | None = header.get("floats")  # Releases up to 0.6.0 did not record them.
+        self._float_tree = _floats.tree_of(self._floats["fields"] if self._floats else ())
         self._keys = memoryview(self._map)[at : at + 4 * header.get("keys", 0)].cast("I")
         at += 8 * -(-len(self._keys) // 2)
         self._blocks = memoryview(self._map)[at:].cast("q")
@@ -108,7 +110,7 @@ class SampleList(Sequence[Name]):
         self._told: dict[str, Any] = header.get("table", {})
         self._tokenizer: int | None = header.get("tokenizer")
         self._moved: dict[str, str] = header.get("moved", {})
-        self._identity: int = header.get("identity", self.digest)  # of the samples, whatever their signatures
+        self._identity: int = header.get("identity", self.digest)  # of the samples, whatever their signatures and floats
         self._signatures = memoryview(self._map)[at : at + 8 * header.get("signatures", 0)].cast("Q")
         at += self._signatures.nbytes
         self._history_text = memoryview(self._map)[at : at + header.get("history", 0)]

@@ -24,7 +24,7 @@ from .. import _core
 from .._client._streams import Version, _Ranges
 from ..bucket import Bucket, Info
 from ..errors import Error, Invalid
-from . import _aliases, _footers
+from . import _aliases, _floats, _footers
 from ._identity import data_of, key_of
 
 BLOCK_BYTES = 256 << 10
@@ -199,7 +199,13 @@ def _trim(line: bytes) -> bytes:
 
 
 def index_lines(
-    version: Version, file: File, target: int, found: Callable[[int], object], is_text: bool, row_keys: array[int] | None
+    version: Version,
+    file: File,
+    target: int,
+    found: Callable[[int], object],
+    is_text: bool,
+    row_keys: array[int] | None,
+    floats: _floats.Found,
 ) -> Iterator[tuple[Block, int]]:
     """Parses every line, and yields each block with its size in memory.
 
@@ -216,6 +222,7 @@ def index_lines(
             if text := _trim(line):
                 try:
                     row = text.decode() if is_text else json.loads(text.decode())
+                    floats.search(row)
                     if row_keys is not None:
                         row_keys.append(key_of(data_of({"text": row} if is_text else row)))
                 except RecursionError:
