@@ -466,6 +466,7 @@ static struct err *open_store(struct service *v)
         struct store_options o = { .paths = paths, .labels = labels, .npaths = n, .known = known, .cluster_uuid = snap->uuid, .target_id = snap->target->id,
                                    .node = (uint32_t)snap->target->digest, .cache_bytes = v->shares.cache,
                                    .cache_grows = v->shares.cache_grows,
+                                   .write_buffers = v->shares.write_buffers,
                                    .page_cache = v->shares.page_cache,
                                    .cache_files = v->shares.cache_files, .render = api_render_object, .clock = { now_of, v->node.cluster } };
         o.by_size = weighs_by_size(v->set) && snap->mountpath_count == 0 && !snapshot_needs_migration(snap);

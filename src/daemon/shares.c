@@ -15,6 +15,7 @@
 #define LEAST_REQUESTS (8 * MIB)
 #define LEAST_CACHE (4 * MIB)
 #define GATEWAY_CACHE (1024 * MIB) /* in memory; it does not grow, because the host's programs need the rest */
+#define WRITE_BUFFERS_PART 8u
 #define LOOPS_MAX 256u
 #define LOOPS_PER_GROUP 8u /* share one group of workers, and one measure of cache */
 #define LOOPS_PER_PEER_LOOP 2u
@@ -122,6 +123,7 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
                 .uploads = MAX(eighth, 8u),
                 .cache = MAX((size_t)cache, (size_t)LEAST_CACHE),
                 .cache_grows = s->cache_size.n == 0 && all >= ENOUGH,
+                .write_buffers = (size_t)(all / WRITE_BUFFERS_PART),
                 .disk_cache = disk_cache,
                 .page_cache = page_cache(all),
                 .groups = groups,

@@ -14,6 +14,7 @@ struct shares {
         size_t requests;      /* bytes that requests in progress may hold together */
         size_t cache;         /* bytes of cached contents … */
         bool cache_grows;     /* … at least */
+        size_t write_buffers; /* bytes of unflushed writes, of all disks together */
         uint64_t disk_cache;  /* bytes in the directory of --cache; 0: by its free space */
         uint64_t page_cache;  /* bytes that it can hold at most */
         struct pool_limits workers; /* of each group */

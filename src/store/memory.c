@@ -31,6 +31,17 @@ unsigned store__database_files(unsigned descriptors, unsigned disks)
         return MIN(descriptors / DATABASE_FILES_PART / MAX(disks, 1u), DATABASE_FILES_MAX);
 }
 
+void store__memory_check(const struct store *s, unsigned disks)
+{
+        size_t have = s->o.write_buffers, need = disks * RECORDS_BUFFER_LEAST;
+        if (have == 0 || have >= need)
+                return;
+        uint64_t mib = s->o.page_cache >> 20;
+        log_warn("memory: %u disks require %llu MiB, but only %llu MiB are available; the node may be killed under load: "
+                 "give it more memory or fewer disks",
+                 disks, (unsigned long long)((mib * need + have / 2) / have), (unsigned long long)mib);
+}
+
 /* It guards resize_other and other_cache, and is held during the call. */
 static pthread_mutex_t other_lock = PTHREAD_MUTEX_INITIALIZER;
 

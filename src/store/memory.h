@@ -8,6 +8,8 @@
 size_t store__memory_share(size_t least, uint64_t unused, size_t taken);
 /* How many files the database of each disk keeps open, if the process may have so many descriptors. Pure. */
 unsigned store__database_files(unsigned descriptors, unsigned disks);
+/* Warns if the write buffers are too small for so many disks. */
+void store__memory_check(const struct store *s, unsigned disks);
 /* To be called every few seconds. */
 void store__memory_tick(struct store *s);
 /* Unmaps the spare windows. */

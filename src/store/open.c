@@ -195,6 +195,8 @@ static struct err *open_store(struct store *s, const struct store_options *o)
         TRY(check_paths(o));
         TRY(records_env_new(0, &s->env));
         records_env_set_files(s->env, store__database_files(max_files(), o->npaths));
+        records_env_set_buffers(s->env, s->o.write_buffers, o->npaths);
+        store__memory_check(s, o->npaths);
         TRY(cache_new(s->o.cache_bytes, s->o.cache_files, &s->cache));
         TRY(disk_helpers_new(&s->helpers));
         if (!(s->hints = hints_new(s->o.page_cache)) ||

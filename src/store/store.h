@@ -38,6 +38,7 @@ struct store_options {
         size_t small_max;         /* contents up to this live in RocksDB; 0: 32 KiB */
         size_t cache_bytes; /* bound of the content cache (memory); 0: 64 MiB, and never above 1/8 of the machine's */
         bool cache_grows;         /* … or more, as long as as much memory again is free */
+        size_t write_buffers;     /* bytes for the unflushed writes of all disks; 0: no limit */
         uint64_t page_cache;      /* its most: contents of larger buckets pass; 0: none do */
         unsigned cache_files;     /* bound of open descriptors; 0: 1/4 of RLIMIT_NOFILE, at most 8,192 */
         int64_t verify_expiry_ns; /* contents in the cache are verified again after this; 0: 1 min */

@@ -1,6 +1,6 @@
 /* store/commit/commit.c: the commit thread of a mountpath (docs/design/store.md).
  *
- * Changes wait in a bounded queue. The thread takes all that wait, decides each in order
+ * Changes wait in a bounded queue. The thread takes all that wait, up to records_batch_max(), decides each in order
  * (decide.c), writes them as one batch, synced when one of them is durable, and then completes
  * them. While it syncs, the next batch gathers by itself: the slower the disk, the larger the
  * batches; there is no timer.
@@ -375,6 +375,33 @@ static void run_batch(struct committer *c, struct list *ops, unsigned n)
                 buf_fini(&c->encoded);
 }
 
+/* Moves the next batch from the queue to `ops`, and returns its length. The changes of one store__commit_all() stay
+ * together. */
+static unsigned take_batch_locked(struct committer *c, struct list *ops)
+{
+        size_t most = records_batch_max(c->mp->records), bytes = 0;
+        unsigned n = 0;
+        if (c->queued_bytes <= most) {
+                list_take(&c->queue, ops);
+                n = c->queued;
+                bytes = c->queued_bytes;
+        }
+        const void *caller = NULL;
+        LIST_FOREACH_SAFE(l, next, &c->queue) {
+                const struct commit_op *op = LIST_ENTRY(l, struct commit_op, link);
+                if (bytes >= most && (op->done != wake || op->done_arg != caller))
+                        break;
+                caller = op->done_arg;
+                bytes += op->bytes;
+                n++;
+                list_remove(l);
+                list_append(ops, l);
+        }
+        c->queued -= n;
+        c->queued_bytes -= bytes;
+        return n;
+}
+
 static void commit_thread(void *arg)
 {
         struct committer *c = arg;
@@ -384,15 +411,8 @@ static void commit_thread(void *arg)
                 mutex_lock(&c->lock);
                 while (!c->queued && !c->stop)
                         cond_wait(&c->work, &c->lock);
-                unsigned n = c->queued;
                 bool full = !has_room_locked(c);
-                if (n) { /* The whole queue becomes the batch. */
-                        ops = c->queue;
-                        ops.next->prev = ops.prev->next = &ops;
-                        list_init(&c->queue);
-                        c->queued = 0;
-                        c->queued_bytes = 0;
-                }
+                unsigned n = take_batch_locked(c, &ops);
                 if (full)
                         cond_broadcast(&c->room);
                 mutex_unlock(&c->lock);

@@ -21,6 +21,7 @@
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/faults.h"
+#include "store/memory.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/resilver.h"
 #include "store/slices.h"
@@ -79,6 +80,7 @@ static struct err *join(struct store *s, struct mountpath *mp)
         TRY(peers__load(s, &p));
         bool unopened = atomic_load(&mp->unopened);
         TRY(mountpath__open(mp, MOUNTPATH_MAKE_INSIDE));
+        store__memory_check(s, p.nactive + 1);
         struct err *e = openings__check(s, mp);
         if (!e)
                 e = outdated__refuse(&p, mp);

@@ -49,10 +49,17 @@ struct journal_facts {
         uint64_t synced;      /* the largest number that any record in it calls synced */
         uint64_t segment_max; /* of all records in it, those of former uses too */
         uint64_t newest;      /* number of the last record of that segment */
+        bool row_ended;       /* a record was found that does not continue the row */
 };
 /* Looks through the bytes of a file for records of the journal with this id. What is missing up to the number `held`
  * does not break its row. Pure. */
 void journal_scan(struct str file, uint64_t id, uint64_t held, struct journal_facts *ret);
+/* Continues a scan with the piece of the file that begins at `base`. No record may cross the piece's end. Pure. */
+void journal_scan_piece(struct str piece, size_t base, uint64_t id, uint64_t held,
+                        struct journal_facts *facts);
+/* How many bytes the record at the start of `block` claims to have, with its padding. Returns 0 if no record begins
+ * there, or if the record would exceed the `rest` of the file. The checksum is not verified. Pure. */
+size_t journal_claimed_size(struct str block, uint64_t id, size_t rest);
 /* The next record of this segment at or behind *at: true, its number and payload, and *at behind it. Bad places are
  * passed over. Pure. */
 bool journal_next(struct str file, uint64_t id, uint64_t segment, size_t *at, uint64_t *ret_number,

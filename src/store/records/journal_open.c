@@ -19,6 +19,7 @@
 #include "os/file.h"
 
 #define FILE_MAX ((size_t)2 << 30)
+#define PIECE ((size_t)1 << 20)
 
 struct found {
         unsigned index;
@@ -58,38 +59,79 @@ static struct err *read_file(const struct finder *f, const struct found *x, stru
         return file_read_all(f->j->dirfd, name, FILE_MAX, b);
 }
 
+/* Reads a file in pieces, so that opening a disk does not take the memory of a whole file. */
+struct pieces {
+        int fd;
+        uint64_t id;
+        size_t size;  /* of the file */
+        size_t base;  /* where `b` begins in the file */
+        struct buf b; /* empty after the last piece */
+};
+
+static void pieces_fini(struct pieces *p)
+{
+        cleanup_fd(&p->fd);
+        buf_fini(&p->b);
+}
+#define AUTO_PIECES __attribute__((cleanup(pieces_fini)))
+
+static struct err *pieces_open(struct pieces *p, const struct finder *f, const struct found *x)
+{
+        char name[32];
+        struct stat st;
+
+        journal_file_name(x->index, name);
+        TRY(file_open(f->j->dirfd, name, O_RDONLY, 0, &p->fd));
+        TRY(file_stat(p->fd, &st));
+        p->id = f->j->place.id;
+        p->size = (size_t)st.st_size;
+        return NULL;
+}
+
+/* Reads the next `least` bytes, and as many more as the records that begin in them claim. */
+static struct err *pieces_next(struct pieces *p, size_t least)
+{
+        p->base += p->b.n;
+        buf_clear(&p->b);
+        size_t rest = p->size - p->base, end = MIN(least, rest), got;
+        for (size_t at = 0; at < end; at += JOURNAL_BLOCK) {
+                if (at >= p->b.n) {
+                        char *to = buf_reserve(&p->b, end - at);
+                        if (to == NULL)
+                                return err_static(ERR_NO_MEMORY);
+                        TRY(file_pread(p->fd, to, end - at, (int64_t)(p->base + at), &got));
+                        if (got < end - at)
+                                return err_new(ERR_IO, "a journal file shrank while it was read");
+                        p->b.n = end;
+                }
+                size_t claimed = journal_claimed_size(str_skip(buf_str(&p->b), at), p->id, rest - at);
+                end = MIN(MAX(end, at + claimed), rest);
+        }
+        return NULL;
+}
+
 /* The first record alone: enough to sort. */
 static struct err *look_first(struct finder *f, struct found *x)
 {
-        AUTO_BUF struct buf b = BUF_INIT;
-        AUTO_FD int fd = -1;
-        char name[32];
-        struct stat st;
-        size_t n = JOURNAL_BLOCK, most, got;
+        AUTO_PIECES struct pieces p = { .fd = -1, .b = BUF_INIT };
 
-        journal_file_name(x->index, name);
-        TRY(file_open(f->j->dirfd, name, O_RDONLY, 0, &fd));
-        TRY(file_stat(fd, &st));
-        x->empty = st.st_size == 0;
-        most = MIN((size_t)st.st_size, FILE_MAX);
-        for (;;) { /* again with all of it, if the record is longer */
-                buf_clear(&b);
-                if (!buf_reserve(&b, n))
-                        return err_static(ERR_NO_MEMORY);
-                TRY(file_pread(fd, b.p, n, 0, &got));
-                journal_scan((struct str){ b.p, got }, f->j->place.id, f->j->place.flushed, &x->facts);
-                if (x->facts.segment > 0 || n >= most)
-                        return NULL;
-                n *= 8;
-        }
+        TRY(pieces_open(&p, f, x));
+        x->empty = p.size == 0;
+        TRY(pieces_next(&p, JOURNAL_BLOCK));
+        journal_scan(buf_str(&p.b), p.id, f->j->place.flushed, &x->facts);
+        return NULL;
 }
 
 static struct err *look_whole(struct finder *f, struct found *x)
 {
-        AUTO_BUF struct buf b = BUF_INIT;
+        AUTO_PIECES struct pieces p = { .fd = -1, .b = BUF_INIT };
 
-        TRY(read_file(f, x, &b));
-        journal_scan(buf_str(&b), f->j->place.id, f->j->place.flushed, &x->facts);
+        TRY(pieces_open(&p, f, x));
+        x->facts = (struct journal_facts){ 0 };
+        do {
+                TRY(pieces_next(&p, PIECE));
+                journal_scan_piece(buf_str(&p.b), p.base, p.id, f->j->place.flushed, &x->facts);
+        } while (p.b.n > 0);
         f->synced = MAX(f->synced, x->facts.synced);
         return NULL;
 }
@@ -160,32 +202,32 @@ static void read_note(struct finder *f)
 
 /* ---- what the database lacks ---- */
 
-static struct err *datasync(const struct finder *f, const struct found *x)
+static struct err *apply_piece(struct finder *f, const struct found *x, struct str piece)
 {
-        AUTO_FD int fd = -1;
-        char name[32];
-
-        journal_file_name(x->index, name);
-        TRY(file_open(f->j->dirfd, name, O_RDONLY, 0, &fd));
-        return file_datasync(fd);
-}
-
-static struct err *apply_file(struct finder *f, const struct found *x)
-{
-        AUTO_BUF struct buf b = BUF_INIT;
         size_t at = 0;
         uint64_t number;
         struct str payload;
 
-        TRY(datasync(f, x));
-        TRY(read_file(f, x, &b));
         while (f->next <= x->facts.last &&
-               journal_next(buf_str(&b), f->j->place.id, x->facts.segment, &at, &number, &payload)) {
+               journal_next(piece, f->j->place.id, x->facts.segment, &at, &number, &payload)) {
                 if (number != f->next)
                         continue; /* held by the database */
                 TRY(f->apply(f->arg, payload));
                 f->next++;
         }
+        return NULL;
+}
+
+static struct err *apply_file(struct finder *f, const struct found *x)
+{
+        AUTO_PIECES struct pieces p = { .fd = -1, .b = BUF_INIT };
+
+        TRY(pieces_open(&p, f, x));
+        TRY(file_datasync(p.fd));
+        do {
+                TRY(pieces_next(&p, PIECE));
+                TRY(apply_piece(f, x, buf_str(&p.b)));
+        } while (p.b.n > 0 && f->next <= x->facts.last);
         return NULL;
 }
 

@@ -16,6 +16,17 @@ struct record {
         size_t size; /* with head and padding */
 };
 
+size_t journal_claimed_size(struct str block, uint64_t id, size_t rest)
+{
+        if (MIN(block.n, rest) < JOURNAL_HEAD || memcmp(block.p, JOURNAL_MAGIC, 4) != 0)
+                return 0;
+        struct buf_reader r = buf_reader_of((struct str){ block.p + 8, JOURNAL_HEAD - 8 });
+        uint64_t n = buf_get_u64(&r);
+        if (buf_get_u64(&r) != id || n > rest - JOURNAL_HEAD)
+                return 0;
+        return (JOURNAL_HEAD + (size_t)n + JOURNAL_BLOCK - 1) / JOURNAL_BLOCK * JOURNAL_BLOCK;
+}
+
 /* at < file.n */
 static bool record_at(struct str file, size_t at, uint64_t id, struct record *ret)
 {
@@ -23,18 +34,17 @@ static bool record_at(struct str file, size_t at, uint64_t id, struct record *re
         uint32_t crc;
         uint64_t n;
 
-        if (file.n - at < JOURNAL_HEAD || memcmp(file.p + at, JOURNAL_MAGIC, 4) != 0)
+        ret->size = journal_claimed_size(str_skip(file, at), id, file.n - at);
+        if (ret->size == 0)
                 return false;
         r = buf_reader_of((struct str){ file.p + at + 4, JOURNAL_HEAD - 4 });
         crc = buf_get_u32(&r);
         n = buf_get_u64(&r);
-        if (buf_get_u64(&r) != id || n > file.n - at - JOURNAL_HEAD)
-                return false;
+        (void)buf_get_u64(&r); /* the id */
         ret->segment = buf_get_u64(&r);
         ret->number = buf_get_u64(&r);
         ret->synced = buf_get_u64(&r);
         ret->payload = (struct str){ file.p + at + JOURNAL_HEAD, (size_t)n };
-        ret->size = (JOURNAL_HEAD + (size_t)n + JOURNAL_BLOCK - 1) / JOURNAL_BLOCK * JOURNAL_BLOCK;
         return hash_crc32c(0, file.p + at + 8, JOURNAL_HEAD - 8 + (size_t)n) == crc;
 }
 
@@ -53,33 +63,39 @@ bool journal_next(struct str file, uint64_t id, uint64_t segment, size_t *at, ui
         return false;
 }
 
-void journal_scan(struct str file, uint64_t id, uint64_t held, struct journal_facts *ret)
+void journal_scan_piece(struct str piece, size_t base, uint64_t id, uint64_t held,
+                        struct journal_facts *facts)
 {
         struct record r;
-        bool unbroken = true;
 
-        *ret = (struct journal_facts){ 0 };
-        for (size_t at = 0; at < file.n;) {
-                if (!record_at(file, at, id, &r)) {
+        for (size_t at = 0; at < piece.n;) {
+                if (!record_at(piece, at, id, &r)) {
                         at += JOURNAL_BLOCK;
                         continue;
                 }
-                ret->synced = MAX(ret->synced, r.synced);
-                if (r.segment >= ret->segment_max) {
-                        ret->segment_max = r.segment;
-                        ret->newest = r.number;
+                facts->synced = MAX(facts->synced, r.synced);
+                if (r.segment >= facts->segment_max) {
+                        facts->segment_max = r.segment;
+                        facts->newest = r.number;
                 }
-                if (at == 0) {
-                        ret->segment = r.segment;
-                        ret->first = r.number;
-                } else if (!ret->segment || r.segment != ret->segment || r.number <= ret->last ||
-                           (r.number != ret->last + 1 && r.number > held + 1)) {
-                        unbroken = false;
+                if (base + at == 0) {
+                        facts->segment = r.segment;
+                        facts->first = r.number;
+                } else if (!facts->segment || r.segment != facts->segment ||
+                           r.number <= facts->last ||
+                           (r.number != facts->last + 1 && r.number > held + 1)) {
+                        facts->row_ended = true;
                 }
                 at += r.size;
-                if (unbroken) {
-                        ret->last = r.number;
-                        ret->end = at;
+                if (!facts->row_ended) {
+                        facts->last = r.number;
+                        facts->end = base + at;
                 }
         }
+}
+
+void journal_scan(struct str file, uint64_t id, uint64_t held, struct journal_facts *ret)
+{
+        *ret = (struct journal_facts){ 0 };
+        journal_scan_piece(file, 0, id, held, ret);
 }

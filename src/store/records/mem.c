@@ -120,6 +120,25 @@ void records_env_set_files(struct records_env *e, unsigned files)
         (void)files;
 }
 
+void records_env_set_buffers(struct records_env *e, size_t bytes, unsigned databases)
+{
+        (void)e;
+        (void)bytes;
+        (void)databases;
+}
+
+size_t records_env_buffered(const struct records_env *e)
+{
+        (void)e;
+        return 0;
+}
+
+size_t records_batch_max(const struct records *r)
+{
+        (void)r;
+        return SIZE_MAX;
+}
+
 size_t records_env_resize(struct records_env *e, size_t cache_bytes, size_t loan)
 {
         (void)e;

@@ -28,6 +28,12 @@ struct records_env;
 MUST_CHECK struct err *records_env_new(size_t cache_bytes, struct records_env **ret);
 /* Each database that is opened from now on keeps up to so many files open, and at least 256. */
 void records_env_set_files(struct records_env *e, unsigned files);
+/* Limits the write buffers of all databases to `bytes`; 0 means no limit. Each open database gets an equal part, as if
+ * at least `databases` were open, and at least RECORDS_BUFFER_LEAST. Call it before the first database is opened. */
+void records_env_set_buffers(struct records_env *e, size_t bytes, unsigned databases);
+#define RECORDS_BUFFER_LEAST ((size_t)2 << 20)
+/* About how many bytes the write buffers of all databases hold. Does not block. */
+size_t records_env_buffered(const struct records_env *e);
 /* Bytes that are in it, and in resident records (resident.h). */
 size_t records_env_used(const struct records_env *e);
 /* Another bound of both, at least that of the start. Resident records may take half of it, and `loan`
@@ -80,6 +86,8 @@ void records_batch_delete_range(struct records_batch *b, struct records *r, enum
                                 struct str to);
 /* Number of changes in it. */
 unsigned records_batch_count(const struct records_batch *b);
+/* The size up to which a batch fits the database's write buffer. Larger batches are accepted too. */
+size_t records_batch_max(const struct records *r);
 /* Applies a batch. sync: returns when it is on stable storage; else it survives the end of the
  * process only. After an error the state of the database on disk is unknown, unless
  * records_go_on(): the caller must not write again. Counts as one call of the fault

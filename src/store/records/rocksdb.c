@@ -6,6 +6,8 @@
  * up to which record they hold everything; what is above that number is replayed at the next open. Replaying what is
  * held already does no harm: a key ends as its last record says.
  *
+ * Memory: each database has its own part of the write buffers (buffer_part()), and so never waits for another disk.
+ *
  * What the options are for: little memory when idle (memtables grow as they fill, one bounded block cache for all
  * mountpaths), and checksums on every read. After a failed write nothing is written any more; the commit thread above
  * sees to that too. */
@@ -38,6 +40,9 @@
 #define BLOB_FILES_PART 4u /* of a database's descriptors, for its blob reader */
 #define BLOB_FILE_MAX (128 * MIB)
 #define REST_LEAST (2 * MIB)
+#define BUFFER_MOST (256 * MIB) /* with so much, only the journal's files decide when to flush */
+#define ENTRY_OVERHEAD 32u      /* of a memtable: the sequence number and the skip list's node */
+#define REPLAY_SPARE (4 * MIB)  /* of free space, which a replay leaves for the rest of the start */
 
 struct records_env {
         rocksdb_env_t *env;
@@ -45,12 +50,16 @@ struct records_env {
         unsigned files; /* that each database keeps open */
         _Atomic int databases; /* open ones */
         _Atomic size_t resident_room, resident_bytes; /* of all of them */
+        size_t buffer_bytes; /* see records_env_set_buffers() */
+        unsigned buffer_parts;
+        _Atomic size_t buffered;
 };
 struct records_batch {
         rocksdb_writebatch_t *b;
         struct journal_record record; /* the same changes, for the journal */
         struct resident_changes changes;
         unsigned ranges; /* a bit for each family with a range deletion */
+        size_t keep;     /* a larger batch frees its memory when it is cleared */
 };
 
 static const char *const family_names[RECORDS_FAMILIES] = {
@@ -141,6 +150,55 @@ void records_env_set_files(struct records_env *e, unsigned files)
         e->files = files;
 }
 
+void records_env_set_buffers(struct records_env *e, size_t bytes, unsigned databases)
+{
+        ASSERT(e->databases == 0);
+        e->buffer_bytes = bytes;
+        e->buffer_parts = databases;
+}
+
+size_t records_env_buffered(const struct records_env *e)
+{
+        return e->buffered;
+}
+
+/* The write buffer of one database. A flush begins when the memtables hold half of it, and writers wait at three
+ * quarters. The last quarter is for the batch in progress, which exists twice. */
+static size_t buffer_part(const struct records_env *e)
+{
+        size_t parts = MAX(MAX((unsigned)e->databases, e->buffer_parts), 1u);
+        size_t part = e->buffer_bytes > 0 ? e->buffer_bytes / parts : BUFFER_MOST;
+        return MIN(MAX(part, RECORDS_BUFFER_LEAST), BUFFER_MOST);
+}
+
+size_t records_batch_max(const struct records *r)
+{
+        return buffer_part(r->env) / 8;
+}
+
+static void add_buffered(struct records *r, size_t bytes, rocksdb_writebatch_t *b)
+{
+        bytes += ENTRY_OVERHEAD * (size_t)rocksdb_writebatch_count(b);
+        r->buffered += bytes;
+        r->env->buffered += bytes;
+}
+
+static void drop_buffered(struct records *r, size_t bytes)
+{
+        ASSERT(bytes <= r->buffered);
+        r->buffered -= bytes;
+        r->env->buffered -= bytes;
+        r->excess = 0;
+}
+
+static void flush_if_due_locked(struct records *r)
+{
+        if (r->buffered - MAX(r->flushing, r->excess) < buffer_part(r->env) / 2)
+                return;
+        r->want_flush = true;
+        cond_signal(&r->wake);
+}
+
 size_t records_env_used(const struct records_env *e)
 {
         return rocksdb_cache_get_usage(e->cache) + e->resident_bytes;
@@ -187,17 +245,21 @@ static rocksdb_options_t *family_options(const struct records_env *e, enum recor
         set_tables(o, e);
         rocksdb_options_set_compression(o, rocksdb_no_compression);
         rocksdb_options_set_max_write_buffer_number(o, 3);
+        /* A memtable takes its Bloom filter and its first block at once, so both shrink with the write buffer. */
+        double filter = MIN((double)buffer_part(e) / (double)(16 * MIB), 1.0);
+        if (buffer_part(e) < 16 * MIB)
+                rocksdb_options_set_arena_block_size(o, MIB / 8);
         rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
         switch (f) {
         case RECORDS_OBJECTS:
                 rocksdb_options_set_write_buffer_size(o, 16 * MIB);
-                rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, 0.02);
+                rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, 0.02 * filter);
                 rocksdb_options_set_memtable_whole_key_filtering(
                         o, 1); /* most puts look for an old record that does not exist */
                 break;
         case RECORDS_SMALL:
                 rocksdb_options_set_write_buffer_size(o, 40 * MIB); /* the journal's files end before it is full */
-                rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, 0.002);
+                rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, 0.002 * filter);
                 rocksdb_options_set_memtable_whole_key_filtering(o, 1); /* most reads are for older objects */
                 rocksdb_options_set_optimize_filters_for_hits(o, 1); /* what is asked for has a record */
                 rocksdb_options_set_enable_blob_files(o, 1); /* compactions move keys, not contents */
@@ -251,6 +313,7 @@ static struct err *database_options(struct records *r, const struct records_env 
         rocksdb_options_set_max_subcompactions(o, 1);
         rocksdb_options_compaction_readahead_size(o, MIB / 4);
         rocksdb_options_set_bytes_per_sync(o, MIB);
+        rocksdb_options_set_writable_file_max_buffer_size(o, MIN(buffer_part(e) / 16, MIB));
         rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
         rocksdb_options_set_avoid_unnecessary_blocking_io(o, 1);
         rocksdb_options_set_stats_dump_period_sec(o, 0);
@@ -278,6 +341,7 @@ static void free_records(struct records *r)
         blob_reader_free(r->blobs);
         gaps_fini(&r->object_gaps);
         gaps_fini(&r->upload_gaps);
+        drop_buffered(r, r->buffered);
         count_database(r->env, -1);
         cond_fini(&r->wake);
         cond_fini(&r->room);
@@ -357,22 +421,31 @@ static struct err *flush_family(struct records *r, enum records_family f)
 }
 
 /* Everything up to now goes to tables; the row that says so goes last, with its family. */
+static struct err *flush_up_to(struct records *r, uint64_t number)
+{
+        for (int f = 0; f < RECORDS_FAMILIES; f++)
+                if (f != RECORDS_META)
+                        TRY(flush_family(r, (enum records_family)f));
+        TRY(put_place(r, number));
+        return flush_family(r, RECORDS_META);
+}
+
 static struct err *flush_all(struct records *r)
 {
         mutex_lock(&r->write_lock);
         uint64_t number = journal_last(r->journal), bytes = r->unflushed;
         bool apart = r->apart;
+        r->want_flush = false;
+        r->flushing = r->buffered;
         mutex_unlock(&r->write_lock);
         if (apart)
                 return err_new(ERR_IO, "metadata database of %s: an earlier write failed", r->dir);
-        for (int f = 0; f < RECORDS_FAMILIES; f++)
-                if (f != RECORDS_META)
-                        TRY(flush_family(r, (enum records_family)f));
-        TRY(put_place(r, number));
-        TRY(flush_family(r, RECORDS_META));
+        TRY(flush_up_to(r, number));
         LOCK_SCOPE(&r->write_lock);
         journal_flushed(r->journal, number);
         r->unflushed -= bytes;
+        drop_buffered(r, r->flushing);
+        r->flushing = 0;
         return NULL;
 }
 
@@ -400,7 +473,6 @@ static void flusher(void *arg)
                                 cond_wait(&r->wake, &r->write_lock);
                         continue;
                 }
-                r->want_flush = false;
                 mutex_unlock(&r->write_lock);
                 struct err *e = flush_all(r);
                 enum err_code code = err_code(e);
@@ -408,6 +480,7 @@ static void flusher(void *arg)
                         log_err(LOG_WARN, LOG_FOLDER, e, "metadata database of %s could not be flushed", r->dir);
                 mutex_lock(&r->write_lock);
                 r->flush_error = code;
+                r->flushing = 0;
                 cond_broadcast(&r->room);
         }
         mutex_unlock(&r->write_lock);
@@ -452,9 +525,8 @@ static void add_change(struct records_batch *b, enum change kind, enum records_f
         b->ranges |= kind == CHANGE_RANGE ? 1u << f : 0;
 }
 
-static struct err *apply_record(void *arg, struct str payload)
+static struct err *apply_record(struct records *r, struct str payload)
 {
-        struct records *r = arg;
         struct buf_reader p = buf_reader_of(payload);
         rocksdb_writebatch_t *b = rocksdb_writebatch_create();
         char *text = NULL;
@@ -478,10 +550,79 @@ static struct err *apply_record(void *arg, struct str payload)
         }
         if (!p.bad)
                 rocksdb_write(r->db, r->write, b, &text);
+        add_buffered(r, payload.n, b);
         rocksdb_writebatch_destroy(b);
         if (p.bad)
                 return err_new(ERR_CORRUPT, "metadata database of %s: a journal entry is malformed", r->dir);
         return text ? engine_error(text, r->dir, "write the metadata database of") : NULL;
+}
+
+enum replay_kind {
+        REPLAY_FLUSHING,  /* flushes whenever the write buffer is full */
+        REPLAY_IN_MEMORY, /* for a disk on which such a flush has failed for lack of space */
+        REPLAY_SALVAGE,   /* takes whatever can be read, so the numbers may have gaps */
+};
+struct replay {
+        struct records *records;
+        enum replay_kind kind;
+        uint64_t number; /* of the last record that was applied */
+        bool flushed;
+};
+
+static bool has_space_to_flush(const struct records *r)
+{
+        AUTO_FD int fd = -1;
+        struct fs_usage fs;
+        AUTO_ERR struct err *e = file_open_dir(AT_FDCWD, r->dir, &fd);
+        if (e == NULL)
+                e = fs_usage(fd, &fs);
+        return e != NULL || fs.total == 0 || fs.avail > r->buffered + REPLAY_SPARE;
+}
+
+/* The flush notes the journal's position, so an interrupted start does not write the same records again. */
+static struct err *flush_replayed(struct replay *p, size_t from_bytes)
+{
+        struct records *r = p->records;
+        if (p->kind != REPLAY_FLUSHING || r->buffered < from_bytes)
+                return NULL;
+        if (!has_space_to_flush(r)) {
+                p->kind = REPLAY_IN_MEMORY;
+                return NULL;
+        }
+        TRY(flush_up_to(r, p->number));
+        drop_buffered(r, r->buffered);
+        p->flushed = true;
+        return NULL;
+}
+
+/* Disks are opened one after another, so a replay borrows half of what the others do not use. */
+static struct err *replay_record(void *arg, struct str payload)
+{
+        struct replay *p = arg;
+        const struct records_env *e = p->records->env;
+        TRY(apply_record(p->records, payload));
+        p->number++;
+        size_t others = e->buffered - p->records->buffered;
+        size_t unused = e->buffer_bytes - MIN(others, e->buffer_bytes);
+        return flush_replayed(p, MAX(unused / 2, buffer_part(e) / 4 * 3));
+}
+
+static struct err *end_replay(struct replay *p)
+{
+        struct records *r = p->records;
+        size_t most = buffer_part(r->env) / 4 * 3;
+        struct journal_place place;
+        TRY(flush_replayed(p, most));
+        if (p->flushed) {
+                TRY(get_place(r, &place));
+                journal_flushed(r->journal, place.flushed);
+        }
+        if (r->buffered < most)
+                return NULL;
+        r->excess = r->buffered;
+        log_warn("metadata database of %s: the disk is too full for a flush, so %zu MiB of its journal stay in memory",
+                 r->dir, r->buffered / MIB);
+        return NULL;
 }
 
 static struct err *look_for_journal(void *arg, const char *name, unsigned char type)
@@ -538,8 +679,9 @@ static struct err *find_gap(struct records *r, struct journal_place place)
         return NULL;
 }
 
-static struct err *open_journal(struct records *r, bool salvage)
+static struct err *open_journal(struct records *r, enum replay_kind kind)
 {
+        bool salvage = kind == REPLAY_SALVAGE;
         struct journal_place place = { 0, 0 };
         struct err *e = get_place(r, &place);
         if (err_code(e) == ERR_NOT_FOUND) {
@@ -551,8 +693,10 @@ static struct err *open_journal(struct records *r, bool salvage)
         }
         if (salvage)
                 TRY(find_gap(r, place));
-        TRY_WRAP(journal_open(r->dir, place, salvage, segment_bytes(), apply_record, r, &r->journal), "%s", r->dir);
-        return salvage ? flush_all(r) : NULL;
+        struct replay p = { .records = r, .kind = kind, .number = place.flushed };
+        TRY_WRAP(journal_open(r->dir, place, salvage, segment_bytes(), replay_record, &p, &r->journal), "%s", r->dir);
+        ASSERT(salvage || p.number == journal_last(r->journal));
+        return salvage ? flush_all(r) : end_replay(&p);
 }
 
 /* ---- life ---- */
@@ -569,7 +713,7 @@ static void close_database(struct records *r)
         free_records(r);
 }
 
-static struct err *open_database(struct records_env *e, const char *dir, bool create, bool salvage,
+static struct err *open_database(struct records_env *e, const char *dir, bool create, enum replay_kind kind,
                                  struct records **ret)
 {
         struct records *r;
@@ -585,7 +729,7 @@ static struct err *open_database(struct records_env *e, const char *dir, bool cr
                 r->ranges[f] = tables_may_have_ranges(r, (enum records_family)f);
         struct err *err = blob_reader_new(dir, e->files / BLOB_FILES_PART, &r->blobs);
         if (!err)
-                err = open_journal(r, salvage);
+                err = open_journal(r, kind);
         if (!err)
                 err = thread_start(&r->flusher, "records", THREAD_OTHER, flusher, r);
         if (err) {
@@ -605,7 +749,11 @@ struct err *records_open(struct records_env *e, const char *dir, bool create, st
                 return err;
         err_free(err);
         TRY(tables_check(dir));
-        return open_database(e, dir, create, false, ret);
+        err = open_database(e, dir, create, REPLAY_FLUSHING, ret);
+        if (err_code(err) != ERR_NO_SPACE)
+                return err;
+        err_free(err); /* a quota or thin storage: the free space did not show it */
+        return open_database(e, dir, create, REPLAY_IN_MEMORY, ret);
 }
 
 void records_keep_twice(struct records *r)
@@ -643,7 +791,7 @@ struct err *records_repair(struct records_env *e, const char *dir, bool *ret_gap
         free_records(r);
         if (text)
                 return engine_error(text, dir, "repair the metadata database of");
-        TRY(open_database(e, dir, false, true, &r));
+        TRY(open_database(e, dir, false, REPLAY_SALVAGE, &r));
         *ret_gap = r->gap;
         close_database(r);
         return NULL;
@@ -669,6 +817,11 @@ void records_batch_free(struct records_batch *b)
 
 void records_batch_clear(struct records_batch *b)
 {
+        if (b->record.n > b->keep) { /* clearing would retain the capacity */
+                rocksdb_writebatch_destroy(b->b);
+                b->b = rocksdb_writebatch_create();
+                journal_record_fini(&b->record);
+        }
         rocksdb_writebatch_clear(b->b);
         journal_record_clear(&b->record);
         resident_changes_clear(&b->changes);
@@ -718,13 +871,20 @@ unsigned records_batch_count(const struct records_batch *b)
         return (unsigned)rocksdb_writebatch_count(b->b);
 }
 
-/* Waits while too much is in the journal alone. */
+static bool is_full_locked(const struct records *r)
+{
+        return journal_live(r->journal) > JOURNAL_LIVE_MAX ||
+               r->buffered - r->excess >= buffer_part(r->env) / 4 * 3;
+}
+
+/* Waits while too much is only in the journal and in memory. */
 static struct err *wait_for_room(struct records *r)
 {
-        for (bool tried = false; journal_live(r->journal) > JOURNAL_LIVE_MAX && !r->stop; tried = true) {
+        for (bool tried = false; is_full_locked(r) && !r->stop; tried = true) {
                 if (tried && r->flush_error)
                         return err_new(r->flush_error, "metadata database of %s cannot be flushed", r->dir);
-                r->want_flush = true;
+                if (r->flushing == 0) /* otherwise the running flush makes room */
+                        r->want_flush = true;
                 cond_signal(&r->wake);
                 cond_wait(&r->room, &r->write_lock);
         }
@@ -735,6 +895,7 @@ static struct err *wait_for_room(struct records *r)
 static struct err *write_both(struct records *r, struct records_batch *b, bool sync)
 {
         char *text = NULL;
+        b->keep = records_batch_max(r) / 2;
         TRY(wait_for_room(r));
         if (r->flush_error == ERR_NO_SPACE) /* the database takes nothing then */
                 return err_new(r->flush_error, "metadata database of %s could not be flushed", r->dir);
@@ -758,6 +919,8 @@ static struct err *write_both(struct records *r, struct records_batch *b, bool s
         }
         r->apart = false;
         r->unflushed += b->record.n;
+        add_buffered(r, b->record.n, b->b);
+        flush_if_due_locked(r);
         if (live > 0 && journal_live(r->journal) > live) { /* it took another file */
                 r->want_flush = true;
                 cond_signal(&r->wake);
@@ -988,6 +1151,8 @@ void records_tend(struct records *r)
         struct err *e = journal_seal(r->journal); /* what is wrong, the next write will say */
         r->want_copy = true;
         cond_signal(&r->wake);
+        if (r->flush_error == ERR_NONE)
+                flush_if_due_locked(r); /* the part shrinks when a disk is attached */
         mutex_unlock(&r->write_lock);
         err_free(e);
 }

@@ -35,6 +35,9 @@ struct records {
         bool refuses; /* the database takes nothing any more */
         bool apart; /* a batch is in the journal and not in the database: no number may be noted any more */
         bool want_flush, want_copy, stop;
+        size_t buffered; /* bytes in the memtables */
+        size_t flushing; /* the part of `buffered` that the running flush writes out */
+        size_t excess; /* the part of `buffered` that a replay could not flush; it delays no write */
         enum err_code flush_error; /* of the last try */
         struct blob_reader *blobs;
         char dir[600];
