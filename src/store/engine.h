@@ -157,6 +157,8 @@ struct store {
         _Atomic unsigned nmp;
         _Atomic(struct mp_set *) set; /* null while it is being changed */
         struct mp_set *sets;          /* all there ever were, freed at close */
+        _Atomic uint64_t resilver_due; /* store_resilver_due(); changed under lock */
+        uint64_t resilver_requests;    /* lock */
         /* RANK_STORE_MPATH: held while a copy is placed and the old one forgotten, so that a scan sees one of them. */
         struct mutex move_lock;
         _Atomic uint64_t hlc;         /* last stamp given or observed */

@@ -27,6 +27,7 @@
 #include "store/disks/trash.h"
 #include "store/engine.h"
 #include "store/memory.h"
+#include "store/mirror/due.h"
 #include "store/mirror/mirror.h"
 #include "store/readers.h"
 #include "store/recent.h"
@@ -131,8 +132,15 @@ static struct err *first_set(struct store *s)
         struct mp_set *set;
         TRY(openings__begin(s));
         TRY(outdated__disable(s));
+        for (unsigned i = 0; i < s->nmp; i++)
+                if (atomic_load(&s->mp[i]->open)) {
+                        TRY(store__drop_load(s, s->mp[i]));
+                        TRY(mirror__load(s, s->mp[i]));
+                }
         TRY(peers__load(s, &p));
         s->crashed = p.running;
+        if (p.resilver_due || (p.changed && mirror__any(s)))
+                resilver__mark(s);
         TRY(peers__save(s, &p));
         TRY(peers__set(s, &p, &set));
         LOCK_SCOPE(&s->lock);
@@ -144,11 +152,6 @@ static struct err *first_set(struct store *s)
 
 static struct err *recover(struct store *s)
 {
-        for (unsigned i = 0; i < s->nmp; i++)
-                if (atomic_load(&s->mp[i]->open)) {
-                        TRY(store__drop_load(s, s->mp[i]));
-                        TRY(mirror__load(s, s->mp[i]));
-                }
         for (unsigned i = 0; i < s->nmp; i++) {
                 struct mountpath *mp = s->mp[i];
                 if (!atomic_load(&mp->open))

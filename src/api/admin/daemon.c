@@ -332,8 +332,7 @@ static struct err *mountpath_path(struct api_req *r, const char **ret)
         return NULL;
 }
 
-/* What is there by now is brought to where it belongs by a job; the change is made whether that
- * starts or not. */
+/* A job moves the existing objects. The change is made whether that job starts now or later. */
 static struct err *after_mountpath(struct api_req *r, bool changed, bool resilver)
 {
         if (changed)

@@ -124,6 +124,22 @@ static void add_disks(struct report *r, const struct cluster_member *m, const js
         }
 }
 
+static void add_resilver(struct report *r, const struct cluster_member *m, const json_t *resilver)
+{
+        const char *state = text(resilver, "state");
+        if (strcmp(state, "running") == 0)
+                say(r->notes, "node %s is resilvering its disks", m->id);
+        else if (strcmp(state, "waiting") == 0)
+                say(r->warnings, "a resilver is due on node %s, and starts when the jobs that walk buckets have paused or ended", m->id);
+        else if (strcmp(state, "disabled") == 0)
+                say(r->warnings, "a resilver is due on node %s, but resilver.enabled is false: set it to true, or run "
+                                 "\"orlop job start resilver --node %s\"", m->id, m->target);
+        else if (strcmp(state, "full") == 0)
+                say(r->problems, "a resilver is due on node %s, and waits for free space: delete objects, or add disks", m->id);
+        else if (strcmp(state, "failed") == 0)
+                say(r->problems, "a resilver is due on node %s, and starts again after this error: %s", m->id, text(resilver, "error"));
+}
+
 static void add_links(struct report *r, const struct cluster_member *m, const json_t *bad)
 {
         for (size_t i = 0; i < json_array_size(bad); i++)
@@ -172,6 +188,7 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         add_disks(r, m, share);
         if (member_is_stopping(m))
                 say(r->problems, "node %s is stopping", m->id);
+        add_resilver(r, m, json_object_get(share, "resilver"));
         add_links(r, m, json_object_get(share, "bad_links"));
         report_metadata_judge(r->snap, r->shares, (unsigned)(m - r->snap->members), r->problems, r->warnings);
         long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));

@@ -23,7 +23,7 @@ struct report_options {
 };
 
 /* This node's share: {version, full, uploads, disks: [{path, state, away}], disabled: [PATH], bad_links: [NODE],
- * held: {BUCKET-ID: N}, rebalance: {running, rate, error},
+ * held: {BUCKET-ID: N}, rebalance: {running, rate, error}, resilver: {state, error},
  * buckets: {BUCKET-ID: {CLASS: N, estimated, names, error}}}. Buckets without objects are omitted. The caller json_decref()s. */
 MUST_CHECK struct err *report_share(struct api *a, const struct report_options *o, json_t **ret);
 /* GET /node/health of the cluster port: the same. */

@@ -14,6 +14,7 @@
 #include "flow/repair/policy.h"
 #include "flow/replica/failing.h"
 #include "jobs/kinds/kinds.h"
+#include "jobs/kinds/resilver.h"
 #include "orlop_version.h"
 #include "os/background.h"
 #include "os/clock.h"
@@ -68,6 +69,17 @@ static struct err *add_disks(struct store *store, json_t *share)
         json_object_set_new(share, "lost_chunks", json_boolean(store_has_homeless_chunks(store)));
         json_object_set_new(share, "refuses_moves", json_boolean(store_refuses_moves(store)));
         return NULL;
+}
+
+static void add_resilver(struct api *a, const struct snapshot *s, json_t *share)
+{
+        static const char *const names[] = { [RESILVER_RUNS] = "running",      [RESILVER_WAITS] = "waiting",
+                                             [RESILVER_DISABLED] = "disabled", [RESILVER_LACKS_SPACE] = "full",
+                                             [RESILVER_FAILED] = "failed" };
+        char error[256];
+        enum resilver_state state = jobs_resilver_state(a->jobs, s, error);
+        if (state != RESILVER_NOT_DUE)
+                json_object_set_new(share, "resilver", json_pack("{s:s, s:o?}", "state", names[state], "error", json_string(error)));
 }
 
 static void add_links(struct node *n, const struct snapshot *s, json_t *share)
@@ -223,6 +235,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         gateway_list_share(a->gateways, share);
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
+                add_resilver(a, s, share);
                 add_links(a->node, s, share);
                 TRY(add_rebalance(a, s, o, share));
                 add_buckets(a, s, o, share);

@@ -26,15 +26,18 @@ struct counting {
         int64_t asked_ns; /* the cluster's time when the batch's holders were asked */
 };
 
-static bool is_sound_holder(const struct counting *c, struct str name, const struct replica_report *r)
+static bool is_sound_holder(const struct counting *c, struct str name,
+                            const struct replica_report *r)
 {
         return !r->doubtful && !r->placeholder &&
-               flow__holds(&c->snap->placement, c->bucket, snapshot_digest(c->bucket, name), r->target);
+               flow__holds(&c->snap->placement, c->bucket, snapshot_digest(c->bucket, name),
+                           r->target);
 }
 
 /* Whether a target that is down, or the one to be ignored, may have a newer revision than all others. */
-static bool may_be_outdated(const struct counting *c, struct str name, const struct replica_report *reports,
-                            unsigned n, struct replica_report *scratch)
+static bool may_be_outdated(const struct counting *c, struct str name,
+                            const struct replica_report *reports, unsigned n,
+                            struct replica_report *scratch)
 {
         unsigned kept = 0;
         for (unsigned i = 0; i < n; i++)
@@ -44,7 +47,8 @@ static bool may_be_outdated(const struct counting *c, struct str name, const str
         for (unsigned i = 0; i < kept && c->without != NULL; i++)
                 if (scratch[i].spared)
                         scratch[i].doubtful = scratch[i].disk_away = true;
-        return flow__judge(c->snap, c->bucket, snapshot_digest(c->bucket, name), scratch, kept, 0).missing != NULL;
+        return flow__judge(c->snap, c->bucket, snapshot_digest(c->bucket, name), scratch, kept, 0)
+                       .missing != NULL;
 }
 
 /* The digest of the older versions that most copies of this node's revision have. */
@@ -76,7 +80,8 @@ static bool counts_first(const struct counting *c, struct str name, const char *
 
 /* One of the targets with the highest revision counts the name. Returns its
  * copies, NOT_COUNTED, or INCOMPLETE. */
-static unsigned count_name(const struct counting *c, struct str name, const struct replica_report *reports, unsigned n,
+static unsigned count_name(const struct counting *c, struct str name,
+                           const struct replica_report *reports, unsigned n,
                            struct replica_report *scratch)
 {
         const struct replica_report *own = &reports[0];
@@ -95,8 +100,9 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
                         return NOT_COUNTED;
                 lost |= order == 0 && reports[i].lost;
                 if (!flow_is_listed(c->without, reports[i].target))
-                        copies += !reports[i].deferred && ((order == 0 && reports[i].rows == rows) ||
-                                                           (being_written && is_sound_holder(c, name, &reports[i])));
+                        copies += !reports[i].deferred &&
+                                  ((order == 0 && reports[i].rows == rows) ||
+                                   (being_written && is_sound_holder(c, name, &reports[i])));
         }
         if ((lost && c->without == NULL) || may_be_outdated(c, name, reports, n, scratch))
                 return 0;
@@ -113,32 +119,37 @@ static unsigned count_found(const struct counting *c, const struct slice_survey 
 }
 
 /* For layouts with fewer than D slices in their placements. Slices on targets in maintenance add no safety, but readers use them. */
-static struct err *search_everywhere(const struct counting *c, const struct layout_ref *refs, unsigned *const *copies,
-                                     unsigned count)
+static struct err *search_everywhere(const struct counting *c, const struct layout_ref *refs,
+                                     unsigned *const *copies, unsigned count)
 {
         AUTO_ARENA struct arena a;
         struct slice_survey everywhere;
         arena_init(&a, 4096, 0);
-        TRY(flow__slice_survey(c->node, c->snap, c->bucket, refs, count, SURVEY_ALL, &a, &everywhere));
+        TRY(flow__slice_survey(c->node, c->snap, c->bucket, refs, count, SURVEY_ALL, &a,
+                               &everywhere));
         for (unsigned i = 0; i < count; i++) {
                 unsigned data = layout_data(refs[i].layout);
                 bool readable = count_found(c, &everywhere, i) >= data;
                 if (!readable && *copies[i] > 0 && c->without == NULL &&
-                    flow__slices_distinct(c->snap, &everywhere.has_some[(size_t)i * everywhere.members], NULL) >= data)
-                        TRY(flow__slices_are_readable(c->node, c->bucket, &refs[i], c->deadline, &readable));
+                    flow__slices_distinct(c->snap,
+                                          &everywhere.has_some[(size_t)i * everywhere.members],
+                                          NULL) >= data)
+                        TRY(flow__slices_are_readable(c->node, c->bucket, &refs[i], c->deadline,
+                                                      &readable));
                 *copies[i] = MIN(*copies[i], (unsigned)readable);
         }
         return NULL;
 }
 
 /* D + k slices are as safe as k + 1 copies. */
-static struct err *limit_by_slices(const struct counting *c, const struct slice_finding *findings, unsigned *const *copies,
-                                   unsigned count)
+static struct err *limit_by_slices(const struct counting *c, const struct slice_finding *findings,
+                                   unsigned *const *copies, unsigned count)
 {
         struct layout_ref refs[LAYOUT_REFS_MAX];
         unsigned *of[LAYOUT_REFS_MAX], few = 0;
         for (unsigned i = 0; i < count; i++) {
-                unsigned slices = slices_in(findings[i].anywhere), data = layout_data(findings[i].ref.layout);
+                unsigned slices = slices_in(findings[i].anywhere),
+                         data = layout_data(findings[i].ref.layout);
                 if (slices >= data) {
                         *copies[i] = MIN(*copies[i], slices - data + 1);
                         continue;
@@ -153,9 +164,11 @@ static struct err *limit_by_slices(const struct counting *c, const struct slice_
 }
 
 /* Counts the slices of the versions from the offset *at in batch->sliced on, as many as a batch may have. */
-static struct err *count_slices(const struct counting *c, const struct walk_batch *batch, size_t *at, unsigned *copies)
+static struct err *count_slices(const struct counting *c, const struct walk_batch *batch,
+                                size_t *at, unsigned *copies)
 {
-        size_t most = MIN((batch->sliced.n - *at) / sizeof(struct walk_layout), (size_t)SCATTER_ITEMS_MAX);
+        size_t most = MIN((batch->sliced.n - *at) / sizeof(struct walk_layout),
+                          (size_t)SCATTER_ITEMS_MAX);
         AUTO_FREE struct slice_finding *findings = calloc(most, sizeof(*findings));
         AUTO_FREE unsigned **of = calloc(most, sizeof(*of));
         AUTO_SCATTER struct scatter scatter;
@@ -168,7 +181,8 @@ static struct err *count_slices(const struct counting *c, const struct walk_batc
                 memcpy(&version, batch->sliced.p + *at, sizeof(version));
                 if (copies[version.name] == NOT_COUNTED)
                         continue;
-                findings[count].ref = (struct layout_ref){ batch->names[version.name].name, version.layout };
+                findings[count].ref =
+                        (struct layout_ref){ batch->names[version.name].name, version.layout };
                 flow__finding_add(&scatter, c->bucket, &findings[count], count);
                 of[count++] = &copies[version.name];
         }
@@ -180,7 +194,8 @@ static struct err *count_batch(void *arg, const struct walk_batch *batch)
 {
         struct counting *c = arg;
         AUTO_FREE unsigned *copies = calloc(batch->n + 1, sizeof(*copies));
-        AUTO_FREE struct replica_report *scratch = calloc(c->snap->member_count + 1, sizeof(*scratch));
+        AUTO_FREE struct replica_report *scratch =
+                calloc(c->snap->member_count + 1, sizeof(*scratch));
         if (copies == NULL || scratch == NULL)
                 return err_static(ERR_NO_MEMORY);
         c->asked_ns = cluster_time_ns(c->node->cluster) - (clock_mono_ns() - batch->asked_ns);
@@ -190,7 +205,8 @@ static struct err *count_batch(void *arg, const struct walk_batch *batch)
                 copies[i] = count_name(c, name->name, name->reports, name->targets, scratch);
                 if (copies[i] != INCOMPLETE)
                         continue;
-                TRY(flow__copies_are_readable(c->node, c->bucket, name->name, c->deadline, &readable));
+                TRY(flow__copies_are_readable(c->node, c->bucket, name->name, c->deadline,
+                                              &readable));
                 copies[i] = readable;
         }
         for (size_t at = 0; at < batch->sliced.n;)
@@ -208,7 +224,8 @@ static struct err *count_batch(void *arg, const struct walk_batch *batch)
 }
 
 struct err *flow_replica_count(struct node *n, const struct snapshot *s, const struct bucket *b,
-                               const char *without, int64_t deadline, replica_count_fn *fn, void *arg)
+                               const char *without, int64_t deadline, replica_count_fn *fn,
+                               void *arg)
 {
         struct counting c = { n, s, b, without, deadline, fn, arg, 0, 0 };
         AUTO_BUF struct buf position = BUF_INIT;
@@ -220,8 +237,8 @@ unsigned flow_replicas_wanted(const struct snapshot *s, const struct bucket *b)
         return MIN(bucket_copies(&b->props), flow__expected_targets(s));
 }
 
-struct err *flow_replica_missing(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
-                                 char ret_target[static NODE_ID_MAX + 1])
+struct err *flow_replica_missing(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                 struct roll_call *roll, char ret_target[static NODE_ID_MAX + 1])
 {
         TRY(flow__roll_call(n, s, b, roll));
         const char *missing = flow__uncovered(s, b, roll->reports, roll->targets);
@@ -229,16 +246,19 @@ struct err *flow_replica_missing(struct node *n, const struct snapshot *s, const
         return NULL;
 }
 
-bool flow_replica_is_latest(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, struct stamp head)
+bool flow_replica_is_latest(struct node *n, const struct snapshot *s, const struct bucket *b,
+                            struct str name, struct stamp head)
 {
         AUTO_ARENA struct arena a;
         const struct cluster_member *elsewhere = NULL;
         struct obj_meta now;
         arena_init(&a, 512, 0);
-        AUTO_ERR struct err *e = flow__replica_take_over(n, s, b, name, clock_mono_ns() + FLOW_WAIT_NS, &elsewhere);
+        AUTO_ERR struct err *e =
+                flow__replica_take_over(n, s, b, name, clock_mono_ns() + FLOW_WAIT_NS, &elsewhere);
         if (e == NULL)
                 e = flow__local_row(n, b->bid, name, &a, &now);
-        return e == NULL && elsewhere == NULL && !now.unconfirmed && stamp_cmp(now.stamp, head) == 0;
+        return e == NULL && elsewhere == NULL && !now.unconfirmed &&
+               stamp_cmp(now.stamp, head) == 0;
 }
 
 bool flow_is_at_owners(struct node *n, const struct snapshot *s, uint64_t bid)
@@ -273,11 +293,10 @@ static void add_replicated(void *arg, struct str name, unsigned copies)
 struct err *flow__replica_census(const struct census_walk *w)
 {
         const struct census_options *o = w->options;
-        struct counting c = { w->node,        w->snap,        w->bucket, o->without,
-                              o->deadline_ns, add_replicated, (void *)w, 0, 0 };
-        struct err *e =
-                flow__replica_walk_from(w->node, w->snap, w->bucket, o->position,
-                                        o->deadline_ns, count_batch, &c);
+        struct counting c = { w->node,        w->snap,   w->bucket, o->without, o->deadline_ns,
+                              add_replicated, (void *)w, 0,         0 };
+        struct err *e = flow__replica_walk_from(w->node, w->snap, w->bucket, o->position,
+                                                o->deadline_ns, count_batch, &c);
         w->sum->covered = c.covered;
         return e;
 }

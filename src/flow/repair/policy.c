@@ -48,7 +48,8 @@ const char *flow_domain_down(const struct snapshot *s)
                 for (const struct cluster_member *other = s->members; other < end; other++)
                         if (other->target[0] != '\0' && strcmp(other->label, m->label) == 0) {
                                 down += !other->up;
-                                up += other->up && !(other->target_flags & (NODE_MAINTENANCE | NODE_DECOMMISSION));
+                                up += other->up && !(other->target_flags &
+                                                     (NODE_MAINTENANCE | NODE_DECOMMISSION));
                         }
                 if (down > 1 && up == 0)
                         return m->label;
@@ -85,7 +86,8 @@ int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const st
                 return 0; /* no rebalance ends during the delay, and further changes would soon have to wait for one */
         for (unsigned i = 0; i < s->earlier_count; i++)
                 for (unsigned k = 0; k < s->earlier[i].n; k++)
-                        if (s->earlier[i].pending[k] && snapshot_member(s, str_of(s->earlier[i].ids[k])) == NULL)
+                        if (s->earlier[i].pending[k] &&
+                            snapshot_member(s, str_of(s->earlier[i].ids[k])) == NULL)
                                 return 0; /* a target was declared lost */
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i];

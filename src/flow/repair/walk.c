@@ -30,9 +30,9 @@ struct reading {
         struct buf names; /* the memory of batch.names */
         struct arena arena;
         struct scatter scatter;
-        bool *holders;    /* for each member; all false between two names */
+        bool *holders;         /* for each member; all false between two names */
         size_t scanned, bytes; /* including the names that were left out */
-        int64_t until_ns; /* clock_mono at which the batch ends in any case */
+        int64_t until_ns;      /* clock_mono at which the batch ends in any case */
         /* The name whose rows are being read: */
         struct walk_name last;
         bool open, changed; /* more rows may follow; a row shows that the holders may differ */
@@ -46,7 +46,8 @@ static struct err *reading_init(struct reading *r, const struct walk *w)
         *r = (struct reading){ .walk = w, .until_ns = now + (MAX(w->deadline, now) - now) / 4 };
         arena_init(&r->arena, (size_t)64 * 1024, NAME_ARENA_MAX);
         r->holders = arena_zalloc(&r->arena, w->snap->member_count + 1);
-        return r->holders != NULL ? flow__scatter_init(&r->scatter, w->snap) : err_static(ERR_NO_MEMORY);
+        return r->holders != NULL ? flow__scatter_init(&r->scatter, w->snap)
+                                  : err_static(ERR_NO_MEMORY);
 }
 
 static void reading_fini(struct reading *r)
@@ -65,7 +66,8 @@ static struct err *add_name(struct reading *r, struct walk_name name)
 {
         const struct snapshot *s = r->walk->snap;
         size_t asked = 0;
-        flow__mark_holders(s, r->walk->bucket, snapshot_digest(r->walk->bucket, name.name), r->holders);
+        flow__mark_holders(s, r->walk->bucket, snapshot_digest(r->walk->bucket, name.name),
+                           r->holders);
         for (unsigned i = 0; i < s->member_count; i++)
                 if (r->holders[i]) {
                         r->holders[i] = false;
@@ -86,7 +88,8 @@ static struct err *begin_name(struct reading *r, struct str name, const struct o
 {
         r->last = (struct walk_name){ .name = str_arena(&r->arena, name) };
         r->open = r->last.name.p != NULL;
-        r->changed = head->revision_epoch > r->walk->baseline || head->unconfirmed; /* as a placeholder is */
+        r->changed = head->revision_epoch > r->walk->baseline ||
+                     head->unconfirmed; /* as a placeholder is */
         r->sliced_from = r->batch.sliced.n;
         r->scanned++;
         r->bytes += name.n;
@@ -98,10 +101,12 @@ static void note_row(struct reading *r, const struct obj_meta *m)
         const struct walk *w = r->walk;
         *(m->backup ? &r->last.backup : &r->last.counted) = true;
         r->batch.held += !m->backup && !m->marker;
-        r->last.misshapen |= flow__is_misshapen(w->snap, w->bucket, m, store_small_max(w->node->store));
+        r->last.misshapen |=
+                flow__is_misshapen(w->snap, w->bucket, m, store_small_max(w->node->store));
         r->changed |= m->deferred;
         if (m->layout != 0)
-                buf_add(&r->batch.sliced, &(struct walk_layout){ r->batch.n, m->layout }, sizeof(struct walk_layout));
+                buf_add(&r->batch.sliced, &(struct walk_layout){ r->batch.n, m->layout },
+                        sizeof(struct walk_layout));
 }
 
 /* Whether this target holds the name, and counts it for quotas only if it is the owner. */
@@ -121,7 +126,8 @@ static struct err *end_name(struct reading *r)
         if (!r->open)
                 return NULL;
         r->open = false;
-        if (r->walk->baseline == 0 || r->changed || r->last.misshapen || !is_in_place(r->walk, &r->last))
+        if (r->walk->baseline == 0 || r->changed || r->last.misshapen ||
+            !is_in_place(r->walk, &r->last))
                 return add_name(r, r->last);
         r->batch.sliced.n = r->sliced_from;
         return NULL;
@@ -130,7 +136,8 @@ static struct err *end_name(struct reading *r)
 static bool is_full(const struct reading *r)
 {
         return r->scanned >= SCATTER_ITEMS_MAX || r->bytes >= SCATTER_BYTES_MAX ||
-               (r->batch.n >= SCATTER_CALL_MAX && (flow__scatter_is_full(&r->scatter) || clock_mono_ns() >= r->until_ns));
+               (r->batch.n >= SCATTER_CALL_MAX &&
+                (flow__scatter_is_full(&r->scatter) || clock_mono_ns() >= r->until_ns));
 }
 
 static struct err *take_row(struct reading *r, struct str key, const struct obj_meta *m)
@@ -152,10 +159,12 @@ static struct err *read_range(struct reading *r, struct buf *from, struct str to
         struct str key;
         struct obj_meta m;
         struct err *e = NULL;
-        TRY(store_scan_open_versions(r->walk->node->store, r->walk->bucket->bid, STR_NONE, STR_NONE, true, &scan));
+        TRY(store_scan_open_versions(r->walk->node->store, r->walk->bucket->bid, STR_NONE, STR_NONE,
+                                     true, &scan));
         store_scan_seek(scan, buf_str(from));
         buf_clear(from);
-        while (e == NULL && store_scan_next(scan, false, &key, &m) && (to.n == 0 || str_cmp(key, to) < 0)) {
+        while (e == NULL && store_scan_next(scan, false, &key, &m) &&
+               (to.n == 0 || str_cmp(key, to) < 0)) {
                 if (!object_is_older(key)) {
                         e = end_name(r);
                         if (e == NULL && is_full(r)) {
@@ -178,8 +187,10 @@ static struct err *read_name(struct reading *r, struct str name)
         struct str key;
         struct obj_meta m;
         struct err *e = NULL;
-        TRY(store_scan_open_versions(r->walk->node->store, r->walk->bucket->bid, name, STR_NONE, true, &scan));
-        while (e == NULL && store_scan_next(scan, false, &key, &m) && str_eq(object_name_of(key), name))
+        TRY(store_scan_open_versions(r->walk->node->store, r->walk->bucket->bid, name, STR_NONE,
+                                     true, &scan));
+        while (e == NULL && store_scan_next(scan, false, &key, &m) &&
+               str_eq(object_name_of(key), name))
                 e = take_row(r, key, &m);
         TRY(err_first(e, store_scan_close(scan)));
         return end_name(r);
@@ -220,8 +231,12 @@ static struct err *compare(struct reading *r)
         const struct walk *w = r->walk;
         struct walk_batch *batch = &r->batch;
         TRY(buf_err(&batch->sliced));
-        const struct survey_args q = { .bid = w->bucket->bid, .epoch = w->snap->placement.epoch, .has_deep = true, .deep = w->deep };
-        const struct scatter_call call = { RPC_ARGS(&flow__survey_spec, &q), batch->n == 1 && !w->deep ? ONE_WAIT_NS : WAIT_NS,
+        const struct survey_args q = { .bid = w->bucket->bid,
+                                       .epoch = w->snap->placement.epoch,
+                                       .has_deep = true,
+                                       .deep = w->deep };
+        const struct scatter_call call = { RPC_ARGS(&flow__survey_spec, &q),
+                                           batch->n == 1 && !w->deep ? ONE_WAIT_NS : WAIT_NS,
                                            encode_name, take_reports, batch };
         batch->asked_ns = clock_mono_ns();
         TRY(flow__scatter_run(w->node, &r->scatter, &call));
@@ -229,7 +244,8 @@ static struct err *compare(struct reading *r)
                 AUTO_ARENA struct arena a;
                 struct walk_name *name = &batch->names[i];
                 arena_init(&a, 512, 0);
-                TRY(flow__local_report(w->node, w->bucket->bid, name->name, w->deep, &a, name->reports, NULL));
+                TRY(flow__local_report(w->node, w->bucket->bid, name->name, w->deep, &a,
+                                       name->reports, NULL));
                 name->reports->target = w->snap->target != NULL ? w->snap->target->id : "";
         }
         return batch->n > 0 || batch->next.n > 0 ? w->fn(w->arg, batch) : NULL;
@@ -263,10 +279,16 @@ static struct err *walk_list(const struct walk *w, struct str list)
         return NULL;
 }
 
-static struct walk walk_of(struct node *n, const struct snapshot *s, const struct bucket *b, walk_batch_fn *fn, void *arg)
+static struct walk walk_of(struct node *n, const struct snapshot *s, const struct bucket *b,
+                           walk_batch_fn *fn, void *arg)
 {
-        return (struct walk){ .node = n, .snap = s, .bucket = b, .deadline = INT64_MAX,
-                              .deep = bucket_versions(&b->props) != VERSIONS_OFF, .fn = fn, .arg = arg };
+        return (struct walk){ .node = n,
+                              .snap = s,
+                              .bucket = b,
+                              .deadline = INT64_MAX,
+                              .deep = bucket_versions(&b->props) != VERSIONS_OFF,
+                              .fn = fn,
+                              .arg = arg };
 }
 
 struct err *flow__replica_walk(struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -282,8 +304,9 @@ struct err *flow__replica_walk(struct node *n, const struct snapshot *s, const s
         return walk_range(&w, &from, range->to);
 }
 
-struct err *flow__replica_walk_from(struct node *n, const struct snapshot *s, const struct bucket *b, struct buf *position,
-                                    int64_t deadline, walk_batch_fn *fn, void *arg)
+struct err *flow__replica_walk_from(struct node *n, const struct snapshot *s,
+                                    const struct bucket *b, struct buf *position, int64_t deadline,
+                                    walk_batch_fn *fn, void *arg)
 {
         AUTO_BUF struct buf start = BUF_INIT;
         struct walk w = walk_of(n, s, b, fn, arg);
@@ -294,8 +317,9 @@ struct err *flow__replica_walk_from(struct node *n, const struct snapshot *s, co
         return start.n > 0 ? walk_range(&w, position, buf_str(&start)) : NULL;
 }
 
-struct err *flow__replica_compare(struct node *n, const struct snapshot *s, const struct bucket *b, const struct str *names,
-                                  unsigned count, walk_batch_fn *fn, void *arg)
+struct err *flow__replica_compare(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                  const struct str *names, unsigned count, walk_batch_fn *fn,
+                                  void *arg)
 {
         struct walk w = walk_of(n, s, b, fn, arg);
         AUTO_READING struct reading r;

@@ -37,18 +37,22 @@ const struct replica_report *flow__walk_report(const struct walk_name *name, con
 struct walk_range {
         struct str from, to; /* the first name, and one beyond the last; empty: no limit */
         struct str only;     /* if not empty, these names instead (buf_add_lstr) */
-        uint64_t baseline;   /* if not 0, the names that show no change since then are left out (baseline.h) */
+        uint64_t
+                baseline; /* if not 0, the names that show no change since then are left out (baseline.h) */
 };
 /* Calls fn for each batch of names that have a head here; tombstones and placeholders count. An
  * error of fn ends the walk. The reports cover all versions. With a baseline, a batch can be empty. */
-MUST_CHECK struct err *flow__replica_walk(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                          const struct walk_range *range, walk_batch_fn *fn, void *arg);
+MUST_CHECK struct err *flow__replica_walk(struct node *n, const struct snapshot *s,
+                                          const struct bucket *b, const struct walk_range *range,
+                                          walk_batch_fn *fn, void *arg);
 /* Walks from the name `position` to the last, and then from the first to that one. Batches shrink as the deadline
  * (clock_mono) approaches. After an error of fn, `position` is the start of the next batch. After success it is empty. */
-MUST_CHECK struct err *flow__replica_walk_from(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                               struct buf *position, int64_t deadline, walk_batch_fn *fn, void *arg);
+MUST_CHECK struct err *flow__replica_walk_from(struct node *n, const struct snapshot *s,
+                                               const struct bucket *b, struct buf *position,
+                                               int64_t deadline, walk_batch_fn *fn, void *arg);
 /* Calls fn for one batch of these names, which need no record here. Only their heads are compared. */
-MUST_CHECK struct err *flow__replica_compare(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                             const struct str *names, unsigned count, walk_batch_fn *fn, void *arg);
+MUST_CHECK struct err *flow__replica_compare(struct node *n, const struct snapshot *s,
+                                             const struct bucket *b, const struct str *names,
+                                             unsigned count, walk_batch_fn *fn, void *arg);
 
 #endif

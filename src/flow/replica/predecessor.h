@@ -23,7 +23,8 @@ struct flow_predecessor {
         /* As flow__replica_walk(), over the names of which this target has old slices. Only the batch's names and their
          * reports are set. */
         struct err *(*walk)(struct node *n, const struct snapshot *s, const struct bucket *b,
-                            struct err *(*fn)(void *arg, const struct walk_batch *batch), void *arg);
+                            struct err *(*fn)(void *arg, const struct walk_batch *batch),
+                            void *arg);
 };
 
 #endif

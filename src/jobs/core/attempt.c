@@ -91,10 +91,12 @@ struct err *job__delete(struct job *j, const struct bucket *b, struct str name)
 
 /* ---- before an attempt ---- */
 
-/* Waits until this target is in the map and has its lease. */
+/* Waits until this target is in the map and has its lease, and no job excludes this one. */
 static struct err *await_membership(struct job *j, uint64_t *ret_epoch)
 {
         for (; !j->abort; clock_sleep_ns(POLL_NS)) {
+                if (job__pauses(j))
+                        continue;
                 bool leased = has_lease(j);
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(job_node(j)->cluster);
                 *ret_epoch = snapshot_owners_epoch(s);

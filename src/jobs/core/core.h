@@ -5,6 +5,7 @@
 
 #include <stdatomic.h>
 
+#include "jobs/core/exclusive.h"
 #include "jobs/core/job.h"
 #include "jobs/core/kind.h"
 #include "os/thread.h"
@@ -13,6 +14,7 @@
 
 struct job {
         bool obsolete; /* lock: the job has ended without this part, whose result no longer counts */
+        bool paused, superseded; /* lock: see exclusive.h */
         struct pool_task task; /* the pool's */
         struct list link;      /* lock */
         struct jobs *js;
@@ -75,10 +77,14 @@ struct jobs {
         _Atomic int64_t looked_ns; /* at the node's load, clock_mono */
         _Atomic int pressure;      /* what it was */
         struct regular *regular; /* null until jobs_begin */
+        const struct job_kind *awaited; /* lock: walks are held for a job of this kind; or null */
+        struct job_retry retry;
 };
 
 /* What is shown of a job. Lock held. */
 void jobs__snap_locked(const struct job *j, struct job_snap *ret);
+/* Asks a job to end that has not been aborted yet. Lock held. */
+void job__abort_locked(struct job *j, const char *why);
 /* The job of this id, or null. Lock held. */
 struct job *jobs__find_locked(struct jobs *js, const char *id);
 /* Whether a snapshot answers a question; `kind` is the question's, null if unknown or any. */

@@ -21,6 +21,12 @@ static inline bool job__has_document(const struct job_plan *p)
 {
         return p->kind->trait != JOB_ASKED && (job__change(p) != JOB_CHANGE_NOTHING || p->kind->trait != JOB_DEMAND);
 }
+/* Whether this job excludes others, although its only target is down. Its document then ends, and
+ * the target starts the job again when it returns. */
+static inline bool job__plan_is_stranded(const struct job_plan *p, const struct snapshot *s)
+{
+        return p->kind->conflict == JOB_MOVES_ALONE && snapshot_node(s, str_of(p->node)) == NULL;
+}
 /* Reads one. JOB_NOT_FOUND. */
 MUST_CHECK struct err *jobs__doc_get(struct jobs *js, const char *id, struct job_doc *ret);
 /* Begins the next round of a running job, unless this round is over already. Any node. */

@@ -40,6 +40,8 @@ struct err *jobs_new(struct node *n, struct pool *p, const struct job_table *kin
         js->kinds = kinds;
         js->pool = p;
         mutex_init(&js->lock, "jobs", RANK_JOBS);
+        mutex_init(&js->retry.starting, "jobs.starting", RANK_ANY);
+        mutex_init(&js->retry.lock, "jobs.retry", RANK_LEAF);
         cond_init(&js->ended);
         list_init(&js->all);
         *ret = js;
@@ -73,6 +75,8 @@ void jobs_free(struct jobs *js)
                 job_free(LIST_ENTRY(pos, struct job, link));
         jobs__peers_free(js->peers);
         cond_fini(&js->ended);
+        mutex_fini(&js->retry.lock);
+        mutex_fini(&js->retry.starting);
         mutex_fini(&js->lock);
         free(js->states);
         free(js);
@@ -104,11 +108,16 @@ static struct err *conflict_locked(struct jobs *js, const struct job_kind *kind,
                 const struct job *other = LIST_ENTRY(pos, struct job, link);
                 const struct job_snap *s = &other->snap;
 
+                if (other->paused && kind->conflict == JOB_MOVES_ALONE)
+                        continue;
                 if (s->end_ns == 0 && !(ignore_rebalance && s->kind->conflict == JOB_MOVES))
                         TRY(jobs__excludes(s, kind, &spec->src, &spec->dst,
                                            jobs__overlap(&other->reach, &spec->reach, &spec->src,
                                                          &spec->dst)));
         }
+        if (js->awaited && kind->conflict == JOB_WALKS)
+                return err_new(ERR_CONFLICT, "a %s is about to start, cannot run %s concurrently",
+                               js->awaited->name, kind->name);
         return NULL;
 }
 

@@ -85,12 +85,16 @@ static struct err *check_rival(void *arg, struct job_doc *d)
                 return NULL; /* on different targets */
         if (r->ignore_rebalance && job__plan_moves_all(d->plan))
                 return NULL;
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(r->js->node->cluster);
+        if (job__plan_is_stranded(d->plan, snap))
+                return NULL;
         job__doc_snap(d, &s);
         const struct job_reach running = job__plan_reach(d->plan),
                                wanted = job__plan_reach(r->plan);
         struct err *e = jobs__excludes(&s, r->plan->kind, &r->plan->src, &r->plan->dst,
                                        jobs__overlap(&running, &wanted, &s.src, &s.dst));
-        if (!e || s.kind != r->plan->kind || !s.kind->work->once || !is_just_ending(r->js, s.id))
+        bool awaitable = s.kind->conflict == JOB_MOVES_ALONE || (s.kind == r->plan->kind && s.kind->work->once);
+        if (!e || !awaitable || !is_just_ending(r->js, s.id))
                 return e;
         err_free(e);
         return NULL;

@@ -171,6 +171,19 @@ static bool matches_locked(const struct job *j, const struct job_query *q, const
         return jobs__matches(&s, q, kind);
 }
 
+void job__abort_locked(struct job *j, const char *why)
+{
+        size_t n = (size_t)snprintf(j->snap.abort_err, sizeof(j->snap.abort_err), "%s[%s] aborted", j->snap.kind->name,
+                                    j->snap.id);
+        if (str_starts(str_of(why), str_of(j->snap.abort_err))) /* the job's document says it in full */
+                str_copy(j->snap.abort_err, sizeof(j->snap.abort_err), str_of(why));
+        else
+                snprintf(j->snap.abort_err + n, sizeof(j->snap.abort_err) - n, ": %s", why);
+        j->snap.aborted = true;
+        atomic_store(&j->abort, true);
+        log_limited(LOG_INFO, 0, "%s[%s] is stopping: %s", j->snap.kind->name, j->snap.id, why);
+}
+
 /* One that is idle and still shown as running ends as aborted, too: who waits for it is told so. */
 struct err *jobs_abort(struct jobs *js, const struct job_query *q, const char *why)
 {
@@ -182,15 +195,7 @@ struct err *jobs_abort(struct jobs *js, const struct job_query *q, const char *w
 
                 if ((j->snap.end_ns != 0 && !lingers(&j->snap)) || j->snap.aborted || !matches_locked(j, q, kind))
                         continue;
-                size_t n = (size_t)snprintf(j->snap.abort_err, sizeof(j->snap.abort_err), "%s[%s] aborted", j->snap.kind->name,
-                                            j->snap.id);
-                if (str_starts(str_of(why), str_of(j->snap.abort_err))) /* the job's document says it in full */
-                        str_copy(j->snap.abort_err, sizeof(j->snap.abort_err), str_of(why));
-                else
-                        snprintf(j->snap.abort_err + n, sizeof(j->snap.abort_err) - n, ": %s", why);
-                j->snap.aborted = true;
-                atomic_store(&j->abort, true);
-                log_limited(LOG_INFO, 0, "%s[%s] is stopping: %s", j->snap.kind->name, j->snap.id, why);
+                job__abort_locked(j, why);
         }
         return NULL;
 }

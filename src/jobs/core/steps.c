@@ -54,6 +54,8 @@ static bool all_ended(const struct job_whole_view *v)
 enum job_whole_step job__whole_step(const struct job_whole_view *v, const struct job_part_end **ret_why)
 {
         *ret_why = NULL;
+        if (v->stranded && v->doc != JOB_DOC_ENDED) /* the target would take STOP for an operator's */
+                return JOB_WHOLE_END;
         switch (v->doc) {
         case JOB_DOC_ENDED:
                 return JOB_WHOLE_WAIT;

@@ -49,6 +49,7 @@ struct job_whole_view {
         int64_t since_ns;   /* how long it has been stopping */
         bool superseded;    /* there is a newer one of its kind that takes its place */
         bool gone;          /* the only target that takes part has left the cluster */
+        bool stranded;      /* job__plan_is_stranded() */
         bool moved;         /* all targets take part, and their set has changed since the start */
         const char *const *targets; /* those that take part, of the present map */
         unsigned ntargets;

@@ -87,6 +87,8 @@ static void test_whole(void **state)
         assert_int_equal(job__whole_step(&v, &why), JOB_WHOLE_END);
         v = (struct job_whole_view){ .doc = JOB_DOC_RUNNING }; /* no target at all: nobody can have done it */
         assert_int_equal(job__whole_step(&v, &why), JOB_WHOLE_WAIT);
+        v.stranded = true;
+        assert_int_equal(job__whole_step(&v, &why), JOB_WHOLE_END);
 }
 
 /* ---- a small world ---- */

@@ -297,6 +297,7 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
         v.since_ns = llabs(date_now_ns() - d->changed_ns);
         v.superseded = job__plan_moves_all(p) && strcmp(p->id, l->newest_rebalance) != 0;
         v.gone = p->node[0] != '\0' && !snapshot_member(l->snap, str_of(p->node));
+        v.stranded = job__plan_is_stranded(p, l->snap);
         v.moved = p->node[0] == '\0' && p->epoch != v.epoch_now;
         switch (job__whole_step(&v, &why)) {
         case JOB_WHOLE_WAIT:
@@ -314,6 +315,8 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
                         TRY(p->kind->work->end(l->js, p)); /* else it is looked at again */
                 if (d->state == JOB_DOC_RUNNING && v.moved && v.change == JOB_CHANGE_NOTHING && !job__plan_moves_all(p))
                         note_missing_part(l->snap, d, &v);
+                if (d->state == JOB_DOC_RUNNING && v.stranded)
+                        snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target is down", p->kind->name, p->id);
                 set_ended(d, ends, v.nends);
                 break;
         }

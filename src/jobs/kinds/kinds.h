@@ -218,8 +218,8 @@ bool job_query_means_rebalance(const struct job_query *q);
 MUST_CHECK struct err *jobs_rebalance_of_change(struct jobs *js, char ret_id[static 40]);
 /* Whether the loss or return of a disk of this node requires a rebalance that is not complete yet. */
 bool jobs_disks_await_rebalance(struct jobs *js, const struct snapshot *snap);
-/* Starts a resilver here after a change of this node's mountpaths, in place of one that runs.
- * Nothing happens if resilver.enabled is false, or this node is no target. */
+/* Makes a resilver due here after a change of this node's mountpaths, and starts it as soon as it
+ * may run, in place of one that runs. Nothing happens if this node is no target. */
 MUST_CHECK struct err *jobs_resilver_of_change(struct jobs *js, const char *why);
 /* Tests the disk of a mountpath, and takes it out of service if it fails (wire: fshc); a resilver
  * follows. MOUNTPATH_NOT_FOUND, BUSY: it is out already; INVALID: it is the last active one. */

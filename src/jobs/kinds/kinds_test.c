@@ -10,9 +10,12 @@
 
 #include "flow/own/owner.h"
 #include "flow/shard/shard.h"
+#include "jobs/core/kind.h"
 #include "jobs/kinds/kinds.h"
+#include "jobs/kinds/resilver.h"
 #include "jobs/table.h"
 #include "os/clock.h"
+#include "store/resilver.h"
 
 struct fixture {
         char dir[64];
@@ -432,9 +435,80 @@ static void test_by_name(void **state)
         assert_true(exists(f, "a", "o"));
 }
 
+/* Ignores an abort, as a job does that waits for a disk. */
+static struct err *until_released(struct job *j, void *released)
+{
+        (void)j;
+        while (!atomic_load((atomic_bool *)released))
+                clock_sleep_ns(NS_PER_MS);
+        return NULL;
+}
+
+static enum resilver_state look_for_resilver(struct fixture *f)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(f->node.cluster);
+
+        ok(job_kind_find(&job_kinds, STR("resilver"))->work->look(f->jobs, s));
+        return jobs_resilver_state(f->jobs, s, (char[256]){ "" });
+}
+
+static struct job_snap newest_resilver(struct fixture *f, unsigned count)
+{
+        struct job_snap *all;
+        unsigned n;
+
+        ok(jobs_query(f->jobs, &(struct job_query){ .kind = STR("resilver") }, &f->arena, &all, &n));
+        assert_int_equal(n, count);
+        return all[0];
+}
+
+static void test_resilver_ends_walks_that_cannot_pause(void **state)
+{
+        struct fixture *f = *state;
+        static atomic_bool released;
+        const struct job_spec walk = { .kind = "cleanup-store", .run = until_released, .arg = &released };
+        char id[40];
+
+        ok(jobs_start(f->jobs, &walk, id));
+        ok(jobs_resilver_of_change(f->jobs, "test"));
+        enum resilver_state meanwhile = look_for_resilver(f);
+        AUTO_ERR struct err *refused = jobs_start(f->jobs, &walk, (char[40]){ "" });
+        released = true;
+        assert_int_equal(meanwhile, RESILVER_WAITS);
+        assert_int_equal(err_code(refused), ERR_CONFLICT);
+        assert_non_null(strstr(ended(f, id).abort_err, "a resilver is due"));
+        (void)look_for_resilver(f);
+        assert_false(ended(f, newest_resilver(f, 1).id).aborted);
+        assert_int_equal(look_for_resilver(f), RESILVER_NOT_DUE);
+        ok(jobs_start(f->jobs, &walk, id));
+}
+
+static void test_stopped_resilver_is_not_due(void **state)
+{
+        struct fixture *f = *state;
+        static atomic_bool released;
+        const struct job_spec other = { .kind = "lru", .run = until_released, .arg = &released };
+
+        for (unsigned i = 0; i < 4; i++) /* the resilver waits for a worker */
+                ok(jobs_start(f->jobs, &other, (char[40]){ "" }));
+        ok(jobs_resilver_of_change(f->jobs, "test"));
+        ok(jobs_abort(f->jobs, &(struct job_query){ .kind = STR("resilver") }, "user abort"));
+        released = true;
+        assert_true(ended(f, newest_resilver(f, 1).id).aborted);
+        assert_int_equal(look_for_resilver(f), RESILVER_NOT_DUE);
+
+        ok(store_resilver_request(f->node.store)); /* a stop does not cover a later change */
+        uint64_t stopped = store_resilver_due(f->node.store);
+        ok(store_resilver_request(f->node.store));
+        ok(store_resilver_dismiss(f->node.store, stopped));
+        assert_int_not_equal(store_resilver_due(f->node.store), 0);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(test_resilver_ends_walks_that_cannot_pause, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_stopped_resilver_is_not_due, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_delete, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_delete_workers, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_copy, setup, teardown),

@@ -1,14 +1,21 @@
 /* jobs/kinds/mirror.c: make-n-copies: has every object of a bucket have as many copies on different mountpaths as the bucket
  * wants, and no more. Writes have theirs from the start (store/mirror/mirror.c); this is for what was there before. Each target
- * does it for all that lies on its own mountpaths. */
+ * does it for all that lies on its own mountpaths. A target that has missed the job starts its own. */
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 
 #include <stdio.h>
 
 #include "flow/bucket_changes.h"
+#include "jobs/core/docs.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
+#include "os/date.h"
+#include "os/random.h"
+#include "store/resilver.h"
+
+#define ID_LEN 10
+#define LOOK_NS (2 * NS_PER_SEC)
 
 static struct err *mirror(struct job *j, void *plan)
 {
@@ -23,15 +30,63 @@ static struct err *mirror(struct job *j, void *plan)
         return store_mirror(job_node(j)->store, p->bid, job__so_far, &so_far);
 }
 
+static struct err *plan_for(struct jobs *js, const struct bucket *b, unsigned copies, struct job_plan **ret)
+{
+        TRY(job__plan_new(jobs__kind(js, "make-n-copies"), ret));
+        (*ret)->bck = b->bck;
+        (*ret)->bid = b->bid;
+        snprintf((*ret)->ctlmsg, sizeof((*ret)->ctlmsg), "copies:%u", copies);
+        return NULL;
+}
+
 struct err *job_start_mirror(struct jobs *js, const struct bucket *b, unsigned copies, char ret_id[static 40])
 {
         struct job_plan *p;
 
-        TRY(job__plan_new(jobs__kind(js, "make-n-copies"), &p));
-        p->bck = b->bck;
-        p->bid = b->bid;
-        snprintf(p->ctlmsg, sizeof(p->ctlmsg), "copies:%u", copies);
+        TRY(plan_for(js, b, copies, &p));
         return jobs__launch(js, p, ret_id);
+}
+
+static struct err *find_running(void *arg, struct job_doc *d)
+{
+        *(bool *)arg |= d->plan->kind->work->part == mirror;
+        return NULL;
+}
+
+/* A job that was stopped or has failed is not repeated: its client knows of that. */
+static struct err *start_if_missed(struct jobs *js, const struct snapshot *snap, const struct bucket *b)
+{
+        const struct job_query q = { .kind = STR("make-n-copies"), .bck = b->bck };
+        AUTO_ARENA struct arena a;
+        struct job_snap *newest;
+        struct job_plan *p;
+        bool running = false;
+        unsigned n;
+
+        arena_init(&a, 4096, 0);
+        TRY(jobs_query(js, &q, &a, &newest, &n));
+        if (jobs__has_peers(js))
+                TRY(jobs__doc_each(js, false, find_running, &running));
+        if (running || (n > 0 && (newest->end_ns == 0 || newest->aborted)))
+                return NULL;
+        TRY(plan_for(js, b, (unsigned)b->props.mirror.copies, &p));
+        random_id(p->id, ID_LEN);
+        p->start_ns = date_now_ns();
+        str_copy(p->node, sizeof(p->node), str_of(snap->target->id));
+        return jobs__start_part(js, p, false);
+}
+
+/* The start was refused, or this target was down when the bucket's setting changed. */
+static struct err *look(struct jobs *js, const struct snapshot *snap)
+{
+        for (size_t i = 0; i < snap->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(snap, i);
+
+                if (b->props.mirror.enabled && !bck_is_removed(&b->bck) &&
+                    store_mirror_is_due(jobs__node(js)->store, b->bid))
+                        TRY(start_if_missed(js, snap, b));
+        }
+        return NULL;
 }
 
 static struct err *refuse(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
@@ -41,4 +96,4 @@ static struct err *refuse(struct jobs *js, const struct job_start_args *a, char 
         return err_new(ERR_NOT_IMPLEMENTED, "xaction \"%s\" is not implemented", a->kind->name);
 }
 
-const struct job_work job_work_mirror = { .part = mirror, .start = refuse };
+const struct job_work job_work_mirror = { .part = mirror, .start = refuse, .look = look, .look_every_ns = LOOK_NS };

@@ -34,6 +34,8 @@ struct peers {
         unsigned nunsure;
         uint64_t sizes[STORE_MOUNTPATHS_MAX]; /* by mountpath.index, as placement uses them; all 0: equal shares */
         bool mixed;
+        bool changed;      /* a disk remembers other active disks than these */
+        bool resilver_due; /* a disk has the mark; peers__save() writes store.resilver_due instead */
         bool running;   /* a disk is in use, or was when its last run ended (trust.h) */
         uint64_t doubt; /* not 0: records are missing (trust.h) */
         struct homes homes;

@@ -22,6 +22,7 @@
 #include "store/engine.h"
 #include "store/faults.h"
 #include "store/memory.h"
+#include "store/mirror/due.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/resilver.h"
 #include "store/slices.h"
@@ -238,7 +239,8 @@ static struct err *stop_placing(struct store *s, struct mountpath *mp)
 static struct err *forget_peers(struct mountpath *mp)
 {
         static const char *const names[] = { "peers",  "absent", "mended", "outdated", "unsure",
-                                             "weight", "mixed",  "opened", "openings", "homes" };
+                                             "weight", "mixed",  "opened", "openings", "homes",
+                                             RESILVER_DUE_ROW };
         struct commit_row rows[ARRAY_LEN(names)];
         for (unsigned i = 0; i < ARRAY_LEN(names); i++)
                 rows[i] = (struct commit_row){ RECORDS_META, str_of(names[i]), STR_NONE, true };
@@ -302,6 +304,7 @@ static struct err *lose(struct store *s, struct mountpath *mp)
         struct err *e = remember_change(s, NULL, &p);
         if (!e) {
                 p.mixed = true;
+                resilver__mark(s);
                 e = peers__publish(s, &p);
         }
         if (e) {
@@ -583,6 +586,7 @@ static void revive(struct store *s, struct mountpath *mp)
         log_err(LOG_ERROR, LOG_FOLDER, e, "%s: could not be opened again", mp->path);
         atomic_store(&mp->state, MOUNTPATH_DISABLED);
         atomic_store(&mp->unopened, true);
+        resilver__mark(s);
         e = remember_change(s, NULL, &p);
         if (!e)
                 e = peers__publish(s, &p);

@@ -11,6 +11,7 @@
 #include "store/disks/homes.h"
 #include "store/disks/openings.h"
 #include "store/engine.h"
+#include "store/mirror/due.h"
 
 static bool has(char (*ids)[32], unsigned n, const char *id)
 {
@@ -193,7 +194,7 @@ static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)
                 same = same && has(p->active, p->nactive, peers[i]);
         }
         if (found && !same)
-                p->mixed = true;
+                p->mixed = p->changed = true;
         TRY(get_ids(mp, STR("absent"), known, nknown, &found));
         TRY(get_ids(mp, STR("mended"), p->mended, &p->nmended, &found));
         /* Programs of before did not note it: what they took out long ago is no loss of today. */
@@ -201,6 +202,8 @@ static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)
                 TRY(get_ids(mp, STR("absent"), p->mended, &p->nmended, &found));
         TRY(get_ids(mp, STR("mixed"), unused, &nunused, &mixed));
         p->mixed |= mixed;
+        TRY(get_ids(mp, STR(RESILVER_DUE_ROW), unused, &nunused, &found));
+        p->resilver_due |= found;
         TRY(load_trust(mp, p));
         TRY(load_size(mp, p));
         return peers__load_outdated(mp, p);
@@ -291,6 +294,7 @@ struct err *peers__save(struct store *s, const struct peers *p)
                   { (const char *)&p->doubt, sizeof p->doubt },
                   p->doubt == 0 },
                 { RECORDS_META, STR("homes"), buf_str(&homes), homes.n == 0 },
+                { RECORDS_META, STR(RESILVER_DUE_ROW), STR(""), atomic_load(&s->resilver_due) == 0 },
                 { RECORDS_META, STR("mixed"), STR(""), !p->mixed }
         };
         for (unsigned i = 0; i < s->nmp; i++)

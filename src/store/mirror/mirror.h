@@ -33,6 +33,8 @@ struct mirror_number mirror__number(const struct mp_set *set, uint64_t bid);
 MUST_CHECK struct err *mirror__load(struct store *s, struct mountpath *mp);
 /* Has all active mountpaths remember them; nobody stands in a set. */
 MUST_CHECK struct err *mirror__save(struct store *s);
+/* Whether a bucket is mirrored. The caller holds store.lock, or is opening the store. */
+bool mirror__any(const struct store *s);
 /* A pass has shown that every object of a bucket has so many copies, and none has more. */
 MUST_CHECK struct err *mirror__all_have(struct store *s, uint64_t bid, unsigned copies);
 /* The first n mountpaths of a key by weight, home first; how many there are. */

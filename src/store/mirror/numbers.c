@@ -7,6 +7,7 @@
 #include "store/commit/commit.h"
 #include "store/engine.h"
 #include "store/mirror/table.h"
+#include "store/resilver.h"
 
 #include <stdio.h>
 
@@ -111,6 +112,21 @@ static struct err *change_row(struct store *s, struct mirror_row row)
 static bool is_complete(const struct mp_set *set)
 {
         return !set->unopened && !set->tombstones;
+}
+
+bool mirror__any(const struct store *s)
+{
+        for (unsigned i = 0; i < s->mirror->nrows; i++)
+                if (s->mirror->rows[i].want > 1)
+                        return true;
+        return false;
+}
+
+bool store_mirror_is_due(struct store *s, uint64_t bid)
+{
+        LOCK_SCOPE(&s->lock);
+        const struct mirror_row *row = mirror__row(s->mirror, bid);
+        return row && row->least < row->want && is_complete(s->sets);
 }
 
 static struct err *want(struct store *s, uint64_t bid, uint8_t copies)

@@ -297,7 +297,11 @@ static struct err *settle(struct store *s, const struct mp_set *walked)
         TRY(peers__load(s, &p));
         p.mixed = !peers__places_like(&p, walked); /* a change of weights may have failed halfway */
         TRY(store__set_withdraw(s));
-        return peers__publish(s, &p);
+        uint64_t due = atomic_exchange(&s->resilver_due, 0);
+        struct err *e = peers__publish(s, &p);
+        if (e)
+                atomic_store(&s->resilver_due, due);
+        return e;
 }
 
 struct err *store_resilver(struct store *s, bool (*go_on)(void *arg, uint64_t objects, uint64_t bytes), void *arg)
@@ -308,7 +312,7 @@ struct err *store_resilver(struct store *s, bool (*go_on)(void *arg, uint64_t ob
         store__set_leave(set);
         TRY(walk_all(&w, set));
         TRY(corrupt_left(&w));
-        if (set->mixed)
+        if (set->mixed || atomic_load(&s->resilver_due) != 0)
                 TRY(settle(s, set));
         set = atomic_load(&s->set);
         if (!set || set->mixed || set->tombstones)
