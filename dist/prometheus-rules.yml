@@ -63,6 +63,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.mountpath }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left" }
+      - alert: OrlopSpaceRunsOut
+        expr: predict_linear(max by (job, namespace, service, redundancy, mirror) (orlop_health_usable_bytes)[6h:1m], 86400) <= 0
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "At the rate of the last 6 hours, buckets with redundancy {{ $labels.redundancy }} are full within a day" }
       - alert: OrlopMountpathOut
         expr: orlop_mountpath_active == 0
         for: 5m

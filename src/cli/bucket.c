@@ -4,6 +4,7 @@
 
 #include "cli/keys.h"
 #include "cli/priv.h"
+#include "cli/usable.h"
 #include "cli/settings.h"
 #include "meta/name.h"
 
@@ -382,11 +383,10 @@ static bool print_bucket(void *arg, const struct orlop_bucket *b)
         return !cli__interrupted();
 }
 
-static void summary_json(const struct cli *c, const char *uri, const struct orlop_summary *s)
+static void summary_json(const char *uri, const struct orlop_summary *s, const json_t *usable)
 {
         struct buf b = BUF_INIT;
         struct json_w w;
-        (void)c;
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "uri", uri);
@@ -397,6 +397,8 @@ static void summary_json(const struct cli *c, const char *uri, const struct orlo
         jw_uint(&w, "max_size", s->max_size);
         jw_uint(&w, "disk_bytes", s->disk_bytes);
         jw_uint(&w, "used_pct", s->used_pct);
+        if (usable)
+                jw_json(&w, "usable", usable);
         cli__json_end(&w);
 }
 
@@ -406,7 +408,7 @@ static bool print_summary(void *arg, const struct orlop_summary *s)
         char uri[256], count[32], size[32], avg[32];
         text_of(&s->bucket, uri);
         if (c->json)
-                summary_json(c, uri, s);
+                summary_json(uri, s, NULL);
         else
                 printf("%-40s  %14s objects  %12s  average %s\n", uri, cli__count(s->objects, count), cli__bytes(s->bytes, size),
                        cli__bytes(s->avg_size, avg));
@@ -473,6 +475,21 @@ int cli__run_bucket_ls(struct cli *c, const struct cli_args *a)
         return code ? cli__fail(&e, "list buckets") : CLI_OK;
 }
 
+static bool print_head(void *arg, const struct orlop_summary *s)
+{
+        const struct cli *c = arg;
+        AUTO_JSON json_t *usable = cli_usable_of(c, &s->bucket);
+        char uri[256];
+        if (c->json) {
+                summary_json(text_of(&s->bucket, uri), s, usable);
+        } else {
+                print_summary(arg, s);
+                printf("usable space (estimate): ");
+                cli_usable_print(usable);
+        }
+        return !cli__interrupted();
+}
+
 int cli__run_bucket_head(struct cli *c, const struct cli_args *a)
 {
         struct cli_uri u;
@@ -481,7 +498,7 @@ int cli__run_bucket_head(struct cli *c, const struct cli_args *a)
         int code = cli__uri_bucket(a->pos[0], &u);
         if (code)
                 return code;
-        if (orlop_bucket_summary(c->h, &u.bucket, NULL, print_summary, c, &e))
+        if (orlop_bucket_summary(c->h, &u.bucket, NULL, print_head, c, &e))
                 return cli__fail(&e, "head %s", text_of(&u.bucket, uri));
         return CLI_OK;
 }

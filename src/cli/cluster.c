@@ -5,6 +5,7 @@
 #include "cli/hosts.h"
 #include "cli/keys.h"
 #include "cli/priv.h"
+#include "cli/usable.h"
 #include "os/clock.h"
 
 /* ---- status ---- */
@@ -172,6 +173,7 @@ static void status_text(const struct status *s)
         print_down(s);
         printf("capacity\n");
         print_capacity(s);
+        cli_usable_print_all(json_object_get(s->health, "usable"));
         print_removed(s);
         print_problems(s);
 }
@@ -189,6 +191,8 @@ static void status_json(const struct status *s)
         jw_json(&w, "nodes", s->nodes);
         if (s->health)
                 jw_json(&w, "members", json_object_get(s->health, "nodes"));
+        if (json_object_get(s->health, "usable"))
+                jw_json(&w, "usable", json_object_get(s->health, "usable"));
         if (s->removed)
                 jw_json(&w, "removed_buckets", s->removed);
         cli__json_end(&w);

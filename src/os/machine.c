@@ -46,19 +46,24 @@ static bool has_unused_vaes(void)
 #endif
 }
 
-json_t *machine_facts(void)
+json_t *machine_boot_id(void)
 {
         AUTO_BUF struct buf boot = BUF_INIT;
+        err_free(file_read_all(AT_FDCWD, "/proc/sys/kernel/random/boot_id", 64, &boot));
+        struct str lines = buf_str(&boot);
+        return text_of(str_cut(&lines, '\n'));
+}
+
+json_t *machine_facts(void)
+{
         struct utsname name = { .nodename = "" };
         struct rlimit files = { 0, 0 };
         int64_t now = clock_wall_ns();
         (void)uname(&name);
         (void)getrlimit(RLIMIT_NOFILE, &files);
-        err_free(file_read_all(AT_FDCWD, "/proc/sys/kernel/random/boot_id", 64, &boot)); /* it may be hidden */
-        struct str lines = buf_str(&boot);
         return json_pack("{s:o, s:o, s:o, s:i, s:I, s:I, s:I, s:s, s:b, s:o, s:[]}", "host",
                          text_of(str_of(name.nodename)), "kernel", text_of(str_of(name.release)),
-                         "boot_id", text_of(str_cut(&lines, '\n')), "cpus", (int)sysinfo_cpus(),
+                         "boot_id", machine_boot_id(), "cpus", (int)sysinfo_cpus(),
                          "memory", (json_int_t)sysinfo_memory_limit(), "open_files",
                          (json_int_t)MIN(files.rlim_max, (rlim_t)INT32_MAX), "time_ns",
                          (json_int_t)now, "openssl", OpenSSL_version(OPENSSL_VERSION_STRING),

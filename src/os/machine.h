@@ -5,6 +5,8 @@
 #include "base/json.h"
 
 struct fs_usage;
+/* The kernel's boot ID as a string, which is empty if the ID is hidden. The caller json_decref()s. */
+json_t *machine_boot_id(void);
 /* {host, kernel, boot_id, cpus, memory, open_files, time_ns, missing, dirs: []}. open_files is the hard limit, to which the
  * daemon raises its own. Null when out of memory. The caller json_decref()s. */
 json_t *machine_facts(void);

@@ -20,6 +20,14 @@ uint64_t store_room(struct store *s);
 /* The same if a further `pct` percent of each disk must stay free. It can be negative. It is measured now, unless the last
  * sample has far more room than `wanted`. */
 int64_t store_room_below(struct store *s, int pct, uint64_t wanted);
+/* How many more bytes this node can store. */
+struct store_forecast {
+        uint64_t room;            /* store_room() */
+        uint64_t room_below_high; /* the part of it that is below space.highwm */
+        uint64_t file_systems; /* a digest: nodes of one machine with the same share their room */
+};
+/* Returns the figures of the last sample, or with `measure`, of a new sample. */
+struct store_forecast store_forecast(struct store *s, bool measure);
 /* The store_room() that a recently refused write requires for its retry, or 0. */
 uint64_t store_room_wanted(struct store *s);
 /* Deletes the unfinished appends whose last piece was added before this time (wall clock). */

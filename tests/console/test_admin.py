@@ -24,7 +24,7 @@ def test_overview(admin, bed):
     reader = threading.Thread(target=read)
     reader.start()
     try:
-        admin.open().sees("Your data is safe", "3 of 3", "6 disks in service", "free of")
+        admin.open().sees("Your data is safe", "3 of 3", "6 disks in service", "free of", "Usable space", "An estimate of how much more data fits")
         expect(admin.main.locator(".chart-legend .get strong")).to_have_text([re.compile(r"^[1-9].* KiB/s"), re.compile(r"[1-9].* ms")])
     finally:
         stop.set()

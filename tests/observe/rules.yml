@@ -73,6 +73,19 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: orlop }
             exp_annotations: { summary: "A repair, rebalance or decommission cannot complete; orlop health names the cause" }
+  # The space of three copies ends after 1000 minutes, and that of 4+2 after 3000. The primary changes meanwhile.
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_health_usable_bytes{job="orlop", instance="a", redundancy="3", mirror="1"}', values: 1000-1x29 stale }
+      - { series: 'orlop_health_usable_bytes{job="orlop", instance="b", redundancy="3", mirror="1"}', values: _x30 970-1x40 }
+      - { series: 'orlop_health_usable_bytes{job="orlop", instance="b", redundancy="4+2", mirror="1"}', values: 3000-1x70 }
+    alert_rule_test:
+      - { alertname: OrlopSpaceRunsOut, eval_time: 59m }
+      - alertname: OrlopSpaceRunsOut
+        eval_time: 63m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, redundancy: "3", mirror: "1" }
+            exp_annotations: { summary: "At the rate of the last 6 hours, buckets with redundancy 3 are full within a day" }
   # A handover does not count.
   - interval: 1m
     input_series:

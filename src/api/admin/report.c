@@ -576,7 +576,8 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
                 report_domains(a->node->cluster, s, notes);
                 TRY(shares_warn(s, warnings));
         }
-        AUTO_JSON json_t *replication = NULL;
+        AUTO_JSON json_t *replication = NULL, *usable = NULL;
+        TRY(capacity_usable(s, shares, &usable));
         if (o->scan_ns > 0) {
                 add_buckets(&r);
                 TRY(add_replication(&r, warnings, &replication));
@@ -591,6 +592,8 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
                 json_object_set_new(*ret, "serving", json_boolean(r.serving));
         if (*ret != NULL)
                 json_object_set(*ret, "warnings", warnings);
+        if (*ret != NULL)
+                json_object_set(*ret, "usable", usable);
         if (*ret != NULL && majority != NULL)
                 json_object_set(*ret, "majority", majority);
         if (*ret != NULL && o->lost != NULL)

@@ -58,6 +58,20 @@ static void by_bucket(struct buf *b, const json_t *buckets, bool (*may_name)(voi
         bucket_samples(b, "", unnamed);
 }
 
+static void usable_gauge(struct buf *b, const char *name, const char *help, const json_t *rows,
+                         const char *field)
+{
+        gauge_head(b, name, help);
+        for (size_t i = 0; i < json_array_size(rows); i++) {
+                const json_t *row = json_array_get(rows, i), *bytes = json_object_get(row, field);
+                if (json_is_integer(bytes))
+                        buf_printf(b, "orlop_health_%s{redundancy=\"%s\",mirror=\"%lld\"} %lld\n",
+                                   name, json_string_value(json_object_get(row, "redundancy")),
+                                   json_integer_value(json_object_get(row, "mirror")),
+                                   json_integer_value(bytes));
+        }
+}
+
 /* Returns a copy, because threads cannot share the reference counts of Jansson. The caller json_decref()s. */
 static json_t *newest_report(struct report_monitor *m)
 {
@@ -87,6 +101,14 @@ void report_metrics(struct report_monitor *m, bool (*may_name)(void *arg, uint64
               report != NULL, (long long)json_array_size(json_object_get(repair, "blockers")));
         gauge(b, "repair_seconds_left", "Estimated time until the running repair is complete; reported by the primary",
               json_is_integer(seconds), json_integer_value(seconds));
+        usable_gauge(b, "usable_bytes",
+                     "Estimated bytes of new objects that fit until a target reaches "
+                     "space.out_of_space; reported by the primary, unless a target does not report",
+                     json_object_get(report, "usable"), "bytes");
+        usable_gauge(b, "usable_below_highwm_bytes",
+                     "Estimated bytes of new objects that fit until a target reaches "
+                     "space.highwm; reported by the primary, unless a target does not report",
+                     json_object_get(report, "usable"), "bytes_below_highwm");
 }
 
 /* ---- the task ---- */

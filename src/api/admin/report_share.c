@@ -243,7 +243,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
                 if (s->target->flags & NODE_DECOMMISSION)
                         TRY(api__leave_uploads(a, s, &uploads));
                 json_object_set_new(share, "uploads", json_integer(uploads));
-                json_object_set_new(share, "space", capacity_share(a->node, s));
+                json_object_set_new(share, "space", capacity_share(a->node, s, o->measure));
         }
         *ret = json_incref(share);
         return NULL;
@@ -253,15 +253,17 @@ struct err *report_share_serve(struct rpc_req *rq)
 {
         struct api *a = rq->ctx;
         AUTO_FREE char *without = str_dup(rpc_query(rq, "without"));
-        uint64_t scan_ms;
+        uint64_t scan_ms, measure;
         json_t *share;
         if (!atomic_load(&a->ready))
                 return err_static(ERR_STARTING);
         TRY(rpc_query_u64(rq, "scan_ms", 0, &scan_ms));
+        TRY(rpc_query_u64(rq, "measure", 0, &measure));
         if (without == NULL)
                 return err_static(ERR_NO_MEMORY);
         const struct report_options o = { .scan_ns = (int64_t)MIN(scan_ms, (uint64_t)INT32_MAX) * NS_PER_MS,
-                                          .without = without[0] != '\0' ? without : NULL };
+                                          .without = without[0] != '\0' ? without : NULL,
+                                          .measure = measure != 0 };
         TRY(report_share(a, &o, &share));
         return rpc_reply_json(rq, share);
 }

@@ -11,6 +11,7 @@
 #include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/bucket_find.h"
+#include "api/request/capacity.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
@@ -263,6 +264,17 @@ static struct err *found(struct api_req *r)
         return NULL;
 }
 
+static struct err *usable_space(struct api_req *r)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        AUTO_JSON json_t *row = NULL;
+        struct json_w w;
+        TRY(capacity_usable_of(r->node, r->snap, r->bucket, &row));
+        api__json(r, &w, &b);
+        jw_json(&w, NULL, row);
+        return api_reply_json(r, &b);
+}
+
 const struct api_route api_routes_buckets[] = {
         { HTTP_GET, "buckets", "list", NEED_ENVELOPE | NEED_TOKEN, 0, api__bucket_list_any, DOES_LIST },
         { HTTP_GET, "buckets", "summary-bck", NEED_ENVELOPE | NEED_PRIMARY | NEED_TOKEN, 0,
@@ -270,6 +282,8 @@ const struct api_route api_routes_buckets[] = {
         { HTTP_GET, "buckets", "summary-shard", NEED_ENVELOPE | NEED_TOKEN, 0, api__shard_summary, DOES_LIST },
         { HTTP_GET, "buckets", "show-inventory", NEED_ENVELOPE | NEED_TOKEN, 0,
           api__inventory_show, DOES_LIST },
+        { HTTP_GET, "buckets", "usable-space", NEED_ENVELOPE | NEED_BUCKET,
+          ONLY_TOKEN(ACCESS_HEAD_BCK), usable_space, DOES_LIST },
         { HTTP_GET, "buckets", NULL, NEED_TOKEN, 0, api__bucket_list_any, DOES_LIST },
         /* Without its bit too: clients read the properties before they change them, the access bits
          * among them. */

@@ -419,3 +419,30 @@ struct err *flow_limit_used(struct node *n, struct str of, struct flow_amount *r
                 *ret = flow__limit_held(n, x);
         return NULL;
 }
+
+static uint64_t left_of(uint64_t limit, uint64_t used)
+{
+        return limit == 0 ? UINT64_MAX : limit - MIN(limit, used);
+}
+
+struct err *flow_quota_left(struct node *n, uint64_t bid, flow_stored_fn *stored, const void *arg,
+                            struct flow_amount *ret)
+{
+        *ret = (struct flow_amount){ UINT64_MAX, UINT64_MAX };
+        if (n->work == NULL)
+                return NULL;
+        TRY(flow__limits_follow(n));
+        LOCK_SCOPE(&n->work->limits->lock);
+        size_t at = 0;
+        for (const struct limit *x; (x = flow__limit_next(n->work->limits, bid, &at)) != NULL;) {
+                struct flow_amount used = { 0, 0 };
+                for (size_t i = 0; i < x->nbids; i++) {
+                        struct flow_amount one = stored(arg, x->bids[i]);
+                        used.bytes += one.bytes;
+                        used.objects += one.objects;
+                }
+                ret->bytes = MIN(ret->bytes, left_of(x->is.space.bytes, used.bytes));
+                ret->objects = MIN(ret->objects, left_of(x->is.space.objects, used.objects));
+        }
+        return NULL;
+}

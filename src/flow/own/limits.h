@@ -66,6 +66,11 @@ MUST_CHECK struct err *flow__room_unfinished(struct node *n, uint64_t bid, uint6
 bool flow_quota_of(struct node *n, uint64_t bid, struct flow_amount *ret_most, struct flow_amount *ret_held);
 /* What lies on this node of a limit, by the key of its document without "quota/". */
 MUST_CHECK struct err *flow_limit_used(struct node *n, struct str of, struct flow_amount *ret);
+/* Returns a bucket's size in the whole cluster. It must not block. */
+typedef struct flow_amount flow_stored_fn(const void *arg, uint64_t bid);
+/* The growth that the quotas of a bucket, its user and their teams allow. UINT64_MAX: no limit. Workers. */
+MUST_CHECK struct err *flow_quota_left(struct node *n, uint64_t bid, flow_stored_fn *stored,
+                                       const void *arg, struct flow_amount *ret);
 
 extern const struct rpc_route flow__room_routes[];
 

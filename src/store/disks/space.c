@@ -20,6 +20,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "store/disks/reclaim.h"
 #include "store/disks/room.h"
 #include "store/disks/space.h"
@@ -56,6 +57,7 @@ struct space {
         atomic_bool plenty; /* writes need not look at the rest */
         atomic_int limit_pct;  /* marks.out_of_space_pct */
         _Atomic uint64_t room; /* store_room() */
+        _Atomic uint64_t room_below_high, file_systems; /* as in struct store_forecast */
         _Atomic uint64_t refused; /* the size of the last large write that did not fit, until one as large does */
         _Atomic int64_t refused_ns, move_refused_ns;
         struct mutex lock; /* RANK_LEAF: guards the rest */
@@ -182,16 +184,40 @@ static unsigned ask_all(struct store *s, struct fs_usage *fs, unsigned *mp_of, u
         return n;
 }
 
-/* Every mountpath gets a fixed share of the objects, so the one with the least room for its share decides. */
-static uint64_t room_of_all(const struct space *sp, const struct fs_usage *fs, const unsigned *sharing, unsigned n)
+/* Every mountpath gets a fixed share of the objects, so the one with the least room for its share decides.
+ * At least `free_permille` of each file system stays free. */
+static uint64_t room_of_all(const struct space *sp, const struct fs_usage *fs,
+                            const unsigned *sharing, unsigned n, unsigned free_permille)
 {
         uint64_t least = UINT64_MAX, mountpaths = 0;
 
         for (unsigned i = 0; i < n; i++) {
-                least = MIN(least, room_of(sp, &fs[i], reserve_of(&fs[i])) / MAX(sharing[i], 1u));
+                uint64_t stays = (fs[i].used + fs[i].avail) / PERMILLE * free_permille;
+                uint64_t room = room_of(sp, &fs[i], MAX(reserve_of(&fs[i]), stays));
+
+                least = MIN(least, room / MAX(sharing[i], 1u));
                 mountpaths += sharing[i];
         }
         return least * mountpaths;
+}
+
+static void note_forecast(struct space *sp, const struct fs_usage *fs, const unsigned *sharing,
+                          unsigned n)
+{
+        uint64_t digest = 0;
+
+        mutex_lock(&sp->lock);
+        int high_pct = sp->marks.high_pct;
+        mutex_unlock(&sp->lock);
+        /* Usage is rounded up, so a mark is reached one permille early. */
+        sp->room_below_high =
+                room_of_all(sp, fs, sharing, n, (unsigned)(PERMILLE + 1 - 10 * high_pct));
+        for (unsigned i = 0; i < n; i++) {
+                uint64_t id = fs[i].fsid[0] ^ hash_mix(fs[i].fsid[1]);
+
+                digest += hash_mix(fs[i].fsid[0] || fs[i].fsid[1] ? id : fs[i].dev);
+        }
+        sp->file_systems = digest;
 }
 
 static void sum_up(const struct fs_usage *fs, const unsigned *mp_of, unsigned n, struct store_usage *u,
@@ -249,7 +275,8 @@ static void sample(struct store *s, struct space *sp)
         if (!fs)
                 return; /* the last sample stays */
         n = ask_all(s, fs, mp_of, sharing);
-        sp->room = room_of_all(sp, fs, sharing, n);
+        sp->room = room_of_all(sp, fs, sharing, n, 0);
+        note_forecast(sp, fs, sharing, n);
         sum_up(fs, mp_of, n, &u, &max, &least);
         free(fs);
         mutex_lock(&sp->lock);
@@ -548,6 +575,19 @@ bool store_is_full(struct store *s)
 uint64_t store_room(struct store *s)
 {
         return store_is_full(s) ? 0 : atomic_load(&s->space->room);
+}
+
+struct store_forecast store_forecast(struct store *s, bool measure)
+{
+        if (measure)
+                sample_once(s, INT64_MAX);
+        uint64_t room = store_room(s), below_high = s->space->room_below_high;
+
+        return (struct store_forecast){
+                .room = room,
+                .room_below_high = store__space_now(s) >= SPACE_HIGH ? 0 : MIN(room, below_high),
+                .file_systems = s->space->file_systems,
+        };
 }
 
 uint64_t store_room_wanted(struct store *s)

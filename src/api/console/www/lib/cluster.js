@@ -63,7 +63,7 @@ export async function loadNodes(signal) {
     };
   }).sort((a, b) => a.joined - b.joined);
   recordRates(nodes);
-  return { nodes, report: withoutObjects(health), statsError, leased: cluster.leased, rates: [...rates] };
+  return { nodes, report: withoutObjects(health), statsError, usable: health.usable, leased: cluster.leased, rates: [...rates] };
 }
 
 const RATES_KEPT = 90;

@@ -3,7 +3,7 @@ import { html } from '../vendor/preact.js';
 import { loadHealth, loadJobs, loadNodes } from '../lib/cluster.js';
 import { bytes, count, milliseconds, plural, sum } from '../lib/format.js';
 import { listBuckets } from '../lib/native.js';
-import { redundancyLabel } from '../lib/redundancy.js';
+import { describeRedundancy, redundancyLabel } from '../lib/redundancy.js';
 import { href } from '../lib/route.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Command, Meter, Notice, Page, Table } from '../parts/basics.js';
@@ -37,7 +37,7 @@ function Tiles({ cluster, health, buckets }) {
   const rate = cluster?.statsError ? undefined : cluster?.rates.at(-1);
   return html`
     <div class="tiles">
-      <${Tile} label="Disk space used" value=${size ? bytes(used) : undefined} note=${size > 0 && `${bytes(size - used)} free of ${bytes(size)}`}>
+      <${Tile} label="Disk space used" value=${size ? bytes(used) : undefined} note=${size > 0 && `${bytes(size - used)} free of ${bytes(size)}, before redundancy`}>
         ${size > 0 && html`<${Meter} fills value=${used} total=${size} label="Disk space used" />`}
       <//>
       ${health?.objects
@@ -72,6 +72,23 @@ const NODE_COLUMNS = [
   { title: 'Disk space', cell: node => html`<${Usage} used=${node.used} size=${node.size} label="Disk space of ${node.id}" />` },
 ];
 const problemsFirst = nodes => nodes.toSorted((a, b) => (a.state === 'up') - (b.state === 'up')).slice(0, ROWS);
+
+const estimate = n => (n === null ? 'Unknown' : bytes(n));
+const USABLE_COLUMNS = [
+  { title: 'Redundancy', cell: row => `${describeRedundancy(row.redundancy).label}${row.mirror > 1 ? `, each on ${row.mirror} disks` : ''}` },
+  { title: 'Until writes stop', class: 'number', cell: row => estimate(row.bytes) },
+  { title: 'Below the high watermark', class: 'number', cell: row => estimate(row.bytes_below_highwm) },
+];
+
+const UsableSpace = ({ rows }) => html`
+  <${Card} title="Usable space" flush>
+    <${Table} label="Usable space" columns=${USABLE_COLUMNS} rows=${rows} />
+    <p class="card-body muted">
+      ${rows.some(row => row.bytes === null)
+        ? 'A target does not report its space.'
+        : 'An estimate of how much more data fits. All redundancies share the same disks.'}
+    </p>
+  <//>`;
 
 const replicationRole = row => (row.replica ? 'Read-only replica' : 'Promoted');
 const REPLICATION_COLUMNS = [
@@ -112,6 +129,7 @@ export function Overview() {
       <${Card}><${Loaded} result=${health}>${data => html`<${Health} health=${data} action=${data.objects && check} />`}<//><//>
       ${cluster.data?.statsError && html`<${Notice} tone="warn">Disk space and rates are not available: ${cluster.data.statsError.message}<//>`}
       <${Tiles} cluster=${cluster.data} health=${health.data} buckets=${buckets.data} />
+      ${cluster.data?.usable && html`<${UsableSpace} rows=${cluster.data.usable} />`}
       <div class="columns">
         ${!cluster.data?.statsError && html`
           <${Card} title="Throughput">
