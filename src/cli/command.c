@@ -154,6 +154,7 @@ static const struct cli_option bench_options[] = {
         { 0, "small", "SIZE", "size of a small object (default 16KiB)", CLI_NOTHING },
         { 0, "large", "SIZE", "size of a large object (default 16MiB)", CLI_NOTHING },
         { 0, "start", "SECONDS", "begin at this Unix time, and keep in step with other hosts that do", CLI_NOTHING },
+        { 0, "yes", NULL, "do not ask before writing to a bucket with other objects or notifications", CLI_NOTHING },
         OPT_JOBS,
         OPT_DRY_RUN,
         OPT_PROGRESS,
@@ -619,9 +620,10 @@ static const struct cli_command commands[] = {
         { .name = "bench", .synopsis = "BUCKET[/FOLDER/]", .summary = "measure the cluster's rates and latencies",
           .details = "Writes small objects, large objects and a checkpoint below a new prefix, reads them back, and checks\n"
                      "every byte. It deletes them afterwards, also after Ctrl-C. The default takes about a minute.\n"
+                     "It writes at most half of what fits below space.highwm and the quotas. Give it a bucket of its own.\n"
                      "Versioned, locked, replicated and cloud buckets are refused. Exit code 4 means that data may be left.",
-          .examples = "  orlop bench ais://train\n"
-                      "  orlop bench ais://train --only large --size 1TiB --time 10m --json",
+          .examples = "  orlop bench ais://bench\n"
+                      "  orlop bench ais://bench --only large --size 1TiB --time 10m --json",
           .options = bench_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_bench },
         { .name = "log", .synopsis = "[NODE]", .summary = "show a node's log",
           .examples = "  orlop log --severity warning --follow",

@@ -118,8 +118,9 @@ def test_wrong_bytes_fail_the_run(admin, user, bucket, size):
 
 
 def test_a_refused_write_leaves_nothing(admin, user, bucket):
-    admin.orlop("quota", "set", f"ais://{bucket}", "--size=1MiB")
-    assert "quota" in user.orlop("bench", f"ais://{bucket}", "--only=large", "--large=256KiB", "--size=256MiB", "--time=1h", status=1).stderr
+    policy = {"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::{bucket}/*/0000005"}]}
+    admin.s3().put_bucket_policy(Bucket=bucket, Policy=json.dumps(policy))
+    assert "large write" in user.orlop("bench", f"ais://{bucket}", "--only=large", "--large=256KiB", "--size=256MiB", "--time=1h", status=1).stderr
     assert_empty(admin, bucket)
 
 
@@ -166,7 +167,8 @@ def test_a_user_of_one_folder(admin, bucket):
 
 def test_a_dry_run_only_plans(admin, user, bucket):
     before = counters(admin)["put_count"]
-    assert user.json("bench", f"ais://{bucket}", "--dry-run")["max_bytes"] == 4 << 30
+    plan = user.json("bench", f"ais://{bucket}", "--dry-run")
+    assert plan["cut"] == (plan["room_bytes"] < 8 << 30) == (plan["max_bytes"] != 4 << 30)
     assert counters(admin)["put_count"] == before
 
 

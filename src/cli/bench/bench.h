@@ -29,14 +29,34 @@ bool bench_data_check(struct bench_cursor *at, const void *p, size_t n);
 
 /* ---- a run ---- */
 
+/* A run's folder is named by this word and a random ID. */
+#define BENCH_FOLDER "orlop-bench-"
+#define BENCH_ID_LENGTH 12
+
 enum bench_kind { BENCH_SMALL, BENCH_LARGE, BENCH_CHECKPOINT, BENCH_KINDS };
 
 /* Pieces of equal size: objects, or the parts of the checkpoint. */
 struct bench_set {
-        uint64_t size;    /* of a piece */
-        uint64_t planned; /* pieces; 0: the set's tests are skipped */
-        uint64_t begun;   /* the pieces below this number may exist */
-        unsigned jobs;
+        uint64_t size;             /* of a piece */
+        uint64_t planned;          /* pieces; 0: the set's tests are skipped */
+        uint64_t begun;            /* the pieces below this number may exist */
+        unsigned jobs, write_jobs; /* requests at a time; writes get fewer if room is short */
+};
+
+/* The space that a run may take (room.c). Amounts are bytes before redundancy. */
+struct bench_room {
+        bool limited;      /* the cluster has named a figure; otherwise no write is held back */
+        bool complete;     /* all targets have reported */
+        uint64_t at_start; /* what fitted below space.highwm and the quotas */
+        uint64_t objects;  /* that the quotas allowed; UINT64_MAX: any number */
+        uint64_t window;   /* may be written between two checks, and may be in flight */
+        /* The main thread's: */
+        uint64_t limit; /* of `taken`, by the last check */
+        uint64_t finished_at_check;
+        int64_t checked_ns;
+        /* Atomic: the writes that were begun, have ended, and may begin without a new check. */
+        _Atomic uint64_t taken, finished, allowed;
+        atomic_bool used_up; /* no further write of this test begins */
 };
 
 struct bench {
@@ -49,6 +69,9 @@ struct bench {
         int64_t time_ns;  /* of a test */
         int64_t start_ns; /* wall time of the first test; 0: each test follows the last at once */
         uint64_t memory;  /* of all targets; 0 if the user cannot see it */
+        uint64_t size;    /* of --size, or less after a cut */
+        bool cut;         /* the plan was reduced to the room */
+        struct bench_room room;
         struct bench_set sets[BENCH_KINDS];
         struct bench_pool pool;
 };
@@ -75,12 +98,25 @@ struct bench_result {
         double cores;        /* that this process used */
         bool client_limited; /* it used nearly all cores that its workers could */
         bool host_busy;      /* this host had nearly no idle CPU time, whoever used it */
+        bool out_of_room;    /* it stopped writing, because half of the room was used */
 };
 
 /* ---- load.c ---- */
 
 /* Runs one test. It stops at the first failure. */
 int bench_load(struct bench *b, const struct bench_test *test, struct bench_result *ret);
+
+/* ---- room.c: runs leave half of the room below space.highwm and the quotas ---- */
+
+/* Asks the cluster for the room, and warns if it is not known. */
+void bench_room_measure(struct bench *b);
+/* Lets further writes of this size begin, and asks the cluster again when that is due. The main
+ * thread calls it often during a test that writes. */
+void bench_room_renew(struct bench *b, uint64_t size);
+/* Takes the room for one write. False: try again, unless `used_up` is set. Any thread. */
+bool bench_room_take(struct bench_room *r, uint64_t size);
+/* Follows that write, whatever its result. Any thread. */
+void bench_room_finish(struct bench_room *r, uint64_t size);
 
 /* ---- survey.c: what a run asks the cluster besides its tests ---- */
 
@@ -92,11 +128,17 @@ bool bench_is_clean(const struct bench *b);
 /* Whether a listing shows no unfinished upload there. liborlop does not report a failed abort. */
 bool bench_has_no_upload(const struct bench *b);
 
+/* ---- bystanders.c ---- */
+
+/* Warns if the test objects could reach other people's jobs or webhooks. On a terminal, it then
+ * asks whether to go on. */
+int bench_check_bystanders(const struct bench *b);
+
 /* ---- report.c ---- */
 
 /* The names of the tests that each closing note applies to. */
 struct bench_notes {
-        struct buf client_limited, host_busy, fits_memory, retried;
+        struct buf client_limited, host_busy, fits_memory, retried, out_of_room;
 };
 /* Says how much the run will write, and where. */
 void bench_report_plan(const struct bench *b);

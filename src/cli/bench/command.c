@@ -15,7 +15,6 @@
 #define STREAMS_DEFAULT 4
 #define TIME_DEFAULT_NS (8 * NS_PER_SEC)
 #define DAY_NS (86400 * NS_PER_SEC)
-#define ID_LENGTH 12
 #define FOLDER_MAX (ORLOP_OBJECT_MAX - 64) /* leaves room for the names below it */
 
 static const struct bench_test tests[] = {
@@ -73,15 +72,19 @@ static struct err *plan_checkpoint(uint64_t bytes, struct bench_set *set)
         return NULL;
 }
 
+static uint64_t share_of(const struct bench *b, enum bench_kind kind)
+{
+        return cli_has(b->args, "only") ? b->size : b->size / 8 * kinds[kind].eighths;
+}
+
 static struct err *plan_sets(struct bench *b)
 {
         const struct cli_args *a = b->args;
         const char *only = cli_opt(a, "only");
-        uint64_t total;
         bool any = false;
-        TRY(cli_opt_size(a, "size", SIZE_DEFAULT, &total));
+        TRY(cli_opt_size(a, "size", SIZE_DEFAULT, &b->size));
         for (enum bench_kind k = 0; k < BENCH_KINDS; k++) {
-                uint64_t bytes = only ? total : total / 8 * kinds[k].eighths;
+                uint64_t bytes = share_of(b, k);
                 if (only && strcmp(only, kinds[k].name) != 0)
                         continue;
                 TRY(k == BENCH_CHECKPOINT ? plan_checkpoint(bytes, &b->sets[k])
@@ -120,21 +123,70 @@ static struct err *plan_times(struct bench *b)
 
 static struct err *plan(struct bench *b, const struct cli_uri *folder)
 {
-        char id[ID_LENGTH + 1];
+        char id[BENCH_ID_LENGTH + 1];
         struct str name = str_of(folder->object);
         if (name.n > FOLDER_MAX)
                 return err_new(ERR_INVALID, "the folder's name may have at most %d bytes",
                                FOLDER_MAX);
-        random_id(id, ID_LENGTH);
+        random_id(id, BENCH_ID_LENGTH);
         b->at.bucket = folder->bucket;
         const char *slash = name.n == 0 || str_ends(name, STR("/")) ? "" : "/";
         b->folder_n = name.n + strlen(slash);
-        snprintf(b->at.object, sizeof(b->at.object), "%.*s%sorlop-bench-%s/", FOLDER_MAX,
+        snprintf(b->at.object, sizeof(b->at.object), "%.*s%s" BENCH_FOLDER "%s/", FOLDER_MAX,
                  folder->object, slash, id);
         orlop_uri_text(&b->at.bucket, b->at.object, b->uri, sizeof(b->uri));
         random_bytes(b->pool.bytes, sizeof(b->pool.bytes));
         TRY(plan_sets(b));
         return plan_times(b);
+}
+
+/* Reduces a set to its share of b->size, and to this many objects. False: nothing is left. */
+static bool cut_set(struct bench *b, enum bench_kind kind, uint64_t objects)
+{
+        struct bench_set *set = &b->sets[kind];
+        const struct bench_set before = *set;
+        uint64_t bytes = share_of(b, kind);
+        if (kind == BENCH_CHECKPOINT)
+                set->size = MAX(MIN(set->size, bytes), 1u);
+        set->planned = MIN(set->planned, bytes / set->size);
+        if (kind != BENCH_CHECKPOINT || objects == 0)
+                set->planned = MIN(set->planned, objects);
+        b->cut = b->cut || set->planned < before.planned || set->size < before.size;
+        return set->planned > 0;
+}
+
+/* Limits the plan to half of the room, and the writes in flight to a window (room.c). */
+static int fit_into_room(struct bench *b)
+{
+        uint64_t objects = b->room.objects / 2;
+        char room[32];
+        if (b->room.limited)
+                b->size = MIN(b->size, b->room.at_start / 2);
+        for (enum bench_kind k = BENCH_KINDS; k-- > 0;) {
+                struct bench_set *set = &b->sets[k];
+                bool shares = k == BENCH_LARGE && b->sets[BENCH_SMALL].planned > 0;
+                if (set->planned == 0)
+                        continue;
+                uint64_t most = shares ? objects / 2 : objects;
+                if (!cut_set(b, k, most)) {
+                        if (most == 0)
+                                cli__error("bench: a quota allows too few further objects: "
+                                           "choose another bucket, or have the quota raised");
+                        else
+                                cli__error("bench: only %s fit below space.highwm and the quotas, "
+                                           "and half of that is too little for the %s tests: free "
+                                           "space, or choose smaller objects with --small, "
+                                           "--large and --only",
+                                           cli__bytes(b->room.at_start, room), kinds[k].name);
+                        return CLI_FAILED;
+                }
+                objects -= k == BENCH_CHECKPOINT ? 1 : set->planned;
+                set->write_jobs = set->jobs;
+                if (b->room.limited)
+                        set->write_jobs = (unsigned)MIN(MAX(b->room.window / set->size, 1u),
+                                                        (uint64_t)set->jobs);
+        }
+        return CLI_OK;
 }
 
 /* ---- the run ---- */
@@ -155,18 +207,24 @@ static void await_turn(const struct bench *b, unsigned n)
 static int run_tests(struct bench *b, struct bench_notes *notes)
 {
         unsigned n = 0;
+        bool measured = false;
         for (size_t i = 0; i < ARRAY_LEN(tests); i++) {
                 struct bench_result result;
                 if (b->sets[tests[i].kind].planned == 0)
                         continue;
                 await_turn(b, n++);
+                if (tests[i].action != BENCH_WRITE && b->sets[tests[i].kind].begun == 0)
+                        continue; /* there was no room */
                 int code = cli__interrupted() ? CLI_INTERRUPTED : bench_load(b, &tests[i], &result);
                 if (code)
                         return code;
                 bench_report_result(b, &tests[i], &result, notes);
+                measured = measured || result.requests > 0;
         }
         await_turn(b, n);
-        return CLI_OK;
+        if (!measured)
+                cli__error("bench: nothing was measured, because other clients have used the room");
+        return measured ? CLI_OK : CLI_FAILED;
 }
 
 /* `notes` is null if the run has failed. Otherwise the deletes of small objects are reported as a test. */
@@ -195,7 +253,7 @@ static bool clean_up(struct bench *b, struct bench_notes *notes)
 
 static int run(struct bench *b)
 {
-        struct bench_notes notes = { BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT };
+        struct bench_notes notes = { BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT };
         cli__signals_with_cleanup();
         bench_report_heads(b);
         int code = run_tests(b, &notes);
@@ -210,6 +268,7 @@ static int run(struct bench *b)
         buf_fini(&notes.host_busy);
         buf_fini(&notes.fits_memory);
         buf_fini(&notes.retried);
+        buf_fini(&notes.out_of_room);
         return code || clean ? code : CLI_PARTIAL;
 }
 
@@ -230,6 +289,11 @@ int cli__run_bench(struct cli *c, const struct cli_args *a)
         code = bench_survey(b);
         if (code)
                 return code;
+        bench_room_measure(b);
+        code = fit_into_room(b);
+        if (code)
+                return code;
         bench_report_plan(b);
-        return c->dry ? CLI_OK : run(b);
+        code = bench_check_bystanders(b);
+        return code || c->dry ? code : run(b);
 }

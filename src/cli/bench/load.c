@@ -16,6 +16,7 @@
 #define BATCH_OBJECTS ((uint64_t)256)
 #define BATCH_BYTES ((uint64_t)16 << 20)
 #define POLL_NS (20 * NS_PER_MS)
+#define ROOM_POLL_NS (2 * NS_PER_MS)
 #define DELETE_ATTEMPTS 50
 #define DELETE_PAUSE_NS (200 * NS_PER_MS)
 #define JUDGED_FROM_NS (200 * NS_PER_MS) /* CPU time is too coarse for shorter tests */
@@ -23,7 +24,7 @@
 
 /* The members above `next` are immutable while the workers run. The others are atomic. */
 struct load {
-        const struct bench *bench;
+        struct bench *bench; /* workers change only the atomic members of its room */
         const struct bench_test *test;
         const struct bench_set *set;
         struct orlop *h;
@@ -210,17 +211,43 @@ static bool repeats(const struct load *l)
         return l->test->action == BENCH_REPEAT || l->test->action == BENCH_BATCH;
 }
 
+static unsigned jobs_of(const struct load *l)
+{
+        return l->test->action == BENCH_WRITE ? l->set->write_jobs : l->set->jobs;
+}
+
+static bool is_late(const struct load *l)
+{
+        return clock_mono_ns() >= l->deadline_ns;
+}
+
+/* Waits for the room for one piece. */
+static bool take_write(struct load *l, uint64_t *ret)
+{
+        struct bench_room *room = &l->bench->room;
+        for (;;) {
+                if (l->code || cli__interrupted() || room->used_up || l->next >= l->pieces ||
+                    (is_late(l) && l->next > 0))
+                        return false;
+                if (bench_room_take(room, l->set->size))
+                        break;
+                clock_sleep_ns(ROOM_POLL_NS);
+        }
+        *ret = atomic_fetch_add(&l->next, 1);
+        if (*ret >= l->pieces)
+                bench_room_finish(room, l->set->size);
+        return *ret < l->pieces;
+}
+
 /* Takes the number of the next piece. False: the test is over. */
 static bool take(struct load *l, uint64_t *ret)
 {
-        enum bench_action action = l->test->action;
-        bool late = clock_mono_ns() >= l->deadline_ns;
-        if (l->code || (cli__interrupted() && action != BENCH_DELETE))
-                return false;
-        if (action == BENCH_WRITE && late && l->next > 0)
+        if (l->test->action == BENCH_WRITE)
+                return take_write(l, ret);
+        if (l->code || (cli__interrupted() && l->test->action != BENCH_DELETE))
                 return false;
         *ret = atomic_fetch_add(&l->next, l->step);
-        return *ret < l->pieces || (repeats(l) && !late);
+        return *ret < l->pieces || (repeats(l) && !is_late(l));
 }
 
 static void work(void *arg)
@@ -229,7 +256,10 @@ static void work(void *arg)
         for (uint64_t number; take(l, &number);) {
                 struct orlop_error e;
                 int64_t start = clock_mono_ns();
-                if (send_request(l, number, &e)) {
+                enum orlop_code code = send_request(l, number, &e);
+                if (l->test->action == BENCH_WRITE)
+                        bench_room_finish(&l->bench->room, l->set->size);
+                if (code) {
                         fail(l, &e);
                         break;
                 }
@@ -245,7 +275,7 @@ static void work(void *arg)
 static void run_workers(struct load *l)
 {
         struct crew workers = { 0 };
-        struct err *e = crew_start(&workers, "orlop-bench", l->set->jobs, work, l);
+        struct err *e = crew_start(&workers, "orlop-bench", jobs_of(l), work, l);
         if (e) {
                 l->code = cli__fail_err(e);
                 return;
@@ -254,7 +284,10 @@ static void run_workers(struct load *l)
                 l->progress.total = MAX(l->pieces, atomic_load(&l->progress.done));
                 l->progress.bytes_total = l->progress.total * l->set->size;
                 cli__progress_tick(&l->progress);
-                clock_sleep_ns(POLL_NS);
+                bool writes = l->test->action == BENCH_WRITE && l->next < l->pieces;
+                if (writes)
+                        bench_room_renew(l->bench, l->set->size);
+                clock_sleep_ns(writes ? ROOM_POLL_NS : POLL_NS);
         }
         crew_join(&workers);
         cli__progress_end(&l->progress);
@@ -269,7 +302,7 @@ static void write_checkpoint(struct load *l)
                 return;
         }
         run_workers(l);
-        if (l->code || cli__interrupted()) {
+        if (l->code || cli__interrupted() || l->requests == 0) {
                 orlop_upload_abort(l->upload);
         } else if (orlop_upload_complete(l->upload, (unsigned)l->requests, &e)) {
                 fail(l, &e);
@@ -307,7 +340,7 @@ static void judge_cpu(const struct load *l, const struct sysinfo_cpu_mem *before
         r->cores = (double)used_ms * (double)NS_PER_MS / (double)r->elapsed_ns;
         if (r->elapsed_ns < JUDGED_FROM_NS)
                 return;
-        r->client_limited = 100 * r->cores >= BUSY_PCT * MIN(sysinfo_cpus(), l->set->jobs);
+        r->client_limited = 100 * r->cores >= BUSY_PCT * MIN(sysinfo_cpus(), jobs_of(l));
         r->host_busy = after->cpu_util_pct >= BUSY_PCT;
 }
 
@@ -322,16 +355,16 @@ static struct err *measure(struct load *l, struct bench_result *ret)
                 write_checkpoint(l);
         else
                 run_workers(l);
-        *ret = (struct bench_result){ .requests = l->requests,
-                                      .objects = is_checkpoint(l) ? 1 : l->requests * l->step,
-                                      .bytes = l->test->action == BENCH_DELETE
-                                                       ? 0
-                                                       : atomic_load(&l->progress.bytes),
-                                      .retries = client_failed_attempts() - failed_before,
-                                      .start_ns = wall,
-                                      .elapsed_ns = MAX(atomic_load(&l->end_ns) - start, 1),
-                                      .p50_ns = cli__latency_pct(&l->latency, 50),
-                                      .p99_ns = cli__latency_pct(&l->latency, 99) };
+        *ret = (struct bench_result){
+                .requests = l->requests,
+                .objects = is_checkpoint(l) ? l->requests > 0 : l->requests * l->step,
+                .bytes = l->test->action == BENCH_DELETE ? 0 : atomic_load(&l->progress.bytes),
+                .retries = client_failed_attempts() - failed_before,
+                .start_ns = wall,
+                .elapsed_ns = MAX(atomic_load(&l->end_ns) - start, 1),
+                .p50_ns = cli__latency_pct(&l->latency, 50),
+                .p99_ns = cli__latency_pct(&l->latency, 99)
+        };
         TRY(sysinfo_read(&after));
         judge_cpu(l, &before, &after, ret);
         return NULL;
@@ -344,11 +377,18 @@ int bench_load(struct bench *b, const struct bench_test *test, struct bench_resu
         struct err *e = prepare(&l);
         cli__progress_init(b->cli, b->args, &l.progress);
         l.progress.scanning = repeats(&l) || test->action == BENCH_WRITE; /* the end is not known */
+        if (test->action == BENCH_WRITE) {
+                b->room.used_up = false;
+                b->room.checked_ns = 0;
+                bench_room_renew(b, set->size);
+        }
         if (!e)
                 e = measure(&l, ret);
         free(l.order);
-        if (test->action == BENCH_WRITE)
+        if (test->action == BENCH_WRITE) {
                 set->begun = MIN(atomic_load(&l.next), l.pieces);
+                ret->out_of_room = b->room.used_up && set->begun < l.pieces;
+        }
         if (e)
                 return cli__fail_err(e);
         return cli__interrupted() && test->action != BENCH_DELETE ? CLI_INTERRUPTED : l.code;

@@ -14,6 +14,9 @@ static void plan_json(const struct bench *b, uint64_t bytes)
         jw_cstr(&w, "prefix", b->uri);
         jw_cstr(&w, "redundancy", b->redundancy);
         jw_uint(&w, "max_bytes", bytes);
+        jw_bool(&w, "cut", b->cut);
+        if (b->room.complete)
+                jw_uint(&w, "room_bytes", b->room.at_start);
         cli__json_end(&w);
 }
 
@@ -34,11 +37,28 @@ void bench_report_plan(const struct bench *b)
         else if (b->cli->json && !b->cli->quiet)
                 cli__error("note: %s", line);
         cli__say(b->cli, "%s\n", line);
-        for (size_t k = 0; k < BENCH_KINDS; k++)
-                if (b->sets[k].planned > 0)
-                        cli__say(b->cli, "  %s: up to %s %s of %s, %u at a time\n", words[k][0],
-                                 cli__count(b->sets[k].planned, count), words[k][1],
-                                 cli__bytes(b->sets[k].size, size), b->sets[k].jobs);
+        bool fewer_jobs = false;
+        for (size_t k = 0; k < BENCH_KINDS; k++) {
+                const struct bench_set *set = &b->sets[k];
+                if (set->planned == 0)
+                        continue;
+                cli__say(b->cli, "  %s: up to %s %s of %s, %u at a time", words[k][0],
+                         cli__count(set->planned, count), words[k][1], cli__bytes(set->size, size),
+                         set->jobs);
+                if (set->write_jobs < set->jobs)
+                        cli__say(b->cli, " (%u when writing)", set->write_jobs);
+                cli__say(b->cli, "\n");
+                fewer_jobs = fewer_jobs || set->write_jobs < set->jobs;
+        }
+        fflush(stdout);
+        if (b->cut)
+                cli__error("note: the plan was cut to half of what fits below space.highwm and the "
+                           "quotas, which is about %s%s",
+                           cli__bytes(b->room.at_start, size),
+                           b->room.objects != UINT64_MAX ? " and a limited number of objects" : "");
+        if (fewer_jobs)
+                cli__error("note: fewer writes run at a time because the room is short, so their "
+                           "rates may be too low");
 }
 
 void bench_report_heads(const struct bench *b)
@@ -86,6 +106,8 @@ static void result_json(const struct bench *b, const struct bench_test *test,
         jw_double(&w, "client_cores", r->cores);
         jw_bool(&w, "client_limited", r->client_limited);
         jw_bool(&w, "host_busy", r->host_busy);
+        if (test->action == BENCH_WRITE)
+                jw_bool(&w, "out_of_room", r->out_of_room);
         if (memory_matters(b, test))
                 jw_bool(&w, "fits_memory", fits_memory(b, test));
         cli__json_end(&w);
@@ -121,6 +143,8 @@ void bench_report_result(const struct bench *b, const struct bench_test *test,
         else
                 result_text(b, test, r);
         fflush(stdout);
+        if (r->out_of_room)
+                add_name(&notes->out_of_room, test);
         if (r->retries > 0)
                 add_name(&notes->retried, test);
         if (r->client_limited)
@@ -135,6 +159,11 @@ void bench_report_notes(const struct bench *b, struct bench_notes *notes)
 {
         char size[32];
         cli__say(b->cli, "\nAll bytes were read back as written, and the test data is deleted.\n");
+        if (notes->out_of_room.n > 0)
+                cli__say(b->cli,
+                         "\nWriting stopped early in: %s.\nThis run and other clients had used "
+                         "half of the room below space.highwm and the quotas.\n",
+                         buf_cstr(&notes->out_of_room));
         if (notes->retried.n > 0)
                 cli__say(b->cli,
                          "\nRequests were retried in: %s.\nA node was down or slow to respond, or "
