@@ -25,7 +25,7 @@ from torch.utils.data import (
 from ._client import _streams
 from ._corpora._orders import LANES, Order
 from ._corpora._shares import Share
-from ._loader import _accelerate, _audit, _frameworks, _lightning, _passes
+from ._loader import _accelerate, _audit, _frameworks, _gaps, _lightning, _passes
 from ._loader._cursors import position_of
 from ._loader._position import Position
 from ._loader._ranks import Peers
@@ -102,6 +102,9 @@ class Samples(_Data, IterableDataset[Any]):
     is repeated. An outage or refused credentials are raised, also from `decode`. `max_bad`, such as 0.2, stops the job when
     more than that share of a rank's samples in this pass were bad; fewer than 1,000 samples count as 1,000 if the pass has as many.
 
+    For evaluation, `exactly_once=True` repeats no sample, neither as padding nor in place of a bad one. The ranks can then take
+    different numbers of steps, and fewer than `len()`, so combine their results after the loop. With one rank, `pad=False` does the same.
+
     To resume, use torchdata's StatefulDataLoader, or call `advance()` after each step and save `state_dict()`. Both go on
     with exactly the next sample, also with another number of ranks. Lightning's checkpoints include the position.
     """
@@ -111,7 +114,7 @@ class Samples(_Data, IterableDataset[Any]):
     # Data sets that were pickled by earlier releases lack these attributes.
     _corpus: Order | None = None
     _peers: Peers | None = None
-    _has_seed, split_workers, max_bad = True, None, None
+    _has_seed, split_workers, max_bad, exactly_once = True, None, None, False
 
     def __init__(
         self,
@@ -141,6 +144,7 @@ class Samples(_Data, IterableDataset[Any]):
         shuffle_blocks: int = LANES,
         shuffle_bytes: int | None = None,
         split_workers: bool | None = None,
+        exactly_once: bool = False,
         **options: Any,
     ) -> None:
         if batch_size is not None and batch_size < 1:
@@ -151,6 +155,8 @@ class Samples(_Data, IterableDataset[Any]):
             raise ValueError(f"rank={rank}, world={world}: give both, with 0 <= rank < world")
         if max_bad is not None and not (skip_bad and 0 <= max_bad <= 1):
             raise ValueError(f"max_bad={max_bad} requires skip_bad, and must be a share between 0 and 1, such as 0.2")
+        if exactly_once and drop_last:
+            raise ValueError("exactly_once=True reads every sample, so it cannot be combined with drop_last=True")
         if shuffle_blocks < 1:
             raise ValueError(f"shuffle_blocks must be at least 1, not {shuffle_blocks}")
         how = {"columns": columns, "objects": objects, "window": window, "shuffle_bytes": shuffle_bytes}
@@ -167,7 +173,8 @@ class Samples(_Data, IterableDataset[Any]):
         self.batch_size, self.decode, self.collate = batch_size, decode, collate
         self.request, self.ahead, self.ahead_bytes = request, ahead, ahead_bytes
         self.etl, self.etl_args, self.verify = etl, etl_args, verify
-        self.shuffle, self.drop_last, self.pad = shuffle, drop_last, pad
+        self.shuffle, self.drop_last, self.pad = shuffle, drop_last, pad and not exactly_once
+        self.exactly_once = exactly_once
         self.skip_bad, self.max_bad = skip_bad, max_bad
         self._ranks = None if rank is None or world is None else (rank, world)
         self._position, self._has_seed = Position(seed or 0), seed is not None
@@ -281,7 +288,8 @@ class Samples(_Data, IterableDataset[Any]):
             warnings.warn(problem, stacklevel=2)
 
     def state_dict(self) -> dict[str, Any]:
-        """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks.
+        """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks, except with
+        both `exactly_once` and `skip_bad`.
 
         If a StatefulDataLoader asks, also through a wrapper, it is the position of the calling worker."""
         if _frameworks.in_stateful_loader():
@@ -300,9 +308,11 @@ class Samples(_Data, IterableDataset[Any]):
 
     def _state(self) -> dict[str, Any]:
         now = _passes.current(self._position.read())
-        if problem := _audit.problem(now, sum(self._position.delivered)):
+        if problem := _audit.problem(now, sum(self._position.delivered)) or _gaps.problem(now):
             warnings.warn(problem, stacklevel=3)
         state = {"seed": now["seed"], "epoch": now["epoch"], "done": now["done"], **self._identity()}
+        if self.skip_bad and not self.pad:
+            state["gaps"] = _gaps.saved(now)
         # A string, because torch.distributed.checkpoint loads only into a state of the same shape.
         return state if self._corpus is None else {**state, "deals": json.dumps(now["deals"])}
 
@@ -329,7 +339,8 @@ class Samples(_Data, IterableDataset[Any]):
         if _frameworks.in_stateful_loader():
             _passes.load_worker_state(self, state)
         else:
-            self._position.move(**position_of(state), restored=self._position.read()["begun"])
+            gaps = json.loads(state.get("gaps", "null"))
+            self._position.move(**position_of(state), gaps=gaps, restored=self._position.read()["begun"])
 
 
 class _Chain(ChainDataset):

@@ -6,6 +6,8 @@ program counts in the wrong unit, or that a wrapper filters, packs or buffers sa
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 from ._cursors import Cursor
 from ._frameworks import Loader
 from ._position import State
@@ -60,7 +62,7 @@ def correct_unit(state: State, steps: int, delivered: int) -> int:
         audit["lockstep"] = None
         return steps
     if loop["calls"] == 1:
-        loop["before"] = {key: state[key] for key in ("epoch", "done", "deals")}
+        loop["before"] = {key: deepcopy(state[key]) for key in ("epoch", "done", "deals", "gaps")}
         return steps
     if loop["calls"] == 2:
         state.update(loop["before"])

@@ -18,11 +18,11 @@ from typing import TYPE_CHECKING, Any
 from torch.utils.data import get_worker_info
 
 from .._corpora._shares import Share, Turns
-from . import _audit, _frameworks
+from . import _audit, _frameworks, _gaps
 from ._cursors import Cursor, furthest, position_of
 from ._frameworks import Loader
 from ._position import Loop, State, move
-from ._reading import Reading
+from ._reading import OMITTED, Reading
 
 if TYPE_CHECKING:
     from ..torch import Samples
@@ -68,6 +68,7 @@ def current(state: State) -> State:
 def advance(state: State, share: Share, steps: int) -> None:
     if state["audit"]:
         state["audit"]["expected"] += steps * share.world * share.batch
+    steps = _gaps.advance(state, steps, share.n)
     while state["reached"] > state["epoch"] and steps > (left := share.steps(state["done"])):
         if state.pop("uneven", False):
             warnings.warn(
@@ -121,6 +122,15 @@ def _splits_workers(data: Samples, loader: Loader, workers: int) -> bool:
     return loader.shards in (0, workers) if data.split_workers is None else data.split_workers
 
 
+def _omits_steps(data: Samples, loader: Loader, share: Share) -> bool:
+    """Whether a step without a good sample is left out. Ranks that wait for each other need equally many steps."""
+    if not data.skip_bad or data.pad:
+        return False
+    if data.exactly_once and loader.sets_epoch:
+        raise ValueError("Lightning counts the batches of its training loop, so that loop cannot use exactly_once=True with skip_bad")
+    return data.exactly_once or (share.world == 1 and loader.divides_among <= 1 and not loader.sets_epoch)
+
+
 class _Start:
     """Begins a pass. It does not refer to its Pass, so that dropping the Pass ends the read-ahead."""
 
@@ -142,6 +152,8 @@ class _Start:
             turns = Turns(info.num_workers, 1 if may_be_unbatched else self.loader.batch_size)
         lanes = 0 if data._corpus is None else data.shuffle_blocks
         self.blank = Cursor(share, turns, self._worker % turns.workers, lanes)
+        self._omits = _omits_steps(data, self.loader, share)
+        self._is_followed = self._omits and (info is None or info.num_workers == turns.workers)
         self._warnings: list[str] = []
         self._begun: Any = None  # equal on ranks that have begun as many passes
 
@@ -160,6 +172,7 @@ class _Start:
                 cursor = before.next_epoch()
                 if cursor.epoch > state["reached"]:
                     state.update(reached=cursor.epoch, running=True, ended=None)
+                _gaps.repeat(state)
                 self._begun = f"repeat {cursor.epoch}"
                 state["uneven"] = before.share.steps(before.done) % before.turns.length > 0
             else:
@@ -189,7 +202,8 @@ class _Start:
         if start is None or self._worker in start["joined"] or not _frameworks.started_with(start.get("process", 0)):
             self._choose_seed(state)
             self._choose_epoch(current(state))
-            deals = self.blank.at(state).deals
+            _gaps.begin(state, self.blank, self._is_followed)
+            deals = _gaps.cursor_at(state, self.blank).deals
             if deals and state["running"] and state["counted"] and list(deals[-1]) not in state["deals"]:
                 self._warnings.append(
                     "this corpus is now read with other workers within an epoch. If the earlier loop goes on, its "
@@ -201,12 +215,12 @@ class _Start:
             if state["preview"] is None:
                 state["preview"] = delivered + _audit.preview(self.blank, self.loader, workers, _frameworks.is_wrapped())
             state.update(begun=state["begun"] + 1, deals=deals)
-            start = {"joined": [], **{key: state[key] for key in ("seed", "epoch", "done", "deals")}}
+            start = {"joined": [], **{key: state[key] for key in ("seed", "epoch", "done", "deals", "gaps")}}
             start["process"] = _frameworks.first_worker_process()
         start["joined"].append(self._worker)
         if token:
             state["passes"] = dict([*passes.items(), (token, start)][-_PASSES_KEPT:])
-        return self.blank.at(start)
+        return _gaps.cursor_at(start, self.blank)
 
     def _choose_seed(self, state: State) -> None:
         seed = self.loader.data_seed
@@ -249,13 +263,13 @@ class _Start:
         data = self._data
         if self.loader.evaluates:
             if cursor.worker == self._worker or data._corpus is None:
-                yield from Reading(data, cursor, False).items()
+                yield from (item for item in Reading(data, cursor, False).items(self._omits) if item is not OMITTED)
             return
         self._warn()
         items, steps = cursor.items(), cursor.share.steps(cursor.done)
         last = items if cursor.steps_with(items) == steps else None
         in_step = cursor.taken + min((items - cursor.taken) * 3 // 4, _TURNS_UNTIL_IN_STEP * self.loader.batch_size)
-        if steps == 0:
+        if steps == 0 or (self._omits and cursor.taken == last):
             self._end(cursor)
         self._compare(cursor, False)
         if in_step - cursor.taken < 4 * cursor.turns.length:  # a DataLoader prefetches so far
@@ -263,18 +277,23 @@ class _Start:
         delivered, step = data._position.delivered, cursor.share.world * cursor.share.batch
         counter, second_turn = self._worker % len(delivered), cursor.taken + cursor.turns.length
         first_fetch = _frameworks.fetch_call() if cursor.turns.workers > 1 and second_turn < items else None
-        for item in Reading(data, cursor, data.shuffle).items():
-            if first_fetch and cursor.taken == second_turn:
+        for item in Reading(data, cursor, data.shuffle).items(self._omits):
+            if item is OMITTED:
+                second_turn += 1
+                with data._position.change() as state:
+                    _gaps.omit(state, cursor)
+            elif first_fetch and cursor.taken == second_turn:
                 if first_fetch is _frameworks.fetch_call():
                     self._note_regrouping()
                 first_fetch = None
-            delivered[counter] += step
+            delivered[counter] += 0 if item is OMITTED else step
             cursor.taken += 1
             if cursor.taken == in_step:
                 self._compare(cursor, True)
             if cursor.taken == last:
                 self._end(cursor)  # now: Lightning stops after len() items, without asking for another
-            yield item
+            if item is not OMITTED:
+                yield item
 
     def _note_regrouping(self) -> None:
         """One batch has samples of two turns, so they overtake those of the other workers."""

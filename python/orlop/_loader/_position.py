@@ -21,6 +21,7 @@ a small JSON document in an anonymous file, under a POSIX lock, which a worker t
     markers             the loaded position counts the folder markers in `names` as samples
     audit               how many samples the workers should have delivered (_audit.py)
     skipped             for each worker, the bad samples and all samples of the latest pass (_skipping.py)
+    gaps, omitted       the steps that were left out because all of their samples were bad (_gaps.py)
 
 Before the document, the file has a counter of delivered samples for each worker, which needs no lock.
 """
@@ -43,7 +44,7 @@ from torch.utils.data import get_worker_info
 
 State = dict[str, Any]
 
-_UNREAD = {"running": False, "reached": 0, **dict.fromkeys(["ended", "spent", "restored", "audit", "preview"])}
+_UNREAD = {"running": False, "reached": 0, **dict.fromkeys(["ended", "spent", "restored", "audit", "preview", "gaps"])}
 _COUNTER_BYTES = 4096
 
 _all: weakref.WeakSet[Position] = weakref.WeakSet()
@@ -77,6 +78,7 @@ class Local:
 def move(state: State, **values: Any) -> None:
     """Sets where the next pass begins."""
     state.update(_UNREAD, moves=state["moves"] + 1, **values)
+    state["omitted"] = []
     if state["done"] == 0:
         state["deals"] = [[0, *deal[1:]] for deal in state["deals"][-1:]]
 

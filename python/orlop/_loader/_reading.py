@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from ._cursors import Cursor
 
 _SUBSTITUTE_TRIES = 1000
+OMITTED = object()  # stands for a step that has only bad samples
 
 
 class Reading:
@@ -43,7 +44,8 @@ class Reading:
             "etl_args": data.etl_args,
         }
 
-    def items(self) -> Iterator[Any]:
+    def items(self, omits: bool) -> Iterator[Any]:
+        """A step without a good sample is OMITTED with `omits`. Otherwise it repeats a good sample."""
         data, cursor = self._data, self._cursor
         items, batch = cursor.items(), cursor.share.batch
         if cursor.taken == items:
@@ -62,10 +64,16 @@ class Reading:
             if self._tokens is not None:
                 yield _collation.stack_as_int64(list(islice(samples, size)))
                 continue
-            good = self._decode(islice(samples, size), tally) or good[-1:] or self._substitute()
-            if tally and item == items - 1:
-                tally.finish()
-            yield collate(good) if data.batch_size else good[0]
+            found = self._decode(islice(samples, size), tally)
+            good = found or good[-1:] or self._substitute()  # which fails if no sample is good
+            if tally:
+                tally.repeated += not found and not omits
+                if item == items - 1:
+                    tally.finish()
+            if omits and not found:
+                yield OMITTED
+            else:
+                yield collate(good) if data.batch_size else good[0]
 
     def _tally(self) -> _skipping.Tally:
         data, cursor, share = self._data, self._cursor, self._cursor.share

@@ -17,7 +17,7 @@ from typing import Any
 
 _PLANNERS = "torch.distributed.checkpoint.default_planner"
 _REQUIRED = {"seed", "epoch", "done"}
-_OPTIONAL = {"digest", "shuffle", "next_worker", "deals", "cursor"}
+_OPTIONAL = {"digest", "shuffle", "next_worker", "deals", "cursor", "gaps"}
 
 
 def _is_position(value: Any) -> bool:

@@ -65,7 +65,7 @@ class Tally:
         self._position, self._key, self._worker, self._share = position, key, str(worker), share
         self._fewest = min(_FEWEST_JUDGED, samples)
         self._report: Callable[..., object] = report if callable(report) else self._log
-        self._bad = self.read = 0
+        self._bad = self.read = self.repeated = 0
         self._publish()
 
     @staticmethod
@@ -92,6 +92,8 @@ class Tally:
     def finish(self) -> None:
         self._publish()
         if self._bad:
+            repeats = f", and has repeated {self.repeated} good samples to keep its number of steps: to evaluate, pass exactly_once=True"
             logging.getLogger("orlop").warning(
-                "skip_bad: worker %s has skipped %d of %d samples in this pass", self._worker, self._bad, self.read
+                "skip_bad: worker %s has skipped %d of %d samples in this pass%s",
+                self._worker, self._bad, self.read, repeats if self.repeated else "",
             )
