@@ -11,7 +11,7 @@ from functools import partial
 
 from ._changes import _reports
 from ._sets._templates import Form
-from ._tables._csv import QUOTINGS, TYPES
+from ._tables._csv import DECIMALS, QUOTINGS, TYPES
 from .errors import Invalid, NotFound, TimedOut, Unreachable
 from .frozen import UNITS, Frozen, freeze
 
@@ -57,6 +57,7 @@ def _add_freeze_arguments(command: argparse.ArgumentParser) -> None:
         metavar="COLUMN=TYPE",
         help=f"the type of a column of CSV: {', '.join(TYPES)}; may be repeated",
     )
+    add("--decimal", choices=DECIMALS, metavar="CHARACTER", help="the decimal separator of the numbers in CSV: '.' (default) or ','")
     pinning = command.add_mutually_exclusive_group().add_argument
     pinning(
         "--objects",
@@ -141,6 +142,7 @@ def _freeze(args: argparse.Namespace) -> int:
         delimiter=args.delimiter,
         quoting=args.quoting,
         types=args.type and dict(args.type),
+        decimal=args.decimal,
         objects=False if args.no_objects else args.objects and dict(args.objects),
         previous=args.previous,
         engine=args.workers,

@@ -165,6 +165,7 @@ def freeze(
     delimiter: str | None = None,
     quoting: str | None = None,
     types: Mapping[str, Any] | None = None,
+    decimal: str | None = None,
     objects: ObjectsArgument = None,
     replace: bool = False,
     previous: str | Frozen | None = None,
@@ -185,6 +186,7 @@ def freeze(
     Four arguments describe CSV, and are detected if they are not given. `header` says whether the first row has the column
     names, or it is the names for files without such a row. With a `delimiter`, files may have any name. `quoting` is "double",
     "backslash" or "none". `types` gives columns the type str, int, float, bool or "date", as in `{"id": str}`.
+    With `decimal=","`, the numbers of CSV have decimal commas. That is never detected, because 1,234 has two meanings.
 
     `objects` also freezes the objects that a table's rows name. It has the forms of `orlop.corpus.load()`, which then uses
     it by default. The checksums of these objects are stored. A warning and `Frozen.missing()` name those that do not exist.
@@ -205,7 +207,7 @@ def freeze(
     if objects not in (None, False) and unit not in TABLE_UNITS:
         raise Invalid('`objects` requires a table: pass the unit "rows" for CSV, TSV and Parquet, or "lines" for JSON Lines')
     _engines.check(engine)
-    told = _csv.told(header, delimiter, quoting, types)
+    told = _csv.told(header, delimiter, quoting, types, decimal)
     if unit != "rows" and (given := list(told.given())):
         raise Invalid(f'{given[0]} requires CSV or TSV files and the unit "rows"')
     (bucket, prefix), (home, name) = locate(where, options), _destination(to, replace, options)

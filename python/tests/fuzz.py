@@ -51,7 +51,7 @@ def pins(data):
 def table(data):
     """Whatever is accepted can be read, block by block, and has the keys that its text had."""
     version, file = Memory(data), {"name": "a.csv"}
-    told = _csv.Told([None, True, False][len(data) % 3], None, [None, None, *_csv.QUOTINGS][len(data) % 5])
+    told = _csv.Told([None, True, False][len(data) % 3], None, [None, None, *_csv.QUOTINGS][len(data) % 5], None, _csv.DECIMALS[len(data) % 7 == 0])
     try:
         blocks = _csv.index(version, file, 16, told, [3, 5][len(data) % 2], int, [], keys := array("I"))
     except Invalid:

@@ -1,12 +1,20 @@
 """Values arrive with the types and shapes that the formats' own readers give them."""
 
+import datetime
+import decimal
 import io
 import json
 import pickle
 import random
+import uuid
 
 import numpy
+import pandas
+import pyarrow as pa
 import pyarrow.json
+import pyarrow.parquet
+import pytest
+import torch
 from corpora import SEED, frozen, jsonl
 from torch.utils.data import DataLoader
 
@@ -102,3 +110,143 @@ def test_freezing_again_keeps_positions_and_splits(bucket, in_release_0_6, monke
     bucket.delete("f/a.jsonl")
     rest = orlop.freeze(f"{bucket.uri}/f", f"{bucket.uri}/rest.frozen", unit="lines", previous=table, **bucket._options)
     assert type(load(rest)[0]["label"]) is int and len(indexed) == 2
+
+
+def stored(bucket, table):
+    pyarrow.parquet.write_table(table, file := io.BytesIO())
+    return frozen(bucket, "rows", {"a.parquet": file.getvalue()}), pyarrow.parquet.read_table(file)
+
+
+def batch_of(table):
+    (batch,) = Samples(table, batch_size=len(table), shuffle=False)
+    return batch
+
+
+def in_torch(numbers):
+    """Integers are widened for PyTorch's losses."""
+    return torch.from_numpy(numbers.astype("int64") if numbers.dtype.kind in "iu" and numbers.dtype != "uint64" else numbers.copy())
+
+
+def assert_same(found, expected, name):
+    assert isinstance(found, torch.Tensor) and (found.dtype, found.tolist()) == (expected.dtype, expected.tolist()), name
+
+
+def test_every_arrow_type_of_numbers(bucket):
+    columns, expected = {}, {}
+    for dtype in "bool int8 int16 int32 int64 uint8 uint16 uint32 uint64 float16 float32 float64".split():
+        cube = (numpy.arange(48).reshape(2, 2, 3, 4) / 3).astype(dtype)
+        kind, flat = pa.from_numpy_dtype(cube.dtype), pa.array(cube.ravel())
+        lists = pa.FixedSizeListArray.from_arrays(flat, 24)
+        tensors = pa.ExtensionArray.from_storage(pa.fixed_shape_tensor(kind, (2, 3, 4)), lists)
+        turned = pa.ExtensionArray.from_storage(pa.fixed_shape_tensor(kind, (2, 3, 4), permutation=(1, 2, 0)), lists)
+        offsets, rows = pa.array([0, 24, 48]), cube.reshape(2, 24)
+        forms = {
+            "scalar": (flat[:2], cube.ravel()[:2]),
+            "dictionary": (flat[:2].dictionary_encode() if dtype != "float16" else flat[:2], cube.ravel()[:2]),
+            "fixed_size_list": (lists, rows),
+            "list": (pa.ListArray.from_arrays(offsets, flat), rows),
+            "large_list": (pa.LargeListArray.from_arrays(offsets, flat), rows),
+            "list_view": (pa.ListViewArray.from_arrays([0, 24], [24, 24], flat), rows),
+            "large_list_view": (pa.LargeListViewArray.from_arrays([0, 24], [24, 24], flat), rows),
+            "lists": (pa.ListArray.from_arrays([0, 6, 12], pa.FixedSizeListArray.from_arrays(flat, 4)), cube.reshape(2, 6, 4)),
+            "tensor": (tensors, cube if dtype == "bool" else tensors.to_numpy_ndarray()),
+            "permuted": (turned, cube.transpose(0, 2, 3, 1)),  # by Arrow's specification; to_numpy_ndarray() repeats numbers here
+            "tensors": (pa.ListArray.from_arrays([0, 1, 2], tensors), cube[:, None]),
+        }
+        for form, (column, numbers) in forms.items():
+            columns[f"{form} of {dtype}"], expected[f"{form} of {dtype}"] = column, numbers
+    struct = pa.StructArray.from_arrays(list(columns.values()), list(columns))
+    table, _ = stored(bucket, pa.table({**columns, "struct": struct}))
+    batch, rows = batch_of(table), list(load(table))
+    for name, numbers in expected.items():
+        assert_same(batch[name], in_torch(numbers), name)
+        assert_same(batch["struct"][name], in_torch(numbers), name)
+        assert [row[name] for row in rows] == [row["struct"][name] for row in rows] == numbers.tolist(), name
+
+
+def test_every_other_arrow_type(bucket):
+    moment, span = datetime.datetime(2020, 1, 2, 3, 4, 5), datetime.timedelta(seconds=7)
+    values = {
+        None: [pa.null()],
+        "é": [pa.string(), pa.large_string(), pa.string_view(), pa.dictionary(pa.int8(), pa.string())],
+        b"ab": [pa.binary(), pa.large_binary(), pa.binary_view(), pa.binary(2)],
+        '{"a": 1}': [pa.json_()],
+        uuid.UUID(int=7).bytes: [pa.uuid()],
+        decimal.Decimal("1.10"): [kind(5, 2) for kind in (pa.decimal32, pa.decimal64, pa.decimal128, pa.decimal256)],
+        moment.date(): [pa.date32(), pa.date64()],
+        moment.time(): [pa.time32("s"), pa.time32("ms"), pa.time64("us"), pa.time64("ns")],
+        moment: [pa.timestamp(unit, zone) for unit in ("s", "ms", "us", "ns") for zone in (None, "Europe/Berlin")],
+        span: [pa.duration(unit) for unit in ("s", "ms", "us", "ns")],
+        (("k", 0.5),): [pa.map_(pa.string(), pa.float32())],
+        ("a", "b"): [pa.list_(pa.string())],
+    }
+    columns = {str(kind): pa.array([value] * 2, kind) for value, kinds in values.items() for kind in kinds}
+    columns["with a null"] = pa.array([1, None])
+    table, theirs = stored(bucket, pa.table(columns))
+    assert repr(list(load(table))) == repr(theirs.to_pylist())
+    assert repr(batch_of(table)) == repr(theirs.to_pydict())
+
+
+def test_tensors_keep_their_sides_in_a_split(bucket, in_release_0_6):
+    tensors = pa.FixedShapeTensorArray.from_numpy_ndarray(numpy.arange(240, dtype="float32").reshape(40, 2, 3))
+    table, _ = stored(bucket, pa.table({"n": range(40), "x": tensors}))
+    held_out = load(table).split([1, 1], by=str)[1].column("n")
+    program = "from orlop.corpus import load; print(load(sys.argv[1]).split([1, 1], by=str)[1].column('n'))"
+    assert json.loads(in_release_0_6(program, table.uri)) == held_out
+
+
+def test_every_feature_of_datasets(bucket):
+    import datasets
+
+    numbers = {
+        "Value": (datasets.Value("float32"), 0.1),
+        "ClassLabel": (datasets.ClassLabel(names=["cat", "dog"]), 1),
+        "List": (datasets.List(datasets.Value("float32")), [0.1, 2]),
+        "LargeList": (datasets.LargeList(datasets.Value("int32")), [1, 2]),
+        "Sequence": (datasets.Sequence(datasets.Array2D((1, 2), "float32")), [[[0.1, 2]]]),
+        "Array2D": (datasets.Array2D((2, 3), "float32"), numpy.full((2, 3), 0.1)),
+        "Array3D": (datasets.Array3D((None, 1, 2), "float32"), numpy.full((3, 1, 2), 0.1)),
+        "Array4D": (datasets.Array4D((1, 2, 1, 2), "uint8"), numpy.full((1, 2, 1, 2), 7)),
+        "Array5D": (datasets.Array5D((1, 2, 1, 2, 1), "bool"), numpy.full((1, 2, 1, 2, 1), True)),
+    }
+    others = {
+        "Translation": (datasets.Translation(["de", "en"]), {"de": "Katze", "en": "cat"}),
+        "TranslationVariableLanguages": (datasets.TranslationVariableLanguages(["de", "en"]), {"de": ["a", "b"], "en": "c"}),
+        "Json": (datasets.Json(decode=False), '{"a":1}'),
+    }
+    files = "Audio", "BioSequence", "BioStructure", "Image", "Mesh", "Nifti", "Pdf", "Video"
+    assert {*numbers, *others, *files, "Features"} == {name for name in dir(datasets.features) if name[0].isupper()}
+
+    features = datasets.Features({name: feature for name, (feature, _) in (numbers | others).items()})
+    table = datasets.Dataset.from_dict({name: [value] * 2 for name, (_, value) in (numbers | others).items()}, features).data.table
+    for name in files:  # Encoding them would require a library for each.
+        features[name] = getattr(datasets.features, name)(decode=False)
+        table = table.append_column(name, pa.array([{"bytes": b"data", "path": "a"}] * 2, features[name]()))
+    ours, table = stored(bucket, table.replace_schema_metadata(features.arrow_schema.metadata))
+    theirs = datasets.Dataset(table)
+    assert list(load(ours)) == list(theirs)
+    batch, tensors = batch_of(ours), theirs.select_columns(list(numbers)).with_format("torch")[:]
+    for name in numbers:
+        assert_same(batch[name], tensors[name], name)
+
+
+GERMAN = "id;score;price;version\n" + "".join(f"{i};{i},5;1.00{i},5;1,{i + 5}\n" for i in range(9))
+
+
+def test_decimal_commas(bucket, caplog):
+    table = frozen(bucket, "rows", {"a.csv": GERMAN.encode()})
+    assert load(table).column("score")[:2] == ["0,5", "1,5"]
+    assert "'score' is read as text, because its numbers have commas" in caplog.text and "--decimal" in caplog.text
+    sides = [part.column("id") for part in load(table).split([1, 1])]
+
+    caplog.clear()
+    expected = pandas.read_csv(io.StringIO(GERMAN), sep=";", decimal=",", dtype={"version": str}).to_dict("records")
+    assert repr(list(load(frozen(bucket, "rows", {}, decimal=",")))) == repr(expected)
+    assert "'score'" not in caplog.text and "'version' remains text" in caplog.text and "no thousands separators" in caplog.text
+    again = load(frozen(bucket, "rows", {}))
+    assert list(again) == expected and [part.column("id") for part in again.split([1, 1])] == sides
+
+    bare = frozen(bucket, "rows", {"a.csv": b"1,5;2,5\n3,5;4,5\n"}, "bare", header=["a", "b"], decimal=",")
+    assert load(bare)[1] == {"a": 3.5, "b": 4.5}
+    with pytest.raises(orlop.Invalid, match="decimal must be"):
+        frozen(bucket, "rows", {}, decimal=";")

@@ -483,7 +483,7 @@ class Blocks(Selection):
         for block in map(self._block, blocks):
             counts = (min(block.chunk_rows, block.rows - first) for first in range(0, block.rows, block.chunk_rows))
             for stored in self.stored(block, enumerate(map(numpy.arange, counts)), opened):
-                yield self._parsed(block.file, stored, None)
+                yield self._parsed(block.file, stored, None, is_flat=True)
 
     def file_signature(self, number: int) -> int:
         """It covers the file's data and how that is read. It is 0 if the bucket does not identify the data."""
@@ -530,10 +530,10 @@ class Blocks(Selection):
         return self._format.read(version, file, block, wanted)
 
     def decoded(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None) -> Iterable[Any]:
-        samples = self._parsed(file, stored, tensor)
+        samples = self._parsed(file, stored, tensor, is_flat=False)
         return map(partial(_floats.converted, self._float_tree), samples) if self._float_tree else samples
 
-    def _parsed(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None) -> Iterable[Any]:
+    def _parsed(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None, is_flat: bool) -> Iterable[Any]:
         if isinstance(self._format, _formats.Windows):
             return stored  # type: ignore[no-any-return]
         uri, blank = f"{self._frozen.bucket.uri}/{self._frozen._files[file]['name']}", self._blank(file)
@@ -543,7 +543,7 @@ class Blocks(Selection):
             return map(dict, repeat(blank, len(stored)))
         from .._tables import _columns  # which requires pyarrow
 
-        rows = _columns.rows(uri, stored, blank, tensor)
+        rows = _columns.rows(uri, stored, blank, tensor, is_flat)
         return map(partial(_aliases.with_aliases, self._aliased), rows) if self._aliased else rows
 
     def _load(self, chunks: Iterable[Chunk], reader: Reader) -> Iterator[Iterable[Any]]:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import accumulate, chain, repeat
+from operator import methodcaller
 from typing import Any
 
 import numpy
@@ -16,15 +18,54 @@ Tensor = Callable[[Any], Any]  # makes a tensor of a NumPy array
 _SLICES = 64
 _SLICE_BYTES = 8 << 10  # smaller slices cost more time than they save memory
 _SLICE_ROWS = 64
+_LIST_VIEWS = "list_view", "large_list_view"  # by name, because older versions of pyarrow lack these types
 _EXACT = {"halffloat": numpy.float16, "float": numpy.float32, "uint64": numpy.uint64}
 
 
 def _is_list(kind: Any) -> bool:
-    return bool(types.is_list(kind) or types.is_large_list(kind) or types.is_fixed_size_list(kind))
+    return bool(types.is_list(kind) or types.is_large_list(kind) or types.is_fixed_size_list(kind) or str(kind).startswith(_LIST_VIEWS))
+
+
+def _is_tensor(kind: Any) -> bool:
+    return getattr(kind, "extension_name", None) == "arrow.fixed_shape_tensor"
+
+
+def _is_wrapped_list(kind: Any) -> bool:
+    """Such as Array2D of Hugging Face datasets, which is a plain list until the program imports that package."""
+    return hasattr(kind, "storage_type") and _is_list(kind.storage_type)
+
+
+def _has_tensor(kind: Any) -> bool:
+    return _is_tensor(kind) or any(_has_tensor(kind.field(i).type) for i in range(kind.num_fields))
+
+
+def _in_shape(kind: Any, numbers: Any) -> Any:
+    """Arrow stores a tensor's numbers flat, and possibly with its dimensions in another order."""
+    return numbers.reshape(kind.shape).transpose(kind.permutation or range(len(kind.shape)))
+
+
+def _shaped(kind: Any, value: Any) -> Any:
+    """Turns each tensor within a Python value into nested lists."""
+    if value is None or not _has_tensor(kind):
+        return value
+    if _is_tensor(kind):
+        return _in_shape(kind, numpy.array(value, object)).tolist()
+    if types.is_struct(kind):
+        return {field.name: _shaped(field.type, value[field.name]) for field in kind}
+    if types.is_map(kind):
+        return [(key, _shaped(kind.item_type, inner)) for key, inner in value]
+    return [_shaped(kind.value_type, inner) for inner in value]
+
+
+def _plain(array: Any) -> list[Any]:
+    values: list[Any] = array.to_pylist()
+    return [_shaped(array.type, value) for value in values] if _has_tensor(array.type) else values
 
 
 def _dtype(kind: Any) -> Any:
     """Of a number, or of the numbers in nested lists. Integers are int64, which PyTorch's losses require."""
+    if _is_wrapped_list(kind):
+        return _dtype(kind.storage_type)
     if _is_list(kind):
         return _dtype(kind.value_type)
     return _EXACT.get(str(kind), "int64" if types.is_integer(kind) else "float64" if types.is_floating(kind) else None)
@@ -40,21 +81,27 @@ def _nested(value: Any, dtype: Any, tensor: Tensor) -> Any:
 
 def _typed(array: Any, tensor: Tensor) -> list[Any]:
     kind = array.type
+    if _is_tensor(kind):
+        if not (dtype := _dtype(kind)) or array.null_count or (flat := array.storage.flatten()).null_count:
+            return [_nested(value, dtype, tensor) if dtype else value for value in _plain(array)]
+        return [tensor(_in_shape(kind, row).astype(dtype, "C")) for row in flat.to_numpy().reshape(len(array), kind.storage_type.list_size)]
+    if _is_wrapped_list(kind):
+        return _typed(array.storage, tensor)
     if types.is_struct(kind) and kind.num_fields:
         names, fields = [field.name for field in kind], [_typed(field, tensor) for field in array.flatten()]
         return [dict(zip(names, row)) if valid else None for valid, *row in zip(array.is_valid().to_pylist(), *fields)]
     if _is_list(kind) and (dtype := _dtype(kind)):
         flat = array.flatten()
-        if array.null_count or flat.null_count or _is_list(flat.type):
-            return [_nested(value, dtype, tensor) for value in array.to_pylist()]
+        if array.null_count or flat.null_count or _is_list(flat.type) or _is_wrapped_list(flat.type):
+            return [_nested(value, dtype, tensor) for value in _plain(array)]
         numbers, ends = flat.to_numpy(), list(accumulate(array.value_lengths().to_pylist()))
         return [tensor(numbers[a:b].astype(dtype)) if a < b else [] for a, b in zip([0, *ends], ends)]
     if exact := _EXACT.get(str(kind)):
         return [value if value is None else exact(value) for value in array.to_pylist()]
-    return list(array.to_pylist())
+    return _plain(array)
 
 
-def _slices(uri: str, table: Any, tensor: Tensor | None) -> Iterator[Iterator[tuple[Any, ...]]]:
+def _slices(uri: str, table: Any, values_of: Callable[[Any], list[Any]]) -> Iterator[Iterator[tuple[Any, ...]]]:
     n = len(table)
     step = max(n // _SLICES, min(n * _SLICE_BYTES // max(table.nbytes, 1), _SLICE_ROWS), 1)
     for batch in table.to_batches():
@@ -62,16 +109,21 @@ def _slices(uri: str, table: Any, tensor: Tensor | None) -> Iterator[Iterator[tu
         for at in range(0, len(batch), step):
             parts = (column.slice(at, step) for column in columns)
             try:
-                values = [_typed(part, tensor) if tensor else part.to_pylist() for part in parts]
+                values = list(map(values_of, parts))
             except (OverflowError, ValueError) as e:
                 raise Invalid(f"{uri} has a value that cannot be read: {e}") from None
             yield zip(*values)
 
 
-def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None) -> Iterator[dict[str, Any]]:
-    """`blank` has the values of the columns that the table lacks. With `tensor`, numbers keep their stored types."""
+def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None, is_flat: bool) -> Iterator[dict[str, Any]]:
+    """`blank` has the values of the columns that the table lacks. With `tensor`, numbers keep their stored types.
+
+    With `is_flat`, Arrow's tensors are flat lists, to which splits refer."""
+    values_of: Any = partial(_typed, tensor=tensor) if tensor else _plain
+    if not tensor and (is_flat or not any(map(_has_tensor, table.schema.types))):
+        values_of = methodcaller("to_pylist")
     names = table.column_names
-    pairs = map(zip, repeat(names), chain.from_iterable(_slices(uri, table, tensor)))
+    pairs = map(zip, repeat(names), chain.from_iterable(_slices(uri, table, values_of)))
     if blank and list(blank) != names:
         return map(dict, map(chain, repeat(blank.items()), pairs))
     return map(dict, pairs)

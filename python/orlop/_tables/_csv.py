@@ -40,8 +40,10 @@ _PADDED = r"\.\d+0\s*$"
 _PLAIN_NUMBER = r"^\s*[-+]?((\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|inf)\s*$"
 _NULL = r"^(|#?N/A|n/a|#?NA|NULL|null|-?NaN|-?nan)$"
 _NUMBER_OR_NULL = f"{_PLAIN_NUMBER}|{_NULL}"
+_WITH_COMMA = r"^\s*[-+]?[\d.]*,[\d.,]*\d([eE][-+]?\d+)?\s*$"
 _NUMERIC = "int64", "double", "null"
 _NUMBERS_PER_ODD_VALUE = 4  # With fewer, the column is probably meant as text.
+DECIMALS = ".", ","
 QUOTINGS = "double", "backslash", "none"
 TYPES = {"str": "string", "int": "int64", "float": "double", "bool": "bool", "date": "date32[day]"}
 _TYPE_ALIASES = {"string": "str", "text": "str", "integer": "int", "int64": "int", "float64": "float", "boolean": "bool"}
@@ -54,12 +56,15 @@ class Told(NamedTuple):
     delimiter: str | None = None
     quoting: str | None = None
     types: dict[str, str] | None = None
+    decimal: str | None = None
 
     def given(self) -> dict[str, Any]:
         return {key: value for key, value in self._asdict().items() if value is not None}
 
 
-def told(header: Any, delimiter: Any, quoting: Any, types: Any) -> Told:
+def told(header: Any, delimiter: Any, quoting: Any, types: Any, decimal: Any) -> Told:
+    if decimal is not None and decimal not in DECIMALS:
+        raise Invalid(f'decimal must be "." or ",", not {decimal!r}')
     if not isinstance(header, bool | None):
         names = list(header) if isinstance(header, (list, tuple)) else []
         if not names or len({name for name in names if isinstance(name, str) and name}) < len(names):
@@ -76,7 +81,7 @@ def told(header: Any, delimiter: Any, quoting: Any, types: Any) -> Told:
         types = {name: _TYPE_ALIASES.get(kind, kind) for name, kind in kinds.items()}
         if unknown := [kind for kind in types.values() if kind not in TYPES]:
             raise Invalid(f"a column's type must be one of {', '.join(TYPES)}, not {unknown[0]!r}")
-    return Told(header, delimiter, quoting, types or None)
+    return Told(header, delimiter, quoting, types or None, decimal)
 
 
 class BadQuotes(ValueError):
@@ -174,7 +179,7 @@ def _parse(rows: list[bytes], file: File, **conversion: Any) -> Any:
         data.getvalue(),
         csv.ReadOptions(use_threads=False, block_size=size + 1, **names),
         csv.ParseOptions(delimiter=file["delimiter"], quote_char=file["quotes"] and '"', newlines_in_values=True),
-        csv.ConvertOptions(**conversion),
+        csv.ConvertOptions(decimal_point=file.get("decimal", "."), **conversion),
     )
     if len(table) != len(rows):
         raise ValueError(f"{len(rows)} records were parsed as {len(table)} rows")
@@ -191,10 +196,13 @@ def common_type(a: str, b: str) -> str:
 class _Columns:
     """Some columns of a block, as text. A pattern is compiled and matched once for all of them, because there can be thousands."""
 
-    def __init__(self, table: Any, indices: list[int]) -> None:
+    def __init__(self, table: Any, indices: list[int], decimal: str = ".") -> None:
         self._compute = require("pyarrow.compute", "CSV")
         chunks = [chunk for i in indices for chunk in table.column(i).chunks]
         self._texts = require("pyarrow", "CSV").concat_arrays(chunks) if chunks else None
+        if chunks and decimal == ",":  # The patterns expect a decimal point.
+            for old, new in (".", "\0"), (",", "."), ("\0", ","):
+                self._texts = self._compute.replace_substring(self._texts, old, new)
         self._ranges = {i: (k * len(table), (k + 1) * len(table)) for k, i in enumerate(indices)}
         self._matches: dict[str, bytes] = {}
         self._decimals: list[int | None] | None = None
@@ -243,6 +251,7 @@ class _Typer:
         self._padded: set[str] = set()
         self._rows, self._numbers, self._odd = 0, Counter[str](), Counter[str]()
         self._first_odd: dict[str, str] = {}
+        self._with_comma = Counter[str]()
         self.filled: set[str] = set()  # the columns that have a value
 
     def _loses_zeros(self, name: str, i: int, texts: _Columns) -> bool:
@@ -270,6 +279,7 @@ class _Typer:
         odd = len(table) - texts.count(i, _NUMBER_OR_NULL)
         self._numbers[name] += texts.count(i, _PLAIN_NUMBER)
         self._odd[name] += odd
+        self._with_comma[name] += texts.count(i, _WITH_COMMA)
         if odd and name not in self._first_odd:
             row = texts.first_without(i, _NUMBER_OR_NULL)
             self._first_odd[name] = f"{table.column(i)[row].as_py()!r:.80} in row {self._rows + row + 1}"
@@ -277,7 +287,13 @@ class _Typer:
     def note_odd_values(self) -> None:
         for name, column in _aliases.shown(self._file).items():
             odd, numbers = self._odd[column], self._numbers[column]
-            if 0 < odd <= max(numbers // _NUMBERS_PER_ODD_VALUE, 1) < numbers:
+            if 2 * self._with_comma[column] > odd:
+                if self._file.get("decimal") == ",":
+                    why = 'have points, and decimal="," supports no thousands separators: remove the points'
+                else:
+                    why = 'have commas: if those are decimal commas, pass decimal="," (--decimal)'
+                self._notes.append(f"the column {name!r} is read as text, because its numbers {why}, or pass types={{{name!r}: str}} (--type)")
+            elif 0 < odd <= max(numbers // _NUMBERS_PER_ODD_VALUE, 1) < numbers:
                 self._notes.append(
                     f"the column {name!r} is read as text, because it has {numbers} numbers and {odd} other values; the first is "
                     f"{self._first_odd[column]}: correct or empty those values, or pass types={{{name!r}: str}} (--type)"
@@ -300,8 +316,9 @@ class _Typer:
         names, kinds = file["columns"], [str(kind) for kind in table.schema.types]
         mixed = self._mixed_booleans(blocks, [name for name, kind in zip(names, kinds) if kind == "bool" and name not in declared])
         kinds = ["string" if name in mixed else kind for name, kind in zip(names, kinds)]
-        numeric = _Columns(texts, [i for i, kind in enumerate(kinds) if kind in _NUMERIC and names[i] not in declared])
-        other = _Columns(texts, [i for i, kind in enumerate(kinds) if kind not in _NUMERIC and names[i] not in declared])
+        decimal = file.get("decimal", ".")
+        numeric = _Columns(texts, [i for i, kind in enumerate(kinds) if kind in _NUMERIC and names[i] not in declared], decimal)
+        other = _Columns(texts, [i for i, kind in enumerate(kinds) if kind not in _NUMERIC and names[i] not in declared], decimal)
         unfilled = _Columns(texts, [i for i, name in enumerate(names) if name not in self.filled])
         for i, name in enumerate(names):
             file["types"][i] = common_type(file["types"][i], declared.get(name) or self._exact(name, i, kinds[i], numeric))
@@ -328,7 +345,9 @@ def _find_delimiter(version: Version, file: File, told: Told, method: int) -> No
             counts = [line.count(delimiter.encode()) for line in lines[: _PROBED_RECORDS // 10]]
             return (counts.count(counts[0]) / len(counts), counts[0]) if counts and counts[0] else (0, delimiter == ",")
 
-        file["delimiter"] = best = max("\t;,", key=fitness)
+        file["delimiter"] = best = max("\t;" if told.decimal == "," else "\t;,", key=fitness)
+        if told.decimal == "," and fitness(best)[0] == 0:
+            file["delimiter"] = best = ","
         # Files with pipes seldom quote. Pipes also separate the items within a value, so a tie needs more evidence.
         (share, count), (other_share, other_count) = max(fitness("|"), fitness("|", first)), fitness(best)
         if method > 2 and share > 0 and share >= other_share:
@@ -476,6 +495,8 @@ def index(
     """Parses the whole file. Appends to `notes` what it had to guess, and fills `keys` with the key of each row."""
     file.update(codec=_formats._compression(version), encoding="utf-8")
     file.update(quotes=told.quoting != "none", escapes=told.quoting == "backslash")
+    if told.decimal == ",":
+        file["decimal"] = told.decimal
     if method > 4:
         file["skips_blanks"] = True
     while True:
