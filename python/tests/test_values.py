@@ -219,7 +219,7 @@ def test_every_feature_of_datasets(bucket):
 
     features = datasets.Features({name: feature for name, (feature, _) in (numbers | others).items()})
     table = datasets.Dataset.from_dict({name: [value] * 2 for name, (_, value) in (numbers | others).items()}, features).data.table
-    for name in files:  # Encoding them would require a library for each.
+    for name in files:  # Encoding these features would require a library for each.
         features[name] = getattr(datasets.features, name)(decode=False)
         table = table.append_column(name, pa.array([{"bytes": b"data", "path": "a"}] * 2, features[name]()))
     ours, table = stored(bucket, table.replace_schema_metadata(features.arrow_schema.metadata))

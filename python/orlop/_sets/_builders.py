@@ -124,7 +124,7 @@ class BlockBuilder:
         start, rest = self._encode({})
         if self._unit != "lines":
             return start, rest
-        del rest  # It can have 400 MB.
+        del rest  # The keys can take 400 MB.
         floats = {"fields": list(self.floats.fields), "files": self._floats_of_files}
         return self._encode({"identity": START.unpack(start)[3], "floats": floats})
 

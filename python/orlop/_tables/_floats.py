@@ -20,7 +20,7 @@ class Found:
     """The fields that have floats, in the order in which they were met."""
 
     def __init__(self) -> None:
-        self.fields: dict[Field, int] = {}  # with their numbers
+        self.fields: dict[Field, int] = {}  # the number of each field
         self.is_incomplete = False
         self._by_depth = Counter[int]()
 
