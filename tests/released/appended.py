@@ -9,6 +9,7 @@ import hashlib
 import io
 import tarfile
 import zlib
+from collections.abc import Callable
 from typing import Any
 from unittest import mock
 
@@ -68,7 +69,7 @@ def compare_shard(j: Judge, c: Any, w: Follower, shard: str, sizes: dict[str, in
                [(name, content(name, size)) for name, size in sizes.items()])
 
 
-def check(store: str) -> Judge:
+def check(store: str, compare_more: Callable[[Judge, Any, dict[str, Any]], None] | None = None) -> Judge:
     added: dict[str, bytes] = collections.defaultdict(bytes)  # by the comparisons so far
     shards = {"new.tar": dict(MEMBERS), "uploaded.tar": dict(MEMBERS)}
 
@@ -83,6 +84,8 @@ def check(store: str) -> Judge:
                    joined("log", VERSIONS[:count]))
         uploads = c.list_multipart_uploads(Bucket=shared.BUCKET, Prefix="par")["Uploads"]
         j.same("an upload by its prefix", [upload["UploadId"] for upload in uploads], [know["listed"]])
+        if compare_more:
+            compare_more(j, c, know)
 
     with mock.patch.dict(replicated.REDUNDANCY):
         del replicated.REDUNDANCY["encrypted"]
