@@ -35,7 +35,6 @@
 #include "os/clock.h"
 #include "os/thread.h"
 #include "store/faults.h"
-#include "store/headroom.h"
 #include "store/slices.h"
 
 #define GEN_STEP (256u * 1024u)
@@ -264,10 +263,10 @@ static void submit(struct receipt *r, struct item *it)
         mutex_lock(&r->lock);
         r->waiting++;
         mutex_unlock(&r->lock);
-        if (store_put_small_async(r->node->store, &key, it->data.p, it->data.n, &attrs, item_done, it))
+        if (store_put_small_async(r->node->store, &key, it->data.p, it->data.n, SPACE_FOR_REPAIR, &attrs, item_done, it))
                 return;
         struct str rest = it->data;
-        struct err *e = flow__install(r->node, &it->parcel, r->epoch, it->confirmed, true, read_item, &rest, &result);
+        struct err *e = flow__install(r->node, &it->parcel, r->epoch, it->confirmed, SPACE_FOR_REPAIR, read_item, &rest, &result);
         struct put_result as_put = { .stamp = result.winner, .superseded = result.superseded };
         item_done(it, e, &as_put);
 }
@@ -345,7 +344,8 @@ static struct err *read_stream(void *arg, void *p, size_t n, size_t *ret_n)
 static struct err *fetch_shared(struct receipt *r, const struct parcel *p, uint64_t confirmed, struct parcel_result *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
-        const struct shared_fetch f = { .row = p, .from = snapshot_member(s, r->from), .there = p, .epoch = r->epoch };
+        const struct shared_fetch f = { .row = p, .from = snapshot_member(s, r->from), .there = p, .epoch = r->epoch,
+                                        .purpose = SPACE_FOR_REPAIR };
         struct put *put;
         if (f.from == NULL)
                 return err_static(ERR_CONFLICT);
@@ -373,11 +373,9 @@ static struct err *receive_one(struct receipt *r, struct parcel_stream *in, stru
         }
         if (p->no_content)
                 return fetch_shared(r, p, confirmed, &r->results[slot]);
-        if (!p->meta.tombstone)
-                TRY(store_admit_move(r->node->store, &(struct obj_key){ p->bid, p->name }, p->meta.size));
         if (!p->meta.tombstone && p->meta.size <= store_small_max(r->node->store))
                 return gather(r, in, p, confirmed, slot);
-        TRY(flow__install(r->node, p, r->epoch, confirmed, true, read_stream, in, &result));
+        TRY(flow__install(r->node, p, r->epoch, confirmed, SPACE_FOR_REPAIR, read_stream, in, &result));
         r->results[slot] = result;
         if (result.fate == PARCEL_TAKEN)
                 count_taken(r->node, p);

@@ -145,7 +145,7 @@ static void test_given(void **state)
         assert_int_equal(record_of(t.s, "future").epoch, 13);
         struct put *p;
         struct put_attrs bad = { .given = true };
-        assert_ok(store_put_begin(t.s, &key, 0, &p));
+        assert_ok(store_put_begin(t.s, &key, 0, SPACE_FOR_CLIENT, &p));
         assert_err(store_put_commit(p, &bad, &r), ERR_INVALID);
         test_store_end(&t);
 }
@@ -590,7 +590,7 @@ static void test_scans(void **state)
                 struct put_attrs a = { .versioned = true };
                 struct put_result r;
                 key = (struct obj_key){ bids[i], STR("n") };
-                assert_ok(store_put_begin(t.s, &key, 0, &p));
+                assert_ok(store_put_begin(t.s, &key, 0, SPACE_FOR_CLIENT, &p));
                 assert_ok(store_put_commit(p, &a, &r));
         }
         assert_ok(store_bucket_drop(t.s, 5));

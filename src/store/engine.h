@@ -89,7 +89,8 @@ struct mountpath {
         _Atomic bool reserved;  /* it was made */
         _Atomic bool starved;   /* and has been used since */
         _Atomic int64_t credit;    /* bytes that may be written before the free space is measured again; disks/space.c */
-        _Atomic uint64_t promised; /* bytes that are admitted and not written yet */
+        _Atomic bool near_repair_mark; /* so repairs cannot use the credit */
+        _Atomic uint64_t promised; /* bytes that are admitted and not written yet; disks/reservation.c */
         _Atomic uint64_t dead_bytes; /* replaced or deleted in the database since disks/reclaim.c compacted it */
         _Atomic unsigned reclaim_rests; /* how often that file has found no further step to do */
         _Atomic uint64_t swept; /* chunk/sweep.c: store.joined + 1 at its last sweep */
@@ -181,6 +182,8 @@ struct store {
         struct pool *helpers; /* disks/handover.h */
         struct background *background;
         struct space *space;
+        struct mutex repairs_lock;         /* RANK_LEAF: orders the reservations of repairs */
+        _Atomic uint64_t repairs_admitted; /* bytes reserved by repairs since the start; disks/reservation.c */
         _Atomic(struct mountpath *) starved; /* one whose reserve is used, or null: puts are refused */
         struct uploads *uploads;
         struct mirror *mirror;

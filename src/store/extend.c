@@ -38,7 +38,7 @@ struct err *store_put_begin_addition(struct store *s, const struct obj_key *key,
 {
         struct put *p;
         uint64_t known = size > 0 ? (uint64_t)size : 0;
-        TRY(store_put_begin(s, key, size, &p));
+        TRY(store_put_begin(s, key, size, SPACE_FOR_CLIENT, &p));
         if (known <= BUFFER_MAX)
                 p->small_max = MAX(p->small_max, BUFFER_MAX);
         if (size < 0 || (p->plan.from == 0 && known >= MERGE_MAX)) {
@@ -185,7 +185,7 @@ struct err *store_put_extend(const struct store_extension *x, struct put **ret)
         if ((x->keep > 0 && x->old->nslots == 0) ||
             store_extension_size(x) <= store_small_max(x->added->store))
                 return err_static(ERR_UNSUPPORTED);
-        TRY(store_put_begin(x->added->store, &x->added->key, 0, &p));
+        TRY(store_put_begin(x->added->store, &x->added->key, 0, SPACE_FOR_CLIENT, &p));
         struct err *e = build(x, p);
         if (e != NULL)
                 store_put_abort(p);

@@ -61,7 +61,7 @@ static struct put *begin(int64_t size_hint)
 {
         struct obj_key key = test_key("o");
         struct put *p = NULL;
-        assert_ok(store_put_begin(t.s, &key, size_hint, &p));
+        assert_ok(store_put_begin(t.s, &key, size_hint, SPACE_FOR_CLIENT, &p));
         store_put_set_direct(p, true);
         return p;
 }
@@ -400,7 +400,7 @@ static int store_short(struct obj_key *ret_key)
         int fd = -1;
         name[0]++;
         *ret_key = test_key(name);
-        assert_ok(store_put_begin(t.s, ret_key, SHORT, &p));
+        assert_ok(store_put_begin(t.s, ret_key, SHORT, SPACE_FOR_CLIENT, &p));
         assert_ok(finish(p, 0, SHORT));
         assert_ok(store__record_here(t.s->mp[0], ret_key, &b, &r));
         content__path(r.id, "", path);
@@ -474,7 +474,7 @@ static void test_download_of_a_replaced_version(void **state)
         bool direct;
         (void)state;
         assert_ok(store_open_download(t.s, &key, &c));
-        assert_ok(store_put_begin(t.s, &key, 1, &p));
+        assert_ok(store_put_begin(t.s, &key, 1, SPACE_FOR_CLIENT, &p));
         assert_ok(finish(p, 0, 1));
         assert_ok(collect(c, &direct));
         assert_true(direct && !c->cached);

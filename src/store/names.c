@@ -84,7 +84,7 @@ struct err *store_stage_lost(struct store *s, const struct obj_key *key, const s
 {
         struct put *put;
         struct staged *d;
-        TRY(store_put_begin(s, key, 0, &put));
+        TRY(store_put_begin(s, key, 0, SPACE_FOR_REPAIR, &put));
         TRY(store_put_stage(put, meta, true, &d));
         d->lost = true;
         struct err *e = disk_remove(d->mp, d->id);
@@ -108,6 +108,7 @@ void store_staged_free(struct staged *d)
                         "%s: an unused file stays until the next cleanup", d->mp->path);
         if (d->mp)
                 mountpath_leave(d->mp);
+        reservation_end(&d->space);
         buf_fini(&d->small);
         free(d);
 }

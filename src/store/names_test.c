@@ -23,7 +23,7 @@ static struct name_row version(struct store *s, struct str key, uint64_t born, s
         if (!with_data)
                 return row;
         memset(bytes, (int)born, size);
-        assert_ok(store_put_begin(s, &(struct obj_key){ BID, key }, (int64_t)size, &p));
+        assert_ok(store_put_begin(s, &(struct obj_key){ BID, key }, (int64_t)size, SPACE_FOR_CLIENT, &p));
         assert_ok(store_put_write(p, bytes, size));
         assert_ok(store_put_stage(p, &row.meta, false, &row.data));
         return row;

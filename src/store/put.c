@@ -30,47 +30,54 @@
 #include "store/unstored.h"
 #include "store/upload/upload.h"
 
-/* More is not held for a put, so that a client that announces much and sends little blocks nobody. */
-#define PROMISE_MAX ((uint64_t)8 << 20)
-
-static struct err *promise(struct put *p, uint64_t bytes)
+/* Reserves the space of a repair at home, and on the disks of its mirror copies. */
+static struct err *reserve_copies(struct reservation *space, const struct mp_set *set, const struct obj_key *key,
+                                  struct mountpath *home, uint64_t size)
 {
-        if (p->kind != PUT_REPLACEMENT)
-                TRY(store__space_take(p->mp, bytes));
-        bytes = MIN(bytes, PROMISE_MAX);
-        p->promised += bytes;
-        atomic_fetch_add(&p->mp->promised, bytes);
-        return NULL;
+        struct mountpath *at[MIRROR_MAX];
+        struct space_need needs[MIRROR_MAX] = { { home, size } };
+        unsigned n = 1, copies = mirror__number(set, key->bid).want;
+        copies = copies > 1 ? mirror__places(set, obj_key_digest(key), copies, at) : 0;
+        for (unsigned i = 0; i < copies; i++)
+                if (at[i] != home && n < MIRROR_MAX)
+                        needs[n++] = (struct space_need){ at[i], size };
+        return reservation_take_all(space, needs, n);
 }
 
-static void release(struct put *p, uint64_t bytes)
+/* A repair reserves all of its data at once. Otherwise large repairs that begin together could fill the disks, and all
+ * of them would fail. */
+static struct err *admit_repair(struct put *p, const struct mp_set *set, uint64_t size)
 {
-        bytes = MIN(bytes, p->promised);
-        p->promised -= bytes;
-        if (bytes > 0)
-                atomic_fetch_sub(&p->mp->promised, bytes);
+        if (p->plan.from > 0 && p->plan.spreads && mirror__number(set, p->key.bid).want <= 1)
+                return joined_reserve(&p->space, p->mp, &p->plan);
+        return reserve_copies(&p->space, set, &p->key, p->mp, size);
 }
 
 /* Chunks take their space while they are written. A replacement may exceed the limit, but only as one file. */
 static struct err *admit(struct put *p, uint64_t size)
 {
         if (p->plan.from == 0)
-                return promise(p, size);
+                return reservation_cover(&p->space, p->mp, size);
         uint64_t room = p->plan.spreads ? chunk_room(p->store) : store__space_room(p->mp);
         if (size <= room)
                 return NULL;
         p->plan.from = 0;
-        struct err *e = promise(p, size);
+        struct err *e = reservation_cover(&p->space, p->mp, size);
         return e && p->plan.spreads ? err_wrap(e, "all disks together have room for %llu bytes", (unsigned long long)room) : e;
 }
 
-struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size)
+struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size, enum space_purpose purpose)
 {
+        if (purpose == SPACE_FOR_REPAIR) { /* the data may be spread or mirrored */
+                struct put *p;
+                TRY(store_put_begin(s, key, (int64_t)size, purpose, &p));
+                store__put_free(p);
+                return NULL;
+        }
         TRY(store__space_check(s));
-        struct mp_set *set = store__set_enter(s);
-        struct err *e = store__space_take(store__set_choose(set, obj_key_digest(key)), size);
-        store__set_leave(set);
-        return e;
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+        AUTO_RESERVATION struct reservation space = { .purpose = purpose };
+        return reservation_cover(&space, store__set_choose(set, obj_key_digest(key)), size);
 }
 
 /* Takes e. The failing disk of a replicated bucket or a cache is about to be taken out, and the write can then be repeated.
@@ -81,14 +88,14 @@ static struct err *before_commit(const struct mountpath *mp, const struct obj_ke
         return disk_fails && (store__is_replicated(mp->store, key->bid) || store__refetches(mp->store, key->bid)) ? store_unstored(e) : e;
 }
 
-struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj_key *key, struct mountpath *mp,
-                           int64_t size_hint, size_t small_max, struct put **ret)
+struct err *store__put_new(struct store *s, enum put_kind kind, enum space_purpose purpose, const struct obj_key *key,
+                           struct mountpath *mp, int64_t size_hint, size_t small_max, struct put **ret)
 {
         ASSERT_MAY_BLOCK();
         char kb[RECORD_KEY_MAX];
         struct str k;
         TRY(record_key(key, kb, &k)); /* the name's length */
-        if (kind != PUT_REPLACEMENT && kind != PUT_ADOPTION)
+        if (purpose != SPACE_FOR_REPLACEMENT && kind != PUT_ADOPTION)
                 TRY(store__space_check(s));
         TRY(before_commit(mp, key, store__writable(mp)));
         struct put *p = calloc(1, sizeof *p);
@@ -104,10 +111,12 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
                            .key = { key->bid, { name, key->name.n } },
                            .mp = mp,
                            .size_hint = size_hint,
+                           .space.purpose = purpose,
+                           .joined.space = &p->space,
                            .small_max = small_max };
-        if (size_hint != 0 && (kind == PUT_OBJECT || kind == PUT_REPLACEMENT))
+        if (size_hint != 0 && kind == PUT_OBJECT)
                 p->plan = chunk_plan_of(mp, chunk_policy_of(s, key, size_hint), size_hint);
-        struct err *e = size_hint > 0 ? admit(p, (uint64_t)size_hint) : NULL;
+        struct err *e = size_hint > 0 && purpose != SPACE_FOR_REPAIR ? admit(p, (uint64_t)size_hint) : NULL;
         if (e) {
                 store__put_free(p);
                 return e;
@@ -137,12 +146,6 @@ void store_put_set_direct(struct put *p, bool direct)
         p->direct = p->plan.direct = direct;
 }
 
-void store_put_mark_as_move(struct put *p)
-{
-        ASSERT(p->size == 0);
-        p->joined.moves = true;
-}
-
 bool store_put_is_complete(const struct put *p)
 {
         return !p->lost;
@@ -158,33 +161,25 @@ void store__put_free(struct put *p)
         chunk_writer_free(p->chunks);
         joined_end(&p->joined, p->mp, false);
         put_copies_free(p->copies);
-        release(p, p->promised);
+        reservation_end(&p->space);
         mountpath_leave(p->mp);
         buf_fini(&p->small);
         free((char *)p->key.name.p);
         free(p);
 }
 
-struct err *store_put_begin(struct store *s, const struct obj_key *key, int64_t size_hint, struct put **ret)
+struct err *store_put_begin(struct store *s, const struct obj_key *key, int64_t size_hint, enum space_purpose purpose,
+                            struct put **ret)
 {
-        struct mp_set *set = store__set_enter(s);
-        struct err *e = store__put_new(s, PUT_OBJECT, key, store__set_choose(set, obj_key_digest(key)), size_hint,
-                                       s->o.small_max, ret);
-        store__set_leave(set);
-        return e;
-}
-
-struct err *store_put_begin_replacement(struct store *s, const struct obj_key *key, int64_t size, struct put **ret)
-{
-        struct fs_usage fs;
-        struct mp_set *set = store__set_enter(s);
-        struct mountpath *mp = store__set_choose(set, obj_key_digest(key));
-        struct err *e = fs_usage(mp->orlop_fd, &fs);
-        if (!e) {
-                bool fits = (uint64_t)size + atomic_load(&mp->promised) <= fs.avail / 2;
-                e = store__put_new(s, fits ? PUT_REPLACEMENT : PUT_OBJECT, key, mp, size, s->o.small_max, ret);
-        }
-        store__set_leave(set);
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+        struct put *p;
+        TRY(store__put_new(s, PUT_OBJECT, purpose, key, store__set_choose(set, obj_key_digest(key)), size_hint,
+                           s->o.small_max, &p));
+        struct err *e = purpose == SPACE_FOR_REPAIR && size_hint > 0 ? admit_repair(p, set, (uint64_t)size_hint) : NULL;
+        if (e)
+                store__put_free(p);
+        else
+                *ret = p;
         return e;
 }
 
@@ -219,10 +214,10 @@ static struct err *write_all(struct put *p, const void *data, size_t n)
                 disk_writer_go_direct(p->mp, p->writer, p->size_hint);
                 p->direct = false;
         }
-        TRY(put_copies_write(p->copies, data, n, p->under_lock));
+        TRY(put_copies_write(p, data, n));
         struct err *e = p->under_lock ? disk_writer_write(p->mp, &p->writer, (struct str){ data, n })
                                       : content_writer_write(p->writer, data, n);
-        release(p, n);
+        reservation_spend(&p->space, p->mp, n, p->writer);
         if (err_code(e) == ERR_IO)
                 store__io_error(p->mp);
         return e;
@@ -246,7 +241,8 @@ static struct err *write_chunks(struct put *p, const void *data, size_t n)
         if (!p->chunks) {
                 TRY(chunk_writer_new(&p->joined, p->mp, &p->key, p->plan, p->writer, &p->chunks));
                 p->writer = NULL;
-                release(p, p->promised);
+                if (p->space.purpose == SPACE_FOR_CLIENT) /* each chunk is admitted on its own disk */
+                        reservation_end(&p->space);
                 TRY(chunk_writer_write(p->chunks, p->small.p, p->small.n, p->under_lock));
                 buf_fini(&p->small);
         }
@@ -261,8 +257,7 @@ static struct err *write_data(struct put *p, const void *data, size_t n)
                 chunk_plan_grow(&p->plan, p->mp, p->size, n);
         if (p->plan.from > 0 && p->size + n >= p->plan.from)
                 return write_chunks(p, data, n);
-        if (p->small.n + n > p->promised)
-                TRY(promise(p, p->small.n + n - p->promised));
+        TRY(reservation_cover(&p->space, p->mp, p->small.n + n));
         if (!p->writer && p->size + n > p->small_max) {
                 TRY(begin_file(p, p->size_hint >= 0 ? MAX(p->size_hint, (int64_t)(p->size + n)) : -1));
                 buf_fini(&p->small);
@@ -342,7 +337,7 @@ struct err *store_put_link(struct store *s, const struct obj_key *key, struct co
         struct put *p;
         if (from->nslots == 0 || size == 0 || (asked && !same_bucket && from->record.max_chunk_size != MIN(policy.chunk_size, size)))
                 return err_static(ERR_UNSUPPORTED);
-        TRY(store_put_begin(s, key, 0, &p));
+        TRY(store_put_begin(s, key, 0, SPACE_FOR_CLIENT, &p));
         p->joined.spreads = chunk_links_anywhere(s, key, size) || (policy.may_spread && from->spread && same_bucket);
         p->joined.syncs = !from->spread; /* its bucket may be `fast` */
         p->size = size;
@@ -454,6 +449,7 @@ static struct err *finish_file(struct put *p, const struct put_attrs *a, struct 
         TRY(buf_err(self));
         p->writer = NULL; /* ended by finish, whatever the outcome */
         struct err *e = disk_writer_finish(p->mp, w, buf_str(self), a->fast);
+        reservation_spend(&p->space, p->mp, 0, NULL);
         if (err_code(e) == ERR_IO)
                 store__io_error(p->mp);
         else if (err_code(e) == ERR_NO_SPACE)
@@ -494,7 +490,8 @@ static struct err *commit_in(struct put *p, struct mp_set *set, const struct put
                 TRY(follow(p, mp, self, a->fast, id));
         *ret_mp = mp;
         struct commit_op op = {
-                .kind = COMMIT_PUT, .fast = a->fast, .key = p->key, .attrs = a, .size = p->size, .set = set
+                .kind = COMMIT_PUT, .fast = a->fast, .key = p->key, .attrs = a, .size = p->size, .set = set,
+                .space = &p->space
         };
         if (file) {
                 op.where = RECORD_FILE;
@@ -525,7 +522,8 @@ struct err *store__commit_files(struct put *p, const struct put_attrs *a, const 
         struct mp_set *set = store__set_enter(p->store);
         *op = (struct commit_op){ .kind = COMMIT_PUT, .key = p->key, .attrs = a, .size = p->size, .set = set,
                                   .where = files->where, .id = files->id, .chunks = files->chunks, .nchunks = files->nchunks,
-                                  .max_chunk_size = files->max_chunk_size, .rows = op->rows, .nrows = op->nrows };
+                                  .max_chunk_size = files->max_chunk_size, .rows = op->rows, .nrows = op->nrows,
+                                  .space = &p->space };
         struct err *e = store__set_choose(set, obj_key_digest(&p->key)) == p->mp && mirror__allows_chunks(set, p->key.bid, files->chunks)
                                 ? store__commit_versions(set, op, NULL, 0)
                                 : err_new(ERR_CONFLICT, "the mountpaths changed while the parts were joined");
@@ -540,7 +538,7 @@ static struct err *follow_chunks(struct put *p)
 {
         struct mp_set *set = store__set_enter(p->store);
         struct mountpath *home = store__set_choose(set, obj_key_digest(&p->key));
-        struct joined moved = { .spreads = p->plan.spreads && mirror__number(set, p->key.bid).want <= 1 };
+        struct joined moved = { .space = &p->space, .spreads = p->plan.spreads && mirror__number(set, p->key.bid).want <= 1 };
         bool moves = (home != p->mp || !mirror__allows_chunks(set, p->key.bid, buf_str(&p->joined.chunks))) && mountpath_enter(home);
         store__set_leave(set);
         if (!moves)
@@ -629,6 +627,7 @@ static struct err *stage_joined(struct put *p, struct staged *d)
                 return err_new(ERR_CONFLICT, "mountpath %s is being removed", p->mp->path);
         d->mp = p->mp;
         d->joined = p->joined;
+        d->joined.space = NULL;
         p->joined = (struct joined){ .n = 0 };
         return NULL;
 }
@@ -666,9 +665,13 @@ static struct err *stage(struct put *p, const struct obj_meta *m, bool to_file, 
 
 struct err *store_put_stage(struct put *p, const struct obj_meta *meta, bool to_file, struct staged **ret)
 {
-        ASSERT(p->kind == PUT_OBJECT || p->kind == PUT_REPLACEMENT);
+        ASSERT(p->kind == PUT_OBJECT);
         struct staged *d = calloc(1, sizeof *d);
         struct err *e = d ? stage(p, meta, to_file, d) : err_static(ERR_NO_MEMORY);
+        if (!e && p->space.purpose == SPACE_FOR_REPAIR) {
+                d->space = p->space;
+                p->space = (struct reservation){ .purpose = SPACE_FOR_REPAIR };
+        }
         store__put_free(p);
         if (e)
                 free(d);
@@ -682,6 +685,7 @@ struct err *store_put_stage(struct put *p, const struct obj_meta *meta, bool to_
 struct async_put {
         struct commit_op op;
         struct put_attrs attrs;
+        struct reservation space;
         store_put_done_fn *done;
         void *arg;
         char bytes[];
@@ -690,6 +694,7 @@ struct async_put {
 static void async_done(struct commit_op *op)
 {
         struct async_put *p = CONTAINER_OF(op, struct async_put, op);
+        reservation_end(&p->space);
         store__set_leave(op->set);
         p->done(p->arg, op->err, op->err ? NULL : &op->result);
         free(p);
@@ -725,7 +730,7 @@ static struct async_put *async_new(const struct obj_key *key, struct str data, c
         return p;
 }
 
-bool store_put_small_async(struct store *s, const struct obj_key *key, const void *data, size_t n,
+bool store_put_small_async(struct store *s, const struct obj_key *key, const void *data, size_t n, enum space_purpose purpose,
                            const struct put_attrs *a, store_put_done_fn *done, void *arg)
 {
         AUTO_ERR struct err *e =
@@ -740,14 +745,17 @@ bool store_put_small_async(struct store *s, const struct obj_key *key, const voi
                 return false;
         }
         struct mountpath *mp = store__set_choose(set, obj_key_digest(key));
-        e = store__space_take(mp, n);
-        struct async_put *p = e ? NULL : async_new(key, (struct str){ data, n }, a);
+        struct async_put *p = async_new(key, (struct str){ data, n }, a);
         if (p) {
                 p->done = done;
                 p->arg = arg;
                 p->op.set = set;
-                if (mirror__commit_async(set, mp, &p->op))
+                p->space = (struct reservation){ .purpose = purpose };
+                e = purpose == SPACE_FOR_REPAIR && n > 0 ? reserve_copies(&p->space, set, key, mp, n)
+                                                         : reservation_cover(&p->space, mp, n);
+                if (!e && mirror__commit_async(set, mp, &p->op))
                         return true;
+                reservation_end(&p->space);
                 free(p);
         }
         store__set_leave(set);

@@ -6,7 +6,7 @@
 #include "store/chunk/joined.h"
 #include "store/chunk/writer.h"
 
-enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_REPLACEMENT, PUT_ADOPTION };
+enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_ADOPTION };
 /* A content being written. Owned by one worker at a time. */
 struct put {
         struct store *store;
@@ -15,7 +15,7 @@ struct put {
         struct mountpath *mp; /* held by mountpath_enter */
         uint64_t size;
         int64_t size_hint;
-        uint64_t promised; /* its part of mp->promised */
+        struct reservation space; /* on all disks that get the data */
         size_t small_max;   /* contents above it go to the writer; 0: always a file */
         struct buf small;   /* while size <= small_max */
         struct content_writer *writer;
@@ -31,9 +31,9 @@ struct put {
         void *ext;          /* of parts and appends */
         void (*ext_end)(struct put *p); /* called before a put of that kind ends, whatever the outcome */
 };
-/* A put on this mountpath; refuses with NO_SPACE above the out-of-space mark. */
-MUST_CHECK struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj_key *key,
-                                      struct mountpath *mp, int64_t size_hint, size_t small_max, struct put **ret);
+/* A put on this mountpath; NO_SPACE if the purpose has no room. */
+MUST_CHECK struct err *store__put_new(struct store *s, enum put_kind kind, enum space_purpose purpose,
+                                      const struct obj_key *key, struct mountpath *mp, int64_t size_hint, size_t small_max, struct put **ret);
 struct commit_op;
 /* Commits a record durably whose data is in these finished files on p->mp. `op` may bring further rows, and has the outcome.
  * CONFLICT: the key belongs on another mountpath by now. */

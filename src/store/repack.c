@@ -27,6 +27,7 @@ struct repack {
         struct chunk_plan plan;
         struct record record; /* as it will be */
         struct joined files;
+        struct reservation space;
         struct buf small; /* instead of files */
         bool fast;
         bool shared; /* it has files in common with other records */
@@ -73,7 +74,7 @@ static struct err *share_files(struct repack *p)
 {
         const struct relink r = { .from = p->from->mp, .to = p->mp, .key = &p->from->key, .record = &p->from->record };
 
-        p->files = (struct joined){ .spreads = p->plan.spreads, .moves = true, .syncs = !p->from->spread };
+        p->files = (struct joined){ .space = &p->space, .spreads = p->plan.spreads, .syncs = !p->from->spread };
         TRY(p->asked ? chunks_recut(&r, &p->plan, &p->files) : chunks_relink(&r, &p->files));
         joined_name(&p->files, &p->record);
         return store__describe(p->mp, &p->from->key, &p->record, joined_first(&p->files), false);
@@ -119,8 +120,12 @@ static struct err *commit(struct repack *p)
 
 static struct err *repack(struct repack *p)
 {
+        /* A shared file stays for its other records, so the new files add to the disk's data for good. */
+        p->space.purpose = p->shared ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT;
+        p->files.space = &p->space;
         struct err *e = write_all(p);
 
+        reservation_end(&p->space);
         if (!e)
                 e = fault_on ? fault_point("store.repack.written") : NULL;
         if (!e)

@@ -5,7 +5,6 @@
 #include "store/chunk/sharing.h"
 #include "store/find.h"
 #include "store/put.h"
-#include "store/space.h"
 #include "store/upload/upload.h"
 
 /* Reads a record, and tells whether it shares files. */
@@ -89,9 +88,8 @@ struct err *store_put_shared(struct store *s, const struct obj_key *key, const s
                             .chunks = str_skip(from->files, 1) };
         str_copy(r.cksum, sizeof(r.cksum), m->cksum);
         /* A link needs no space. If a full disk refused it, each damaged name would get its own copy. */
-        TRY((from->replaces ? store_put_begin_replacement : store_put_begin)(s, key, 0, &p));
+        TRY(store_put_begin(s, key, 0, from->purpose, &p));
         p->joined.spreads = chunk_links_anywhere(s, key, m->size);
-        p->joined.moves = true;
         struct err *e = add_files(p, &r, from);
         if (e)
                 store_put_abort(p);

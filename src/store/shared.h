@@ -22,6 +22,7 @@ struct shared_source {
         /* Reads exactly n verified bytes. */
         struct err *(*read)(void *arg, uint64_t offset, void *p, size_t n);
         void *arg;
+        enum space_purpose purpose;
         bool replaces; /* this node's copy is damaged, so an earlier verification of a file does not count */
 };
 /* Begins a put that has the data of that version, and can only be staged, committed or aborted. It links the files that

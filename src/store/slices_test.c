@@ -17,7 +17,7 @@ static void add_slice(struct store *s, const char *name, uint64_t write, uint64_
         struct put *p;
         store_slice_about(str_of(about), &custom);
         a.custom = buf_str(&custom);
-        assert_ok(store_put_begin(s, &key, (int64_t)data.n, &p));
+        assert_ok(store_put_begin(s, &key, (int64_t)data.n, SPACE_FOR_CLIENT, &p));
         assert_ok(store_put_write(p, data.p, data.n));
         assert_ok(store_put_commit(p, &a, &r));
         assert_false(r.superseded);

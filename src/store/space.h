@@ -5,16 +5,13 @@
 
 #include "store/store.h"
 
-/* Admits data that is written without a put. NO_SPACE, as from store_put_begin(). */
-MUST_CHECK struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size);
+/* Checks that a put of this size could begin now, and reserves nothing. NO_SPACE, as from store_put_begin(). */
+MUST_CHECK struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size,
+                                   enum space_purpose purpose);
 /* Whether all writes are refused: a disk is at the limit, or has spent its reserve. */
 bool store_is_full(struct store *s);
 /* Whether a lack of inodes is the reason. */
 bool store_lacks_inodes(struct store *s);
-/* store_put_begin() for data that replaces a damaged file of that size, and ends with store_put_stage(). It may use
- * half of the space beyond the limit, because the old file is then removed. */
-MUST_CHECK struct err *store_put_begin_replacement(struct store *s, const struct obj_key *key,
-                                                   int64_t size, struct put **ret);
 /* How many more bytes this node accepts if they are spread evenly over its disks, as of the last sample. */
 uint64_t store_room(struct store *s);
 /* The same if a further `pct` percent of each disk must stay free. It can be negative. It is measured now, unless the last

@@ -130,9 +130,17 @@ MUST_CHECK struct err *store_check(struct store *s, const struct obj_key *key);
 /* ---- writing ---- */
 struct put; /* a content being written; nobody sees it before commit */
 
-/* Begins. `size_hint` in bytes, or -1 when unknown. Small contents stay in memory, larger ones go to a file as they
- * grow. NO_SPACE above the out-of-space mark. */
-MUST_CHECK struct err *store_put_begin(struct store *s, const struct obj_key *key, int64_t size_hint, struct put **ret);
+/* Why data is written. The purpose decides how full a disk may get (docs/design/store.md#space). */
+enum space_purpose {
+        SPACE_FOR_CLIENT,      /* up to space.out_of_space */
+        SPACE_FOR_REPAIR,      /* leaves the last STORE_HEADROOM_PCT percent to clients */
+        SPACE_FOR_REPLACEMENT, /* of a damaged file, which is then removed; one file may pass the limit */
+};
+
+/* Begins a put. `size_hint` is in bytes, or -1 if the size is unknown. Small data stays in memory, and larger data goes
+ * to a file. A repair reserves its whole size on all of its disks now. NO_SPACE: the purpose has no room. */
+MUST_CHECK struct err *store_put_begin(struct store *s, const struct obj_key *key, int64_t size_hint,
+                                       enum space_purpose purpose, struct put **ret);
 /* Adds bytes. On error the put must be aborted. */
 MUST_CHECK struct err *store_put_write(struct put *p, const void *data, size_t n);
 /* Bytes so far. */
@@ -155,9 +163,10 @@ MUST_CHECK struct err *store_put_commit(struct put *p, const struct put_attrs *a
 void store_put_abort(struct put *p);
 /* A whole small content (n <= small_max) in one call that never blocks: loops may call it. key->name and attrs' strings
  * are copied; `data` stays the caller's and must live until `done` is called. `done` runs later on the commit thread,
- * exactly once: it owns e. Returns false when the commit queue is full: nothing was taken. */
+ * exactly once: it owns e. Returns false when the commit queue is full: nothing was taken.
+ * Only workers may pass another purpose than a client's. */
 typedef void store_put_done_fn(void *arg, struct err *e, const struct put_result *r);
-bool store_put_small_async(struct store *s, const struct obj_key *key, const void *data, size_t n,
+bool store_put_small_async(struct store *s, const struct obj_key *key, const void *data, size_t n, enum space_purpose purpose,
                            const struct put_attrs *a, store_put_done_fn *done, void *arg) MUST_CHECK;
 /* Called on a commit thread after each batch's `done` calls: for batching wake-ups. Null: none; when this returns the
  * one before is not called any more. */

@@ -321,7 +321,7 @@ static void test_scan(void **state)
                 struct obj_key other = { 2, STR("a/other") }, gone = test_key("a/00003");
                 struct put *p;
                 struct put_result r;
-                assert_ok(store_put_begin(t.s, &other, -1, &p));
+                assert_ok(store_put_begin(t.s, &other, -1, SPACE_FOR_CLIENT, &p));
                 assert_ok(store_put_commit(p, &(struct put_attrs){ .fast = true }, &r));
                 assert_int_equal(count(t.s, STR(""), STR("")), 300);
                 assert_int_equal(count(t.s, STR("b"), STR("")), 100);
@@ -384,7 +384,7 @@ static void test_bucket_drop(void **state)
         struct obj_key keep = { 2, STR("k") };
         struct put *p;
         struct put_result r;
-        assert_ok(store_put_begin(t.s, &keep, -1, &p));
+        assert_ok(store_put_begin(t.s, &keep, -1, SPACE_FOR_CLIENT, &p));
         assert_ok(store_put_write(p, "kept", 4));
         assert_ok(store_put_commit(p, &(struct put_attrs){ .fast = false }, &r));
         assert_ok(store_bucket_drop(t.s, 1));
@@ -417,7 +417,7 @@ static void test_dropped_buckets_leave_no_tables(void **state)
         for (uint64_t bid = 1; bid <= 8; bid++) {
                 struct put *p;
                 struct put_result r;
-                assert_ok(store_put_begin(t.s, &(struct obj_key){ bid, STR("k") }, -1, &p));
+                assert_ok(store_put_begin(t.s, &(struct obj_key){ bid, STR("k") }, -1, SPACE_FOR_CLIENT, &p));
                 assert_ok(store_put_write(p, "data", 4));
                 assert_ok(store_put_commit(p, &(struct put_attrs){ .fast = false }, &r));
                 assert_ok(store_bucket_drop(t.s, bid));
@@ -465,7 +465,7 @@ static void test_async(void **state)
                 snprintf(text, sizeof data[i], "data %u", i);
                 struct obj_key key = test_key(name);
                 struct put_attrs attrs = { .versioned = true };
-                taken += store_put_small_async(t.s, &key, text, strlen(text), &attrs, on_done, &a);
+                taken += store_put_small_async(t.s, &key, text, strlen(text), SPACE_FOR_CLIENT, &attrs, on_done, &a);
         }
         while (a.done < taken)
                 clock_sleep_ns(NS_PER_MS);
@@ -475,7 +475,7 @@ static void test_async(void **state)
         struct obj_key key = test_key("too-long");
         AUTO_BUF struct buf b = BUF_INIT;
         pattern(&b, 40000, 1);
-        assert_false(store_put_small_async(t.s, &key, b.p, b.n, &(struct put_attrs){ .fast = true }, on_done, &a));
+        assert_false(store_put_small_async(t.s, &key, b.p, b.n, SPACE_FOR_CLIENT, &(struct put_attrs){ .fast = true }, on_done, &a));
         test_store_end(&t);
 }
 

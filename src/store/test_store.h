@@ -126,7 +126,7 @@ static inline struct err *test_put_attrs(struct store *s, const char *name, stru
 {
         struct obj_key key = test_key(name);
         struct put *p;
-        TRY(store_put_begin(s, &key, (int64_t)data.n, &p));
+        TRY(store_put_begin(s, &key, (int64_t)data.n, SPACE_FOR_CLIENT, &p));
         struct err *e = store_put_write(p, data.p, data.n);
         if (e) {
                 store_put_abort(p);

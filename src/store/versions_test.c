@@ -254,7 +254,7 @@ static void comes(struct store *s, uint64_t older, unsigned char c, struct stamp
         struct put *p;
         if (older)
                 key.name = object_version_key(key.name, older, name);
-        assert_ok(store_put_begin(s, &key, LARGE, &p));
+        assert_ok(store_put_begin(s, &key, LARGE, SPACE_FOR_CLIENT, &p));
         assert_ok(store_put_write(p, data_of(c, LARGE).p, LARGE));
         assert_ok(store_put_commit(p, &a, &r));
 }

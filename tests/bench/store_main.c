@@ -41,7 +41,7 @@ static struct err *one_put(struct load *l, const struct obj_key *key)
         struct put_attrs a = {
                 .cksum_type = CKSUM_XXHASH, .cksum = STR("0123456789abcdef"), .versioned = true, .fast = l->fast
         };
-        TRY(store_put_begin(l->s, key, (int64_t)l->size, &p));
+        TRY(store_put_begin(l->s, key, (int64_t)l->size, SPACE_FOR_CLIENT, &p));
         struct err *e = store_put_write(p, bytes, l->size);
         if (e) {
                 store_put_abort(p);
@@ -127,7 +127,7 @@ static void fill(struct store *s, uint64_t names)
                 int n = snprintf(name, sizeof name, "dir%03" PRIu64 "/object-%09" PRIu64 ".bin", hash_mix(i) % 1000, i);
                 struct obj_key key = { 2, { name, (size_t)n } };
                 atomic_fetch_add(&f.in_flight, 1);
-                while (!store_put_small_async(s, &key, bytes, 100, &a, filled, &f))
+                while (!store_put_small_async(s, &key, bytes, 100, SPACE_FOR_CLIENT, &a, filled, &f))
                         clock_sleep_ns(100 * NS_PER_US);
         }
         while (f.in_flight)
@@ -161,7 +161,7 @@ static void fill_node(const char *dir, uint64_t bid, uint64_t count)
                 char name[64];
                 struct obj_key key = { bid, { name, (size_t)snprintf(name, sizeof name, "train/sample-%" PRIu64, i) } };
                 atomic_fetch_add(&f.in_flight, 1);
-                while (!store_put_small_async(s, &key, bytes, 16, &a, filled, &f))
+                while (!store_put_small_async(s, &key, bytes, 16, SPACE_FOR_CLIENT, &a, filled, &f))
                         clock_sleep_ns(NS_PER_MS);
                 if (++done % 10000000 == 0)
                         fprintf(stderr, "  %" PRIu64 " of %" PRIu64 " objects stored\n", done, count);

@@ -29,6 +29,7 @@
 #include "os/limit.h"
 #include "os/tls_kernel.h"
 #include "os/trace.h"
+#include "store/headroom.h"
 #include "store/purge.h"
 #include "store/upkeep.h"
 
@@ -455,6 +456,7 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "store_commits_total", "counter", "Changes committed to the metadata database", ss.commits);
         own(b, "store_commit_batches_total", "counter", "Commit batches; the changes in a batch share one sync", ss.batches);
         own(b, "store_skipped_records_total", "counter", "Deleted records that listings and other scans have stepped over", store_skipped_records());
+        own(b, "store_reserved_bytes", "gauge", "Disk space that writes and repairs have reserved, and not used yet", store_reserved(r->node->store));
         struct purge_figures purge = store_purge_figures(r->node->store);
         own(b, "store_tombstones", "gauge",
             "Tombstones of deleted objects that wait for their purge; each purge corrects this "

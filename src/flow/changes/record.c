@@ -100,7 +100,7 @@ static struct err *put_bytes(struct node *n, const struct bucket *log, struct st
         CAUSE_SCOPE((struct change_cause){ .fence = 0 });
         cksum_of(CKSUM_XXHASH2, bytes.p, bytes.n, cksum);
         struct flow_write w = { .data = flow__memory_source(bytes), .attrs = { .cksum_type = CKSUM_XXHASH2, .cksum = str_of(cksum) } };
-        TRY(flow__source_to_put(n, &(struct obj_key){ log->bid, key }, &w.data, &w.put));
+        TRY(flow__source_to_put(n, &(struct obj_key){ log->bid, key }, &w.data, SPACE_FOR_CLIENT, &w.put));
         return flow__txn_commit(n, log, key, &w);
 }
 

@@ -161,9 +161,10 @@ static struct err *replace_data(struct node *n, const struct snapshot *s, const 
         struct parcel_result result;
         struct put *put = NULL;
         if (!flow__is_replicated(s, b))
-                return flow__install(n, p, s->placement.epoch, 0, false, read_reply, from, &result);
+                return flow__install(n, p, s->placement.epoch, 0, SPACE_FOR_CLIENT, read_reply,
+                                     from, &result);
         row.meta.deferred = false;
-        TRY(flow__receive_copy(n, p, false, read_reply, from, &put));
+        TRY(flow__receive_copy(n, p, SPACE_FOR_CLIENT, read_reply, from, &put));
         TRY(store_put_stage(put, &row.meta, false, &row.data));
         struct err *e = flow__replica_replace(n, s, b->bid, obj_revision(&p->meta), &row, 1);
         store_staged_free(row.data);

@@ -73,7 +73,7 @@ static struct err *keep(const struct flow_pieces *p, uint64_t index, struct str 
         buf_add_lstr(&custom, STR("name"));
         buf_add_lstr(&custom, p->name);
         TRY(buf_err(&custom));
-        TRY(store_put_begin(p->store, &key, (int64_t)data.n, &put));
+        TRY(store_put_begin(p->store, &key, (int64_t)data.n, SPACE_FOR_CLIENT, &put));
         struct err *e = store_put_write(put, data.p, data.n);
         if (e != NULL) {
                 store_put_abort(put);

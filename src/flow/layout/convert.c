@@ -9,6 +9,7 @@
 #include "flow/layout/write.h"
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
+#include "flow/replica/admit.h"
 #include "flow/replica/sync.h"
 #include "os/clock.h"
 
@@ -44,11 +45,13 @@ static struct err *open_source(struct converting *c, const struct name_row *row,
         return NULL;
 }
 
-/* The other holders copy it from here after the switch. */
+/* The other holders copy it from here after the switch. The name stays unconfirmed until they have, so they
+ * must have room. */
 static struct err *stage_copy(struct converting *c, const struct flow_source *source, struct name_row *row)
 {
         struct put *put;
-        TRY(flow__source_to_put(c->node, &(struct obj_key){ c->bucket->bid, row->key }, source, &put));
+        TRY(flow__admit_repair(c->node, c->snap, c->bucket, row->key, source->size));
+        TRY(flow__source_to_put(c->node, &(struct obj_key){ c->bucket->bid, row->key }, source, SPACE_FOR_REPAIR, &put));
         return store_put_stage(put, &row->meta, true, &row->data);
 }
 
@@ -61,7 +64,7 @@ static struct err *convert_row(struct converting *c, unsigned i)
         uint64_t shape = flow__shape_for_version(c->snap, c->bucket, &row->meta, store_small_max(c->node->store));
         struct err *e = open_source(c, row, &source);
         if (e == NULL)
-                e = shape != 0 ? flow__layout_write(c->node, c->snap, c->bucket, c->name, shape, &source, &c->writes[i])
+                e = shape != 0 ? flow__layout_write(c->node, c->snap, c->bucket, c->name, shape, &source, SPACE_FOR_REPAIR, &c->writes[i])
                                : stage_copy(c, &source, row);
         flow_reader_close(source.reader);
         if (err_code(e) == ERR_UNAVAILABLE && old.layout != 0) { /* these tell whether it is lost for good */

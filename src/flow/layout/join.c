@@ -68,7 +68,7 @@ static struct err *join_here(struct node *n, uint64_t bid, const struct layout_r
         struct err *e = NULL;
         char memory[SLICE_NAME_MAX];
         const struct obj_key key = flow__slice_key(bid, ref, memory);
-        TRY(store_put_begin(n->store, &key, -1, &put));
+        TRY(store_put_begin(n->store, &key, -1, SPACE_FOR_CLIENT, &put));
         for (unsigned i = 0; i < parts->n && e == NULL; i++)
                 e = join_part(n, parts, &parts->rows[i], index, put);
         if (e == NULL)

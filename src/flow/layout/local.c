@@ -5,7 +5,6 @@
 #include "flow/own/gate.h"
 #include "meta/name.h"
 #include "store/chunks.h"
-#include "store/headroom.h"
 #include "store/put_direct.h"
 
 void flow__layout_ref_encode(const struct layout_ref *ref, struct buf *b)
@@ -39,15 +38,11 @@ struct obj_key flow__slice_key(uint64_t bid, const struct layout_ref *ref, char 
 }
 
 struct err *flow__slice_begin(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
-                              bool moves, struct put **ret)
+                              enum space_purpose purpose, struct put **ret)
 {
         char memory[SLICE_NAME_MAX];
         struct obj_key key = flow__slice_key(bid, ref, memory);
-        if (moves)
-                TRY(store_admit_move(n->store, &key, size));
-        TRY(store_put_begin(n->store, &key, (int64_t)size, ret));
-        if (moves)
-                store_put_mark_as_move(*ret);
+        TRY(store_put_begin(n->store, &key, (int64_t)size, purpose, ret));
         store_put_set_direct(*ret, true);
         return NULL;
 }

@@ -21,9 +21,9 @@ MUST_CHECK struct err *flow__layout_ref_check(const struct layout_ref *ref);
 
 /* The key of the slice in the store; its name is in `memory`. */
 struct obj_key flow__slice_key(uint64_t bid, const struct layout_ref *ref, char memory[static SLICE_NAME_MAX]);
-/* Begins to store a slice. It replaces another one of the same layout. NO_SPACE. `moves`: for a repair or a rebalance. */
+/* Begins to store a slice. It replaces another one of the same layout. NO_SPACE. */
 MUST_CHECK struct err *flow__slice_begin(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
-                                         bool moves, struct put **ret);
+                                         enum space_purpose purpose, struct put **ret);
 /* Commits it durably as the slice with this index, and ends the put whatever the outcome. If `epoch` is
  * not 0, it is committed under that epoch only, because another owner may count on the slice that it replaces. */
 MUST_CHECK struct err *flow__slice_commit(struct node *n, struct put *put, unsigned index, uint64_t epoch);

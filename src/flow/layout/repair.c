@@ -115,7 +115,7 @@ static struct err *rebuild(struct node *n, const struct snapshot *s, const struc
         struct flow_source source;
         struct err *e = flow__slices_source(n, b->bid, ref, size, &source);
         if (e == NULL)
-                e = flow__slices_fill(n, s, b, ref, &source, flow__slices_table(source.reader.arg), found);
+                e = flow__slices_fill(n, s, b, ref, &source, flow__slices_table(source.reader.arg), found, SPACE_FOR_REPAIR);
         flow_reader_close(source.reader);
         return err_code(e) == ERR_UNAVAILABLE ? flow__layout_diagnose(n, s, b, ref, e) : e;
 }

@@ -87,7 +87,7 @@ static struct err *do_store(struct rpc_req *rq)
                 return err_new(ERR_MALFORMED, "a slice is too large");
         *x = (struct storing){ .in = { .rq = rq, .size = q.size, .streamed = q.streamed, .write = write_slice, .end = end_slice },
                                .bid = q.of.bid, .epoch = q.epoch, .index = q.index };
-        TRY(flow__slice_begin(rq->ctx, q.of.bid, &q.of.ref, q.size, q.moves, &x->put));
+        TRY(flow__slice_begin(rq->ctx, q.of.bid, &q.of.ref, q.size, q.moves ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT, &x->put));
         x->in.put = x->put;
         flow__receive_data(&x->in);
         return NULL;

@@ -34,7 +34,8 @@ struct filling {
         struct segments segments;
         uint64_t epoch; /* of a plan that replaces slices, or 0 */
         const struct layout_ref *ref;
-        bool streamed, moves;
+        enum space_purpose purpose;
+        bool streamed;
         unsigned n, failed;
         struct output out[LAYOUT_SLICES_MAX];
 };
@@ -60,12 +61,12 @@ static void plan(struct filling *f, const struct snapshot *s, const struct slice
 /* Takes e. A new write is repeated until its failing disk has been taken out, as with copies. */
 static struct err *disk_error(const struct filling *f, struct err *e)
 {
-        return err_code(e) == ERR_IO && !f->moves ? store_unstored(e) : e;
+        return err_code(e) == ERR_IO && f->purpose == SPACE_FOR_CLIENT ? store_unstored(e) : e;
 }
 
 static struct err *begin_here(const struct filling *f, struct output *o)
 {
-        TRY(flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->moves, &o->put));
+        TRY(flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->purpose, &o->put));
         flow__guard_background_put(o->put);
         return NULL;
 }
@@ -76,7 +77,8 @@ static struct err *begin(struct filling *f, const struct snapshot *s, struct out
         if (flow__is_self(s, o->to->target))
                 return disk_error(f, begin_here(f, o));
         const struct slice_store_args q = { .of = { f->bid, *f->ref }, .index = o->index, .size = f->segments.slice_size,
-                                            .epoch = f->epoch, .moves = f->moves, .streamed = f->streamed };
+                                            .epoch = f->epoch, .moves = f->purpose == SPACE_FOR_REPAIR,
+                                            .streamed = f->streamed };
         struct rpc_request rq = flow__data_request(q.size);
         TRY(flow__prepare(f->node, RPC_ARGS(&flow__slice_store_spec, &q), &target, &rq));
         o->peer = cluster_peer_of(o->to);
@@ -235,11 +237,11 @@ static struct err *fill(struct filling *f, const struct snapshot *s, const struc
 
 struct err *flow__slices_fill(struct node *n, const struct snapshot *s, const struct bucket *b,
                               const struct layout_ref *ref, const struct flow_source *source, struct str table,
-                              const unsigned char *found)
+                              const unsigned char *found, enum space_purpose purpose)
 {
         struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(b, ref->name), ref->layout);
         struct filling f = { .node = n, .bid = b->bid, .ref = ref, .epoch = found != NULL ? s->placement.epoch : 0,
-                             .table = table, .moves = !flow__layout_is_open(n, ref->layout) };
+                             .table = table, .purpose = purpose };
         TRY(flow__segments_init(ref->layout, source->size, table, &f.segments));
         plan(&f, s, &t, found);
         struct err *e = f.n > 0 ? fill(&f, s, source) : NULL;
@@ -406,7 +408,7 @@ static struct err *slice_extra(struct node *n, const struct snapshot *s, const s
                 return err_new(ERR_UPLOAD_NOT_FOUND, "the bucket that stores uploads was removed");
         flow__layout_open(n, uploads->bid, flow__part_name(parts->prefix, row->number, ret->name), shape, &ret->write);
         row->layout = ret->write.ref.layout;
-        return flow__slices_fill(n, s, uploads, &ret->write.ref, data, STR_NONE, NULL);
+        return flow__slices_fill(n, s, uploads, &ret->write.ref, data, STR_NONE, NULL, SPACE_FOR_CLIENT);
 }
 
 /* The table becomes part 0. It has to be encoded first, like a small last part, which is stored as copies. */
@@ -444,7 +446,7 @@ static struct err *join_and_fill(struct node *n, const struct snapshot *s, const
         if (found == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(join(n, s, b, ref, source, table, found));
-        return flow__slices_fill(n, s, b, ref, source, table, found);
+        return flow__slices_fill(n, s, b, ref, source, table, found, SPACE_FOR_CLIENT);
 }
 
 /* ---- a whole write ---- */
@@ -452,18 +454,20 @@ static struct err *join_and_fill(struct node *n, const struct snapshot *s, const
 /* Under another epoch, another owner may have had the slices removed as garbage. A target removes
  * garbage only inside the gate of that owner's epoch, so what it reports under this one stays. */
 static struct err *renew(struct node *n, const struct snapshot *s, const struct bucket *b,
-                         const struct flow_source *source, struct str table, const struct layout_write *w)
+                         const struct flow_source *source, struct str table, const struct layout_write *w,
+                         enum space_purpose purpose)
 {
         AUTO_ARENA struct arena a;
         struct slice_survey survey;
         arena_init(&a, 4096, 0);
         TRY(cluster_wait_open(n->cluster, s->placement.epoch, clock_mono_ns() + OPEN_WAIT_NS));
         TRY(flow__slice_survey(n, s, b, &w->ref, 1, SURVEY_PLACED, &a, &survey));
-        return flow__slices_fill(n, s, b, &w->ref, source, table, survey.has);
+        return flow__slices_fill(n, s, b, &w->ref, source, table, survey.has, purpose);
 }
 
 struct err *flow__layout_write(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
-                               uint64_t shape, const struct flow_source *source, struct layout_write *w)
+                               uint64_t shape, const struct flow_source *source, enum space_purpose purpose,
+                               struct layout_write *w)
 {
         /* After a failure a slice may still be in transit, and would replace what is sent now. */
         if (w->epoch == 0 || (w->ref.layout & LAYOUT_SHAPE_MASK) != shape)
@@ -476,9 +480,9 @@ struct err *flow__layout_write(struct node *n, const struct snapshot *s, const s
         if (fresh)
                 flow__layout_open(n, b->bid, name, shape | (table.n > 0 ? flow__table_bits(table.n) : 0), w);
         w->epoch = 0;
-        TRY(!fresh  ? renew(n, s, b, source, buf_str(&table), w)
+        TRY(!fresh  ? renew(n, s, b, source, buf_str(&table), w, purpose)
             : joins ? join_and_fill(n, s, b, &w->ref, source, buf_str(&table))
-                    : flow__slices_fill(n, s, b, &w->ref, source, STR_NONE, NULL));
+                    : flow__slices_fill(n, s, b, &w->ref, source, STR_NONE, NULL, purpose));
         w->epoch = s->placement.epoch;
         stat_activity(&n->stats, b->bid, ACTIVITY_EC_PUT, fresh, source->size);
         return NULL;

@@ -12,7 +12,7 @@
  * `table` is the layout's table of segments, if it has one (segments.h). */
 MUST_CHECK struct err *flow__slices_fill(struct node *n, const struct snapshot *s, const struct bucket *b,
                                          const struct layout_ref *ref, const struct flow_source *source,
-                                         struct str table, const unsigned char *found);
+                                         struct str table, const unsigned char *found, enum space_purpose purpose);
 
 /* Encodes bytes as they arrive, at any node. Once it has begun, it continues without up to P targets that fail. */
 struct slice_stream;
@@ -43,7 +43,7 @@ void flow__layout_open(struct node *n, uint64_t bid, struct str name, uint64_t b
  * again, and keeps the slices that are still of use. `name` is borrowed until the end. */
 MUST_CHECK struct err *flow__layout_write(struct node *n, const struct snapshot *s, const struct bucket *b,
                                           struct str name, uint64_t shape, const struct flow_source *source,
-                                          struct layout_write *w);
+                                          enum space_purpose purpose, struct layout_write *w);
 /* Closes it after a commit that may have listed the layout. */
 void flow__layout_keep(struct node *n, struct layout_write *w);
 /* Closes it and releases the slices. No record may list them. */

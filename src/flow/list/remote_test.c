@@ -58,7 +58,7 @@ static void put_name(struct store *s, unsigned i)
                                .cksum = STR("0123456789abcdef") };
         struct put_result result;
         struct put *p;
-        assert_ok(store_put_begin(s, &key, i % 50, &p));
+        assert_ok(store_put_begin(s, &key, i % 50, SPACE_FOR_CLIENT, &p));
         char data[50] = { 0 };
         assert_ok(store_put_write(p, data, i % 50));
         assert_ok(store_put_commit(p, &a, &result));

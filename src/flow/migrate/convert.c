@@ -4,54 +4,35 @@
 #include "ec/slice.h"
 #include "flow/migrate/slices.h"
 #include "flow/own/begin.h"
+#include "flow/own/install.h"
 #include "flow/repair/walk.h"
 #include "flow/replica/local.h"
-
-#define STEP ((size_t)256 * 1024)
 
 struct restoring {
         struct node *node;
         const struct parcel *record;
+        enum space_purpose purpose;
         struct name_row row;
 };
-
-static struct err *copy_bytes(const struct parcel *record, struct put *put, struct cksum_ctx *sum,
-                              source_fn *read, void *source)
-{
-        AUTO_FREE char *step = malloc(STEP);
-        if (step == NULL || sum == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (;;) {
-                size_t got;
-                TRY(read(source, step, STEP, &got));
-                if (got == 0)
-                        return parcel_check_sum(record, sum);
-                cksum_update(sum, step, got);
-                TRY(store_put_write(put, step, got));
-        }
-}
 
 static struct err *stage(void *arg, source_fn *read, void *source)
 {
         struct restoring *r = arg;
+        struct parcel copy = *r->record;
         struct put *put;
-        TRY(store_put_begin(r->node->store, &(struct obj_key){ r->record->bid, r->row.key },
-                            (int64_t)r->row.meta.size, &put));
-        struct cksum_ctx *sum = cksum_new(r->record->meta.cksum_type);
-        struct err *e = copy_bytes(r->record, put, sum, read, source);
-        cksum_free(sum);
-        if (e == NULL)
-                return store_put_stage(put, &r->row.meta, false, &r->row.data);
-        store_put_abort(put);
-        return e;
+        copy.name = r->row.key;
+        TRY(flow__receive_copy(r->node, &copy, r->purpose, read, source, &put));
+        return store_put_stage(put, &r->row.meta, false, &r->row.data);
 }
 
 /* Writes the head `m` with the data of `o`. */
 static struct err *replace(struct node *n, const struct snapshot *s, const struct coded_object *o,
-                           struct str name, const struct obj_meta *m, struct revision expect)
+                           struct str name, const struct obj_meta *m, struct revision expect,
+                           enum space_purpose purpose)
 {
         struct restoring r = { .node = n,
                                .record = &o->record,
+                               .purpose = purpose,
                                .row = { .key = name, .meta = *m } };
         struct gate_pass pass;
         if (flow__row_has_data(m))
@@ -76,7 +57,7 @@ static bool is_doubted(const struct coded_doubt *d, const struct cluster_member 
 
 static struct err *restore(struct node *n, const struct snapshot *s, const struct bucket *b,
                            struct str name, const char *unheard, struct revision here,
-                           struct stamp newest, bool *ret_restored)
+                           struct stamp newest, enum space_purpose purpose, bool *ret_restored)
 {
         AUTO_ARENA struct arena a;
         struct coded_answer all;
@@ -104,7 +85,7 @@ static struct err *restore(struct node *n, const struct snapshot *s, const struc
         head.epoch = head.revision_epoch = s->placement.epoch;
         head.unconfirmed = true;
         head.backup = false;
-        return replace(n, s, &o, name, &head, here);
+        return replace(n, s, &o, name, &head, here, purpose);
 }
 
 /* Releases up to 0.1.1 changed tags and ACLs without the slices, which then have an older timestamp. */
@@ -140,7 +121,7 @@ static struct err *restore_data(struct node *n, const struct snapshot *s, const 
         TRY(flow__coded_find(b, name, &same, &o));
         if (o.record.absent)
                 return err_new(ERR_CORRUPT, "too few slices are left");
-        return replace(n, s, &o, name, head, obj_revision(head));
+        return replace(n, s, &o, name, head, obj_revision(head), SPACE_FOR_REPLACEMENT);
 }
 
 /* Reads the names from `from` on. Afterwards `from` is the first name of the next batch, or empty. */

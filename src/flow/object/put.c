@@ -225,7 +225,7 @@ bool flow_put_small_now(struct node *n, const struct snapshot *s, const struct b
                         const struct put_attrs *attrs, store_put_done_fn *done, void *arg)
 {
         return !flow__is_watched(n, s, b) && flow_chunk_size(&b->props, data.n) == 0 &&
-               store_put_small_async(n->store, &(struct obj_key){ b->bid, name }, data.p, data.n, attrs, done, arg);
+               store_put_small_async(n->store, &(struct obj_key){ b->bid, name }, data.p, data.n, SPACE_FOR_CLIENT, attrs, done, arg);
 }
 
 void flow_put_abort(struct flow_put *p)

@@ -4,10 +4,11 @@
 #include "flow/own/install.h"
 #include "flow/own/pace.h"
 #include "flow/own/parcel.h"
+#include "os/bulk.h"
 #include "os/clock.h"
-#include "store/headroom.h"
+#include "store/faults.h"
 
-#define STEP (256u * 1024u) /* bytes per read */
+#define STEP ((size_t)128 * 1024) /* bytes per read; fits a bulk buffer */
 
 void flow__given_attrs(const struct parcel *p, uint64_t confirmed, struct put_attrs *ret)
 {
@@ -47,10 +48,9 @@ static struct err *write_piece(struct node *n, const struct parcel *p, struct pu
 }
 
 static struct err *copy_bytes(struct node *n, const struct parcel *p, struct put *put,
-                              struct cksum_ctx *sum, source_fn *read, void *arg)
+                              struct cksum_ctx *sum, char *step, source_fn *read, void *arg)
 {
         size_t room = (size_t)MIN(p->meta.size + 1, (uint64_t)STEP), got; /* one more: to see that nothing follows */
-        AUTO_FREE char *step = malloc(room);
         uint64_t total = 0;
         if (step == NULL || sum == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -66,7 +66,7 @@ static struct err *copy_bytes(struct node *n, const struct parcel *p, struct put
         }
         if (total != p->meta.size)
                 return err_new(ERR_BAD_CHECKSUM, "the size of a copy differs from its metadata record");
-        return NULL;
+        return parcel_check_sum(p, sum);
 }
 
 struct err *flow__install_put(struct node *n, const struct parcel *p, uint64_t epoch, uint64_t confirmed,
@@ -86,18 +86,17 @@ struct err *flow__install_put(struct node *n, const struct parcel *p, uint64_t e
         return NULL;
 }
 
-struct err *flow__receive_copy(struct node *n, const struct parcel *p, bool moves, source_fn *read,
-                               void *arg, struct put **ret)
+struct err *flow__receive_copy(struct node *n, const struct parcel *p, enum space_purpose purpose,
+                               source_fn *read, void *arg, struct put **ret)
 {
         struct obj_key key = { p->bid, p->name };
         struct put *put;
-        TRY(store_put_begin(n->store, &key, (int64_t)p->meta.size, &put));
-        if (moves)
-                store_put_mark_as_move(put);
+        TRY(store_put_begin(n->store, &key, (int64_t)p->meta.size, purpose, &put));
+        store_put_under_lock(put);
         struct cksum_ctx *sum = cksum_new(p->meta.cksum_type);
-        struct err *e = copy_bytes(n, p, put, sum, read, arg);
-        if (e == NULL)
-                e = parcel_check_sum(p, sum);
+        char *step = bulk_take();
+        struct err *e = copy_bytes(n, p, put, sum, step, read, arg);
+        bulk_give(step);
         cksum_free(sum);
         if (e != NULL) {
                 store_put_abort(put);
@@ -108,7 +107,7 @@ struct err *flow__receive_copy(struct node *n, const struct parcel *p, bool move
 }
 
 struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch,
-                          uint64_t confirmed, bool moves, source_fn *read, void *arg,
+                          uint64_t confirmed, enum space_purpose purpose, source_fn *read, void *arg,
                           struct parcel_result *ret)
 {
         struct put *put = NULL;
@@ -116,6 +115,6 @@ struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch
         store_clock_observe(n->store, p->meta.stamp.hlc);
         if (p->meta.tombstone)
                 return take_tombstone(n, p, epoch, confirmed, ret);
-        TRY(flow__receive_copy(n, p, moves, read, arg, &put));
+        TRY(flow__receive_copy(n, p, purpose, read, arg, &put));
         return flow__install_put(n, p, epoch, confirmed, put, ret);
 }

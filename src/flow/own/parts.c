@@ -96,7 +96,7 @@ struct err *flow__parts_join(struct node *n, const struct part_list *parts, cons
         bool verify = b != NULL && b->props.mirror.enabled;
         struct put *put;
         struct err *e = NULL;
-        TRY(store_put_begin(n->store, key, -1, &put));
+        TRY(store_put_begin(n->store, key, -1, SPACE_FOR_CLIENT, &put));
         for (unsigned i = 0; i < parts->n && e == NULL; i++)
                 e = join_copy(n, parts, &parts->rows[i], verify, put);
         if (e != NULL)

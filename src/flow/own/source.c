@@ -86,7 +86,7 @@ void flow__guard_background_put(struct put *put)
 static struct err *begin_on_present_disk(struct node *n, const struct obj_key *key, int64_t size, struct put **ret)
 {
         struct put *put;
-        TRY(store_put_begin(n->store, key, size, &put));
+        TRY(store_put_begin(n->store, key, size, SPACE_FOR_CLIENT, &put));
         if (store_put_disk_is_gone(put)) {
                 store_put_abort(put);
                 return err_new(ERR_UNAVAILABLE, "the disk of the object has failed");
@@ -105,12 +105,14 @@ struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int
         return e;
 }
 
-struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s, struct put **ret)
+struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s,
+                                enum space_purpose purpose, struct put **ret)
 {
         struct put *put;
         int64_t size = (int64_t)s->size;
+        ASSERT(s->parts == NULL || purpose == SPACE_FOR_CLIENT);
         /* A completion can wait for a failing disk. Other callers may hold a write lock. */
-        TRY(s->parts != NULL ? flow__store_put_begin(n, key, size, &put) : store_put_begin(n->store, key, size, &put));
+        TRY(s->parts != NULL ? flow__store_put_begin(n, key, size, &put) : store_put_begin(n->store, key, size, purpose, &put));
         flow__guard_background_put(put);
         struct err *e = flow__source_each(s, to_put, put);
         if (e != NULL)

@@ -58,6 +58,7 @@ void flow__guard_background_put(struct put *put);
 /* store_put_begin() for a client's write. In a replicated bucket it waits until a failed disk is taken out. */
 MUST_CHECK struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int64_t size, struct put **ret);
 /* Begins a put, and copies a source into it. */
-MUST_CHECK struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s, struct put **ret);
+MUST_CHECK struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s,
+                                           enum space_purpose purpose, struct put **ret);
 
 #endif

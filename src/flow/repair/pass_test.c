@@ -340,7 +340,7 @@ static void store_object(unsigned bucket, unsigned i)
                 row.meta.layout = layout_of(i);
                 assert_ok(flow__slice_begin(&w.node, w.buckets[bucket].bid,
                                             &(struct layout_ref){ row.key, row.meta.layout }, 1,
-                                            false, &put));
+                                            SPACE_FOR_CLIENT, &put));
                 assert_ok(store_put_write(put, "s", 1));
                 assert_ok(flow__slice_commit(&w.node, put,
                                              (unsigned)place_in(&w.before, row.key, 6, 0), 0));

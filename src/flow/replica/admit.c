@@ -2,6 +2,7 @@
 #include "flow/replica/admit.h"
 
 #include "flow/own/ask.h"
+#include "flow/replica/calls.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/specs.h"
 #include "flow/work.h"
@@ -49,7 +50,7 @@ static struct err *ask(struct node *n, const struct snapshot *s, const unsigned 
         struct err *e = NULL;
         arena_init(&a, 4096, 0);
         struct rpc_fan *calls = arena_zalloc(&a, count * sizeof(*calls));
-        const struct admit_args q = { *key, size };
+        const struct admit_args q = { *key, size, false };
         struct rpc_request rq = { .max = 64 };
         if (calls == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -100,6 +101,25 @@ struct err *flow__admit(struct node *n, const struct snapshot *s, const struct b
         return e;
 }
 
+struct err *flow__admit_repair(struct node *n, const struct snapshot *s, const struct bucket *b,
+                               struct str key, uint64_t size)
+{
+        const struct cluster_member *holders[BUCKET_COPIES_MAX];
+        const struct admit_args q = { { b->bid, key }, size, true };
+        if (s->feature_level < FEATURE_LEVEL_13)
+                return NULL;
+        unsigned count = flow__other_holders(s, b, snapshot_digest(b, key), holders);
+        for (unsigned i = 0; i < count; i++) {
+                const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + WAIT_NS };
+                struct err *e =
+                        flow__call(n, holders[i], RPC_ARGS(&flow__admit_spec, &q), rq, NULL);
+                if (err_code(e) == ERR_NO_SPACE)
+                        return e;
+                err_free(e);
+        }
+        return NULL;
+}
+
 struct err *flow__admit_renew(void *node)
 {
         struct node *n = node;
@@ -129,11 +149,16 @@ struct err *flow__admit_serve(struct rpc_req *rq)
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         TRY(RPC_READ(rq, &flow__admit_spec, &q));
+        if (q.repair) {
+                TRY(store_admit(n->store, &q.key, q.size, SPACE_FOR_REPAIR));
+                return rpc_reply_bytes(rq, STR(""));
+        }
         /* The grants of all owners together cover a small part of the room. */
         uint64_t grant = MIN(store_room(n->store) / 16 / MAX(s->placement.n, 1u), GRANT_MAX);
-        AUTO_ERR struct err *too_much = store_admit(n->store, &q.key, q.size + grant);
+        AUTO_ERR struct err *too_much =
+                store_admit(n->store, &q.key, q.size + grant, SPACE_FOR_CLIENT);
         if (too_much != NULL)
-                TRY(store_admit(n->store, &q.key, q.size));
+                TRY(store_admit(n->store, &q.key, q.size, SPACE_FOR_CLIENT));
         buf_add_u64(&out, too_much != NULL ? 0 : grant);
         TRY(buf_err(&out));
         return rpc_reply_bytes(rq, buf_str(&out));

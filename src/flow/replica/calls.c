@@ -239,7 +239,8 @@ static struct err *send_to_holders(struct node *n, struct rpc_args args, const s
 struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
                              struct data_policy data, const struct cluster_member *const *to, unsigned count)
 {
-        const struct update_args q = { s->placement.epoch, str_of(own_id(s)), cluster_time_ns(n->cluster), data.complete, data.may_defer };
+        const struct update_args q = { s->placement.epoch, str_of(own_id(s)), cluster_time_ns(n->cluster), data.complete, data.may_defer,
+                                       data.for_client && s->feature_level >= FEATURE_LEVEL_13 };
         const struct rpc_spec *spec = data.fetch ? &flow__copy_spec : &flow__update_spec;
         return send_to_holders(n, RPC_ARGS(spec, &q), state, data.fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
 }

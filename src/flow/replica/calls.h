@@ -17,6 +17,7 @@ struct data_policy {
         bool fetch;     /* in a call: it reads the data of new versions from the sender */
         bool complete;  /* a repair: it also reads data that it has deferred before */
         bool may_defer; /* it stores only the record if it lacks space or, without `complete`, if the data is large */
+        bool for_client; /* a client's write waits for the data, which may therefore take the clients' space */
 };
 
 /* What the holders of some names have. All memory is in the arena. */

@@ -187,7 +187,7 @@ static struct err *do_stage(struct rpc_req *rq)
                                         .write = write_copy,
                                         .end = end_copy };
         h->chain = (struct chain){ .node = n, .ticket = q.ticket, .size = q.size };
-        TRY(store_put_begin(n->store, &q.key, (int64_t)q.size, &h->chain.put));
+        TRY(store_put_begin(n->store, &q.key, (int64_t)q.size, SPACE_FOR_CLIENT, &h->chain.put));
         store_put_set_direct(h->chain.put, true);
         h->in.put = h->chain.put;
         h->has_slot = q.next.n > 0 && flow__stream_slot_take(n);

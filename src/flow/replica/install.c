@@ -9,23 +9,17 @@
 #include "base/log.h"
 #include "flow/own/ask.h"
 #include "flow/own/gate.h"
-#include "flow/own/pace.h"
+#include "flow/own/install.h"
 #include "flow/replica/baseline.h"
 #include "flow/replica/shared.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/stage.h"
-#include "os/bulk.h"
-#include "os/clock.h"
 #include "os/date.h"
 #include "store/chunks.h"
 #include "store/faults.h"
-#include "store/headroom.h"
-#include "store/space.h"
 
-#define STEP ((size_t)128 * 1024) /* fits a bulk buffer */
 #define MEMORY_MAX ((uint64_t)8 << 20) /* of small versions; further ones are staged as files */
 #define WRITE_AGE_MAX_NS (60 * NS_PER_SEC) /* no client waits for an older write */
-#define PACED_ABOVE ((uint64_t)4 << 20)
 
 struct installing {
         struct node *node;
@@ -33,6 +27,7 @@ struct installing {
         const struct name_state *state;
         const struct install_options *o;
         uint64_t epoch;
+        enum space_purpose purpose;
         bool backup;
         bool ahead;             /* a prefetch: the source may change meanwhile */
         bool replaces;          /* the data is here, but damaged */
@@ -52,98 +47,82 @@ static struct err *check_epoch(const struct installing *in)
         return flow__is_newest_epoch(in->node, in->epoch) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
 }
 
-static struct err *copy_bytes(const struct installing *in, struct http_reply *reply, const struct parcel *row, struct put *put,
-                              struct cksum_ctx *sum, char *step)
+/* Data that may be deferred is a repair, also when a client's request has caused the takeover. A cache makes room by
+ * eviction instead. */
+static enum space_purpose purpose_of(const struct bucket *b, struct data_policy data)
 {
-        struct node *n = in->node;
-        for (uint64_t left = row->meta.size; left > 0;) {
-                size_t got;
-                TRY(check_epoch(in));
-                struct err *e = http_reply_read(reply, step, (size_t)MIN(left, (uint64_t)STEP), &got);
-                if (e != NULL || got == 0)
-                        return err_first(err_new(ERR_UNAVAILABLE, "the transfer of a replica was cut off"), e);
-                int64_t began = clock_mono_ns();
-                cksum_update(sum, step, got);
-                TRY(row->meta.size > PACED_ABOVE ? flow__write_paced(n, put, step, got, began) : store_put_write(put, step, got));
-                left -= got;
-        }
-        return parcel_check_sum(row, sum);
+        bool repair = (data.complete || data.may_defer) && !data.for_client && !bck_is_remote(&b->bck);
+        return repair ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT;
 }
 
-/* Whether the data may take only the room for repairs. A cache makes room by eviction instead. */
-static bool takes_room_for_repairs(const struct installing *in)
-{
-        return (in->o->data.complete || in->o->data.may_defer) && !bck_is_remote(&in->bucket->bck);
-}
+struct transfer {
+        const struct installing *in;
+        const struct cluster_member *at;
+        const struct parcel *there;
+        uint64_t left;
+        struct http_reply *reply; /* null until the first read, so that a refused copy costs the source nothing */
+};
 
-static bool needs_admission(const struct installing *in)
+static struct err *read_transfer(void *transfer, void *p, size_t n, size_t *ret_n)
 {
-        return in->o->data.complete && takes_room_for_repairs(in);
-}
-
-static struct err *admit_repair(const struct installing *in, const struct parcel *row)
-{
-        if (!needs_admission(in))
+        struct transfer *t = transfer;
+        struct rpc_peer peer = cluster_peer_of(t->at);
+        if (t->reply == NULL)
+                TRY(flow__peer_open(t->in->node, &peer, t->there->bid, t->there->name, t->there->meta.stamp, &t->reply));
+        *ret_n = 0;
+        if (t->left == 0)
                 return NULL;
-        return store_admit_move(in->node->store, &(struct obj_key){ row->bid, row->name }, row->meta.size);
+        TRY(check_epoch(t->in));
+        struct err *e = http_reply_read(t->reply, p, (size_t)MIN(t->left, (uint64_t)n), ret_n);
+        if (e != NULL || *ret_n == 0)
+                return err_first(err_new(ERR_UNAVAILABLE, "the transfer of a replica was cut off"), e);
+        t->left -= *ret_n;
+        return NULL;
 }
 
 static struct err *fetch_stream(struct installing *in, const struct parcel *row, const struct cluster_member *at,
                                 const struct parcel *there, struct staged **ret)
 {
-        struct node *n = in->node;
-        struct rpc_peer peer = cluster_peer_of(at);
-        AUTO_REPLY struct http_reply *reply = NULL;
+        struct transfer t = { in, at, there, row->meta.size, NULL };
         struct put *put;
-        TRY(admit_repair(in, row));
-        TRY((in->replaces ? store_put_begin_replacement : store_put_begin)(
-                n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
-        store_put_under_lock(put);
-        if (takes_room_for_repairs(in))
-                store_put_mark_as_move(put);
-        struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
-        char *step = bulk_take();
-        struct err *e = sum != NULL && step != NULL
-                                ? flow__peer_open(n, &peer, row->bid, there->name,
-                                                  there->meta.stamp, &reply)
-                                : err_static(ERR_NO_MEMORY);
-        if (e == NULL)
-                e = copy_bytes(in, reply, row, put, sum, step);
-        bulk_give(step);
-        cksum_free(sum);
-        if (e != NULL) {
-                store_put_abort(put);
-                return e;
-        }
-        if (row->meta.size <= store_small_max(n->store))
+        struct err *e = flow__receive_copy(in->node, row, in->purpose, read_transfer, &t, &put);
+        http_reply_close(t.reply);
+        TRY(e);
+        if (row->meta.size <= store_small_max(in->node->store))
                 in->in_memory += row->meta.size;
         return store_put_stage(put, &row->meta, in->in_memory > MEMORY_MAX, ret);
 }
 
-/* A stream gets room in more cases: it may replace a damaged copy on a full disk, or evict from a cache. */
+/* A stream may fit where shared files do not, because a replacement can pass the limit as one file. */
 static struct err *fetch(struct installing *in, const struct parcel *row, const struct cluster_member *at,
                          const struct parcel *there, struct staged **ret)
 {
         struct put *put;
-        struct err *e = flow__fetch_shared(in->node, &(struct shared_fetch){ row, at, there, in->epoch, in->replaces }, &put);
+        const struct shared_fetch shared = { row, at, there, in->epoch, in->purpose, in->replaces };
+        struct err *e = flow__fetch_shared(in->node, &shared, &put);
         if (e == NULL)
                 return store_put_stage(put, &row->meta, true, ret);
-        bool gets_room = in->replaces || !needs_admission(in);
-        if (e->code != ERR_UNSUPPORTED && !(e->code == ERR_NO_SPACE && gets_room))
+        if (e->code != ERR_UNSUPPORTED && !(e->code == ERR_NO_SPACE && in->purpose == SPACE_FOR_REPLACEMENT))
                 return e;
         err_free(e);
         return fetch_stream(in, row, at, there, ret);
 }
 
-/* A write was admitted before its owner committed it (admit.h), so only a repair is refused here. */
+/* A client's write was admitted before its owner committed it (admit.h), so only older data is refused here. */
 static struct err *stage_small(const struct installing *in, const struct parcel *head, struct staged **ret)
 {
-        bool repair = head->meta.revision_epoch < in->epoch ||
-                      (flow__is_doubtful(in->node) && date_now_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
-        TRY(admit_repair(in, head));
-        if (repair)
-                TRY(store_admit(in->node->store, &(struct obj_key){ head->bid, head->name }, head->meta.size));
-        return store_stage_small(in->state->small, ret);
+        bool old = head->meta.revision_epoch < in->epoch ||
+                   (flow__is_doubtful(in->node) && date_now_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
+        const struct str data = in->state->small;
+        struct put *put;
+        if (!old && !(in->purpose == SPACE_FOR_REPAIR && in->o->data.complete))
+                return store_stage_small(data, ret);
+        TRY(store_put_begin(in->node->store, &(struct obj_key){ head->bid, head->name }, (int64_t)data.n, in->purpose, &put));
+        struct err *e = store_put_write(put, data.p, data.n);
+        if (e == NULL)
+                return store_put_stage(put, &head->meta, false, ret);
+        store_put_abort(put);
+        return e;
 }
 
 struct fetching {
@@ -350,6 +329,7 @@ static struct installing installing_of(struct node *n, const struct snapshot *s,
                                        const struct name_state *state, const struct install_options *o)
 {
         return (struct installing){ .node = n, .bucket = b, .state = state, .o = o, .epoch = s->placement.epoch,
+                                    .purpose = purpose_of(b, o->data),
                                     .backup = !snapshot_owns(s, snapshot_digest(b, state->rows[0].name)) };
 }
 
@@ -390,7 +370,10 @@ struct err *flow__replica_refetch(struct node *n, const struct snapshot *s, cons
                                   const struct parcel *row, struct staged **ret)
 {
         const struct install_options o = { .from = NULL };
-        struct installing in = { .node = n, .bucket = b, .o = &o, .epoch = s->placement.epoch, .replaces = true };
+        /* Data that is not stored here leaves no file behind whose space would be freed. */
+        bool adds = row->meta.deferred || store_lacks_chunks(n->store, &(struct obj_key){ row->bid, row->name });
+        struct installing in = { .node = n, .bucket = b, .o = &o, .epoch = s->placement.epoch, .replaces = true,
+                                 .purpose = adds ? SPACE_FOR_REPAIR : SPACE_FOR_REPLACEMENT };
         return flow__try_sources(n, row, fetch_verified, &(struct fetching){ &in, row, ret, NULL });
 }
 

@@ -99,7 +99,7 @@ static struct err *fetch_surplus(void *arg, const struct cluster_member *at, con
         struct parcel_result result;
         TRY(flow__peer_open(d->node, &peer, there->bid, there->name, there->meta.stamp, &reply));
         d->reply = reply;
-        return flow__install(d->node, &d->row, d->epoch, d->row.meta.epoch, false, read_surplus, d, &result);
+        return flow__install(d->node, &d->row, d->epoch, d->row.meta.epoch, SPACE_FOR_REPLACEMENT, read_surplus, d, &result);
 }
 
 static struct err *repair_single(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)

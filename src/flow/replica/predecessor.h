@@ -15,7 +15,7 @@ struct flow_predecessor {
          * UNAVAILABLE: more targets are missing than the old slices tolerate. CONFLICT: start again. */
         struct err *(*restore)(struct node *n, const struct snapshot *s, const struct bucket *b,
                                struct str name, const char *unheard, struct revision here,
-                               struct stamp newest, bool *ret_restored);
+                               struct stamp newest, enum space_purpose purpose, bool *ret_restored);
         /* Replaces the damaged data of this head, and leaves its record as it is. CORRUPT: too few slices are left. */
         struct err *(*restore_data)(struct node *n, const struct snapshot *s,
                                     const struct bucket *b, struct str name,

@@ -154,7 +154,7 @@ static struct err *install_if_fresh(struct node *n, const struct update_args *q,
                                     const struct name_state *state, bool fetch)
 {
         struct install_options o = { .from = fetch ? snapshot_member(s, q->from) : NULL,
-                                     .data = { .complete = q->complete, .may_defer = q->may_defer },
+                                     .data = { .complete = q->complete, .may_defer = q->may_defer, .for_client = q->for_client },
                                      .is_write = true };
         if (cluster_time_ns(n->cluster) - q->sent_ns > UPDATE_AGE_MAX_NS)
                 return err_new(ERR_UNAVAILABLE, "a replication message arrived too late");

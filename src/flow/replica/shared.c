@@ -63,7 +63,8 @@ struct err *flow__fetch_shared(struct node *n, const struct shared_fetch *f, str
                 return err_static(ERR_UNSUPPORTED);
         TRY(list_files(n, f, &files));
         const struct shared_source source = { buf_str(&files), read_range,
-                                              &(struct reading){ n, f, false }, f->replaces };
+                                              &(struct reading){ n, f, false }, f->purpose,
+                                              f->replaces };
         return store_put_shared(n->store, &(struct obj_key){ f->row->bid, f->row->name },
                                 &f->row->meta, &source, ret);
 }

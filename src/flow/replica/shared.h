@@ -12,7 +12,8 @@ struct shared_fetch {
         const struct cluster_member *from; /* the source */
         const struct parcel *there;        /* its row of the version */
         uint64_t epoch;                    /* CONFLICT once another one has begun */
-        bool replaces;                     /* this node's copy is damaged */
+        enum space_purpose purpose;
+        bool replaces; /* this node's copy is damaged */
 };
 /* Returns a put that has the data, as store_put_shared(). UNSUPPORTED: the version should be read as a stream. */
 MUST_CHECK struct err *flow__fetch_shared(struct node *n, const struct shared_fetch *f,

@@ -34,6 +34,7 @@ static const struct rpc_field update_fields[] = {
         { RPC_FIELD(struct update_args, "sent", sent_ns) },
         { RPC_FIELD(struct update_args, "complete", complete), .optional = true },
         { RPC_FIELD(struct update_args, "defer", may_defer), .optional = true },
+        { RPC_FIELD(struct update_args, "client", for_client), .optional = true },
         { .key = NULL },
 };
 const struct rpc_spec flow__update_spec = {
@@ -66,6 +67,7 @@ const struct rpc_spec flow__offer_spec = {
 static const struct rpc_field admit_fields[] = {
         { RPC_FIELDS(struct admit_args, flow__key_fields, key) },
         { RPC_FIELD(struct admit_args, "size", size) },
+        { RPC_FIELD(struct admit_args, "repair", repair), .optional = true },
         { .key = NULL },
 };
 const struct rpc_spec flow__admit_spec = {

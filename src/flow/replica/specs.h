@@ -22,8 +22,8 @@ extern const struct rpc_spec flow__survey_spec;
 struct update_args {
         uint64_t epoch;
         struct str from;
-        int64_t sent_ns;          /* by the cluster's time */
-        bool complete, may_defer; /* see struct data_policy */
+        int64_t sent_ns;                      /* by the cluster's time */
+        bool complete, may_defer, for_client; /* see struct data_policy */
 };
 extern const struct rpc_spec flow__update_spec, flow__copy_spec;
 
@@ -47,6 +47,7 @@ extern const struct rpc_spec flow__offer_spec;
 struct admit_args {
         struct obj_key key;
         uint64_t size;
+        bool repair; /* the size must fit the space for repairs, and nothing is granted */
 };
 extern const struct rpc_spec flow__admit_spec;
 

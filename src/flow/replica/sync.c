@@ -212,7 +212,8 @@ static struct err *leave_out(struct syncing *y, const struct cluster_member *con
 static struct err *spread(struct syncing *y, const struct replica_report *own, const struct sync_request *rq)
 {
         const struct cluster_member *holders[BUCKET_COPIES_MAX];
-        struct data_policy data = { .complete = rq->ret_left_out == NULL, .may_defer = may_defer(y, rq) };
+        struct data_policy data = { .complete = rq->ret_left_out == NULL, .may_defer = may_defer(y, rq),
+                                    .for_client = rq->for_client };
         unsigned count = 0, all = flow__other_holders(y->snap, y->bucket, y->digest, holders);
         unsigned left_out = 0;
         struct name_state state;
@@ -253,13 +254,13 @@ static void remember(struct syncing *y, struct revision revision)
 
 /* The old slices stand in for the owner from before the bucket's conversion. The result is written back,
  * so that it stays whatever that owner has when it returns. */
-static struct err *consult_slices(struct syncing *y, const char *also)
+static struct err *consult_slices(struct syncing *y, const char *also, enum space_purpose purpose)
 {
         const struct replica_report *best = y->verdict.best;
         const char *unheard = flow__report_from(&y->survey, 0, y->verdict.old_owner) == NULL ? y->verdict.old_owner : NULL;
         bool restored;
         TRY(y->node->work->predecessor->restore(y->node, y->snap, y->bucket, y->name, unheard, y->survey.reports[0].revision,
-                                (best != NULL ? best->revision : REVISION_NONE).stamp, &restored));
+                                (best != NULL ? best->revision : REVISION_NONE).stamp, purpose, &restored));
         if (restored)
                 TRY(judge(y, also));
         y->verdict.confirmed = false;
@@ -293,7 +294,7 @@ static struct err *sync_locked(struct syncing *y, const struct sync_request *rq,
         TRY(judge(y, rq->also));
         TRY(check_base(y, rq));
         if (y->verdict.old_owner != NULL)
-                TRY(consult_slices(y, rq->also));
+                TRY(consult_slices(y, rq->also, repair && !rq->for_client ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT));
         *ret = REVISION_NONE;
         if (y->verdict.best == NULL)
                 return NULL;
@@ -398,7 +399,7 @@ struct err *flow__replica_fill_locked(struct node *n, const struct snapshot *s, 
                         return flow__await_failover(err_new(ERR_UNAVAILABLE, "target %s", holders[i]->target));
                 deferred |= r->deferred;
         }
-        return deferred ? flow__replica_sync_locked(n, s, b, name, &(struct sync_request){ .also = NULL }, &unused) : NULL;
+        return deferred ? flow__replica_sync_locked(n, s, b, name, &(struct sync_request){ .for_client = true }, &unused) : NULL;
 }
 
 struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -455,7 +456,9 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
         struct err *e = NULL;
         if (!may_relay || !flow__size_is_large(best->size)) {
                 e = lock_and_take_over(&y, deadline);
-                if (!may_relay || (err_code(e) != ERR_NO_SPACE && err_code(e) != ERR_IO)) /* reads need no working disk */
+                /* A read needs no space here, no working disk, and no disks for mirror copies. */
+                bool cannot_store = err_code(e) == ERR_NO_SPACE || err_code(e) == ERR_IO || err_code(e) == ERR_UNAVAILABLE;
+                if (!may_relay || !cannot_store)
                         return e;
         }
         err_free(e);

@@ -33,6 +33,7 @@ struct sync_request {
         /* For a write that has not reached all holders: what it made from what, and whether it added data. */
         struct revision base, made;
         bool adds_data;
+        bool for_client;     /* see struct data_policy */
         uint64_t prefetch;   /* the ticket of what the holders have read ahead, or 0 */
         /* Null in a repair. If set, holders may defer data, and new ones may get a placeholder. The result has a bit for
          * each holder with a placeholder, in the order of flow__other_holders(). */

@@ -145,7 +145,7 @@ static struct err *keep(struct node *n, const struct bucket *b, struct str name,
         add_pair(&custom, STR(CUSTOM_SEALED), str_of(data_key.pair));
         TRY(buf_err(&custom));
         attrs.custom = buf_str(&custom);
-        TRY(store_put_begin(n->store, &key, (int64_t)(flow_key_exists(&data_key) ? s3_sealed_size(bytes.n) : bytes.n), &put));
+        TRY(store_put_begin(n->store, &key, (int64_t)(flow_key_exists(&data_key) ? s3_sealed_size(bytes.n) : bytes.n), SPACE_FOR_CLIENT, &put));
         struct err *e = write_index(put, &data_key, bytes);
         if (e != NULL) {
                 store_put_abort(put);

@@ -32,7 +32,7 @@ static struct err *begin_put(struct flow_spool *s, int64_t size)
         random_id(id, 16);
         snprintf(s->name, sizeof(s->name), FLOW_SPOOL "%s", id);
         struct obj_key key = key_of(s);
-        return store_put_begin(s->store, &key, size, &s->put);
+        return store_put_begin(s->store, &key, size, SPACE_FOR_CLIENT, &s->put);
 }
 
 struct err *flow_spool_new(struct node *n, int64_t size, struct flow_spool **ret)

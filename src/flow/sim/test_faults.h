@@ -85,7 +85,7 @@ static void restore_name(struct cluster *c, const struct name_state *state, cons
                         continue;
                 assert_ok(__real_store_put_begin(c->node.store,
                                                  &(struct obj_key){ w.bucket.bid, rows[i].key },
-                                                 (int64_t)data[i].n, &put));
+                                                 (int64_t)data[i].n, SPACE_FOR_CLIENT, &put));
                 assert_ok(store_put_write(put, data[i].p, data[i].n));
                 assert_ok(store_put_stage(put, &rows[i].meta, false, &rows[i].data));
         }

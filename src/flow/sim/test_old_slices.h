@@ -25,7 +25,7 @@ static void write_old_slice(struct cluster *at, const struct parcel *record,
                                          .cksum = str_of(hex),
                                          .custom = buf_str(&custom) };
         store_clock_observe(at->node.store, record->meta.stamp.hlc);
-        assert_ok(store_put_begin(at->node.store, &key, (int64_t)bytes.n, &put));
+        assert_ok(store_put_begin(at->node.store, &key, (int64_t)bytes.n, SPACE_FOR_CLIENT, &put));
         assert_ok(store_put_write(put, bytes.p, bytes.n));
         assert_ok(store_put_commit(put, &attrs, &result));
 }

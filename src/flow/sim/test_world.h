@@ -496,10 +496,11 @@ static struct err *no_space(void)
 }
 
 WRAPPED(struct err *, store_put_begin,
-        (struct store * s, const struct obj_key *key, int64_t size, struct put **ret))
+        (struct store * s, const struct obj_key *key, int64_t size, enum space_purpose purpose,
+         struct put **ret))
 {
         return !receiving && target_with(s)->full ? no_space()
-                                                  : __real_store_put_begin(s, key, size, ret);
+                                                  : __real_store_put_begin(s, key, size, purpose, ret);
 }
 
 /* This write is not synced, so a crash may undo it. */

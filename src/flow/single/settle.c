@@ -165,7 +165,7 @@ static struct err *read_reply(void *arg, void *p, size_t n, size_t *ret_n)
         return e == NULL ? NULL : err_recode(e, ERR_UNAVAILABLE, "the transfer of object data was cut off");
 }
 
-static struct err *fetch(struct settling *s)
+static struct err *fetch(struct settling *s, enum space_purpose purpose)
 {
         struct rpc_peer peer = cluster_peer_of(s->from);
         AUTO_REPLY struct http_reply *reply = NULL;
@@ -173,7 +173,7 @@ static struct err *fetch(struct settling *s)
         if (parcel_content_size(&s->newest) > 0 || (!s->newest.meta.tombstone && !s->newest.meta.marker))
                 TRY(flow__peer_open(s->node, &peer, s->key.bid, s->key.name, s->newest.meta.stamp,
                                     &reply));
-        TRY(flow__install(s->node, &s->newest, s->epoch, s->partial ? 0 : s->epoch, false, read_reply, reply, &result));
+        TRY(flow__install(s->node, &s->newest, s->epoch, s->partial ? 0 : s->epoch, purpose, read_reply, reply, &result));
         return result.superseded ? err_static(ERR_CONFLICT) : NULL;
 }
 
@@ -199,8 +199,15 @@ static struct err *settle_key(struct settling *s, const struct cluster_member **
         TRY(ask_all(s));
         if (s->from == NULL || !is_newer(s, s->newest.meta.stamp))
                 return confirm(s);
-        if (s->use != FLOW_READS || s->partial || s->newest.meta.tombstone || s->newest.meta.size <= FLOW_FETCH_MAX)
-                return await_failover(s, fetch(s));
+        if (s->use != FLOW_READS || s->partial || s->newest.meta.tombstone || s->newest.meta.size == 0)
+                return await_failover(s, fetch(s, SPACE_FOR_CLIENT));
+        /* A reader can do without the copy, so reading a bucket must not fill the clients' space. */
+        if (s->newest.meta.size <= FLOW_FETCH_MAX) {
+                struct err *e = fetch(s, SPACE_FOR_REPAIR);
+                if (err_code(e) != ERR_NO_SPACE)
+                        return await_failover(s, e);
+                err_free(e);
+        }
         *ret_source = s->from;
         return NULL;
 }

@@ -261,7 +261,7 @@ static struct err *write_marker(struct applying *v, struct str key, const struct
         flow__date_attrs(key, as, &w.attrs);
         TRY(flow__gather_null(v->node, v->bucket, key));
         TRY(flow__change_begin(v->node, v->bucket, v->t->name, CHANGE_MARKER, 0, &change));
-        struct err *e = store_put_begin(v->node->store, &(struct obj_key){ v->bucket->bid, key }, 0, &w.put);
+        struct err *e = store_put_begin(v->node->store, &(struct obj_key){ v->bucket->bid, key }, 0, SPACE_FOR_CLIENT, &w.put);
         if (e == NULL)
                 e = flow__txn_commit(v->node, v->bucket, key, &w);
         return flow__change_end(&change, e, as);

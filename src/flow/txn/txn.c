@@ -63,7 +63,7 @@ static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str 
                 return NULL;
         if (shape == 0 && !t->writes_head) /* holders take staged data only for the head, and fetch the rest */
                 return flow__admit(t->node, s, b, name, data->size);
-        return flow__await_failover(shape != 0 ? flow__layout_write(t->node, s, b, name, shape, data, &t->slices)
+        return flow__await_failover(shape != 0 ? flow__layout_write(t->node, s, b, name, shape, data, SPACE_FOR_CLIENT, &t->slices)
                                                : flow__stage(t->node, s, b, name, data, &t->staging));
 }
 

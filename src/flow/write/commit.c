@@ -106,7 +106,7 @@ struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct st
         size_t small_max = store_small_max(n->store);
         TRY(flow__check_owner(n, b, name));
         if (flow__shape_for_write(s, flow__bucket_now(s, b), data->size, small_max) != 0) {
-                TRY(store_put_begin(n->store, &key, 0, ret));
+                TRY(store_put_begin(n->store, &key, 0, SPACE_FOR_CLIENT, ret));
                 store_put_elsewhere(*ret, data->size);
                 return NULL;
         }
@@ -124,7 +124,7 @@ struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct st
                         return e;
                 err_free(e);
         }
-        return flow__source_to_put(n, &key, data, ret);
+        return flow__source_to_put(n, &key, data, SPACE_FOR_CLIENT, ret);
 }
 
 /* ---- the commit ---- */

@@ -2,7 +2,6 @@
 #include "store/chunk/joined.h"
 #include "store/chunk/disks.h"
 #include "store/disks/calls.h"
-#include "store/disks/room.h"
 #include "store/upload/upload.h"
 
 #define COPY_STEP ((uint64_t)1 << 20)
@@ -17,30 +16,93 @@ static bool hold(struct joined *j, struct mountpath *mp)
         return joined_holds(j, mp->index);
 }
 
-static bool has_room(const struct joined *j, struct mountpath *mp, uint64_t size)
+/* Returns 0 for a disk that takes no new chunks. */
+static uint64_t room_on(const struct reservation *space, struct mountpath *mp)
 {
-        if (!chunk_disk_is_usable(mp) || !mountpath_enter(mp))
-                return false;
-        bool fits = (j->moves ? store__room_for_moves(mp) : store__space_room(mp)) >= size;
-        mountpath_leave(mp);
-        return fits;
+        AUTO_MOUNTPATH struct mountpath *entered =
+                chunk_disk_is_usable(mp) && mountpath_enter(mp) ? mp : NULL;
+        return entered ? reservation_room(space, entered) : 0;
+}
+
+/* The rules for choosing the disk of a chunk. */
+struct choice {
+        const uint64_t *bytes; /* of the object on each disk, by index; null: none yet */
+        bool (*fits)(const void *arg, struct mountpath *mp, uint64_t size);
+        const void *arg;
+};
+
+/* Returns null if the chunk fits nowhere. */
+static struct mountpath *least_loaded(const struct choice *c, const struct mountpath *home,
+                                      uint64_t size, unsigned turn)
+{
+        struct store *s = home->store;
+        struct mountpath *best = NULL;
+        uint64_t least = UINT64_MAX;
+        for (unsigned i = 0, n = atomic_load(&s->nmp); i < n; i++) {
+                struct mountpath *mp = s->mp[(home->index + turn % n + i) % n];
+                uint64_t load = c->bytes ? chunk_disk_load(mp, c->bytes[mp->index]) : 0;
+                if (load < least && c->fits(c->arg, mp, size)) {
+                        best = mp;
+                        least = load;
+                }
+        }
+        return best;
+}
+
+static bool is_reserved(const void *space, struct mountpath *mp, uint64_t size)
+{
+        return chunk_disk_is_usable(mp) && reservation_has(space, mp, size);
+}
+
+static bool has_room(const void *space, struct mountpath *mp, uint64_t size)
+{
+        return room_on(space, mp) >= size;
+}
+
+static bool fits_measured(const void *room, struct mountpath *mp, uint64_t size)
+{
+        return ((const uint64_t *)room)[mp->index] >= size;
 }
 
 struct mountpath *joined_choose(struct joined *j, struct mountpath *home, uint64_t size,
                                 unsigned turn)
 {
+        if (!j->spreads)
+                return home;
+        struct mountpath *best =
+                least_loaded(&(struct choice){ j->bytes, is_reserved, j->space }, home, size, turn);
+        if (!best)
+                best = least_loaded(&(struct choice){ j->bytes, has_room, j->space }, home, size,
+                                    turn);
+        return best && best != home && hold(j, best) ? best : home;
+}
+
+struct err *joined_reserve(struct reservation *space, struct mountpath *home,
+                           const struct chunk_plan *plan)
+{
         struct store *s = home->store;
-        struct mountpath *best = home;
-        uint64_t least = UINT64_MAX;
-        for (unsigned i = 0, n = atomic_load(&s->nmp); j->spreads && i < n; i++) {
-                struct mountpath *mp = s->mp[(home->index + turn % n + i) % n];
-                uint64_t load = j->bytes ? chunk_disk_load(mp, j->bytes[mp->index]) : 0;
-                if (load < least && has_room(j, mp, size)) {
-                        best = mp;
-                        least = load;
-                }
+        uint64_t room[STORE_MOUNTPATHS_MAX] = { 0 }, bytes[STORE_MOUNTPATHS_MAX] = { 0 };
+        struct space_need needs[STORE_MOUNTPATHS_MAX];
+        unsigned n = 0, disks = atomic_load(&s->nmp);
+        ASSERT(plan->size > 0 && plan->spreads);
+        for (unsigned i = 0; i < disks; i++)
+                room[i] = room_on(space, s->mp[i]);
+        for (uint64_t offset = 0, size; offset < (uint64_t)plan->size; offset += size) {
+                size = chunk_plan_next(plan, 0, offset);
+                struct mountpath *disk = least_loaded(
+                        &(struct choice){ bytes, fits_measured, room }, home, size, plan->turn);
+                if (!disk) /* the reservation at home then fails, unless space has just been freed */
+                        return reservation_cover(space, home, (uint64_t)plan->size);
+                room[disk->index] -= size;
+                bytes[disk->index] += size;
         }
-        return best != home && hold(j, best) ? best : home;
+        for (unsigned i = 0; i < disks; i++)
+                if (bytes[i] > 0 && mountpath_enter(s->mp[i]))
+                        needs[n++] = (struct space_need){ s->mp[i], bytes[i] };
+        struct err *e = n > 0 ? reservation_take_all(space, needs, n) : NULL;
+        for (unsigned i = 0; i < n; i++)
+                mountpath_leave(needs[i].disk);
+        return e;
 }
 
 struct mountpath *joined_disk(const struct joined *j, struct mountpath *home, struct content_id id)
@@ -67,7 +129,8 @@ struct err *joined_create(struct mountpath *home, struct mountpath *disk, uint64
 }
 
 static struct err *copy_bytes(const struct chunk_source *source, uint64_t size,
-                              struct mountpath *disk, struct content_writer **w)
+                              struct mountpath *disk, struct reservation *space,
+                              struct content_writer **w)
 {
         AUTO_FREE char *step = malloc((size_t)MIN(size, COPY_STEP));
         if (!step)
@@ -76,6 +139,7 @@ static struct err *copy_bytes(const struct chunk_source *source, uint64_t size,
                 size_t n = (size_t)MIN(size - at, COPY_STEP);
                 TRY(source->read(source->arg, source->offset + at, step, n));
                 TRY(disk_writer_write(disk, w, (struct str){ step, n }));
+                reservation_spend(space, disk, n, *w);
         }
         return NULL;
 }
@@ -89,15 +153,13 @@ static struct err *write_file(struct joined *j, struct mountpath *home, const st
         struct content_writer *w = NULL;
         part_self_encode(key, STR(""), j->n + 1, &self);
         TRY(buf_err(&self));
-        uint64_t promised = j->moves ? chunk->size : 0;
-        TRY(promised > 0 ? store__promise_move(disk, promised)
-                         : store__space_take(disk, chunk->size));
+        TRY(reservation_cover(j->space, disk, chunk->size));
         struct err *e = joined_create(home, disk, chunk->size, &w);
         if (!e) {
                 chunk->id = content_writer_id(w);
-                e = source ? copy_bytes(source, chunk->size, disk, &w) : NULL;
+                e = source ? copy_bytes(source, chunk->size, disk, j->space, &w) : NULL;
         }
-        atomic_fetch_sub(&disk->promised, promised);
+        reservation_spend(j->space, disk, 0, NULL);
         if (!e)
                 return disk_writer_finish(disk, w, buf_str(&self), false);
         disk_writer_abort(disk, w);

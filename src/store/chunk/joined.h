@@ -4,6 +4,8 @@
 #ifndef ORLOP_STORE_CHUNK_JOINED_H
 #define ORLOP_STORE_CHUNK_JOINED_H
 
+#include "store/chunk/plan.h"
+#include "store/disks/reservation.h"
 #include "store/engine.h"
 
 /* All zero is empty. The files are in flight. */
@@ -11,10 +13,10 @@ struct joined {
         struct buf chunks; /* as in a record */
         unsigned n;
         uint64_t max_size;
-        bool spreads; /* set by the caller: further chunks may be guests */
-        bool syncs;   /* set by the caller: linked files may not be synced yet */
-        bool moves;   /* set by the caller: new files leave the last of a disk's room to clients */
-        struct content_id last;                   /* of the list */
+        bool spreads;              /* set by the caller: further chunks may be guests */
+        bool syncs;                /* set by the caller: linked files may not be synced yet */
+        struct reservation *space; /* set by the caller: admits the new files */
+        struct content_id last;    /* of the list */
         uint64_t held[STORE_MOUNTPATHS_MAX / 64]; /* see joined_holds() */
         uint64_t *bytes; /* on each disk, by index; null while it is empty */
 };
@@ -30,8 +32,11 @@ struct chunk_source {
         uint64_t offset; /* of the chunk */
 };
 
+/* Reserves the space of a repair for all chunks of the plan, on the disks that joined_choose() would choose. */
+MUST_CHECK struct err *joined_reserve(struct reservation *space, struct mountpath *home,
+                                      const struct chunk_plan *plan);
 /* Chooses and holds the disk for the next chunk: the one with the least of this object for its weight. Equal disks take
- * turns, beginning `turn` disks after home. Returns home if no disk has room. */
+ * turns, beginning `turn` disks after home. Disks with reserved space come first. Returns home if no disk has room. */
 struct mountpath *joined_choose(struct joined *j, struct mountpath *home, uint64_t size,
                                 unsigned turn);
 /* The disk of one of its files. */

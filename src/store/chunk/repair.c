@@ -54,9 +54,10 @@ static bool is_mirrored(struct store *s, uint64_t bid)
 
 /* PRECONDITION: the record has changed. */
 static struct err *replace_chunks(struct mountpath *home, const struct obj_key *key,
-                                  struct record r, bool verify, bool moves)
+                                  struct record r, bool verify, enum space_purpose purpose)
 {
-        struct joined j = { .spreads = !is_mirrored(home->store, key->bid), .moves = moves };
+        AUTO_RESERVATION struct reservation space = { .purpose = purpose };
+        struct joined j = { .space = &space, .spreads = !is_mirrored(home->store, key->bid) };
         struct err *e = chunks_relink(
                 &(struct relink){
                         .from = home, .to = home, .key = key, .record = &r, .verify = verify },
@@ -115,8 +116,12 @@ struct err *store_repair_chunks(struct store *s, const struct obj_key *key, bool
         AUTO_MOUNTPATH struct mountpath *home = NULL;
         struct record r;
         TRY(find(s, key, &b, &r, &home));
-        return record_is_spread(&r) ? replace_chunks(home, key, r, verify, !verify)
-                                    : err_static(ERR_UNSUPPORTED);
+        if (!record_is_spread(&r))
+                return err_static(ERR_UNSUPPORTED);
+        /* Chunks of a lost disk leave no file behind whose space would be freed. */
+        bool replaces = verify && !chunks_are_lacking(home, r.chunks);
+        return replace_chunks(home, key, r, verify,
+                              replaces ? SPACE_FOR_REPLACEMENT : SPACE_FOR_REPAIR);
 }
 
 struct err *store_read_own(struct store *s, const struct obj_key *key, struct stamp stamp,
@@ -239,7 +244,7 @@ static struct err *evacuate_one(struct walk *w, struct mountpath *home, const st
         if (!has_chunk_on(r, w->leaving))
                 return NULL;
         w->found++;
-        struct err *e = replace_chunks(home, key, *r, false, false);
+        struct err *e = replace_chunks(home, key, *r, false, SPACE_FOR_CLIENT);
         if (!e)
                 return NULL;
         AUTO_ERR struct err *gone = store__record_here(home, key, &b, &now);

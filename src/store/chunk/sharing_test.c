@@ -159,7 +159,8 @@ static struct err *receive(const char *name, char *source, uint64_t file, bool s
         buf_addc(&files, (char)shared);
         record_chunk_add(&files, &(struct record_chunk){ { .hi = file, .lo = file }, SIZE });
         TRY(store_put_shared(t.s, &key, &(struct obj_meta){ .size = SIZE, .cksum = STR("") },
-                             &(struct shared_source){ buf_str(&files), read_source, source, false },
+                             &(struct shared_source){ buf_str(&files), read_source, source,
+                                                      SPACE_FOR_REPAIR, false },
                              &p));
         commit(p);
         return NULL;
@@ -315,9 +316,11 @@ static void test_repair_links_on_a_full_disk(void **state)
         atomic_store(&t.s->starved, t.s->mp[0]);
         buf_addc(&files, 1);
         record_chunk_add(&files, &(struct record_chunk){ { .hi = 1, .lo = 1 }, SIZE });
-        struct shared_source source = { buf_str(&files), read_source, bytes, false };
+        struct shared_source source = { buf_str(&files), read_source, bytes, SPACE_FOR_REPAIR,
+                                        false };
         assert_err(store_put_shared(t.s, &key, &meta, &source, &p), ERR_NO_SPACE);
         source.replaces = true;
+        source.purpose = SPACE_FOR_REPLACEMENT;
         assert_ok(store_put_shared(t.s, &key, &meta, &source, &p));
         atomic_store(&t.s->starved, NULL);
         assert_int_equal(count_files(NULL, NULL), 1);
@@ -333,7 +336,8 @@ static void test_malformed_list(void **state)
                 struct put *p;
                 buf_addc(&files, 1);
                 record_chunk_add(&files, &(struct record_chunk){ { .hi = 1 }, size });
-                const struct shared_source from = { buf_str(&files), read_source, bytes, false };
+                const struct shared_source from = { buf_str(&files), read_source, bytes,
+                                                    SPACE_FOR_REPAIR, false };
                 const struct obj_meta m = { .size = SIZE, .cksum = STR("") };
                 assert_err(store_put_shared(t.s, &key, &m, &from, &p), ERR_MALFORMED);
         }

@@ -139,7 +139,7 @@ static struct put *write_all(int64_t size_hint)
 {
         static char back[SIZE];
         struct put *p;
-        assert_ok(store_put_begin(t.s, &key, size_hint, &p));
+        assert_ok(store_put_begin(t.s, &key, size_hint, SPACE_FOR_CLIENT, &p));
         for (size_t at = 0; at < SIZE; at += 7001)
                 assert_ok(store_put_write(p, data.p + at, MIN((size_t)7001, SIZE - at)));
         assert_ok(store_put_read(p, 5, back, SIZE - 5));

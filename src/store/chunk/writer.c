@@ -5,7 +5,6 @@
 #include "store/disks/calls.h"
 #include "store/disks/health.h"
 #include "store/disks/reserve.h"
-#include "store/disks/room.h"
 #include "store/upload/upload.h"
 
 #define SYNCS_PER_DISK 2u /* of one writer: a disk has its next chunk when it ends one */
@@ -28,7 +27,6 @@ struct chunk_writer {
         struct content_writer *file; /* the chunk that is not listed yet, or null */
         struct mountpath *disk;      /* its disk */
         uint64_t offset, size;       /* its place in the data, and its size when it is full */
-        uint64_t promised;           /* its part of disk->promised */
         uint32_t crc;                /* of the data before it */
         enum err_code failure;
         unsigned nsyncs;
@@ -132,29 +130,17 @@ static struct err *end_chunk(struct chunk_writer *w)
         w->crc = content_writer_crc32c(file, w->crc);
         w->file = NULL;
         w->offset += chunk.size;
+        reservation_spend(w->into->space, w->disk, 0, NULL);
         return start_sync(y, file, buf_str(&self));
 }
 
 /* ---- writing ---- */
 
-static void release_promise(struct chunk_writer *w, uint64_t bytes)
-{
-        bytes = MIN(bytes, w->promised);
-        w->promised -= bytes;
-        if (bytes > 0)
-                atomic_fetch_sub(&w->disk->promised, bytes);
-}
-
 static struct err *begin_chunk(struct chunk_writer *w)
 {
-        release_promise(w, w->promised);
         w->size = chunk_plan_next(&w->plan, w->into->n, w->offset);
         uint64_t needed = w->plan.size < 0 ? MIN(w->size, ROOM_UNKNOWN) : w->size;
         w->disk = joined_choose(w->into, w->home, needed, w->plan.turn);
-        if (w->into->moves) {
-                TRY(store__promise_move(w->disk, needed));
-                w->promised = needed;
-        }
         TRY(blame(w->disk, joined_create(w->home, w->disk, w->size, &w->file)));
         if (w->plan.direct)
                 disk_writer_go_direct(w->disk, w->file, (int64_t)w->size);
@@ -168,11 +154,10 @@ static struct err *write_chunks(struct chunk_writer *w, struct str data, bool un
                         TRY(begin_chunk(w));
                 uint64_t left = w->size - content_writer_size(w->file);
                 struct str piece = { data.p, (size_t)MIN((uint64_t)data.n, left) };
-                if (piece.n > w->promised)
-                        TRY(store__space_take(w->disk, piece.n));
+                TRY(reservation_cover(w->into->space, w->disk, piece.n));
                 TRY(blame(w->disk, under_lock ? disk_writer_write(w->disk, &w->file, piece)
                                               : content_writer_write(w->file, piece.p, piece.n)));
-                release_promise(w, piece.n);
+                reservation_spend(w->into->space, w->disk, piece.n, w->file);
                 if (piece.n == left)
                         TRY(end_chunk(w));
                 data = str_skip(data, piece.n);
@@ -246,6 +231,5 @@ void chunk_writer_free(struct chunk_writer *w)
                 return;
         err_free(await_all(w));
         disk_writer_abort(w->disk, w->file);
-        release_promise(w, w->promised);
         free(w);
 }

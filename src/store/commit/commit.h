@@ -68,6 +68,7 @@ struct commit_op {
         const struct commit_row *rows;  /* further rows of the same batch, written only if the change happens */
         unsigned nrows;
         struct mp_set *set;             /* entered by the caller; left by him after the change (null for ROWS, COUNT, ATIME) */
+        struct reservation *space;      /* PUT: the mirror copies use it up; may be null */
         /* Outcome. After an I/O error (code IO, mountpath FAILED) nobody knows whether it happened: contents must not
          * be removed then. */
         struct err *err;

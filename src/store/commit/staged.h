@@ -11,6 +11,7 @@ struct staged {
         struct content_id id;
         struct joined joined; /* several files, in place of `id` */
         struct buf small;
+        struct reservation space; /* of a repair: for `small` and for mirror copies, which the commit writes */
         bool lost;            /* store_stage_lost() */
         bool used;            /* a record refers to the file, or may do so after an I/O error */
 };

@@ -31,6 +31,11 @@ uint64_t content_writer_size(const struct content_writer *w)
         return w->written + w->fill;
 }
 
+uint64_t content_writer_allocated(const struct content_writer *w)
+{
+        return MAX(w->written, w->direct ? direct_writer_allocated(w->direct) : 0);
+}
+
 int content_writer_file(const struct content_writer *w, uint64_t *ret_size)
 {
         ASSERT(!w->direct);

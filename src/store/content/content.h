@@ -54,6 +54,9 @@ MUST_CHECK struct err *content_writer_write(struct content_writer *w, const void
 void content_writer_write_back(struct content_writer *w);
 /* Bytes so far, and the id that the file will have. */
 uint64_t content_writer_size(const struct content_writer *w);
+/* The bytes that the file system counts as used by the file. They lack buffered data, and include space that was
+ * allocated ahead. */
+uint64_t content_writer_allocated(const struct content_writer *w);
 /* See content_writer_size. */
 struct content_id content_writer_id(const struct content_writer *w);
 /* Keeps the unfinished file for content_writer_resume at exactly this size (data and checksums synced unless fast) and

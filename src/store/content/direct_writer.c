@@ -169,6 +169,11 @@ static struct err *allocate(struct direct_writer *d, uint64_t end)
         return NULL;
 }
 
+uint64_t direct_writer_allocated(const struct direct_writer *d)
+{
+        return d->allocated;
+}
+
 struct lent direct_writer_room(struct direct_writer *d, uint64_t offset)
 {
         if (d->filling.p == NULL && offset % FILE_ALIGN == 0)

@@ -43,6 +43,8 @@ struct direct_writer *direct_writer_new(int fd, struct buffers *buffers, struct 
 struct lent direct_writer_room(struct direct_writer *d, uint64_t offset);
 /* Takes bytes that fit that room. They are not copied if they are there already. */
 MUST_CHECK struct err *direct_writer_append(struct direct_writer *d, const void *p, size_t n);
+/* The offset up to which the file's space was allocated. */
+uint64_t direct_writer_allocated(const struct direct_writer *d);
 /* Starts to write a partly filled buffer too. */
 void direct_writer_start(struct direct_writer *d);
 /* Returns when the file has all data, and no helper uses the descriptor. */

@@ -10,16 +10,25 @@ void store__space_tick(struct store *s);
 enum space_state store__space_now(struct store *s);
 /* ERR_NO_SPACE when writes must be refused. Cheap. disks/space.c */
 MUST_CHECK struct err *store__space_check(struct store *s);
+/* The most that a client could write to a mountpath now. */
+uint64_t store__space_room(struct mountpath *mp);
+
+/* Writers take a reservation (reservation.h) instead of calling the next six functions. */
+
+/* Whether every disk is so far from its limit that small writes need no admission. */
+bool store__space_is_plenty(const struct store *s);
+/* The bytes that are promised on the file system of a mountpath. */
+uint64_t store__space_promised(const struct mountpath *mp);
 /* Accounts for bytes that are about to be written to a mountpath. NO_SPACE: they would fill it beyond the limit, or this
  * is a loop, which cannot find out. */
 MUST_CHECK struct err *store__space_take(struct mountpath *mp, uint64_t bytes);
-/* The most that store__space_take() would admit now. */
-uint64_t store__space_room(struct mountpath *mp);
-/* The most that a repair or a rebalance may still write to a mountpath (store/headroom.h). */
-uint64_t store__room_for_moves(struct mountpath *mp);
-/* store_admit_move() for one file on this mountpath. It adds the size to mp->promised, so that
- * concurrent moves cannot share their room. The caller subtracts it when it has written the file. */
-MUST_CHECK struct err *store__promise_move(struct mountpath *mp, uint64_t size);
+/* Accounts for the bytes of a repair without a system call. Returns false if the disk must be measured instead. */
+bool store__take_repair_credit(struct mountpath *mp, uint64_t bytes);
+/* Measures the most that repairs may still reserve on a mountpath. Returns false if the disk has failed. */
+bool store__measure_repair_room(struct mountpath *mp, uint64_t *ret);
+/* Returns NO_SPACE, and notes the refusal for store_refuses_moves(). */
+MUST_CHECK struct err *store__refuse_repair(struct mountpath *mp, uint64_t room, uint64_t size);
+
 /* Ends store_refuses_moves(), because space has been freed. */
 void store__moves_may_resume(struct store *s);
 /* Before a delete that may move a small version to another key, which writes its data again. On a full disk, this waits

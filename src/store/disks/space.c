@@ -142,17 +142,60 @@ static uint64_t room_of(const struct space *sp, const struct fs_usage *fs, uint6
         return fs->avail - MIN(fs->avail, stays);
 }
 
-/* Returns the room that is not promised, and sets the credit that follows a write of `bytes`. A write may take a quarter
- * of the reserve, so that a disk that refuses writes of ordinary size also counts as out of space. */
-static uint64_t renew_credit(struct mountpath *mp, const struct fs_usage *fs, uint64_t bytes)
+static uint64_t room_for_moves(const struct space *sp, const struct fs_usage *fs)
+{
+        uint64_t room = room_of(sp, fs, reserve_of(fs));
+
+        return room - MIN(room, (fs->used + fs->avail) / 100 * STORE_HEADROOM_PCT);
+}
+
+/* A mountpath with promises is open, so its device can be read. */
+uint64_t store__space_promised(const struct mountpath *mp)
+{
+        uint64_t sum = 0;
+
+        for (unsigned i = 0, n = atomic_load(&mp->store->nmp); i < n; i++) {
+                const struct mountpath *other = mp->store->mp[i];
+                uint64_t promised = atomic_load(&other->promised);
+                sum += promised > 0 && other->dev == mp->dev ? promised : 0;
+        }
+        return sum;
+}
+
+uint64_t store_reserved(struct store *s)
+{
+        uint64_t sum = 0;
+
+        for (unsigned i = 0, n = atomic_load(&s->nmp); i < n; i++)
+                sum += atomic_load(&s->mp[i]->promised);
+        return sum;
+}
+
+/* The bytes that may still be written to a mountpath, beyond those that are promised already. */
+struct disk_room {
+        struct fs_usage fs;
+        uint64_t for_clients, for_repairs;
+};
+
+/* Measures a mountpath, and sets the credit that follows a write of `bytes`. A client may take a quarter of the reserve,
+ * so that a disk that refuses writes of ordinary size also counts as out of space.
+ *
+ * The promises are read first: a promise that ends afterwards is counted twice, but none is missed. */
+static struct err *measure(struct mountpath *mp, uint64_t bytes, struct disk_room *ret)
 {
         struct store *s = mp->store;
         unsigned nmp = atomic_load(&s->nmp);
-        uint64_t room = room_of(s->space, fs, reserve_of(fs) / 4 * 3);
+        uint64_t pending = store__space_promised(mp) + records_unflushed(mp->records);
 
-        room -= MIN(room, atomic_load(&mp->promised) + records_unflushed(mp->records));
+        TRY(fs_usage(mp->orlop_fd, &ret->fs));
+        uint64_t room = room_of(s->space, &ret->fs, reserve_of(&ret->fs) / 4 * 3);
+        uint64_t for_repairs = room_for_moves(s->space, &ret->fs);
+        ret->for_clients = room -= MIN(room, pending);
+        ret->for_repairs = for_repairs - MIN(for_repairs, pending);
+        /* All credits together are half of the clients' room, so they cannot take a repair past a distant mark. */
+        atomic_store(&mp->near_repair_mark, ret->for_repairs <= room / 4 * 3);
         atomic_store(&mp->credit, (int64_t)((bytes <= room ? room - bytes : room) / 2 / MAX(nmp, 1u)));
-        return room;
+        return NULL;
 }
 
 /* The distinct file systems of the open mountpaths, each with one that lies on it and the sum of their shares. */
@@ -162,19 +205,19 @@ static unsigned ask_all(struct store *s, struct fs_usage *fs, unsigned *mp_of, u
 
         for (unsigned i = 0; i < nmp; i++) {
                 struct mountpath *mp = s->mp[i];
+                struct disk_room room;
                 struct err *e;
                 unsigned k = 0;
 
                 if (!mountpath_enter(mp))
                         continue;
-                e = fs_usage(mp->orlop_fd, &fs[n]);
-                if (!e)
-                        renew_credit(mp, &fs[n], 0);
+                e = measure(mp, 0, &room);
                 mountpath_leave(mp);
                 if (e) {
                         log_err(LOG_WARN, LOG_FOLDER, e, "usage of %s", mp->path);
                         continue;
                 }
+                fs[n] = room.fs;
                 mp_of[n] = i;
                 while (k < n && !fs_same(&fs[k], &fs[n]))
                         k++;
@@ -363,31 +406,42 @@ struct err *store__space_check(struct store *s)
                        (unsigned long long)(least >> 20), mark, (unsigned long long)(RESERVE >> 20));
 }
 
+bool store__space_is_plenty(const struct store *s)
+{
+        return atomic_load_explicit(&s->space->plenty, memory_order_relaxed);
+}
+
 uint64_t store__space_room(struct mountpath *mp)
 {
-        struct fs_usage fs;
-        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+        struct disk_room room;
+        AUTO_ERR struct err *e = measure(mp, 0, &room);
 
-        return e ? 0 : renew_credit(mp, &fs, 0);
+        return e ? 0 : room.for_clients;
+}
+
+static bool take_credit(struct mountpath *mp, uint64_t bytes)
+{
+        int64_t credit = atomic_load_explicit(&mp->credit, memory_order_relaxed);
+
+        while (bytes <= (uint64_t)credit)
+                if (atomic_compare_exchange_weak(&mp->credit, &credit, credit - (int64_t)bytes))
+                        return true;
+        return false;
 }
 
 struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
 {
         struct store *s = mp->store;
-        int64_t credit = atomic_load_explicit(&mp->credit, memory_order_relaxed);
-        struct fs_usage fs;
+        struct disk_room measured;
 
-        if (bytes <= s->o.small_max && atomic_load_explicit(&s->space->plenty, memory_order_relaxed))
+        if (take_credit(mp, bytes))
                 return NULL;
-        while (bytes <= (uint64_t)credit)
-                if (atomic_compare_exchange_weak(&mp->credit, &credit, credit - (int64_t)bytes))
-                        return NULL;
         if (thread_role() == THREAD_LOOP)
                 return err_static(ERR_NO_SPACE);
-        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+        AUTO_ERR struct err *e = measure(mp, bytes, &measured);
         if (e)
                 return NULL; /* the write itself reports a broken disk */
-        uint64_t room = renew_credit(mp, &fs, bytes);
+        uint64_t room = measured.for_clients;
         if (bytes <= room) {
                 if (bytes >= s->space->refused)
                         s->space->refused = 0;
@@ -401,79 +455,27 @@ struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
                        mp->path, s->target_id, (unsigned long long)room, (unsigned long long)bytes);
 }
 
-static uint64_t room_for_moves(const struct space *sp, const struct fs_usage *fs)
+bool store__take_repair_credit(struct mountpath *mp, uint64_t bytes)
 {
-        uint64_t room = room_of(sp, fs, reserve_of(fs));
-
-        return room - MIN(room, (fs->used + fs->avail) / 100 * STORE_HEADROOM_PCT);
+        return !atomic_load(&mp->near_repair_mark) && take_credit(mp, bytes);
 }
 
-/* The room of all disks, if data of this size would be spread over them (chunk/plan.c). Otherwise 0. */
-static uint64_t spread_room_for_moves(struct store *s, const struct obj_key *key, uint64_t size, uint64_t home_room)
+bool store__measure_repair_room(struct mountpath *mp, uint64_t *ret)
 {
-        unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
-        uint64_t room = 0;
+        struct disk_room room;
+        AUTO_ERR struct err *e = measure(mp, 0, &room);
 
-        if (!s->chunk_hooks.policy)
-                return 0;
-        struct chunk_policy p = s->chunk_hooks.policy(s->chunk_hooks.arg, key, (int64_t)size);
-        bool asked = p.limit > 0 && size >= p.limit, large = size >= STORE_SPREAD_MIN && (p.replicated || size > home_room);
-        if (!p.may_spread || p.part > 0 || !(asked || large))
-                return 0;
-        AUTO_FREE struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
-        unsigned n = fs ? ask_all(s, fs, mp_of, sharing) : 0;
-        for (unsigned i = 0; n > 1 && i < n; i++)
-                room += room_for_moves(s->space, &fs[i]);
-        return room;
+        if (!e)
+                *ret = room.for_repairs;
+        return !e;
 }
 
-static struct err *refuse_move(struct mountpath *mp, uint64_t room, uint64_t size)
+struct err *store__refuse_repair(struct mountpath *mp, uint64_t room, uint64_t size)
 {
         mp->store->space->move_refused_ns = clock_mono_ns();
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes of repaired or moved data, "
                                      "and the object requires %llu", mp->path, mp->store->target_id, (unsigned long long)room,
                        (unsigned long long)size);
-}
-
-uint64_t store__room_for_moves(struct mountpath *mp)
-{
-        struct fs_usage fs;
-        AUTO_ERR struct err *broken = fs_usage(mp->orlop_fd, &fs);
-        uint64_t room = broken ? 0 : room_for_moves(mp->store->space, &fs);
-
-        return room - MIN(room, atomic_load(&mp->promised));
-}
-
-/* The promises are read first: one that ends afterwards is counted twice, but none is missed. */
-struct err *store__promise_move(struct mountpath *mp, uint64_t size)
-{
-        uint64_t others = atomic_fetch_add(&mp->promised, size);
-        struct fs_usage fs;
-        AUTO_ERR struct err *broken = fs_usage(mp->orlop_fd, &fs);
-        uint64_t room = broken ? 0 : room_for_moves(mp->store->space, &fs);
-
-        room -= MIN(room, others);
-        if (size <= room)
-                return NULL;
-        atomic_fetch_sub(&mp->promised, size);
-        return refuse_move(mp, room, size);
-}
-
-struct err *store_admit_move(struct store *s, const struct obj_key *key, uint64_t size)
-{
-        struct fs_usage fs;
-
-        if (size <= s->o.small_max && atomic_load_explicit(&s->space->plenty, memory_order_relaxed))
-                return NULL;
-        struct mp_set *set = store__set_enter(s);
-        struct mountpath *mp = store__set_choose(set, obj_key_digest(key));
-        AUTO_ERR struct err *broken = fs_usage(mp->orlop_fd, &fs); /* the write itself reports that */
-        store__set_leave(set);
-        uint64_t room = broken ? UINT64_MAX : room_for_moves(s->space, &fs);
-        room -= MIN(room, atomic_load(&mp->promised));
-        if (size <= room || size <= spread_room_for_moves(s, key, size, room_of(s->space, &fs, reserve_of(&fs) / 4 * 3)))
-                return NULL;
-        return refuse_move(mp, room, size);
 }
 
 void store__moves_may_resume(struct store *s)

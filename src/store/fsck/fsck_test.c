@@ -604,7 +604,7 @@ static void test_long_metadata(void **state)
         (void)state;
         buf_add_lstr(&custom, STR("hold"));
         buf_add_lstr(&custom, (struct str){ bytes, RECORD_SELF_MAX });
-        assert_ok(store_put_begin(store, &key, -1, &w));
+        assert_ok(store_put_begin(store, &key, -1, SPACE_FOR_CLIENT, &w));
         assert_ok(store_put_write(w, bytes, LARGE));
         assert_ok(store_put_commit(w, &(struct put_attrs){ .custom = buf_str(&custom) }, &r));
         close_store();
@@ -804,7 +804,7 @@ static void test_long_content(void **state)
         struct put *w;
 
         (void)state;
-        assert_ok(store_put_begin(store, &key, 66 << 20, &w));
+        assert_ok(store_put_begin(store, &key, 66 << 20, SPACE_FOR_CLIENT, &w));
         for (unsigned i = 0; i < 66; i++)
                 assert_ok(store_put_write(w, bytes, 1 << 20));
         assert_ok(store_put_commit(w, &(struct put_attrs){ .fast = true }, &r));

@@ -109,7 +109,7 @@ static inline void put(const char *name, size_t n)
         fill(name, p, n);
         cksum_of(CKSUM_XXHASH, p, n, hex);
         a.cksum = str_of(hex);
-        assert_ok(store_put_begin(store, &key, -1, &w));
+        assert_ok(store_put_begin(store, &key, -1, SPACE_FOR_CLIENT, &w));
         assert_ok(store_put_write(w, p, n));
         assert_ok(store_put_commit(w, &a, &r));
 }
@@ -123,7 +123,7 @@ static inline uint64_t put_version(const char *name, size_t n)
         struct put_result r;
         struct put *w;
 
-        assert_ok(store_put_begin(store, &key, -1, &w));
+        assert_ok(store_put_begin(store, &key, -1, SPACE_FOR_CLIENT, &w));
         assert_ok(store_put_write(w, p, n));
         assert_ok(store_put_commit(w, &a, &r));
         return r.stamp.hlc;

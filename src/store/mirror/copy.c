@@ -4,6 +4,7 @@
  * Copies of one write carry its stamp: an equal stamp is an equal content. */
 #include "store/bucket_names.h"
 #include "store/describe.h"
+#include "store/disks/reservation.h"
 #include "store/disks/calls.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
@@ -32,7 +33,7 @@ static struct err *self_of(struct content *c, unsigned slot, const struct record
 }
 
 static struct err *copy_slot(struct content *c, const struct content_slot *s, char *piece, struct mountpath *to,
-                             struct content_writer **w)
+                             struct reservation *space, struct content_writer **w)
 {
         struct read_ahead ahead = { .end = s->offset + s->size };
         for (uint64_t at = 0; at < s->size;) {
@@ -40,18 +41,19 @@ static struct err *copy_slot(struct content *c, const struct content_slot *s, ch
                 content_read_ahead_for_repair(c, &ahead, s->offset + at);
                 TRY(content_read(c, s->offset + at, piece, n));
                 TRY(disk_writer_write(to, w, (struct str){ piece, n }));
+                reservation_spend(space, to, n, *w);
                 at += n;
         }
         return NULL;
 }
 
 static struct err *copy_file(struct content *c, unsigned slot, struct mountpath *to, const struct record *r, char *piece,
-                             bool fast, struct content_id *ret)
+                             struct placing how, struct content_id *ret)
 {
         AUTO_BUF struct buf self = BUF_INIT;
         struct content_writer *w;
         TRY(disk_writer_new(to, (int64_t)c->slots[slot].size, &w));
-        struct err *e = copy_slot(c, &c->slots[slot], piece, to, &w);
+        struct err *e = copy_slot(c, &c->slots[slot], piece, to, how.space, &w);
         if (!e)
                 e = self_of(c, slot, r, &self);
         if (e) {
@@ -59,11 +61,11 @@ static struct err *copy_file(struct content *c, unsigned slot, struct mountpath 
                 return e;
         }
         *ret = content_writer_id(w);
-        return disk_writer_finish(to, w, buf_str(&self), fast);
+        return disk_writer_finish(to, w, buf_str(&self), how.fast && r->where == RECORD_FILE); /* chunks are always synced */
 }
 
 /* Copies the files of c to `to`; r names the copies afterwards. */
-static struct err *copy_files(struct content *c, struct mountpath *to, struct record *r, bool fast, struct buf *chunks)
+static struct err *copy_files(struct content *c, struct mountpath *to, struct record *r, struct placing how, struct buf *chunks)
 {
         AUTO_FREE char *piece = malloc(PIECE);
         struct content_id id = { 0 };
@@ -71,7 +73,7 @@ static struct err *copy_files(struct content *c, struct mountpath *to, struct re
                 return err_static(ERR_NO_MEMORY);
         struct err *e = NULL;
         for (unsigned i = 0; !e && i < c->nslots; i++) {
-                e = copy_file(c, i, to, r, piece, fast && r->where == RECORD_FILE, &id); /* chunks are always synced */;
+                e = copy_file(c, i, to, r, piece, how, &id);
                 if (!e)
                         record_chunk_add(chunks, &(struct record_chunk){ id, c->slots[i].size });
         }
@@ -99,7 +101,7 @@ struct err *mirror__copy(struct mountpath *from, struct mountpath *to, const str
         if (!record_alive(&r))
                 return store__place(to, key, &r, STR_NONE, how);
         TRY(store__content_open(from, key, source, &c));
-        struct err *e = c->nslots ? copy_files(c, to, &r, how.fast, &chunks) : NULL;
+        struct err *e = c->nslots ? copy_files(c, to, &r, how, &chunks) : NULL;
         if (!e)
                 e = store__place(to, key, &r, r.where == RECORD_SMALL ? content_mem(c) : STR_NONE, how);
         content_unref(c);

@@ -8,7 +8,7 @@
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
 #include "store/disks/reads.h"
-#include "store/disks/room.h"
+#include "store/disks/reservation.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/lost.h"
@@ -198,8 +198,9 @@ static struct err *gather_chunks(struct mountpath *home, const struct obj_key *k
         TRY(look(home, key, &b, &r, &held));
         if (held != RECORD || !record_is_spread(&r))
                 return NULL;
-        TRY(store__space_take(home, r.size));
-        return mirror__copy(home, home, key, &r, false, (struct placing){ .again = true });
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_CLIENT };
+        TRY(reservation_cover(&space, home, r.size));
+        return mirror__copy(home, home, key, &r, false, (struct placing){ .again = true, .space = &space });
 }
 
 struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key)

@@ -8,6 +8,7 @@
  * known, as after any I/O error, and the copies are put right later (mend.c), at the latest by the next start. A
  * crash leaves the same. If home is lost at that moment, the copies hold what was acknowledged before. */
 #include "store/commit/commit.h"
+#include "store/commit/staged.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
@@ -69,6 +70,7 @@ struct leader {
         struct obj_key older; /* the older version that changed places with the current one; name null: none */
         bool spare_rest;     /* copies too many of a live record are left to who reads before he removes */
         bool fast;
+        struct reservation *space; /* for the files of the copies; may be null */
 };
 
 static struct err *read_leader(struct leader *l)
@@ -131,7 +133,7 @@ static struct err *follow_one(const struct leader *l, struct mountpath *mp, bool
                 return store__place(mp, l->key, &old, STR_NONE, (struct placing){ .again = true, .fast = l->fast });
         }
         r.copy = true;
-        struct placing how = { .again = equal, .fast = l->fast };
+        struct placing how = { .again = equal, .fast = l->fast, .space = l->space };
         if (record_alive(&r) && present && l->same_content && stamp_cmp(old.stamp, l->before) == 0) {
                 record_take_content(&r, &old); /* it may be cut otherwise */
                 return store__place(mp, l->key, &r, STR_NONE, how);
@@ -177,10 +179,12 @@ static struct err *follow_all(const struct leader *l, struct mp_set *set, struct
         return NULL;
 }
 
-struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, bool fast)
+static struct err *follow_key(struct mp_set *set, const struct obj_key *key, struct mirror_number number, bool fast,
+                              struct reservation *space)
 {
         struct leader l = {
-                .key = key, .home = store__set_choose(set, obj_key_digest(key)), .fast = fast, .spare_rest = true
+                .key = key, .home = store__set_choose(set, obj_key_digest(key)), .fast = fast, .spare_rest = true,
+                .space = space
         };
         struct err *e = read_leader(&l);
         if (!e)
@@ -189,7 +193,17 @@ struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct
         return e;
 }
 
+struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, bool fast)
+{
+        return follow_key(set, key, number, fast, NULL);
+}
+
 /* ---- changes ---- */
+
+static struct reservation *space_of(const struct name_row *row)
+{
+        return row->data ? &row->data->space : NULL;
+}
 
 static bool removes(const struct commit_op *op)
 {
@@ -238,7 +252,8 @@ static struct err *follow_older(struct mp_set *set, const struct commit_op *op, 
                 TRY(mirror__follow(set, &key, number, op->fast));
         }
         for (size_t i = 1; i < op->nname_rows; i++)
-                TRY(mirror__follow(set, &(struct obj_key){ op->key.bid, op->name_rows[i].key }, number, op->fast));
+                TRY(follow_key(set, &(struct obj_key){ op->key.bid, op->name_rows[i].key }, number, op->fast,
+                               space_of(&op->name_rows[i])));
         if (op->revised && object_is_older(op->key.name))
                 TRY(mirror__follow(set, &(struct obj_key){ op->key.bid, object_name_of(op->key.name) }, number, op->fast));
         return NULL;
@@ -270,7 +285,8 @@ static bool keeps_versions(const struct commit_op *op)
 static struct err *commit_locked(struct mp_set *set, struct mountpath *home, struct commit_op *op,
                                  struct mirror_number number, struct mirror_file *files, unsigned nfiles)
 {
-        struct leader l = { .key = &op->key, .home = home, .fast = op->fast };
+        struct leader l = { .key = &op->key, .home = home, .fast = op->fast,
+                            .space = op->nname_rows > 0 ? space_of(op->name_rows) : op->space };
         if (set->mixed && keeps_content(op))
                 TRY(mirror__arrange_locked(set, &op->key));
         if (set->mixed && keeps_versions(op))

@@ -112,7 +112,7 @@ MUST_CHECK struct err *mirror__open_other(struct mp_set *set, struct mountpath *
 MUST_CHECK struct err *put_copies_new(const struct put *p, int64_t size_hint, struct put_copies **ret);
 /* Adds bytes. A file that fails is dropped: its copy is made from the object's own at the end, or the put fails then.
  * NO_SPACE. Null is fine, here and below. */
-MUST_CHECK struct err *put_copies_write(struct put_copies *c, const void *data, size_t n, bool under_lock);
+MUST_CHECK struct err *put_copies_write(struct put *p, const void *data, size_t n);
 /* Ends the files; self describes each of them. */
 void put_copies_finish(struct put_copies *c, struct str self, bool fast);
 /* store__commit_versions with these files. */

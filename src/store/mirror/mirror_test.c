@@ -512,7 +512,7 @@ static struct err *from_others(void *arg, const struct obj_key *key)
         assert_ok(store_head(s, key, &a, &m));
         struct str data = fill(&b, 'x', m.size);
         struct put_attrs same = { .given = true, .again = true, .stamp = m.stamp, .version = m.version, .mtime_ns = m.mtime_ns };
-        assert_ok(store_put_begin(s, key, (int64_t)data.n, &p));
+        assert_ok(store_put_begin(s, key, (int64_t)data.n, SPACE_FOR_CLIENT, &p));
         assert_ok(store_put_write(p, data.p, data.n));
         assert_ok(store_put_commit(p, &same, &r));
         assert_false(r.noop || r.superseded);

@@ -55,7 +55,8 @@ static struct err *self_of(struct mountpath *from, const struct obj_key *key, co
 static struct err *link_files(struct mountpath *from, struct mountpath *to, const struct obj_key *key, struct record *r, bool spreads,
                               struct buf *chunks)
 {
-        struct joined j = { .spreads = spreads, .syncs = !record_is_spread(r) }; /* its bucket may be `fast` */
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_CLIENT };
+        struct joined j = { .space = &space, .spreads = spreads, .syncs = !record_is_spread(r) }; /* its bucket may be `fast` */
         struct err *e = chunks_relink(&(struct relink){ .from = from, .to = to, .key = key, .record = r }, &j);
         if (!e) {
                 joined_name(&j, r);

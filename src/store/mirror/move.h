@@ -14,6 +14,7 @@ struct placing {
         bool again;                  /* also in place of a record with the same stamp */
         bool fast;                   /* without waiting for stable storage */
         const struct obj_key *older; /* commit_op.to; null: none */
+        struct reservation *space;   /* the copied files use it up; may be null */
 };
 /* Has `to` hold this record, whose files, if any, lie there; they are removed if it does not come to that. */
 MUST_CHECK struct err *store__place(struct mountpath *to, const struct obj_key *key, const struct record *r,

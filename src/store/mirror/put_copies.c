@@ -3,7 +3,6 @@
 #include "store/commit/commit.h"
 #include "store/disks/calls.h"
 #include "store/disks/health.h"
-#include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
 #include "store/put.h"
@@ -54,16 +53,18 @@ struct err *put_copies_new(const struct put *p, int64_t size_hint, struct put_co
         return c || n <= 1 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-struct err *put_copies_write(struct put_copies *c, const void *data, size_t n, bool under_lock)
+struct err *put_copies_write(struct put *p, const void *data, size_t n)
 {
-        for (unsigned i = 0; c && i < c->n; i++) {
-                TRY(store__space_take(c->copy[i].mp, n));
-                if (!c->copy[i].writer)
-                        continue;
-                struct err *e = under_lock ? disk_writer_write(c->copy[i].mp, &c->copy[i].writer, (struct str){ data, n })
-                                           : content_writer_write(c->copy[i].writer, data, n);
+        for (unsigned i = 0; p->copies && i < p->copies->n; i++) {
+                struct copy *copy = &p->copies->copy[i];
+                struct err *e = NULL;
+                TRY(reservation_cover(&p->space, copy->mp, n));
+                if (copy->writer)
+                        e = p->under_lock ? disk_writer_write(copy->mp, &copy->writer, (struct str){ data, n })
+                                          : content_writer_write(copy->writer, data, n);
                 if (e)
-                        failed(&c->copy[i], e);
+                        failed(copy, e);
+                reservation_spend(&p->space, copy->mp, n, copy->writer);
         }
         return NULL;
 }

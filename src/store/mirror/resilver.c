@@ -13,7 +13,7 @@
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
 #include "store/disks/reads.h"
-#include "store/disks/room.h"
+#include "store/disks/reservation.h"
 #include "store/engine.h"
 #include "store/mirror/resilver.h"
 
@@ -158,7 +158,7 @@ static struct err *arrange_one(struct walk *w, struct mp_set *set, struct mountp
 
 /* Admits the copies that the mountpaths of a key lack. A move within one file system takes no space. */
 static struct err *take_space(const struct walk *w, struct mp_set *set, struct mountpath *from, struct str k,
-                              const struct obj_key *key, const struct record *r)
+                              const struct obj_key *key, const struct record *r, struct reservation *space)
 {
         struct mountpath *at[MIRROR_MAX];
         struct record there;
@@ -168,7 +168,7 @@ static struct err *take_space(const struct walk *w, struct mp_set *set, struct m
         unsigned n = mirror__places(set, obj_key_digest(key), MAX(mirror__number(set, key->bid).want, 1u), at);
         for (unsigned i = 0; i < n; i++)
                 if (at[i] != from && (adds_copies || at[i]->dev != from->dev) && !brief_of(at[i], k, &there))
-                        TRY(store__space_take(at[i], r->size));
+                        TRY(reservation_cover(space, at[i], r->size));
         return NULL;
 }
 
@@ -195,7 +195,9 @@ static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, str
         }
         struct mountpath *chosen = store__set_choose(set, obj_key_digest(&key));
         bool mirrored = r.copy || mirror__number(set, key.bid).most > 1;
-        struct err *e = chosen != mp || mirrored ? take_space(w, set, mp, k, &key, &r) : NULL;
+        /* A resilver may go on until space.out_of_space. More copies for a bucket leave the clients' space alone. */
+        AUTO_RESERVATION struct reservation space = { .purpose = w->from.n > 0 ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT };
+        struct err *e = chosen != mp || mirrored ? take_space(w, set, mp, k, &key, &r, &space) : NULL;
         if (e) {
                 store__set_leave(set);
                 return e;

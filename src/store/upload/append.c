@@ -80,7 +80,7 @@ static struct err *new_put(struct store *s, const struct obj_key *key, struct st
         memcpy(ext->id, id.p, UPLOAD_ID);
         e = upload_choose(s, key, &mp);
         if (!e)
-                e = store__put_new(s, PUT_APPEND, key, mp, -1, 0, &p);
+                e = store__put_new(s, PUT_APPEND, SPACE_FOR_CLIENT, key, mp, -1, 0, &p);
         if (e) {
                 upload_unlock(&ext->lock);
                 free(ext);

@@ -164,7 +164,7 @@ struct err *store_put_adopt(struct unfinished *u, struct put **ret)
         if (store__set_choose(set, u->data->digest) != u->mp ||
             (u->record.where == RECORD_FILE && u->record.size <= s->o.small_max))
                 return err_static(ERR_UNSUPPORTED);
-        TRY(store__put_new(s, PUT_ADOPTION, &u->data->key, u->mp, -1, 0, ret));
+        TRY(store__put_new(s, PUT_ADOPTION, SPACE_FOR_CLIENT, &u->data->key, u->mp, -1, 0, ret));
         (*ret)->ext = u;
         (*ret)->size = u->record.size;
         return NULL;

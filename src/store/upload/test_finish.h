@@ -21,7 +21,7 @@ static inline struct err *test_commit_unfinished(struct store *s, const struct o
         }
         struct err *e = store_put_adopt(u, &put);
         if (err_code(e) == ERR_UNSUPPORTED) {
-                TRY(store_put_begin(s, key, (int64_t)size, &put));
+                TRY(store_put_begin(s, key, (int64_t)size, SPACE_FOR_CLIENT, &put));
                 e = store_put_write(put, data, size);
         }
         if (!e)

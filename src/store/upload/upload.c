@@ -241,7 +241,7 @@ struct err *store_upload_part_begin(struct store *s, const struct obj_key *key, 
         if (part < 1 || part > UPLOAD_PARTS_MAX)
                 return err_new(ERR_INVALID, "part number %u is not within 1..%u", part, UPLOAD_PARTS_MAX);
         TRY(upload_open(s, key, id, &b, &row, &mp));
-        TRY(store__put_new(s, PUT_PART, key, mp, size_hint, 0, &p));
+        TRY(store__put_new(s, PUT_PART, SPACE_FOR_CLIENT, key, mp, size_hint, 0, &p));
         ext = calloc(1, sizeof(*ext));
         if (!ext) {
                 store__put_free(p);

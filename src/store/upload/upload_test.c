@@ -855,7 +855,7 @@ static void test_cleanup(void **state)
         (void)state;
         background_stop(store->background); /* it would empty the trash before the files are counted */
         fill(1, p, 100000);
-        assert_ok(store_put_begin(store, &key, -1, &put));
+        assert_ok(store_put_begin(store, &key, -1, SPACE_FOR_CLIENT, &put));
         assert_ok(store_put_write(put, p, 100000));
         for (unsigned i = 0; i < 2; i++) {
                 assert_ok(content_writer_new(d, -1, &w));
@@ -898,7 +898,7 @@ static void keep_writing(void *arg)
 
                 (void)snprintf(name, sizeof(name), "w%u-%u", w->number, i % 20);
                 key.name = str_of(name);
-                w->err = store_put_begin(store, &key, -1, &put);
+                w->err = store_put_begin(store, &key, -1, SPACE_FOR_CLIENT, &put);
                 if (!w->err)
                         w->err = store_put_write(put, p, 50000);
                 if (!w->err)
@@ -965,12 +965,12 @@ static void test_space(void **state)
         store_set_watermarks(store, &full);
         store_usage(store, &u);
         assert_int_equal(u.state, SPACE_OUT);
-        assert_err(store_put_begin(store, &key, -1, &put), ERR_NO_SPACE);
+        assert_err(store_put_begin(store, &key, -1, SPACE_FOR_CLIENT, &put), ERR_NO_SPACE);
         assert_err(store_upload_create(store, &key, STR_NONE, id), ERR_NO_SPACE);
         assert_err(store_append_begin(store, &key, STR_NONE, id, &put), ERR_NO_SPACE);
         full.out_of_space_pct = 100;
         store_set_watermarks(store, &full);
-        assert_ok(store_put_begin(store, &key, -1, &put));
+        assert_ok(store_put_begin(store, &key, -1, SPACE_FOR_CLIENT, &put));
         store_put_abort(put);
 }
 

@@ -1,0 +1,260 @@
+"""Repairs leave the last 2% below space.out_of_space to clients (docs/design/store.md#space). It requires root."""
+
+import concurrent.futures
+import contextlib
+import os
+import random
+import re
+import shutil
+import threading
+
+import pytest
+
+from lib import loopfs, sick
+from lib.cluster import Cluster
+from lib.fixtures import Account
+from lib.node import skip, until
+
+KIB, MIB = 1 << 10, 1 << 20
+CHUNKED = ["chunks.objsize_limit=2MiB", "chunks.chunk_size=1MiB"]
+MIRRORED = ["mirror.enabled=true", "mirror.copies=2"]
+
+
+class Disk:
+    """A file system of 2 GiB or more, so that the marks are 5% and 7% of free space."""
+
+    def __init__(self, fs):
+        self.fs = fs
+        usage = shutil.disk_usage(fs.mnt)
+        self.clients_space = (usage.used + usage.free) // 50
+        self.mark = (usage.used + usage.free) // 100 * 7
+
+    def free(self):
+        return shutil.disk_usage(self.fs.mnt).free
+
+    def leave(self, room):
+        """Another program takes all but this room for repairs."""
+        sick.set_usage(self.fs, 93 - room / self.clients_space * 2)
+
+    def release(self):
+        (self.fs.mnt / "ballast").unlink(missing_ok=True)
+
+
+class FullCluster:
+    """Targets with two disks each, and a model of their objects. The second target has a third disk, which it can lose."""
+
+    def __init__(self, stack, rng, sizes):
+        self.stack, self.rng, self.disks, self.model = stack, rng, {}, {}
+        self.cluster = Cluster(proxies=1, targets=len(sizes), secure=True)
+        stack.callback(shutil.rmtree, self.cluster.root, ignore_errors=True)
+        self.mounts = stack.enter_context(contextlib.ExitStack())
+        for member in self.cluster.targets[1:2]:
+            member.dirs.append(None)
+        for member, mib in zip(self.cluster.targets, sizes):
+            self.mount(member, mib)
+        stack.enter_context(self.cluster)
+        self.admin = Account(self.cluster, "admin", self.cluster.access.token)
+        self.admin.orlop("config", "set", "redundancy.repair_delay=0s")
+        for member in self.cluster.targets:
+            self.await_reserves(member)
+        self.cluster.rebalanced()
+
+    def mount(self, member, mib):
+        member.env["ORLOP_WEIGHT"] = "equal"
+        self.disks[member] = [Disk(self.mounts.enter_context(sick.own_file_system(member, i, mib))) for i in range(len(member.dirs))]
+
+    def await_reserves(self, member):
+        until("the reserves", lambda: all(sick.has_reserve(path) for path in member.dirs))
+
+    def all_disks(self):
+        return [disk for disks in self.disks.values() for disk in disks]
+
+    def add_bucket(self, bucket, props, sizes):
+        self.admin.orlop("bucket", "create", f"ais://{bucket}", *(f"--props={prop}" for prop in props))
+        with self.admin.wire() as w:
+            for i, size in enumerate(sizes):
+                self.put(w, bucket, f"o{i}", size)
+
+    def put(self, w, bucket, name, size):
+        data = self.rng.randbytes(size)
+        w.expect(w.put(bucket, name, data))
+        self.model[bucket, name] = data
+
+    def join(self, mib, rooms):
+        """The rebalance is disabled until the new node's disks have been filled."""
+        self.admin.orlop("config", "set", "rebalance.enabled=false")
+        member = self.cluster.add("target")
+        self.mount(member, mib)
+        member.start("--join", self.cluster.token())
+        until("the join", member.ids)
+        self.await_reserves(member)
+        for disk, room in zip(self.disks[member], rooms):
+            disk.leave(room)
+        return member
+
+    def start_rebalance(self):
+        self.admin.orlop("config", "set", "rebalance.enabled=true")
+        self.admin.orlop("cluster", "rebalance", "start")
+
+    def repair(self):
+        return self.admin.json("health", status=None)["repair"]
+
+    def await_waiting(self):
+        """Until the repair waits for space, and the disks have stopped filling."""
+        until("a repair that waits", lambda: self.repair()["waiting"], None, 0.5)
+        seen = []
+        until("steady disks", lambda: seen.append(sum(d.free() for d in self.all_disks()) // MIB) or seen[-4:] == [seen[-1]] * 4, None, 0.5)
+        repair = self.repair()
+        assert repair["waiting"] and repair["seconds_left"] is None, repair
+
+    @contextlib.contextmanager
+    def marks_hold(self, event):
+        """No disk gets more than 1 MiB beyond the repairs' mark, or beyond what clients have taken before."""
+        disks, done = self.all_disks(), threading.Event()
+        floors = [min(disk.mark, disk.free()) for disk in disks]
+
+        def watch():
+            worst = -1 << 62
+            while not done.wait(0.01):
+                worst = max(worst, *(floor - disk.free() for disk, floor in zip(disks, floors)))
+            return worst
+
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            watching = pool.submit(watch)
+            try:
+                yield
+            finally:
+                done.set()
+        print(f"{event}: the fullest disk was {watching.result() // KIB} KiB beyond its mark")
+        assert watching.result() <= MIB, event
+
+    def write_a_little(self):
+        """So little that it fits the tolerance of marks_hold()."""
+        with self.admin.wire() as w:
+            for bucket in self.buckets():
+                self.put(w, bucket, f"tiny{len(self.model)}", 100)
+
+    def buckets(self):
+        return sorted({bucket for bucket, _ in self.model})
+
+    def read_all(self):
+        with self.admin.wire() as w:
+            for (bucket, name), data in self.model.items():
+                assert w.expect(w.get(bucket, name))[2] == data, (bucket, name)
+
+    def change_some(self):
+        """New objects, overwrites and deletes in every bucket."""
+        with self.admin.wire() as w:
+            for bucket in self.buckets():
+                names = self.rng.sample(sorted(name for b, name in self.model if b == bucket), 6)
+                for name in [*names[:3], *(f"new{len(self.model)}-{i}" for i in range(3))]:
+                    self.put(w, bucket, name, self.rng.choice([1, 20 * KIB, 100 * KIB]))
+                for name in names[3:]:
+                    w.expect(w.delete(bucket, name))
+                    w.expect(w.head(bucket, name), 404)
+                    del self.model[bucket, name]
+
+    def reserved(self):
+        texts = [self.admin.wire(m).request("GET", "/metrics")[2].decode() for m in self.cluster.targets if m.alive()]
+        return sum(int(re.search(r"^orlop_store_reserved_bytes (\d+)$", text, re.M)[1]) for text in texts)
+
+    def finish(self):
+        """With space again, the repair ends, and nothing stays reserved."""
+        for disk in self.all_disks():
+            disk.release()
+        self.cluster.rebalanced()
+        self.read_all()
+        with self.admin.wire() as w:
+            for bucket in self.buckets():
+                assert w.names(bucket) == sorted(name for b, name in self.model if b == bucket)
+        assert not self.repair()["waiting"]
+        until("the end of all reservations", lambda: self.reserved() == 0)
+
+
+@pytest.fixture
+def full_cluster(seed):
+    if os.geteuid() != 0:
+        skip("mounting a small file system requires root")
+    loopfs.own_mounts()
+    with contextlib.ExitStack() as stack:
+        yield lambda *sizes: FullCluster(stack, random.Random(seed), sizes)
+
+
+def all_sizes(rng, count):
+    return [0, 6 * MIB, *(int(2 ** rng.uniform(6, 21.5)) for _ in range(count))]
+
+
+def test_a_full_cluster_keeps_serving(full_cluster):
+    c = full_cluster(2300, 2300, 2600, 2600, 3000, 3000)
+    for bucket, props in {"copies": [], "slices": ["redundancy=2+2"], "chunks": CHUNKED, "mirrors": MIRRORED}.items():
+        c.add_bucket(bucket, props, all_sizes(c.rng, 60))
+    for disk in c.all_disks():
+        disk.leave(c.rng.randrange(3 * MIB))
+
+    def lose_node():
+        lost = c.cluster.targets[0]
+        target = lost.ids()["target"]
+        lost.kill()
+        c.cluster.wait_map(lambda smap: target not in smap["tmap"])
+        c.admin.orlop("cluster", "remove", target, "--lost", "--force")
+
+    def lose_disk():
+        member = c.cluster.targets[1]
+        c.admin.orlop("mountpath", "detach", member.dirs[0], "--node", member.ids()["target"], "--give-up")
+
+    def change_redundancy():
+        for bucket, redundancy in ("copies", "2+2"), ("slices", "3"), ("chunks", "4"):
+            c.admin.orlop("bucket", "props", "set", f"ais://{bucket}", f"redundancy={redundancy}", "--force")
+
+    c.join(2300, [2 * MIB, 5 * MIB])
+    for event in c.start_rebalance, lose_node, lose_disk, change_redundancy:
+        with c.marks_hold(event.__name__):
+            event()
+            c.write_a_little()
+            c.await_waiting()
+            c.read_all()
+        c.change_some()
+    c.finish()
+
+
+@pytest.mark.parametrize(("redundancy", "size", "count"), [(2, 256 * KIB, 200), (1, 256 * KIB, 200), (2, 30 * KIB, 1000), (1, 30 * KIB, 1500)])
+def test_a_new_owner_stops_at_the_mark(full_cluster, redundancy, size, count):
+    """Neither the rebalance nor a client that reads everything makes a new owner fetch more than fits."""
+    c = full_cluster(2300)
+    c.add_bucket("data", [f"redundancy={redundancy}"], [size] * count)
+    c.join(2300, [4 * MIB, 4 * MIB])
+    with c.marks_hold("join"):
+        c.start_rebalance()
+        c.await_waiting()
+        c.read_all()
+    status = c.admin.json("cluster", "rebalance", "status")
+    assert status["waiting"] and "seconds_left" not in status
+    for _ in range(5):
+        c.change_some()
+    c.finish()
+
+
+def test_large_repairs_do_not_starve_each_other(full_cluster):
+    """Eight copies begin together, and four fit."""
+    c = full_cluster(2300)
+    c.add_bucket("data", ["redundancy=2", *CHUNKED], [20 * MIB] * 8)
+    member = c.join(2300, [25 * MIB, 65 * MIB])
+    with c.marks_hold("join"):
+        c.start_rebalance()
+        c.await_waiting()
+    room = sum(disk.free() - disk.mark for disk in c.disks[member])
+    assert 0 < room < 20 * MIB
+    c.finish()
+
+
+@pytest.mark.own_cluster
+def test_an_owner_without_disks_for_the_mirror_relays_reads(cluster, admin):
+    admin.orlop("bucket", "create", "ais://data", *(f"--props={prop}" for prop in MIRRORED))
+    objects = {f"o{i}": os.urandom(100 * KIB) for i in range(40)}
+    with admin.wire() as w:
+        for name, data in objects.items():
+            w.expect(w.put("data", name, data))
+        member = cluster.members[1]
+        admin.orlop("mountpath", "detach", member.dirs[1], "--node", member.ids()["target"], "--give-up")
+        for name, data in objects.items():
+            assert w.expect(w.get("data", name))[2] == data
