@@ -91,7 +91,10 @@ static void print_repair(const json_t *repair)
         char count[32], time[32];
         if (left == 0)
                 return;
-        printf("repair: %s objects left, %s", cli__count(left, count), json_is_true(json_object_get(repair, "running")) ? "running" : "not running");
+        const char *state = json_is_true(json_object_get(repair, "waiting"))   ? "waiting for space"
+                            : json_is_true(json_object_get(repair, "running")) ? "running"
+                                                                               : "not running";
+        printf("repair: %s objects left, %s", cli__count(left, count), state);
         if (seconds > 0)
                 printf(", about %s", cli__elapsed((int64_t)seconds * NS_PER_SEC, time));
         putchar('\n');
@@ -197,13 +200,13 @@ json_t *cli__health_blockers(struct cli *c)
         return json_incref(blockers);
 }
 
-uint64_t cli__health_seconds_left(struct cli *c)
+json_t *cli__health_repair(struct cli *c)
 {
         AUTO_JSON json_t *report = NULL;
         struct orlop_error error;
         if (read_report(c, NULL, NULL, &report, &error) != ORLOP_OK)
-                return 0;
-        return cli__number(json_object_get(report, "repair"), "seconds_left");
+                return NULL;
+        return json_incref(json_object_get(report, "repair"));
 }
 
 json_t *cli__health_loss(struct cli *c, const char *node)

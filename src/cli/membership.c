@@ -493,7 +493,9 @@ static void status_text(struct cli *c, const struct moved *m, const char *state,
         char count[32], bytes[32];
         unsigned n;
         cli__cluster_pending(cluster, &names, &n);
-        uint64_t seconds = m->running ? cli__health_seconds_left(c) : 0;
+        AUTO_JSON json_t *repair = m->running ? cli__health_repair(c) : NULL;
+        uint64_t seconds = cli__number(repair, "seconds_left");
+        bool waiting = (n > 0 && !m->running && !m->failed) || json_is_true(json_object_get(repair, "waiting"));
         if (c->json) {
                 struct buf b = BUF_INIT;
                 struct json_w w;
@@ -503,6 +505,7 @@ static void status_text(struct cli *c, const struct moved *m, const char *state,
                 jw_uint(&w, "bytes", m->bytes);
                 jw_cstr(&w, "err", m->err);
                 jw_bool(&w, "settled", n == 0);
+                jw_bool(&w, "waiting", waiting);
                 if (seconds > 0)
                         jw_uint(&w, "seconds_left", seconds);
                 AUTO_JSON json_t *blockers = cli__health_blockers(c);
@@ -512,7 +515,7 @@ static void status_text(struct cli *c, const struct moved *m, const char *state,
                 cli__json_end(&w);
                 return;
         }
-        if (n > 0 && !m->running && !m->failed)
+        if (waiting)
                 state = "waiting";
         cli__say(c, "%s: %s objects moved, %s%s%s\n", state, cli__count(m->objects, count), cli__bytes(m->bytes, bytes), m->err[0] ? "; " : "",
                  m->err);

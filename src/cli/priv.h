@@ -327,8 +327,8 @@ json_t *cli__health_of_nodes(struct cli *c);
 int cli__wait_rebalance(struct cli *c, const struct cli_args *a);
 /* Prints what keeps a rebalance or a decommission from completing, and returns those texts; null when it is not known. */
 json_t *cli__health_blockers(struct cli *c);
-/* The health report's estimate for the running repair, or 0 if it has none. */
-uint64_t cli__health_seconds_left(struct cli *c);
+/* The part "repair" of the health report, or null if the report is unavailable. The caller owns the result. */
+json_t *cli__health_repair(struct cli *c);
 /* Prints which objects are unavailable without a node, and returns the report's rows of their buckets; null when it is not known. */
 json_t *cli__health_loss(struct cli *c, const char *node);
 

@@ -52,8 +52,10 @@ def test_repairs_stop_at_the_low_watermark_while_a_zone_is_down(root):
         buckets, blockers = counts()
         assert buckets["ais://three"]["degraded"] > 0
         assert "has reached space.lowwm while the failure domain zone=d is down" in blockers
-        assert admin.json("cluster", "rebalance", "status")["seconds_left"] > 0
-        assert "repair: about" in admin.orlop("cluster", "rebalance", "status").stdout
+        status = admin.json("cluster", "rebalance", "status")
+        assert status["waiting"] and "seconds_left" not in status
+        text = admin.orlop("cluster", "rebalance", "status").stdout
+        assert text.startswith("waiting: ") and "repair: about" not in text
 
         admin.orlop("config", "set", "space.lowwm=75")
         until("the repair of the others", lambda: counts()[0]["ais://three"]["healthy"] == 40, None, 0.5)

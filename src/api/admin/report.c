@@ -44,6 +44,7 @@ struct report {
         uint64_t totals[CENSUS_CLASSES];
         unsigned targets_lost; /* down, not responding or with a disk down, and with objects that may be nowhere else */
         bool repairing;
+        bool waits_for_space; /* a node takes no more repairs */
         bool named_awaited_disks;
         bool serving; /* this node has a lease */
         int64_t delay_ns; /* until the copies of a target that is down are replaced */
@@ -173,7 +174,9 @@ static void add_space_blocker(struct report *r, const struct cluster_member *m, 
         if (domain != NULL)
                 say(r->blockers, "node %s has reached space.lowwm while the failure domain %s is down, so only last copies are "
                                  "repaired there: start that domain's nodes, declare them lost, or raise space.lowwm", m->id, domain);
-        if (!moves || !(full || json_is_true(json_object_get(share, "refuses_moves"))))
+        bool refuses = moves && (full || json_is_true(json_object_get(share, "refuses_moves")));
+        r->waits_for_space |= domain != NULL || refuses;
+        if (!refuses)
                 return;
         say(r->blockers, "node %s %s: %sdelete objects, or add disks or nodes%s", m->id,
             full ? "is out of space" : "has no room for repaired or moved data",
@@ -547,11 +550,12 @@ static json_t *add_majority(struct report *r)
 static json_t *repair_of(const struct report *r)
 {
         uint64_t left = r->totals[CENSUS_DEGRADED] + r->totals[CENSUS_AT_RISK];
-        bool known = r->rate > 0 && left > 0 && r->delay_ns == 0 && r->options->without == NULL;
+        bool known = r->rate > 0 && left > 0 && r->delay_ns == 0 && !r->waits_for_space && r->options->without == NULL;
         uint64_t checked = left + r->totals[CENSUS_HEALTHY] + r->totals[CENSUS_UNAVAILABLE] + r->totals[CENSUS_UNPROTECTED];
         /* A large cluster checks only a sample of its objects. */
         double expected = known ? (double)left * (1 + (double)r->totals[CENSUS_UNCHECKED] / (double)checked) : 0;
-        return json_pack("{s:b, s:I, s:f, s:o, s:O}", "running", r->repairing && r->delay_ns == 0, "objects_left", (json_int_t)left, "objects_per_second", r->rate,
+        return json_pack("{s:b, s:b, s:I, s:f, s:o, s:O}", "running", r->repairing && r->delay_ns == 0, "waiting", r->waits_for_space,
+                         "objects_left", (json_int_t)left, "objects_per_second", r->rate,
                          "seconds_left", known ? json_integer((json_int_t)(expected / r->rate) + 1) : json_null(), "blockers", r->blockers);
 }
 

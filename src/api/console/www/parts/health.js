@@ -44,8 +44,8 @@ function verdict({ healthy, serving, objects, nodes, buckets }) {
   return ['good', 'Your data is safe', `${up} Every object has all the redundancy that its bucket specifies.`];
 }
 
-function repairText({ running, objects_left: left, seconds_left: seconds }) {
-  return `${plural(left, 'object')} left${!running ? ', not running' : seconds === null ? '' : `, about ${duration(seconds)}`}`;
+function repairText({ running, waiting, objects_left: left, seconds_left: seconds }) {
+  return `${plural(left, 'object')} left${waiting ? ', waiting for space' : !running ? ', not running' : seconds === null ? '' : `, about ${duration(seconds)}`}`;
 }
 
 const FINDINGS_SHOWN = 3;
