@@ -249,6 +249,11 @@ static struct err *config_base(void *arg, struct config *c)
         return s->cluster == NULL ? NULL : config_apply(c, s->cluster, CONFIG_SCOPE_CLUSTER, &restart);
 }
 
+static unsigned max_connections(const struct service *v)
+{
+        return v->tls != NULL ? v->shares.tls_connections : v->shares.connections;
+}
+
 /* The server binds first (port 0 must be known before the map is made); requests wait for the start. */
 static struct err *bind_server(struct service *v, const struct http_app *app)
 {
@@ -269,7 +274,8 @@ static struct err *bind_server(struct service *v, const struct http_app *app)
                                          .pool = v->pool,
                                          .app = *app,
                                          .trusted_proxies = s->trusted_proxies,
-                                         .limits = { .max_connections = v->shares.connections } };
+                                         .limits = { .max_connections = max_connections(v) } };
+        o.limits.tls_buffers = v->shares.tls_buffers;
         o.limits.stopped_reader_now_ns = &v->stopped_reader_ns;
         struct err *e = http_server_new(&o, &v->server);
         if (e == NULL && settings_is_gateway(s))
@@ -776,7 +782,7 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(jobs_new(&v->node, v->pool, &job_kinds, &v->jobs));
         v->node.stats.start_mono_ns = clock_mono_ns();
         TRY(ao.is_gateway ? start_gateway(v) : start_member(v, native_always, s3_always));
-        TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
+        TRY(load_monitor_start(&v->load, &v->node, v->server, max_connections(v)));
         TRY(renewal_start(&v->renewal, v->tls));
         TRY(renewal_start_token_key(&v->key_renewal, v->api));
         return http_server_start(v->server);

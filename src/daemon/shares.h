@@ -20,6 +20,8 @@ struct shares {
         struct pool_limits workers; /* of each group */
         unsigned groups;
         unsigned connections; /* of clients */
+        unsigned tls_connections; /* the same if they use TLS */
+        size_t tls_buffers;       /* see struct http_limits */
         unsigned cache_files; /* descriptors of cached contents */
         unsigned uploads;     /* contents that are being received, each with a file */
 };

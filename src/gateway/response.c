@@ -3,8 +3,11 @@
 
 #include "gateway/fields.h"
 #include "gateway/forward.h"
+#include "net/http_forward.h"
 
 #define CHUNK_MAX ((size_t)64 << 10)
+#define LEAN_CHUNK ((size_t)32 << 10)
+#define LEAN_READ ((size_t)8 << 10) /* TLS reads no further ahead than such a short read asks for */
 
 static bool is_for_client(struct str name, struct str value)
 {
@@ -45,6 +48,7 @@ struct passing {
         struct gateway_call *call;
         char *buffer;
         struct body_part part;
+        uint64_t left; /* for next_lean_chunk() */
 };
 
 static struct err *next_part(void *passing, const struct body_part **ret, unsigned *ret_n)
@@ -74,6 +78,23 @@ static struct err *next_chunk(void *passing, struct buf *out, bool *ret_end)
         return NULL;
 }
 
+/* For a long body while all buffers are in use: it holds little while its client does not read. */
+static struct err *next_lean_chunk(void *passing, struct buf *out, bool *ret_end)
+{
+        struct passing *p = passing;
+        size_t n = (size_t)MIN(p->left, (uint64_t)LEAN_CHUNK);
+        char *room = buf_reserve(out, n);
+        if (room == NULL)
+                return buf_err(out);
+        for (size_t at = 0; at < n; at += LEAN_READ)
+                TRY(gateway__call_read_all(p->call, room + at, MIN(n - at, LEAN_READ)));
+        http_reply_shrink(p->call->reply);
+        out->n += n;
+        p->left -= n;
+        *ret_end = p->left == 0;
+        return NULL;
+}
+
 static void end_passing(void *passing)
 {
         struct passing *p = passing;
@@ -97,11 +118,13 @@ struct err *gateway__pass_response(struct gateway_req *r, struct gateway_call **
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
         p->call = gateway__call_take(&call);
+        p->left = (uint64_t)MAX(length, (int64_t)0);
         p->buffer = length > (int64_t)CHUNK_MAX ? gateway__buffer_take(&r->g->buffers) : NULL;
         if (p->buffer != NULL)
                 http_resp_parts(r->rs, next_part, length, end_passing, p);
         else
-                http_resp_gen(r->rs, next_chunk, length, end_passing, p);
+                http_resp_gen(r->rs, length > (int64_t)CHUNK_MAX ? next_lean_chunk : next_chunk,
+                              length, end_passing, p);
         return NULL;
 }
 

@@ -19,12 +19,15 @@ static void drop_large(struct buf *b, size_t keep)
                 buf_clear(b);
 }
 
-static void drop_piece(struct net_out *o)
+void net__drop_piece(struct net_out *o)
 {
         if (o->piece_is_bulk)
                 bulk_give(o->piece.p);
         else
                 buf_fini(&o->piece);
+        o->piece = (struct buf)BUF_INIT;
+        o->piece_is_bulk = false;
+        o->piece_off = 0;
 }
 
 struct exchange *net__exchange_take(struct net_loop *lp)
@@ -56,7 +59,7 @@ void net__exchange_free(struct exchange *x)
         arena_fini(&x->arena);
         buf_fini(&x->rs.head);
         buf_fini(&x->out.head);
-        drop_piece(&x->out);
+        net__drop_piece(&x->out);
         buf_fini(&x->collected);
         free(x);
 }
@@ -98,7 +101,7 @@ void net__exchange_reset(struct exchange *x)
         http_budget_release(&x->rq.charge);
         drop_large(&x->rs.head, KEEP_HEAD);
         drop_large(&x->out.head, KEEP_HEAD);
-        drop_piece(&x->out);
+        net__drop_piece(&x->out);
         x->out = (struct net_out){ .head = x->out.head };
         x->body = (struct net_body){ .ended = true };
         x->rq.body_mem = STR_NONE;

@@ -33,4 +33,7 @@ void http_req_limit_unsent(struct http_req *rq, size_t bytes);
  * The client's connection must not have TLS. */
 #define BODY_PART_PIPE INT64_C(-1)
 
+/* Frees the unused part of the connection's buffers, before a long pause in reading the body. */
+void http_reply_shrink(struct http_reply *r);
+
 #endif

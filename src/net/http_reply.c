@@ -16,6 +16,7 @@
 #include "net/processing.h"
 #include "net/spans.h"
 #include "os/clock.h"
+#include "os/tls_more.h"
 
 #define AT_ONCE_MAX ((size_t)1 << 20) /* allocated on the strength of Content-Length alone */
 
@@ -250,6 +251,12 @@ size_t http_reply_splice(struct http_reply *r, int pipe_fd, size_t n)
         r->left -= (uint64_t)moved;
         r->ended = r->left == 0;
         return (size_t)moved;
+}
+
+void http_reply_shrink(struct http_reply *r)
+{
+        if (r->conn != NULL && r->conn->tls != NULL)
+                (void)tls_shrink(r->conn->tls);
 }
 
 struct err *http_reply_read_all(struct http_reply *r, size_t max, struct buf *b)

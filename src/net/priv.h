@@ -99,6 +99,7 @@ struct net_out {
         struct buf piece; /* of a generated body, or of a file on a TLS connection */
         bool piece_is_bulk; /* its memory is of os/bulk.h */
         size_t piece_off, piece_content;
+        size_t encrypted; /* bytes of a freed piece whose TLS records wait for the socket */
         size_t trusted; /* so many next bytes of the current part were approved by its guard in this turn */
         body_more_fn *raw; /* of the body that http_req_send_raw() was called for */
         bool gen_end, gen_chunked;
@@ -383,6 +384,8 @@ void net__exchange_give(struct net_loop *lp, struct exchange *x);
 void net__exchange_free(struct exchange *x);
 /* Ends the request: releases the body source, forgets request and response, keeps unconsumed input. */
 void net__exchange_reset(struct exchange *x);
+/* Frees the piece of a response. */
+void net__drop_piece(struct net_out *o);
 /* Counts the prepared response for net_load() if it is long, until the reset. */
 void net__exchange_count(struct exchange *x);
 /* Room for n bytes behind `end`; moves the unconsumed input to the front or grows. False: out of memory. Borrowed

@@ -20,6 +20,7 @@
 #include "net/http_forward.h"
 #include "net/processing.h"
 #include "net/priv.h"
+#include "os/bulk.h"
 #include "os/date.h"
 #include "os/tls_kernel.h"
 #include "os/tls_more.h"
@@ -198,6 +199,19 @@ static void render_head(struct conn *c, bool head_method)
         buf_adds(b, STR("\r\n"));
 }
 
+/* Whether so many responses wait, or are about to, that each should take little memory. */
+static bool is_crowded(const struct conn *c)
+{
+        const struct http_server *s = c->lp->server;
+        uint64_t tails = atomic_load_explicit(&c->lp->count[CONN_SEND], memory_order_relaxed);
+        if (tails >= NET_TAILS_FEW)
+                return true;
+        if (c->tls == NULL || s->limits.tls_buffers == 0)
+                return false;
+        tails += atomic_load_explicit(&c->lp->count[CONN_WORKER], memory_order_relaxed);
+        return tails * s->nloops * 2 * BULK_SIZE > s->limits.tls_buffers;
+}
+
 /* Readers who stop pin what the kernel holds for them, megabytes each, of memory that all connections of the machine
  * share. So when many have stopped, large answers are fed to the kernel in small pieces. */
 static void share_kernel_memory(struct conn *c)
@@ -205,7 +219,7 @@ static void share_kernel_memory(struct conn *c)
         const struct http_resp *rs = &c->x->rs;
         int most = NET_UNSENT;
         if (LIKELY(c->lean || (rs->length >= 0 && rs->length <= most)) || rs->kind == BODY_NONE ||
-            atomic_load_explicit(&c->lp->count[CONN_SEND], memory_order_relaxed) < NET_TAILS_FEW)
+            !is_crowded(c))
                 return;
         c->lean = true;
         (void)setsockopt(c->w.fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &most, sizeof(most));
@@ -526,7 +540,7 @@ static bool begins_body(const struct exchange *x)
                (x->rs.kind == BODY_PARTS && x->rs.more && x->rs.nparts == 0);
 }
 
-enum net_sent net__send(struct conn *c, bool on_worker)
+static enum net_sent send_until_full(struct conn *c, bool on_worker)
 {
         struct exchange *x = c->x;
         size_t budget = on_worker ? SIZE_MAX / 2 : NET_SLICE;
@@ -550,6 +564,41 @@ enum net_sent net__send(struct conn *c, bool on_worker)
                 if (budget == 0 && (x->rs.kind != BODY_PARTS || x->out.left > 0 || memory_span(x).n))
                         return NET_SENT_SLICE;
         }
+}
+
+/* A client that does not read costs only the records that the socket has not taken. */
+static void shrink_buffers(struct conn *c)
+{
+        struct net_out *o = &c->x->out;
+        size_t encrypted = tls_shrink(c->tls);
+        if (encrypted == 0 || o->head_off < o->head.n || encrypted != o->piece.n - o->piece_off)
+                return;
+        o->encrypted = encrypted;
+        net__drop_piece(o);
+}
+
+static enum net_sent send_encrypted(struct conn *c)
+{
+        struct net_out *o = &c->x->out;
+        enum tls_result r = tls_flush(c->tls);
+        if (r != TLS_OK)
+                return r == TLS_WANT_WRITE ? NET_SENT_FULL : NET_SENT_LOST;
+        net__count_shared(&c->lp->bytes_out, o->encrypted);
+        o->wire += o->encrypted;
+        o->sent += o->piece_content;
+        o->encrypted = o->piece_content = 0;
+        return NET_SENT_ALL;
+}
+
+enum net_sent net__send(struct conn *c, bool on_worker)
+{
+        enum net_sent r = c->x->out.encrypted > 0 ? send_encrypted(c) : NET_SENT_ALL;
+        if (r != NET_SENT_ALL)
+                return r;
+        r = send_until_full(c, on_worker);
+        if (r == NET_SENT_FULL && c->tls && (c->lean || is_crowded(c)))
+                shrink_buffers(c);
+        return r;
 }
 
 /* Whether another node has offered to send its body in plain records, and this node agrees. */

@@ -52,6 +52,7 @@ struct http_limits {
         const _Atomic int64_t *stopped_reader_now_ns; /* if not null, replaces it and may change */
         unsigned max_connections; /* all listeners; default 3/4 of RLIMIT_NOFILE (1/16 if all are internal); internal ones may go an eighth above it */
         unsigned max_per_address; /* default 0: none on loopback, otherwise only while connections are scarce */
+        size_t tls_buffers; /* bytes for the full-sized buffers of TLS responses; further ones use small buffers. 0: no limit */
         int64_t linger_ns;        /* lingering close: keep reading and dropping; default 10 s or 64 MiB */
 };
 struct http_listener {

@@ -693,6 +693,25 @@ enum tls_result tls_writev_more(struct tls_conn *c, const struct iovec *iov, uns
         return write_some(c, iov, n, clear, true, ret_n);
 }
 
+size_t tls_shrink(struct tls_conn *c)
+{
+        os__socket_shrink(&c->socket);
+        return c->encrypted;
+}
+
+enum tls_result tls_flush(struct tls_conn *c)
+{
+        NO_FORK_SCOPE();
+        if (c->failed)
+                return TLS_FAILED;
+        enum tls_result r = os__socket_flush(&c->socket, false);
+        if (r == TLS_FAILED)
+                return connection_lost(c, errno);
+        if (r == TLS_OK)
+                c->encrypted = 0;
+        return r;
+}
+
 bool tls_may_be_plain(const struct tls_conn *c)
 {
         return c != NULL && c->records != NULL && tls_network_trusted();

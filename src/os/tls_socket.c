@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -17,8 +18,33 @@
 
 static void buffer_drop(struct tls_buffer *b)
 {
-        bulk_give(b->p);
+        if (b->is_shrunk)
+                free(b->p);
+        else
+                bulk_give(b->p);
         *b = (struct tls_buffer){ .p = NULL };
+}
+
+static size_t buffer_room(const struct tls_buffer *b)
+{
+        return b->is_shrunk ? 0 : BULK_SIZE - b->end;
+}
+
+static void buffer_shrink(struct tls_buffer *b)
+{
+        size_t n = b->end - b->at;
+        char *p = n > 0 && !b->is_shrunk ? malloc(n) : NULL;
+        if (p == NULL)
+                return;
+        memcpy(p, b->p + b->at, n);
+        buffer_drop(b);
+        *b = (struct tls_buffer){ .p = p, .end = n, .is_shrunk = true };
+}
+
+void os__socket_shrink(struct tls_socket *s)
+{
+        buffer_shrink(&s->in);
+        buffer_shrink(&s->out);
 }
 
 static bool must_wait(void)
@@ -28,7 +54,7 @@ static bool must_wait(void)
 
 bool os__socket_has_room(const struct tls_socket *s)
 {
-        return BULK_SIZE - s->out.end >= RECORD_ROOM;
+        return buffer_room(&s->out) >= RECORD_ROOM;
 }
 
 enum tls_result os__socket_flush(struct tls_socket *s, bool more)
@@ -55,7 +81,7 @@ static int bio_write(BIO *b, const char *p, int n)
         if (s->gathers && out->p == NULL)
                 out->p = bulk_take();
         /* An alert must stay behind the records that wait for the socket. */
-        if (out->p != NULL && (size_t)n <= BULK_SIZE - out->end) {
+        if (out->p != NULL && (size_t)n <= buffer_room(out)) {
                 memcpy(out->p + out->end, p, (size_t)n);
                 out->end += (size_t)n;
                 return n;

@@ -14,6 +14,7 @@
 struct tls_buffer {
         char *p; /* from os/bulk.h; null while it is empty */
         size_t at, end;
+        bool is_shrunk; /* `p` is from malloc() instead, and has no room after `end` */
 };
 
 struct tls_socket {
@@ -30,6 +31,8 @@ BIO *os__socket_bio(struct tls_socket *s);
 bool os__socket_has_room(const struct tls_socket *s);
 /* Sends what was gathered. `more`: further bytes follow at once. TLS_FAILED leaves errno set. */
 enum tls_result os__socket_flush(struct tls_socket *s, bool more);
+/* Moves the bytes that wait into buffers of their own size. */
+void os__socket_shrink(struct tls_socket *s);
 /* Drops the buffers. */
 void os__socket_fini(struct tls_socket *s);
 

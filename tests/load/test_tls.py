@@ -218,7 +218,7 @@ def test_stopped_readers_get_all_bytes_and_delay_nobody(folder: pathlib.Path, no
 
 
 def test_many_stopped_readers_take_little_memory(folder: pathlib.Path) -> None:
-    """The first 64 of a loop hold eight records twice, before and after encryption. The others hold two."""
+    """The first 64 of a loop hold eight records twice, before and after encryption. The others hold at most two, encrypted."""
     tls, request = context(folder), f"GET {PATH} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode()
     with daemon(folder, [folder / "crowded"], "--loops", 1) as crowded, wire(folder, crowded.port) as w, contextlib.ExitStack() as stack:
         w.expect(w.create_bucket("data"))
@@ -233,7 +233,7 @@ def test_many_stopped_readers_take_little_memory(folder: pathlib.Path) -> None:
             until("full sockets", lambda: f"\norlop_http_tails_parked {len(readers)}\n".encode() in w.expect(w.request("GET", "/metrics"))[2])
             mib.append(crowded.rss_mib())
         print(f"{(mib[1] - mib[0]) * 1024 / 200:.0f} KiB for each")
-        assert (mib[1] - mib[0]) * 1024 / 200 < 150
+        assert (mib[1] - mib[0]) * 1024 / 200 < 90
         stream = readers[-1].makefile("rb")
         assert stream.readline().startswith(b"TTP/1.1 200") and http.client.parse_headers(stream)
         assert (stream.read(MIB) == DATA[:MIB]) is True

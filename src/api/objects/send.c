@@ -267,8 +267,10 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
                 }
                 ready = content_range_ready(c, offset, length);
         }
-        if (ready && r->internal && length > SMALL_BODY_MAX) /* TLS between nodes reads the file into a buffer */
-                TRY(api__reserve_held(r, BULK_SIZE));
+        if (ready && r->internal &&
+            length >
+                    SMALL_BODY_MAX) /* TLS between nodes reads the file into one buffer, and encrypts it into another */
+                TRY(api__reserve_held(r, 2 * BULK_SIZE));
         TRY(ready ? api__object_body(r->rq, r->rs, c, offset, length) :
                     send_pieces(r, o, offset, length));
         if (c != NULL)
