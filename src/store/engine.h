@@ -85,6 +85,8 @@ struct mountpath {
         _Atomic bool closing;   /* disabled: closed when the last user leaves */
         _Atomic bool open;
         _Atomic int64_t uncleaned_ns; /* wall clock of the opening whose cleaning is to come; 0: none */
+        struct mutex spills_lock;     /* RANK_LEAF: guards `spills` */
+        struct list spills;           /* scratch.c */
         struct mutex reserve_lock; /* RANK_LEAF: changes of orlop/reserve, disks/reserve.c */
         _Atomic bool reserved;  /* it was made */
         _Atomic bool starved;   /* and has been used since */

@@ -292,6 +292,8 @@ void store_close(struct store *s)
         close_disks(s);
         for (unsigned i = 0; i < s->nmp; i++) {
                 read_queue_fini(&s->mp[i]->read_queue);
+                ASSERT(list_empty(&s->mp[i]->spills));
+                mutex_fini(&s->mp[i]->spills_lock);
                 mutex_fini(&s->mp[i]->reserve_lock);
                 counts_fini(&s->mp[i]->counts);
                 mutex_fini(&s->mp[i]->counts.lock);

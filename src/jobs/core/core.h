@@ -71,6 +71,7 @@ struct jobs {
         struct list all;   /* newest first */
         unsigned running, finished;
         size_t held; /* of all jobs that have not ended */
+        size_t held_max;           /* immutable */
         struct kind_state *states; /* by number of the kind in its table */
         bool closing;
         struct peers *peers; /* the other nodes; null until jobs_join, immutable afterwards */

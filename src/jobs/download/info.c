@@ -20,8 +20,8 @@ struct download_info {
         struct mutex lock;   /* rank LEAF: the rest */
         char *description;
         size_t total, finished, skipped, failed;
-        struct past past[PAST_MAX]; /* a ring */
-        size_t npast;
+        struct past *past; /* grows to PAST_MAX entries, and is then a ring */
+        size_t past_room, npast;
         struct current current[DOWNLOAD_THREADS_MAX];
 };
 
@@ -50,8 +50,9 @@ static void past_clear(struct past *p)
 void download__info_free(void *info)
 {
         struct download_info *i = info;
-        for (unsigned k = 0; k < PAST_MAX; k++)
+        for (size_t k = 0; k < MIN(i->npast, i->past_room); k++)
                 past_clear(&i->past[k]);
+        free(i->past);
         mutex_fini(&i->lock);
         free(i->description);
         free(i);
@@ -76,6 +77,25 @@ void download__progress(struct download_info *i, unsigned t, int64_t done, int64
         i->current[t].total = total;
 }
 
+/* The entry for the next object, or null if there is no memory for it. */
+static struct past *past_add(struct download_info *i)
+{
+        if (i->npast >= PAST_MAX) {
+                struct past *oldest = &i->past[i->npast++ % PAST_MAX];
+                past_clear(oldest);
+                return oldest;
+        }
+        if (i->npast == i->past_room) {
+                size_t room = MIN(MAX(2 * i->past_room, (size_t)1), (size_t)PAST_MAX);
+                struct past *grown = realloc(i->past, room * sizeof(*grown));
+                if (grown == NULL)
+                        return NULL;
+                i->past = grown;
+                i->past_room = room;
+        }
+        return &i->past[i->npast++];
+}
+
 void download__end(struct download_info *i, unsigned t, enum download_outcome o, const struct err *why)
 {
         char text[1024];
@@ -85,10 +105,14 @@ void download__end(struct download_info *i, unsigned t, enum download_outcome o,
                 c->name = STR_NONE;
                 return;
         }
-        struct past *p = &i->past[i->npast++ % PAST_MAX];
-        past_clear(p);
-        *p = (struct past){ .name = str_dup(c->name), .why = why ? str_dup(str_of(err_text(why, text, sizeof(text)))) : NULL,
-                            .size = c->done, .begin_ns = c->begin_ns, .end_ns = date_now_ns() };
+        struct past *p = past_add(i);
+        if (p != NULL)
+                *p = (struct past){ .name = str_dup(c->name),
+                                    .why = why ? str_dup(str_of(err_text(why, text, sizeof(text))))
+                                               : NULL,
+                                    .size = c->done,
+                                    .begin_ns = c->begin_ns,
+                                    .end_ns = date_now_ns() };
         c->name = STR_NONE;
         i->finished += o != DOWNLOAD_FAILED;
         i->skipped += o == DOWNLOAD_SKIPPED;

@@ -1,4 +1,4 @@
-/* jobs/kinds/transform_report.c: see transform_report.h. The file is a sequence of entries. Each has a kind, the name
+/* jobs/kinds/transform_report.c: see transform_report.h. The report is a sequence of entries. Each has a kind, the name
  * of a source, and a reason or the name of a result. */
 #include "jobs/kinds/transform_report.h"
 
@@ -8,10 +8,12 @@
 #include "jobs/core/attempt.h"
 #include "os/file.h"
 #include "os/thread.h"
+#include "store/scratch.h"
 
 #define TEXT_MAX ((size_t)8192) /* of a name, and of a reason */
 #define PAGE_MIN (4 * TEXT_MAX) /* holds at least one failure */
 #define PAGE_MAX ((size_t)4 << 20)
+#define MEMORY_MAX ((size_t)4096) /* a longer report moves to a file */
 
 enum entry { ENTRY_FAILURE, ENTRY_CHANGE };
 
@@ -23,7 +25,8 @@ struct transform_report {
         bool resumed; /* so the counts lack what earlier attempts have deleted */
         _Atomic uint64_t counts[TRANSFORM_COUNTS];
         struct mutex lock; /* guards what follows */
-        int fd;            /* -1 until the first failure */
+        char *memory;      /* the encrypted entries, while there is no file */
+        struct store_spill *file;
         uint64_t size;
 };
 
@@ -32,7 +35,8 @@ static void unref(void *report)
         struct transform_report *r = report;
         if (r == NULL || atomic_fetch_sub(&r->refs, 1) != 1)
                 return;
-        cleanup_fd(&r->fd);
+        store_spill_free(r->file);
+        free(r->memory);
         mutex_fini(&r->lock);
         free(r->prefix);
         free(r);
@@ -45,7 +49,6 @@ struct err *transform_report_begin(struct job *j, struct str prefix, struct tran
                 return err_static(ERR_NO_MEMORY);
         atomic_init(&r->refs, 1);
         r->store = job_node(j)->store;
-        r->fd = -1;
         r->resumed = job__cause(j).since != 0;
         r->prefix = str_dup(prefix.n > 0 ? prefix : STR(""));
         flow_scratch_key_init(job_node(j), &r->key);
@@ -65,6 +68,45 @@ void transform_report_count(struct transform_report *r, enum transform_count wha
         atomic_fetch_add(&r->counts[what], n);
 }
 
+static struct err *write_file(struct store_spill *file, uint64_t offset, struct str bytes)
+{
+        AUTO_FD int fd = -1;
+        struct err *e = store_spill_open(file, &fd);
+        if (err_code(e) != ERR_MOUNTPATH_NOT_FOUND)
+                return e != NULL ? e : file_pwrite_full(fd, bytes.p, bytes.n, (int64_t)offset);
+        err_free(e); /* The job continues. Readers of the report get this error. */
+        return NULL;
+}
+
+static struct err *move_to_file_locked(struct transform_report *r)
+{
+        struct store_spill *file;
+        TRY(store_spill_new(r->store, &file));
+        struct err *e = write_file(file, 0, (struct str){ r->memory, (size_t)r->size });
+        if (e != NULL) {
+                store_spill_free(file);
+                return e;
+        }
+        r->file = file;
+        free(r->memory);
+        r->memory = NULL;
+        return NULL;
+}
+
+static struct err *append_locked(struct transform_report *r, struct str bytes)
+{
+        if (r->file == NULL && r->size + bytes.n > MEMORY_MAX)
+                TRY(move_to_file_locked(r));
+        if (r->file != NULL)
+                return write_file(r->file, r->size, bytes);
+        char *grown = realloc(r->memory, (size_t)r->size + bytes.n);
+        if (grown == NULL)
+                return err_static(ERR_NO_MEMORY);
+        memcpy(grown + r->size, bytes.p, bytes.n);
+        r->memory = grown;
+        return NULL;
+}
+
 static struct err *add_entry(struct transform_report *r, enum entry kind, struct str name,
                              struct str text)
 {
@@ -74,10 +116,8 @@ static struct err *add_entry(struct transform_report *r, enum entry kind, struct
         buf_add_lstr(&b, (struct str){ text.p, MIN(text.n, TEXT_MAX) });
         TRY(buf_err(&b));
         LOCK_SCOPE(&r->lock);
-        if (r->fd < 0)
-                TRY(store_scratch(r->store, &r->fd));
         TRY(flow_scratch_crypt(&r->key, r->size, b.p, b.n));
-        TRY_WRAP(file_pwrite_full(r->fd, b.p, b.n, (int64_t)r->size), "write the job's report");
+        TRY_WRAP(append_locked(r, buf_str(&b)), "write the job's report");
         r->size += b.n;
         atomic_fetch_add(&r->counts[TRANSFORM_FAILED], kind == ENTRY_FAILURE);
         return NULL;
@@ -121,7 +161,19 @@ static struct err *read_page(struct transform_report *r, uint64_t from, size_t m
                 return NULL;
         if (buf_reserve(page, n) == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(file_pread_full(r->fd, page->p, n, (int64_t)from));
+        if (r->file != NULL) {
+                AUTO_FD int fd = -1;
+                struct err *e = store_spill_open(r->file, &fd);
+                if (err_code(e) ==
+                    ERR_MOUNTPATH_NOT_FOUND) /* with 404, clients would say that the job is unknown */
+                        return err_recode(
+                                e, ERR_CONFLICT,
+                                "the job's report is lost; run the job again for a new one");
+                TRY(e);
+                TRY(file_pread_full(fd, page->p, n, (int64_t)from));
+        } else {
+                memcpy(page->p, r->memory + from, n);
+        }
         page->n = n;
         return flow_scratch_crypt(&r->key, from, page->p, n);
 }

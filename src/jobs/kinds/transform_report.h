@@ -2,7 +2,7 @@
  * and every failure with its reason.
  *
  * It is the result of the job, so it lasts until the job is forgotten or the node restarts. A repeated attempt starts a
- * new one. The failures are in a scratch file, and take no memory.
+ * new one. More than 4 KiB of failures are in a scratch file, which is lost when its disk leaves.
  * Threads: any worker. */
 #ifndef ORLOP_JOBS_KINDS_TRANSFORM_REPORT_H
 #define ORLOP_JOBS_KINDS_TRANSFORM_REPORT_H

@@ -185,6 +185,8 @@ struct err *mountpath__new(struct store *s, const char *path, const char *label,
         }
         str_copy(mp->label, sizeof mp->label, str_of(label ? label : ""));
         read_queue_init(&mp->read_queue);
+        mutex_init(&mp->spills_lock, "scratch files of a disk", RANK_LEAF);
+        list_init(&mp->spills);
         mutex_init(&mp->reserve_lock, "reserve of a disk", RANK_LEAF);
         mutex_init(&mp->counts.lock, "usage of buckets", RANK_OS); /* records are read under it */
         *ret = mp;

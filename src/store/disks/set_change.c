@@ -25,6 +25,7 @@
 #include "store/mirror/due.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/resilver.h"
+#include "store/scratch.h"
 #include "store/slices.h"
 #include "store/upload/unfinished.h"
 #include "store/upload/upload.h"
@@ -212,8 +213,11 @@ struct err *store_losses_mended(struct store *s, uint64_t losses)
 
 static void close_if_idle(struct mountpath *mp)
 {
-        if (atomic_load(&mp->open) && atomic_load(&mp->closing) && !atomic_load(&mp->users) && !atomic_load(&mp->hangs_ns))
+        if (atomic_load(&mp->open) && atomic_load(&mp->closing) && !atomic_load(&mp->users) &&
+            !atomic_load(&mp->hangs_ns)) {
+                store__spills_close(mp);
                 mountpath__close(mp);
+        }
 }
 
 /* First step: it takes no new objects, but is looked at. */
@@ -584,6 +588,7 @@ static void revive(struct store *s, struct mountpath *mp)
                 return;
         }
         log_err(LOG_ERROR, LOG_FOLDER, e, "%s: could not be opened again", mp->path);
+        store__spills_close(mp);
         atomic_store(&mp->state, MOUNTPATH_DISABLED);
         atomic_store(&mp->unopened, true);
         resilver__mark(s);
