@@ -44,6 +44,12 @@ char *gateway__buffer_take_spare(struct buffer_pool *p)
         return take_below(p, p->limit / 2);
 }
 
+size_t gateway__buffers_bytes(struct buffer_pool *p)
+{
+        LOCK_SCOPE(&p->lock);
+        return (p->used + p->idle_count) * BUFFER_SIZE;
+}
+
 void gateway__buffer_give(struct buffer_pool *p, char *buffer)
 {
         if (buffer == NULL)

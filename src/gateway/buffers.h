@@ -24,6 +24,8 @@ void gateway__buffers_fini(struct buffer_pool *p);
 char *gateway__buffer_take(struct buffer_pool *p);
 /* The same for a buffer that the caller can do without. Those get only half of the limit. */
 char *gateway__buffer_take_spare(struct buffer_pool *p);
+/* The bytes of the buffers that are in use or idle. */
+size_t gateway__buffers_bytes(struct buffer_pool *p);
 /* Null is fine. */
 void gateway__buffer_give(struct buffer_pool *p, char *buffer);
 

@@ -13,6 +13,7 @@
 #include "gateway/response.h"
 #include "gateway/versions.h"
 #include "os/limit.h"
+#include "os/memory_use.h"
 #include "os/sock.h"
 #include "os/tls_kernel.h"
 
@@ -107,6 +108,13 @@ static struct err *serve_metrics(struct gateway_req *r)
         gateway_metric(&b, "kernel_tls_refused_total", "counter", TLS_KERNEL_REFUSED_HELP,
                        tls_kernel_stats().refused);
         limit_add_metrics(&b);
+        const struct memory_use use = {
+                .requests = g->memory.used,
+                .connections = http_server_memory(http_req_server(r->rq)),
+                .object_cache = g->o.cache != NULL ? host_cache_stats(g->o.cache).memory_bytes : 0,
+                .io_buffers = gateway__buffers_bytes(&g->buffers),
+        };
+        memory_use_add_metrics(&use, &b);
         if (g->o.cache != NULL)
                 gateway_cache_metrics(g->o.cache, &b);
         respond_with(r->rq, r->rs, 200, "text/plain; version=0.0.4; charset=utf-8", &b);

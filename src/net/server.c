@@ -411,6 +411,24 @@ void http_server_complete_flush(struct http_server *s)
                 loop_flush(&s->loops[l]);
 }
 
+struct http_server *http_req_server(const struct http_req *rq)
+{
+        return rq->connected ? CONTAINER_OF(rq, struct exchange, rq)->conn->lp->server : NULL;
+}
+
+/* Measured by tests/load/test_memory_limit.py. */
+uint64_t http_server_memory(struct http_server *s)
+{
+        enum { IDLE = 1 << 10, IDLE_TLS = 18 << 10, REQUEST = 28 << 10, RECORDS = 24 << 10 };
+        struct http_server_stats st = { 0 };
+        if (s == NULL)
+                return 0;
+        http_server_stats(s, &st);
+        bool tls = s->listeners[0].tls != NULL;
+        return st.open * (tls ? IDLE_TLS : IDLE) + (st.open - MIN(st.idle, st.open)) * REQUEST +
+               (tls ? st.parked_tails * RECORDS : 0);
+}
+
 void http_server_stats(struct http_server *s, struct http_server_stats *ret)
 {
         struct http_server_stats sum = { .open = atomic_load(&s->open) };

@@ -109,5 +109,9 @@ struct http_server_stats {
 };
 /* Numbers of this moment. */
 void http_server_stats(struct http_server *s, struct http_server_stats *ret);
+/* The server that has received a request; null for a request without a connection. */
+struct http_server *http_req_server(const struct http_req *rq);
+/* About how many bytes the connections hold, outside the budget of requests. Null: 0. */
+uint64_t http_server_memory(struct http_server *s);
 
 #endif

@@ -101,6 +101,12 @@ void buffers_give(struct buffers *b, char *p)
         b->spare[b->nspare++] = p;
 }
 
+size_t buffers_bytes(struct buffers *b)
+{
+        LOCK_SCOPE(&b->lock);
+        return (size_t)(b->taken + b->nspare) * LARGE_IO_SIZE;
+}
+
 unsigned buffers_left(struct buffers *b)
 {
         LOCK_SCOPE(&b->lock);

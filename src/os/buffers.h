@@ -20,6 +20,8 @@ char *buffers_take(struct buffers *b);
 char *buffers_take_spare(struct buffers *b);
 /* Gives one back. Null is fine. */
 void buffers_give(struct buffers *b, char *p);
+/* The bytes of the buffers that are taken or spare. */
+size_t buffers_bytes(struct buffers *b);
 /* How many more buffers may be taken. */
 unsigned buffers_left(struct buffers *b);
 /* How many more buffers may be taken for reading ahead. The last quarter of the pool is excluded. */

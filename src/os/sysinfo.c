@@ -338,6 +338,15 @@ static void add_percentages(struct sysinfo_cpu_mem *m, struct buf *b)
         last.total = total;
 }
 
+uint64_t sysinfo_own_memory(void)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct sysinfo_cpu_mem m = { .proc_resident = 0 };
+
+        err_free(read_process(&m, &b));
+        return m.proc_resident;
+}
+
 struct err *sysinfo_read(struct sysinfo_cpu_mem *ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;

@@ -28,7 +28,9 @@ void sysinfo_shortage(struct sysinfo_shortage *ret);
 /* Memory that this process may use: the machine's, or the least limit of the cgroups (v2, else v1) that it is in, from
  * its own up to the root. 0: not known. */
 uint64_t sysinfo_memory_limit(void);
-/* How much of that nobody uses, but for files in the page cache; 0: not known. */
+/* The resident memory of this process, without mapped files; 0: not known. */
+uint64_t sysinfo_own_memory(void);
+/* How much of the limit nobody uses, but for files in the page cache; 0: not known. */
 uint64_t sysinfo_memory_free(void);
 /* Threads that this process may have at most: the least of ulimit -u and the pids.max of its cgroups. */
 uint64_t sysinfo_thread_limit(void);

@@ -7,6 +7,7 @@
 
 #include "os/buffers.h"
 #include "os/bulk.h"
+#include "os/memory_use.h"
 #include "os/sysinfo.h"
 #include "store/cache.h"
 #include "store/memory.h"
@@ -105,6 +106,16 @@ void store__memory_tick(struct store *s)
         size_t share = store__memory_share(s->o.cache_bytes, sysinfo_memory_free(), taken);
         size_t contents = MAX(s->o.cache_bytes, share - share / 4);
         resize_both(s, contents - records_env_resize(s->env, share / 4, contents / 2));
+}
+
+void store_memory_use(struct store *s, struct memory_use *use)
+{
+        struct store_stats st = { .cache_bytes = 0 };
+        cache_stats(s->cache, &st);
+        use->object_cache += st.cache_bytes;
+        use->metadata_cache += records_env_used(s->env);
+        use->write_buffers += records_env_buffered(s->env);
+        use->io_buffers += buffers_bytes(s->buffers) + s->window_bytes;
 }
 
 void store__buffers_trim(struct store *s)

@@ -450,5 +450,8 @@ struct store_stats {
 };
 /* Numbers of this moment. Loops may call it. */
 void store_stats(struct store *s, struct store_stats *ret);
+struct memory_use;
+/* Adds the store's caches and buffers to `use` (os/memory_use.h). */
+void store_memory_use(struct store *s, struct memory_use *use);
 
 #endif

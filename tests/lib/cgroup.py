@@ -12,14 +12,14 @@ from lib.node import skip
 class Cap:
     """A cgroup (v1 or v2) with a limit; the daemon is started in it."""
 
-    def __init__(self, mib: int):
+    def __init__(self, mib: int, name: str = "test"):
         v1 = pathlib.Path("/sys/fs/cgroup/memory")
         v2 = pathlib.Path("/sys/fs/cgroup")
         self.v1 = (v1 / "memory.limit_in_bytes").exists()
         given = v2 / "cgroup.subtree_control"
         if not self.v1 and not (given.exists() and "memory" in given.read_text()):
             skip("no memory cgroup here")
-        self.path = (v1 if self.v1 else v2) / f"orlop-test-{os.getpid()}"
+        self.path = (v1 if self.v1 else v2) / f"orlop-{name}-{os.getpid()}"
         try:
             self.path.mkdir()
             limit = "memory.limit_in_bytes" if self.v1 else "memory.max"

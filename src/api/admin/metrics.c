@@ -27,6 +27,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/limit.h"
+#include "os/memory_use.h"
 #include "os/tls_kernel.h"
 #include "os/trace.h"
 #include "store/headroom.h"
@@ -405,6 +406,17 @@ static void write_transfers(struct flow_stats *stats, const struct store_stats *
             (uint64_t)stat_get(stats, STAT_READ_CONTINUED) + store->continued);
 }
 
+static void memory_metrics(struct api_req *r, struct buf *b)
+{
+        struct memory_use use = { .requests = r->node->memory.used,
+                                  .connections = http_server_memory(r->api->server) };
+        if (r->node->store != NULL)
+                store_memory_use(r->node->store, &use);
+        if (r->node->host != NULL)
+                use.object_cache += host_cache_stats(r->node->host).memory_bytes;
+        memory_use_add_metrics(&use, b);
+}
+
 static void own_metrics(struct api_req *r, struct buf *b)
 {
         struct http_server_stats hs = { 0 };
@@ -444,6 +456,7 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "worker_tasks_total", "counter", "Requests handled by workers", ps.done);
         own(b, "worker_refused_total", "counter", "Requests refused because no worker was free", ps.refused);
         limit_add_metrics(b);
+        memory_metrics(r, b);
         if (r->node->host != NULL)
                 gateway_cache_metrics(r->node->host, b);
         if (!r->node->store)

@@ -1,0 +1,256 @@
+"""A node stays within a limit that the kernel enforces, under every kind of load at once. Requires root.
+
+DISKS, MIB and ROUNDS in the environment change the case, and GATEWAY=1 sends the clients through a gateway in such a limit."""
+
+import collections
+import contextlib
+import http.client
+import http.server
+import json
+import os
+import pathlib
+import random
+import re
+import socket
+import ssl
+import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lib.cgroup import Cap
+from lib.node import make_cert
+from lib.orlop import Node, until
+from lib.wire import DISCONNECTED, Access
+from load.common import raise_nofile
+
+DISKS, MIB, ROUNDS = (int(os.environ.get(k, v)) for k, v in (("DISKS", 12), ("MIB", 256), ("ROUNDS", 1)))
+READERS = JOBS = 1000
+SMALL, LARGE = 30_000, 8 << 20
+DATA = random.Random(1).randbytes(LARGE)
+PURPOSES = {"requests", "connections", "object_cache", "metadata_cache", "write_buffers", "io_buffers", "other"}
+
+
+@pytest.fixture(scope="module")
+def tls():
+    """The options of a daemon, and a client's access."""
+    raise_nofile(4096)
+    with tempfile.TemporaryDirectory() as folder:
+        cert, key = make_cert(pathlib.Path(folder))
+        yield ["--tls-cert", cert, "--tls-key", key], Access(ssl.create_default_context(cafile=cert), "")
+
+
+class Source(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.send_header("Content-Length", "4")
+        self.end_headers()
+        self.wfile.write(b"text")
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture(scope="module")
+def source():
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Source) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/file"
+        server.shutdown()
+
+
+def daemon(tls, dirs, *args, prefix=()):
+    node = Node(dirs, args=[*tls[0], *args], prefix=prefix)
+    node.access = tls[1]
+    return node
+
+
+def gateway(tls, node, prefix=()):
+    return daemon(tls, [], "--role", "gateway", "--endpoint", node.url, "--ca-file", tls[0][1], prefix=prefix)
+
+
+def data(name, size):
+    return (name.encode() + DATA[:size])[:size]
+
+
+def metrics(node):
+    with node.wire(60) as w:
+        text = w.expect(w.request("GET", "/metrics"))[2].decode()
+    use = {k: int(v) for k, v in re.findall(r'^orlop_memory_bytes{purpose="(\w+)"} (\d+)$', text, re.M)}
+    return use, int(re.search(r"^orlop_memory_limit_bytes (\d+)$", text, re.M)[1])
+
+
+def connect(node):
+    s = socket.socket()
+    s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    s.settimeout(120)
+    s.connect(("127.0.0.1", node.port))
+    return node.access.tls.wrap_socket(s, server_hostname="localhost")
+
+
+def begin_download(s):
+    s.sendall(b"GET /v1/objects/b/large HTTP/1.1\r\nHost: localhost\r\n\r\n")
+
+
+def prepare(node):
+    with node.wire(60) as w:
+        until("a bucket", lambda: w.expect(w.create_bucket("b", {"durability": "fast"})))
+        w.expect(w.create_bucket("durable"))
+        w.expect(w.put("b", "large", DATA))
+
+
+def download(w, source, name):
+    return w.request("POST", "/v1/download", json.dumps({"type": "single", "bucket": {"name": "b"}, "link": source, "object_name": name}))
+
+
+class Load:
+    """Clients that repeat a request until stop(). Each response is a success or 503."""
+
+    def __init__(self, node, source):
+        self.node, self.source = node, source
+        self.stored, self.done = {}, collections.Counter()
+        self.stopping, self.lock = threading.Event(), threading.Lock()
+        kinds = [self.small] * 8 + [self.large] * 3 + [self.batch, self.listing] + [self.job] * 4
+        self.pool = ThreadPoolExecutor(len(kinds))
+        self.clients = [self.pool.submit(self.repeat, kind, i) for i, kind in enumerate(kinds)]
+
+    def repeat(self, kind, client):
+        with self.node.wire(120) as w:
+            for i in range(1 << 30):
+                try:
+                    status = w.expect(kind(w, f"{client}-{i}"), 200, 503)[0]
+                except DISCONNECTED:
+                    if self.stopping.is_set():
+                        return
+                    if kind != self.large:  # a refusal can end the connection before the body is sent
+                        raise
+                    status = 503
+                with self.lock:
+                    self.done[kind.__name__ if status == 200 else "refused"] += 1
+                if self.stopping.wait(0 if kind in (self.small, self.job) and status == 200 else 0.3):
+                    return
+
+    def put(self, w, bucket, name, size):
+        reply = w.put(bucket, name, data(name, size))
+        if reply[0] == 200:
+            self.stored[bucket, name] = size
+        return reply
+
+    def small(self, w, name):
+        return self.put(w, "durable" if name.startswith(("0-", "1-")) else "b", name, SMALL)
+
+    def large(self, w, name):
+        return self.put(w, "durable", name, LARGE)
+
+    def batch(self, w, _):
+        names = [{"objname": name} for bucket, name in list(self.stored)[-200:] if bucket == "b"]
+        return w.request("GET", "/v1/ml/moss/b", json.dumps({"in": [{"objname": "large"}, *names]}))
+
+    def listing(self, w, _):
+        return w.action("GET", "/v1/buckets/b", "list", {"props": "name,size,checksum", "pagesize": 0})
+
+    def job(self, w, name):
+        return download(w, self.source, f"job-{name}")
+
+    def has_done(self, **least):
+        for client in self.clients:
+            assert not client.done(), repr(client.exception())
+        return all(self.done[kind] >= n for kind, n in least.items())
+
+    def stop(self, kill):
+        self.stopping.set()
+        kill()
+        self.pool.shutdown()
+
+
+def test_all_kinds_of_load_together(tls, source):
+    with contextlib.ExitStack() as stack:
+        cap = stack.enter_context(Cap(MIB))
+        node = front = stack.enter_context(daemon(tls, DISKS, "--download-from", "127.0.0.1/32", prefix=cap.command()))
+        prepare(node)
+        if os.environ.get("GATEWAY"):
+            front = stack.enter_context(gateway(tls, node, stack.enter_context(Cap(MIB, "gateway")).command()))
+        readers = [stack.enter_context(connect(front)) for _ in range(READERS)]
+        load, peak = Load(front, source), [0.0, 0.0]
+
+        def has_done():
+            assert node.alive() and front.alive(), "killed"
+            peak[:] = max(peak[0], node.rss_mib()), max(peak[1], front.rss_mib())
+            return load.has_done(small=ROUNDS * (MIB << 20) // 2 // SMALL, large=10, batch=3, listing=3, job=JOBS)
+        try:
+            for s in readers:
+                begin_download(s)
+            statuses = collections.Counter(s.recv(12)[9:] for s in readers)
+            assert set(statuses) <= {b"200", b"503"} and (front is not node or statuses[b"200"] == READERS), statuses
+            until("the load", has_done, timeout=600 * ROUNDS)
+            use, limit = metrics(node)
+            print(f"peaks of {peak} MiB; readers: {dict(statuses)}; {dict(load.done)};", {k: v >> 20 for k, v in use.items()}, metrics(front))
+            assert set(use) == PURPOSES and limit == MIB << 20
+            assert 0 < use["write_buffers"] <= limit // 8 and limit // 8 < sum(use.values()) < limit
+            assert has_done()
+        finally:
+            load.stop(node.kill)
+        node.start()
+
+        def check(objects):
+            with node.wire(60) as w:
+                for (bucket, name), size in objects:
+                    assert (w.expect(w.get(bucket, name))[2] == data(name, size)) is True, name
+        stored = list(load.stored.items())
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(check, [stored[i::4] for i in range(4)]))
+
+
+@pytest.mark.parametrize("through_gateway", [False, True])
+def test_paused_downloads_take_little(tls, through_gateway):
+    """All downloads begin at once, so none of them finds others waiting."""
+    count = 400
+    with contextlib.ExitStack() as stack:
+        cap = stack.enter_context(Cap(128))
+        node = front = stack.enter_context(daemon(tls, 1, prefix=() if through_gateway else cap.command()))
+        prepare(node)
+        if through_gateway:
+            front = stack.enter_context(gateway(tls, node, cap.command()))
+            until("the gateway", lambda: front.wire().head("b", "large")[0] == 200)
+        before = front.rss_mib()
+        readers = [stack.enter_context(connect(front)) for _ in range(count)]
+        idle = front.rss_mib()
+        for s in readers:
+            begin_download(s)
+        streams = [stack.enter_context(s.makefile("rb")) for s in readers]
+        served = [stream for stream in streams if stream.readline().split()[1] == b"200"]
+        use, limit = metrics(front)
+        paused = front.rss_mib() - (use["io_buffers"] + use["object_cache"]) / (1 << 20)
+        kib = (paused - before) * 1024 / count
+        print(f"{len(served)} served; KiB for each: {(idle - before) * 1024 / count:.0f} idle, {kib:.0f} paused; {before:.0f} MiB before", use)
+        assert kib < (150 if through_gateway else 90) and limit == 128 << 20
+        assert len(served) == count
+        for stream in served[0], served[-1]:
+            assert http.client.parse_headers(stream)["Content-Length"] == str(LARGE)
+            assert (stream.read(LARGE) == DATA) is True
+
+
+def test_the_limit_of_connections_follows_the_memory(tls):
+    with Cap(128) as cap, daemon(tls, 1, prefix=cap.command()) as node, node.wire() as w, contextlib.ExitStack() as stack:
+        def counter(name):
+            return int(re.search(rf"^orlop_{name} (\d+)$", w.expect(w.request("GET", "/metrics"))[2].decode(), re.M)[1])
+        assert counter('limit_reached_total{limit="connections"}') == 0
+        for _ in range(850):
+            stack.enter_context(socket.create_connection(("127.0.0.1", node.port)))
+        until("the limit", lambda: counter('limit_reached_total{limit="connections"}'))
+        assert 800 < counter("http_connections_open") < 830
+
+
+def test_finished_downloads_keep_little(tls, source):
+    with daemon(tls, 1, "--download-from", "127.0.0.1/32") as node, node.wire() as w:
+        prepare(node)
+        mib = []
+        for first in 0, 100:
+            for i in range(first, first + 100):
+                job = w.expect(download(w, source, f"o{i}"))[2]
+                until("a download", lambda: b'"finished_cnt":1' in w.expect(w.request("GET", "/v1/download", job))[2], every=0.002)
+            mib.append(node.rss_mib())
+        print(f"{(mib[1] - mib[0]) * 1024 / 100:.0f} KiB for each")
+        assert (mib[1] - mib[0]) * 1024 / 100 < 60
+        assert [task["name"] for task in json.loads(w.expect(w.request("GET", "/v1/download", job))[2])["finished_tasks"]] == ["o199"]
