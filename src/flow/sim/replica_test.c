@@ -661,7 +661,7 @@ static bool rebalance(struct cluster *c)
         AUTO_ERR struct err *e = flow_rebalance_attempt(&c->node, &backlog, epoch, 1, NULL, NULL, &moved);
         flow_backlog_fini(&c->backlog);
         c->backlog = backlog;
-        if (moved.left == 0 || losses != sim.losses)
+        if (moved.left == 0) /* the job ends on this target */
                 flow_backlog_fini(&c->backlog);
         sim.rebalances--;
         if (err_code(e) == ERR_MOUNTPATH_NOT_FOUND)

@@ -81,8 +81,6 @@ static void hosts_repair(void)
                 losses[i] =
                         hosts[i].target->up ? store_lacks(hosts[i].target->node.store).losses : 0;
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
-                flow_backlog_fini(&c->backlog);
-        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
                 if (c->member && c->up)
                         done = request(REBALANCE, c, histories) && done;
         for (unsigned i = 0; i < HOSTS && done && epoch == w.epochs.current.epoch; i++)

@@ -165,13 +165,8 @@ static bool rebalance_all(void)
         unsigned losses = sim.losses, returns = sim.returns;
         world_inform_all();
         bool scrubbed = sim.damaged_at == NULL || request(SCRUB, sim.damaged_at, histories);
-        for (unsigned i = 0; i < TARGETS; i++) {
+        for (unsigned i = 0; i < TARGETS; i++)
                 doubtful[i] = w.t[i].doubtful && w.t[i].up;
-                if (sim.loss_pending || sim.faults ||
-                    doubtful[i]) /* only a job that begins after a loss repairs it */
-                        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
-                                flow_backlog_fini(&c->backlog);
-        }
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
                 if (c->member && c->up)
                         done = request(REBALANCE, c, &histories[0]) && done;
