@@ -21,7 +21,7 @@ struct chunk_policy {
 struct chunk_hooks {
         /* `size` is -1 if it is unknown. Must not block. */
         struct chunk_policy (*policy)(void *arg, const struct obj_key *key, int64_t size);
-        /* Reads exactly n bytes of a version from other nodes. */
+        /* Reads exactly n bytes of a version from other nodes. TIMEOUT: a node that may have them is unreachable. */
         struct err *(*fetch)(void *arg, const struct obj_key *key, const struct obj_meta *m,
                              uint64_t offset, void *p, size_t n);
         void *arg;

@@ -695,15 +695,16 @@ static struct err *read_blocks(struct content *c, struct err *e, uint64_t offset
         return NULL;
 }
 
-static bool read_elsewhere(struct content *c, uint64_t offset, char *p, size_t n)
+/* Returns ERR_NONE, or the code of the failure. */
+static enum err_code read_elsewhere(struct content *c, uint64_t offset, char *p, size_t n)
 {
         const struct chunk_hooks *hooks = &c->store->chunk_hooks;
         if (!c->may_mend || !hooks->fetch)
-                return false;
+                return ERR_UNSUPPORTED;
         AUTO_ERR struct err *e = hooks->fetch(hooks->arg, &c->key, &c->meta, offset, p, n);
         if (!e && !atomic_exchange(&c->continued, true))
                 atomic_fetch_add(&c->store->stat_continued, 1);
-        return !e;
+        return err_code(e);
 }
 
 /* A reader does not wait for the repair of a disk that is absent or hangs: other nodes have the same bytes. */
@@ -733,13 +734,16 @@ static struct err *fetch(struct content *c, struct err *e, uint64_t offset, char
                 uint64_t inside = offset + done - s->offset;
                 part = (size_t)MIN((uint64_t)(n - done), s->size - inside);
                 AUTO_ERR struct err *local = read_slot(c, s, inside, p + done, part);
-                if (!local || read_elsewhere(c, offset + done, p + done, part))
+                enum err_code remote = local ? read_elsewhere(c, offset + done, p + done, part) : ERR_NONE;
+                if (remote == ERR_NONE)
                         continue;
                 e = read_blocks(c, e, offset + done, p + done, n - done);
                 if (err_code(e) != ERR_CORRUPT)
                         return e;
                 if (atomic_load(&c->store->may_return))
                         return store_vanished(e);
+                if (remote == ERR_TIMEOUT)
+                        return err_recode(e, ERR_UNAVAILABLE, "a node that may have another copy is unreachable");
                 return was_replaced(c)
                                ? err_recode(e, ERR_UNAVAILABLE,
                                             "the object was replaced while it was being read")
@@ -753,7 +757,7 @@ static struct err *fetch(struct content *c, struct err *e, uint64_t offset, char
 static struct err *read_repaired(struct content *c, struct err *e, uint64_t offset, char *p, size_t n)
 {
         e = read_blocks(c, e, offset, p, n);
-        if (!mirror__is_bad(e) || !store__is_replicated(c->store, c->key.bid) || !read_elsewhere(c, offset, p, n))
+        if (!mirror__is_bad(e) || !store__is_replicated(c->store, c->key.bid) || read_elsewhere(c, offset, p, n) != ERR_NONE)
                 return e;
         err_free(e);
         return NULL;

@@ -104,7 +104,7 @@ static struct err *fetch(void *node, const struct obj_key *key, const struct obj
                          uint64_t offset, void *p, size_t n)
 {
         return key->bid & BID_LAYOUTS ? flow__slice_compute(node, key, m, offset, p, n)
-                                      : flow__fetch_range(node, key, m, offset, p, n);
+                                      : flow__fetch_lost_range(node, key, m, offset, p, n);
 }
 
 void flow__chunks_connect(struct node *n)

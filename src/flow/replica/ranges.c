@@ -56,8 +56,9 @@ struct err *flow__fetch_range_at(struct node *n, const struct cluster_member *at
         return NULL;
 }
 
-struct err *flow__fetch_range(void *node, const struct obj_key *key, const struct obj_meta *m,
-                              uint64_t offset, void *p, size_t n)
+static struct err *fetch_range(struct node *node, const struct obj_key *key,
+                               const struct obj_meta *m, uint64_t offset, void *p, size_t n,
+                               bool *ret_unreachable)
 {
         const struct parcel row = { .bid = key->bid, .name = key->name, .meta = *m };
         /* Other targets have other bytes under the key of a slice. */
@@ -66,9 +67,24 @@ struct err *flow__fetch_range(void *node, const struct obj_key *key, const struc
         for (size_t done = 0; done < n; done += RANGE_MAX) {
                 struct range r = { node, offset + done, (char *)p + done,
                                    MIN(n - done, RANGE_MAX) };
-                TRY(flow__try_sources(node, &row, fetch_from, &r));
+                TRY(flow__search_sources(node, &row, fetch_from, &r, ret_unreachable));
         }
         return NULL;
+}
+
+struct err *flow__fetch_range(void *node, const struct obj_key *key, const struct obj_meta *m,
+                              uint64_t offset, void *p, size_t n)
+{
+        bool unreachable;
+        return fetch_range(node, key, m, offset, p, n, &unreachable);
+}
+
+struct err *flow__fetch_lost_range(struct node *node, const struct obj_key *key,
+                                   const struct obj_meta *m, uint64_t offset, void *p, size_t n)
+{
+        bool unreachable = false;
+        struct err *e = fetch_range(node, key, m, offset, p, n, &unreachable);
+        return unreachable ? err_first(err_static(ERR_TIMEOUT), e) : e;
 }
 
 static struct err *fetch_staged(void *data, uint64_t offset, void *p, size_t n, size_t *ret_n)

@@ -9,10 +9,14 @@
 #include "flow/replica/stage.h"
 #include "net/rpc.h"
 
-/* See chunk_hooks.fetch. */
+/* Reads exactly n bytes of a version from other targets. UNAVAILABLE: no target has sent them. */
 MUST_CHECK struct err *flow__fetch_range(void *node, const struct obj_key *key,
                                          const struct obj_meta *m, uint64_t offset, void *p,
                                          size_t n);
+/* As flow__fetch_range(), with the errors of chunk_hooks.fetch. */
+MUST_CHECK struct err *flow__fetch_lost_range(struct node *node, const struct obj_key *key,
+                                              const struct obj_meta *m, uint64_t offset, void *p,
+                                              size_t n);
 
 /* The same from one target, which has the version as `there`. */
 MUST_CHECK struct err *flow__fetch_range_at(struct node *n, const struct cluster_member *at,

@@ -55,6 +55,15 @@ static struct err *try_source(struct node *n, const struct cluster_member *at,
 struct err *flow__try_sources(struct node *n, const struct parcel *row, use_source_fn *fn,
                               void *arg)
 {
+        bool unreachable;
+        return flow__search_sources(n, row, fn, arg, &unreachable);
+}
+
+struct err *flow__search_sources(struct node *n, const struct parcel *row, use_source_fn *fn,
+                                 void *arg, bool *ret_unreachable)
+{
+        bool unreachable = false;
+        *ret_unreachable = false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, row->bid);
         AUTO_FREE bool *holds = calloc(s->member_count, sizeof(*holds));
@@ -67,14 +76,17 @@ struct err *flow__try_sources(struct node *n, const struct parcel *row, use_sour
         for (unsigned round = 0; round < 2; round++) {
                 for (unsigned i = 0; i < s->member_count; i++) {
                         const struct cluster_member *m = &s->members[i];
+                        unreachable |= !m->up && is_other_target(s, m);
                         if (holds[i] != (round == 0) || !m->up || !is_other_target(s, m))
                                 continue;
                         struct err *e = try_source(n, m, row, fn, arg);
                         if (e == NULL || e->code == ERR_NO_SPACE)
                                 return e;
+                        unreachable |= e->code == ERR_UNAVAILABLE || e->code == ERR_TIMEOUT;
                         err_free(e);
                 }
         }
+        *ret_unreachable = unreachable && b != NULL && bucket_copies(&b->props) > 1;
         return err_new(ERR_UNAVAILABLE, "no target that responds has the data of this version");
 }
 

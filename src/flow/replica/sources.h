@@ -14,6 +14,10 @@ typedef struct err *use_source_fn(void *arg, const struct cluster_member *at,
  * succeeds. NO_SPACE ends the search. UNAVAILABLE: no call succeeded. */
 MUST_CHECK struct err *flow__try_sources(struct node *n, const struct parcel *row,
                                          use_source_fn *fn, void *arg);
+/* As flow__try_sources(). *ret_unreachable: the search has failed, but a target that is down or
+ * unavailable may have a copy. */
+MUST_CHECK struct err *flow__search_sources(struct node *n, const struct parcel *row,
+                                            use_source_fn *fn, void *arg, bool *ret_unreachable);
 /* Whether no other target can have intact data of the version: all of them respond, and have all
  * disks that may come back. */
 bool flow__data_is_lost(struct node *n, const struct parcel *row);

@@ -1017,6 +1017,7 @@ int main(int argc, char **argv)
                 cmocka_unit_test(test_holder_returns_with_an_old_copy),
                 cmocka_unit_test(test_owner_returns_with_a_deleted_version),
                 cmocka_unit_test(test_spread_data_loses_a_disk),
+                cmocka_unit_test(test_lost_chunk_is_only_at_an_unreachable_holder),
                 cmocka_unit_test(test_disk_returns_with_a_deleted_version),
                 cmocka_unit_test(test_disk_returns_after_its_name_has_moved),
                 cmocka_unit_test(test_disk_returns_after_a_purge),

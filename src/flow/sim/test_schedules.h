@@ -218,6 +218,31 @@ static void test_disk_is_lost_while_the_other_holder_is_down(void **state)
         end();
 }
 
+/* B has the chunk that A has lost, so a read must not report corrupt data while B cannot be reached. */
+static void test_lost_chunk_is_only_at_an_unreachable_holder(void **state)
+{
+        (void)state;
+        char data[OBJECT_MAX];
+        struct content *c;
+        start(4, 2, 0, false);
+        disks_open(A);
+        disks_spread();
+        world_inform_all();
+        must_write(PUT_SLICED);
+        lose_disk(A);
+        disk_is_given_up();
+        assert_ok(store_open_object(disks.store, &(struct obj_key){ w.bucket.bid, histories->name }, &c));
+        size_t size = (size_t)content_meta(c)->size;
+        w.caller = A;
+        B->running = false;
+        AUTO_ERR struct err *e = content_read(c, 0, data, size);
+        require(err_code(e) == ERR_UNAVAILABLE, "data that has an intact copy is reported as corrupt");
+        B->running = true;
+        assert_ok(content_read(c, 0, data, size));
+        content_unref(c);
+        end();
+}
+
 /* A keeps the record of its copy or slice. After the repair, its data must replace that of B. */
 static void test_spread_data_loses_a_disk(void **state)
 {
