@@ -6,6 +6,7 @@
 #include "cli/priv.h"
 #include "cli/usable.h"
 #include "cli/settings.h"
+#include "meta/bucket.h"
 #include "meta/name.h"
 
 static const char *text_of(const struct orlop_bucket *b, char buf[static 256])
@@ -29,6 +30,17 @@ static struct err *backend_bucket(struct str value, json_t **ret)
         return *ret ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+/* A bit mask, or the names that roles use. The API takes the mask as a decimal string. */
+static struct err *access_mask(struct str value, json_t **ret)
+{
+        uint64_t bits;
+        if (!access_parse(value, &bits))
+                return err_new(ERR_INVALID, "access: expected ro, rw, su, a number, or names such as GET,PUT, not \"" STR_FMT "\"",
+                               STR_ARG(value));
+        *ret = json_sprintf("%" PRIu64, bits);
+        return *ret ? NULL : err_static(ERR_NO_MEMORY);
+}
+
 static struct err *typed(const json_t *like, const char *key, struct str value, json_t **ret)
 {
         bool b;
@@ -37,6 +49,8 @@ static struct err *typed(const json_t *like, const char *key, struct str value, 
         const char *type = !like && describe_find(DESCRIBE_BUCKET, str_of(key), &d) ? d.type : "";
         if (strcmp(key, "backend_bck") == 0)
                 return backend_bucket(value, ret);
+        if (strcmp(key, "access") == 0)
+                return access_mask(value, ret);
         if (json_is_boolean(like) || strcmp(type, "bool") == 0 || strcmp(key, "force") == 0) {
                 if (!str_bool(value, &b))
                         return err_new(ERR_INVALID, "%s: expected true or false, not \"" STR_FMT "\"", key, STR_ARG(value));

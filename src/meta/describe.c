@@ -23,7 +23,7 @@ static const struct row bucket_rows[] = {
 
 static const struct row rows[] = {
         USED("access", "Bit mask of the operations that the bucket allows, in both APIs. The "
-                       "default allows all."),
+                       "default allows all. The orlop command also takes ro, rw, su, or names such as GET,PUT."),
         USED("auth.client_auth_required",
              "Require a token, signature or client certificate for every request."),
         USED("auth.oidc.allowed_iss",
