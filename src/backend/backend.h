@@ -83,6 +83,9 @@ bool backends_are_ending(struct backends *be);
 typedef struct err *backend_fence_fn(void *arg, bool may_wait);
 /* Sets that function for this thread. Null removes it. */
 void backend_set_fence(backend_fence_fn *check, void *arg);
+/* Sets, for this thread, a function that tells whether its work is no longer wanted. A call then fails after two seconds of
+ * silence, as after a timeout, and is not repeated. Null removes the function. */
+void backend_set_stopped(bool (*stopped)(void *arg), void *arg);
 /* When no call is under way. Null is fine. */
 void backends_free(struct backends *be);
 /* Whether this node can reach what the bucket lives in: clouds of its provider, or that cluster. be may be null. */

@@ -240,7 +240,7 @@ struct err *cloud_send(const struct cloud_call *c, cloud_once_fn *once, void *ar
                         cloud_pace_adapt(be, c->bucket, c->method, turn, again.throttled);
                 tries += again.silent ? 2 : 0;
                 unsigned most = again.throttled && limit->enabled && limit->num_retries > 0 ? 1 + (unsigned)limit->num_retries : TRIES;
-                if (e == NULL || !again.again || tries >= most || backends_are_ending(be))
+                if (e == NULL || !again.again || tries >= most || backends_are_ending(be) || cloud_caller_is_stopped())
                         return e;
                 err_free(e);
                 int64_t began = clock_mono_ns();

@@ -5,8 +5,31 @@
 #include "os/pool.h"
 
 #define SILENCE_MIN_NS (5 * NS_PER_SEC)
+#define STOPPED_SILENCE_NS (2 * NS_PER_SEC) /* a cloud that responds can still finish a write */
 #define PROBE_EVERY_NS NS_PER_SEC
 #define FORGET_NS (10 * NS_PER_SEC) /* without a probe */
+
+static _Thread_local struct {
+        bool (*check)(void *arg);
+        void *arg;
+} stop;
+
+void backend_set_stopped(bool (*stopped)(void *arg), void *arg)
+{
+        stop.check = stopped;
+        stop.arg = arg;
+}
+
+bool cloud_caller_is_stopped(void)
+{
+        return stop.check != NULL && stop.check(stop.arg);
+}
+
+static bool is_unwanted(void *unused, int64_t waited_ns)
+{
+        (void)unused;
+        return waited_ns >= STOPPED_SILENCE_NS && cloud_caller_is_stopped();
+}
 
 static uint64_t hash_of(const struct bucket *b)
 {
@@ -47,11 +70,17 @@ static bool blocks_other_requests(void *outage, int64_t waited_ns)
                workers.queued[POOL_BACKEND] > 0;
 }
 
+static bool ends_read(void *outage, int64_t waited_ns)
+{
+        return is_unwanted(NULL, waited_ns) || blocks_other_requests(outage, waited_ns);
+}
+
 void cloud_outage_watch(struct backends *be, const struct bucket *b, struct http_client_request *rq)
 {
+        rq->times_out = is_unwanted;
         if (be->o.pool == NULL || !cloud_is_read(rq->method))
                 return;
-        rq->times_out = blocks_other_requests;
+        rq->times_out = ends_read;
         rq->times_out_arg = entry_of(be, hash_of(b));
 }
 

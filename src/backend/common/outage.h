@@ -24,5 +24,7 @@ void cloud_outage_watch(struct backends *be, const struct bucket *b,
 /* Records how a request that was sent at began_ns has ended. */
 void cloud_outage_note(struct backends *be, const struct bucket *b, int64_t began_ns,
                        bool timed_out);
+/* See backend_set_stopped(). cloud_outage_watch() also ends the requests of such a caller. */
+bool cloud_caller_is_stopped(void);
 
 #endif

@@ -21,6 +21,7 @@
 #include "flow/cloud/pieces.h"
 #include "flow/cloud/fill.h"
 #include "flow/own/begin.h"
+#include "flow/own/cause.h"
 #include "flow/own/claim.h"
 #include "flow/own/pins.h"
 #include "flow/work.h"
@@ -193,6 +194,38 @@ static bool is_alone(struct flow_arrival *v)
 {
         LOCK_SCOPE(&v->node->work->lock);
         return v->refs == 1;
+}
+
+/* The thread that does a fetch for others too. */
+struct leader {
+        struct flow_arrival *arrival;
+        struct change_cause cause;
+};
+
+static bool is_unwanted(void *leader)
+{
+        const struct leader *l = leader;
+        return l->cause.stopped != NULL && l->cause.stopped(l->cause.stopped_arg) && is_alone(l->arrival);
+}
+
+/* The end of the leader's job must not fail other readers. */
+static struct change_cause shared_cause(struct leader *l)
+{
+        struct change_cause cause = l->cause;
+        cause.stopped = is_unwanted;
+        cause.stopped_arg = l;
+        return cause;
+}
+
+/* Waits for news of the fetch, with its lock held. False: this thread's job was stopped. */
+static bool await_news_locked(struct flow_arrival *v)
+{
+        if (cond_wait_until(&v->moved, &v->lock, clock_mono_ns() + LOOK_NS))
+                return true;
+        mutex_unlock(&v->lock); /* the check can take other locks */
+        bool stopped = flow_cause_is_stopped();
+        mutex_lock(&v->lock);
+        return !stopped;
 }
 
 /* ---- the work ---- */
@@ -378,7 +411,7 @@ static struct err *bring(struct flow_arrival *v)
                 if (e == NULL)
                         e = finish(v);
                 bool passes = err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_PRECONDITION;
-                if (!undo(v) || !passes || v->uncached || i == TRIES)
+                if (!undo(v) || !passes || v->uncached || i == TRIES || flow_cause_is_stopped())
                         return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_UNAVAILABLE, "the object changed in the cloud while it was being read") : e;
                 err_free(e);
                 TRY(begin(v));
@@ -427,7 +460,7 @@ static struct err *wait_end(struct flow_arrival *v, const struct flow_fetch_opti
         while (v->state != ENDED) {
                 (void)cond_wait_until(&v->moved, &v->lock, clock_mono_ns() + LOOK_NS);
                 mutex_unlock(&v->lock);
-                if (o != NULL && o->go_on != NULL && !o->go_on(o->arg, 0))
+                if ((o != NULL && o->go_on != NULL && !o->go_on(o->arg, 0)) || flow_cause_is_stopped())
                         return err_static(ERR_CANCELLED);
                 mutex_lock(&v->lock);
         }
@@ -437,6 +470,8 @@ static struct err *wait_end(struct flow_arrival *v, const struct flow_fetch_opti
 
 static struct err *do_all(struct flow_arrival *v)
 {
+        struct leader leader = { v, flow_cause() };
+        CAUSE_SCOPE(shared_cause(&leader));
         bool here = false;
         struct err *e = claim_and_begin(v, &here);
         if (e == NULL && !here)
@@ -542,6 +577,8 @@ static bool hand_over(struct flow_arrival *v)
 
 static struct err *start(struct flow_arrival *v, bool *ret_coming)
 {
+        struct leader leader = { v, flow_cause() };
+        CAUSE_SCOPE(shared_cause(&leader));
         bool here = false;
         struct err *e = claim_and_begin(v, &here);
         v->task.run = work;
@@ -558,8 +595,10 @@ static struct err *start(struct flow_arrival *v, bool *ret_coming)
 static struct err *catch_up(struct flow_arrival *v, bool *ret_coming)
 {
         LOCK_SCOPE(&v->lock);
+        *ret_coming = false;
         while (v->state != COMING && v->state != ENDED)
-                cond_wait(&v->moved, &v->lock);
+                if (!await_news_locked(v))
+                        return err_static(ERR_CANCELLED);
         *ret_coming = v->state == COMING;
         v->shown |= *ret_coming;
         return *ret_coming ? NULL : outcome(v);
@@ -610,10 +649,13 @@ static uint64_t readable(const struct flow_arrival *v)
         return v->state == COMING ? MIN(v->arrived, v->meta.size - 1) : 0;
 }
 
-static void wait_for(struct flow_arrival *v, uint64_t offset)
+/* False: this thread's job was stopped. */
+static bool wait_for(struct flow_arrival *v, uint64_t offset)
 {
         while (v->state != ENDED && readable(v) <= offset)
-                cond_wait(&v->moved, &v->lock);
+                if (!await_news_locked(v))
+                        return false;
+        return true;
 }
 
 static bool is_near(uint64_t bytes)
@@ -625,7 +667,8 @@ static int arriving_file(void *follower, uint64_t offset, uint64_t *ret_n)
 {
         struct flow_arrival *v = ((struct follower *)follower)->arrival;
         LOCK_SCOPE(&v->lock);
-        wait_for(v, offset);
+        if (!wait_for(v, offset))
+                return -1;
         uint64_t there = MIN(v->in_file, readable(v));
         if (v->state == ENDED || v->source < 0 || there <= offset || !is_near(v->arrived - offset))
                 return -1;
@@ -655,13 +698,16 @@ static struct err *read_arriving(void *follower, uint64_t offset, void *p, size_
         struct flow_arrival *v = ((struct follower *)follower)->arrival;
         *ret_n = n;
         mutex_lock(&v->lock);
-        wait_for(v, offset);
+        bool wanted = wait_for(v, offset);
         v->reading++;
-        while (v->state == COMING && v->writing)
+        while (wanted && v->state == COMING && v->writing)
                 cond_wait(&v->moved, &v->lock);
         v->reading--;
         cond_broadcast(&v->moved);
-        wait_for(v, offset); /* it may be on its way into the store by now */
+        if (!wanted || !wait_for(v, offset)) { /* it may be on its way into the store by now */
+                mutex_unlock(&v->lock);
+                return err_static(ERR_CANCELLED);
+        }
         if (v->state != ENDED) {
                 *ret_n = (size_t)MIN((uint64_t)n, readable(v) - offset);
                 struct err *e = store_put_read(v->fill.put, offset, p, *ret_n);

@@ -20,6 +20,7 @@
 #define NEWS_WAIT_NS (5 * NS_PER_SEC)
 #define RECORD_WAIT_NS (5 * NS_PER_SEC)
 #define FETCH_WAIT_NS (600 * NS_PER_SEC) /* a large object out of a cloud */
+#define STOPPED_WAIT_NS (2 * NS_PER_SEC)
 #define ASK_AGAIN_NS (20 * NS_PER_MS)
 #define STAT_WAIT_NS (15 * NS_PER_SEC) /* the other may have to settle first */
 #define SLOWEST_BYTES_PER_S (UINT64_C(8) << 20)
@@ -115,15 +116,29 @@ bool flow__ask_again(int64_t *deadline, struct err **e)
         return false;
 }
 
+static bool is_unwanted(void *unused, int64_t waited_ns)
+{
+        (void)unused;
+        return waited_ns >= STOPPED_WAIT_NS && flow_cause_is_stopped();
+}
+
+/* The owner of a cloud object may be waiting for a silent cloud, and a stopped job does not wait with it. */
+static void end_with_job(const struct bucket *b, struct rpc_request *rq)
+{
+        if (b != NULL && bck_is_remote(&b->bck) && flow_cause().stopped != NULL)
+                rq->gives_up = is_unwanted;
+}
+
 /* One message about an object, and its answer as it is. */
 static struct err *ask_about(struct node *n, const struct cluster_member *m, const struct rpc_spec *spec, const struct bucket *b, struct str name, int64_t deadline,
                              size_t max, struct buf *answer)
 {
         const struct obj_key key = { b->bid, name };
         bool answered = false;
-        const struct rpc_request rq = { .deadline_ns = deadline, .max = max, .ret_answered = &answered };
+        struct rpc_request rq = { .deadline_ns = deadline, .max = max, .ret_answered = &answered };
+        end_with_job(b, &rq);
         struct err *e = flow__peer_err(flow__call(n, m, RPC_ARGS(spec, &key), rq, answer), m->id);
-        return answered ? e : expect_failover(n, b, e);
+        return answered || flow_cause_is_stopped() ? e : expect_failover(n, b, e);
 }
 
 static struct err *ask_meta(struct node *n, const struct cluster_member *m, const struct rpc_spec *spec, const struct bucket *b, struct str name,
@@ -270,7 +285,8 @@ static struct err *outgoing_read(void *arg, void *p, size_t n, size_t *ret_n)
         return NULL;
 }
 
-static struct err *send_parcels(struct node *n, const struct cluster_member *m, struct rpc_args args,
+/* `b` is the bucket of a write, and null for a transfer between targets. */
+static struct err *send_parcels(struct node *n, const struct cluster_member *m, const struct bucket *b, struct rpc_args args,
                                 const struct flow_sending *list, unsigned count, size_t max, struct buf *answer, bool *ret_begun)
 {
         struct outgoing o = { .node = n, .list = list, .count = count };
@@ -284,6 +300,7 @@ static struct err *send_parcels(struct node *n, const struct cluster_member *m, 
                 rq.idle_timeout_ns += (int64_t)(list->source.origin->size / SLOWEST_BYTES_PER_S) * NS_PER_SEC;
         else if (count == 1 && list->parcel.no_content) /* or while it fetches the data, slowly beside its clients */
                 rq.idle_timeout_ns += (int64_t)(list->parcel.meta.size / SLOWEST_BYTES_PER_S) * 8 * NS_PER_SEC;
+        end_with_job(b, &rq);
         struct err *e = outgoing_rewind(&o);
         if (e == NULL)
                 e = flow__call(n, m, args, rq, answer);
@@ -302,7 +319,7 @@ struct err *flow__peer_send(struct node *n, const struct cluster_member *m, uint
         AUTO_BUF struct buf answer = BUF_INIT;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct objects_args q = { epoch, str_of(s->target != NULL ? s->target->id : "") };
-        TRY(flow__peer_err(send_parcels(n, m, RPC_ARGS(&flow__objects_spec, &q), list, count, (size_t)count * PARCEL_RESULT, &answer, NULL), m->id));
+        TRY(flow__peer_err(send_parcels(n, m, NULL, RPC_ARGS(&flow__objects_spec, &q), list, count, (size_t)count * PARCEL_RESULT, &answer, NULL), m->id));
         for (unsigned i = 0; i < count; i++)
                 TRY(flow__peer_err(parcel_result_decode(buf_str(&answer), i, &list[i].result), m->id));
         return NULL;
@@ -334,7 +351,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
                 ASSERT(o->key->by.kind != ENCRYPTION_CUSTOMER);
                 q.master_key = str_of(o->key->by.name);
         }
-        struct err *e = send_parcels(n, m, RPC_ARGS(&flow__write_spec, &q), &one, 1, PARCEL_RECORD_MAX + 4, &answer, &begun);
+        struct err *e = send_parcels(n, m, b, RPC_ARGS(&flow__write_spec, &q), &one, 1, PARCEL_RECORD_MAX + 4, &answer, &begun);
         enum err_code code = err_code(e);
         if (bck_is_remote(&b->bck) && (code == ERR_FORBIDDEN || code == ERR_NOT_IMPLEMENTED || code == ERR_REMOTE_BUCKET_NOT_FOUND))
                 return e; /* the cloud's refusal, which a retry does not change */

@@ -30,10 +30,17 @@ bool job__is_outdated(struct job *j)
         return j->outdated;
 }
 
-struct change_cause job__cause(const struct job *j)
+static bool is_stopped(void *job)
+{
+        return job__aborted(job);
+}
+
+struct change_cause job__cause(struct job *j)
 {
         return (struct change_cause){ .fence = j->plan != NULL ? job__epoch(j) : 0,
-                                      .since = j->repeats ? j->since : 0 };
+                                      .since = j->repeats ? j->since : 0,
+                                      .stopped = is_stopped,
+                                      .stopped_arg = j };
 }
 
 void job__mark_repeated(const struct job *j)

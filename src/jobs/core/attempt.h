@@ -16,7 +16,7 @@ MUST_CHECK struct err *job__run_attempts(struct job *j, void *plan);
 /* Whether the current attempt will be repeated, so that its errors do not count. */
 bool job__is_outdated(struct job *j);
 /* The fence and the condition of the current attempt, for the core's threads. */
-struct change_cause job__cause(const struct job *j);
+struct change_cause job__cause(struct job *j);
 /* Treats this thread's writes as repeated ones, until the caller's CAUSE_SCOPE ends. */
 void job__mark_repeated(const struct job *j);
 /* As crew_run(), with the job's fence on every thread. */

@@ -390,10 +390,20 @@ static struct err *abort_if_due(void *arg, const struct upload_info *u)
         return NULL;
 }
 
+static bool has_rule_for_uploads(const struct s3_life *rules)
+{
+        for (unsigned i = 0; i < rules->n; i++)
+                if (rules->rules[i].enabled && rules->rules[i].abort_days != 0)
+                        return true;
+        return false;
+}
+
 static struct err *abort_uploads(struct life *l)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct bucket *b;
+        if (!has_rule_for_uploads(&l->rules)) /* listing them fails while a disk is away */
+                return NULL;
         TRY(job__bucket(l->job, l->bid, &snap, &b));
         unsigned tries = 0;
         struct err *e;
