@@ -19,11 +19,8 @@ static struct err *unknown(struct str id)
         return err_new(ERR_NODE_NOT_FOUND, "node \"" STR_FMT "\" does not exist", STR_ARG(id));
 }
 
-struct err *cluster_node_set_flags(struct cluster *c, struct str id, unsigned set, unsigned clear)
+static struct err *set_flags(struct state *s, struct str id, unsigned set, unsigned clear)
 {
-        AUTO_CHANGE struct change ch = { .c = NULL };
-        TRY(cluster__change_begin(c, &ch));
-        struct state *s = &ch.next;
         struct member *m = cluster__state_member_of(s, id);
         if (!m)
                 return unknown(id);
@@ -38,8 +35,22 @@ struct err *cluster_node_set_flags(struct cluster *c, struct str id, unsigned se
                 m->m.proxy_flags = (m->m.proxy_flags | set) & ~clear;
         if (target)
                 m->m.target_flags = (m->m.target_flags | set) & ~clear;
-        TRY(cluster__state_place(s, false));
+        return NULL;
+}
+
+struct err *cluster_nodes_set_flags(struct cluster *c, const struct str *ids, unsigned n, unsigned set, unsigned clear)
+{
+        AUTO_CHANGE struct change ch = { .c = NULL };
+        TRY(cluster__change_begin(c, &ch));
+        for (unsigned i = 0; i < n; i++)
+                TRY(set_flags(&ch.next, ids[i], set, clear));
+        TRY(cluster__state_place(&ch.next, false));
         return cluster__change_commit(&ch);
+}
+
+struct err *cluster_node_set_flags(struct cluster *c, struct str id, unsigned set, unsigned clear)
+{
+        return cluster_nodes_set_flags(c, &id, 1, set, clear);
 }
 
 /* Whether something may be lost with this target: it owns keys, or has not said that it is clean. */

@@ -396,6 +396,8 @@ MUST_CHECK struct err *cluster_authority_change(struct cluster *c, bool new, boo
  * the member's id). A target's set of
  * owners follows. NODE_NOT_FOUND; INVALID for the primary itself (maintenance, decommission). */
 MUST_CHECK struct err *cluster_node_set_flags(struct cluster *c, struct str id, unsigned set, unsigned clear);
+/* The same for several nodes, with one new map. */
+MUST_CHECK struct err *cluster_nodes_set_flags(struct cluster *c, const struct str *ids, unsigned n, unsigned set, unsigned clear);
 /* Leader: forgets a member for good: it leaves the map, its certificate is refused. While it may still hold something that nobody else has: CONFLICT
  * unless lost is set (then that is
  * gone). NODE_NOT_FOUND; INVALID for the primary itself. */

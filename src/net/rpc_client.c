@@ -151,12 +151,16 @@ static struct err *peer_error(struct http_reply *r, const char *peer, const stru
         AUTO_BUF struct buf b = BUF_INIT;
         int status = http_reply_status(r);
         struct err *e = http_reply_read_all(r, RPC_ERROR_MAX, &b);
-        http_reply_close(r);
-        if (e)
-                return err_wrap(e, "%s", peer);
         if (rq->ret_answered)
-                *rq->ret_answered = true;
-        return rpc__error_read(buf_str(&b), status, peer, rq->ret_extra);
+                *rq->ret_answered = !e;
+        if (e)
+                e = err_wrap(e, "%s", peer);
+        else if (rq->method && strcmp(rq->method, "HEAD") == 0)
+                e = rpc__error_of_head(http_reply_header(r, STR(RPC_ERROR_HEADER)), status, peer);
+        else
+                e = rpc__error_read(buf_str(&b), status, peer, rq->ret_extra);
+        http_reply_close(r);
+        return e;
 }
 
 struct err *rpc_start(struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq,

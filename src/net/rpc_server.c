@@ -126,6 +126,8 @@ static void answer_error(struct http_req *rq, struct http_resp *rs, struct err *
         err_free(e);
         char *copy = b.bad || b.n > RPC_ERROR_MAX ? NULL : arena_dup(rq->arena, b.p, b.n);
         http_resp_status(rs, rpc__error_status(code));
+        if (rq->method == HTTP_HEAD)
+                http_resp_header(rs, RPC_ERROR_HEADER, str_of(err_code_name(code)));
         http_resp_header(rs, "Content-Type", STR("application/json"));
         if (copy)
                 http_resp_mem(rs, (struct str){ copy, b.n }, NULL, NULL);

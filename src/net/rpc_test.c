@@ -65,6 +65,21 @@ static struct err *do_fail(struct rpc_req *rq)
         return err_wrap(err_new(ERR_CONFLICT, "inner"), "outer \"%s\"", "quoted");
 }
 
+static struct err *do_refuse(struct rpc_req *rq)
+{
+        struct str code = rpc_query(rq, "code");
+        return err_static(err_code_find(code.p, code.n));
+}
+
+/* Refuses a HEAD as release 0.6.0 does: with a status alone. */
+static struct err *do_refuse_by_status(struct rpc_req *rq)
+{
+        uint64_t status;
+        TRY(rpc_query_u64(rq, "status", 0, &status));
+        http_resp_status(rq->resp, (int)status);
+        return NULL;
+}
+
 static uint64_t sum_of(const char *p, size_t n, uint64_t sum)
 {
         for (size_t i = 0; i < n; i++)
@@ -194,6 +209,13 @@ static const struct rpc_route routes[] = {
         { .method = "POST", .path = "/v1/echo/", .prefix = true, .cls = POOL_CONTROL, .handle = do_echo },
         { .method = "POST", .path = "/v1/join", .anonymous = true, .cls = POOL_CONTROL, .handle = do_echo },
         { .method = "GET", .path = "/v1/fail", .cls = POOL_CONTROL, .handle = do_fail },
+        { .method = "GET", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
+        { .method = "HEAD", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
+        { .method = "PUT", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
+        { .method = "POST", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
+        { .method = "PATCH", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
+        { .method = "DELETE", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
+        { .method = "HEAD", .path = "/v1/status", .cls = POOL_CONTROL, .handle = do_refuse_by_status },
         { .method = "PUT", .path = "/v1/data", .cls = POOL_PEER, .handle = do_upload },
         { .method = "GET", .path = "/v1/data", .cls = POOL_PEER, .handle = do_download },
         { .method = "GET", .path = "/v1/parts", .cls = POOL_PEER, .handle = do_parts },
@@ -365,6 +387,33 @@ static void test_errors(void **state)
         e = rpc_call(k.c, &k.peer, "GET", "/v1/slow", STR_NONE, clock_mono_ns() + 20 * NS_PER_MS, 0, NULL);
         slow_is_held = false;
         assert_err(e, ERR_TIMEOUT);
+        caller_fini(&k);
+}
+
+static void expect_refusal(struct caller *k, const char *method, const char *target, enum err_code want)
+{
+        bool answered = false;
+        const struct rpc_request rq = { .method = method, .target = str_of(target), .ret_answered = &answered };
+        assert_err(rpc_call_with(k->c, &k->peer, &rq, NULL), want);
+        assert_true(answered);
+}
+
+static void test_every_method_keeps_its_error(void **state)
+{
+        static const char *const methods[] = { "GET", "HEAD", "PUT", "POST", "PATCH", "DELETE" };
+        static const enum err_code codes[] = { ERR_NOT_OWNER, ERR_NOT_PRIMARY, ERR_STARTING, ERR_OVERLOAD, ERR_BUCKET_NOT_FOUND };
+        struct caller k;
+        char target[64];
+        (void)state;
+        caller_init(&k, &node_b);
+        for (size_t m = 0; m < ARRAY_LEN(methods); m++)
+                for (size_t i = 0; i < ARRAY_LEN(codes); i++) {
+                        snprintf(target, sizeof(target), "/v1/refuse?code=%s", err_code_name(codes[i]));
+                        expect_refusal(&k, methods[m], target, codes[i]);
+                }
+        expect_refusal(&k, "HEAD", "/v1/status?status=503", ERR_NOT_OWNER);
+        expect_refusal(&k, "HEAD", "/v1/status?status=404", ERR_NOT_FOUND);
+        expect_refusal(&k, "HEAD", "/v1/status?status=500", ERR_INTERNAL);
         caller_fini(&k);
 }
 
@@ -918,6 +967,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_json),           cmocka_unit_test(test_errors),
+                cmocka_unit_test(test_every_method_keeps_its_error),
                 cmocka_unit_test(test_who_may_call),   cmocka_unit_test(test_refused_upload),
                 cmocka_unit_test(test_streams),        cmocka_unit_test(test_pending),
                 cmocka_unit_test(test_owed_outcomes),

@@ -236,78 +236,95 @@ static struct err *decode_change(struct api_req *r, struct change *ret)
         return NULL;
 }
 
-/* The document first: if this primary dies in between, nothing is flagged for ever without one who
- * looks after it. A node without content is done at once, so its flags come first. */
-static struct err *leave(struct api_req *r, const char *id, bool has_target, struct str flagged, unsigned flags,
-                         const struct leave_wish *w)
+static bool has_target(const struct change *c, const struct subject *s)
 {
-        struct cluster *c = r->node->cluster;
-        if (!has_target) {
-                TRY(cluster_node_set_flags(c, flagged, flags, 0));
-                return api__leave_put(r->api, id, w);
-        }
-        TRY(api__leave_put(r->api, id, w));
-        struct err *e = cluster_node_set_flags(c, flagged, flags, 0);
-        if (e != NULL)
-                log_err(LOG_WARN, LOG_FOLDER, api__leave_drop(r->api, id), "undo a failed membership change");
+        return ends_process(c->action) ? s->member->target[0] != '\0' : s->target;
+}
+
+/* The node that the document of a departure names. */
+static const char *leaver_of(const struct change *c, const struct subject *s)
+{
+        return has_target(c, s) ? s->member->target : s->member->proxy;
+}
+
+static struct leave_wish wish_of(const struct change *c)
+{
+        bool decommission = c->action == DECOMMISSION_NODE;
+        if (c->action == START_MAINTENANCE)
+                return (struct leave_wish){ .kind = LEAVE_MAINTENANCE };
+        return (struct leave_wish){ .kind = decommission ? LEAVE_DECOMMISSION : LEAVE_SHUTDOWN,
+                                    .rm_user_data = decommission && c->args.rm_user_data,
+                                    .keep_initial_config = c->args.keep_initial_config,
+                                    .no_shutdown = decommission && c->args.no_shutdown,
+                                    .at_once = c->args.skip_rebalance };
+}
+
+/* The documents first: if this primary dies in between, nothing is flagged for ever without one who
+ * looks after it. A node without content is done at once, so its flags come first. */
+static struct err *leave(struct api_req *r, const struct change *c, const struct str *ids)
+{
+        const struct leave_wish w = wish_of(c);
+        unsigned flag = c->action == DECOMMISSION_NODE ? NODE_DECOMMISSION : NODE_MAINTENANCE, tried = 0;
+        struct err *e = NULL;
+        for (; e == NULL && tried < c->n; tried++)
+                if (has_target(c, &c->list[tried]))
+                        e = api__leave_put(r->api, leaver_of(c, &c->list[tried]), &w);
+        if (e == NULL)
+                e = cluster_nodes_set_flags(r->node->cluster, ids, c->n, flag, 0);
+        for (unsigned i = 0; e != NULL && i < tried; i++)
+                if (has_target(c, &c->list[i]))
+                        log_err(LOG_WARN, LOG_FOLDER, api__leave_drop(r->api, leaver_of(c, &c->list[i])), "undo a failed membership change");
+        for (unsigned i = 0; e == NULL && ends_process(c->action) && i < c->n; i++)
+                if (!has_target(c, &c->list[i]))
+                        e = api__leave_put(r->api, leaver_of(c, &c->list[i]), &w);
         return e;
 }
 
-static struct err *maintain(struct api_req *r, const struct subject *s)
+/* wire: a node that is in the requested state is skipped. */
+static bool is_done(const struct change *c, const struct subject *s)
 {
-        static const struct leave_wish wish = { .kind = LEAVE_MAINTENANCE };
-        if ((s->flags & NODE_MAINTENANCE) != 0)
-                return NULL; /* wire: skipped */
-        if (!s->target)
-                return cluster_node_set_flags(r->node->cluster, str_of(s->id), NODE_MAINTENANCE, 0);
-        return leave(r, s->id, true, str_of(s->id), NODE_MAINTENANCE, &wish);
+        if (c->action == STOP_MAINTENANCE)
+                return !((s->flags | (s->whole ? s->member->proxy_flags : 0)) & NODE_MAINTENANCE);
+        return c->action == START_MAINTENANCE && (s->flags & NODE_MAINTENANCE);
 }
 
-static struct err *end_process(struct api_req *r, const struct change *c, const struct subject *s)
+/* All nodes change with one map, because requests cannot follow several maps in quick succession. */
+static struct err *apply(struct api_req *r, const struct change *c, const struct subject *list, unsigned n)
 {
-        const struct cluster_member *m = s->member;
-        bool decommission = c->action == DECOMMISSION_NODE;
-        struct leave_wish w = { .kind = decommission ? LEAVE_DECOMMISSION : LEAVE_SHUTDOWN,
-                                .rm_user_data = decommission && c->args.rm_user_data,
-                                .keep_initial_config = c->args.keep_initial_config,
-                                .no_shutdown = decommission && c->args.no_shutdown,
-                                .at_once = c->args.skip_rebalance };
-        bool has_target = m->target[0] != '\0';
-        return leave(r, has_target ? m->target : m->proxy, has_target, str_of(m->id),
-                     decommission ? NODE_DECOMMISSION : NODE_MAINTENANCE, &w);
-}
-
-static struct err *apply(struct api_req *r, const struct change *c, const struct subject *s)
-{
-        switch (c->action) {
-        case START_MAINTENANCE:
-                return maintain(r, s);
-        case STOP_MAINTENANCE:
-                if (!((s->flags | (s->whole ? s->member->proxy_flags : 0)) & NODE_MAINTENANCE))
-                        return NULL; /* wire: fine as well */
-                TRY(api__leave_drop(r->api, s->id));
-                /* Of both nodes of the process: it may have been shut down as a whole. */
-                return cluster_node_set_flags(r->node->cluster, str_of(s->member->id), 0,
-                                              NODE_MAINTENANCE | NODE_POST_REBALANCE);
-        case REMOVE_UNSAFE:
-                return flow_member_remove(r->node, str_of(s->member->id), true);
-        case SHUTDOWN_NODE:
-        case DECOMMISSION_NODE:
-                break;
+        struct change rest = { c->action, c->args, arena_alloc(r->arena, n * sizeof(*list)), 0 };
+        struct str *ids = arena_alloc(r->arena, n * sizeof(*ids));
+        if (rest.list == NULL || ids == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (const struct subject *s = list; s < list + n; s++) {
+                if (is_done(c, s))
+                        continue;
+                /* Maintenance ends for both nodes of a process, which may have been shut down as a whole. */
+                ids[rest.n] = str_of(c->action == START_MAINTENANCE ? s->id : s->member->id);
+                rest.list[rest.n++] = *s;
         }
-        return end_process(r, c, s);
+        if (rest.n == 0)
+                return NULL;
+        if (c->action == REMOVE_UNSAFE) {
+                ASSERT(rest.n == 1);
+                return flow_member_remove(r->node, ids[0], true);
+        }
+        if (c->action != STOP_MAINTENANCE)
+                return leave(r, &rest, ids);
+        for (unsigned i = 0; i < rest.n; i++)
+                TRY(api__leave_drop(r->api, rest.list[i].id));
+        return cluster_nodes_set_flags(r->node->cluster, ids, rest.n, 0, NODE_MAINTENANCE | NODE_POST_REBALANCE);
 }
 
-/* One node's; without a rebalance if so wished: whatever epoch the change makes, nothing begins by
+/* Without a rebalance if so wished: whatever epoch the change makes, nothing begins by
  * itself. */
-static struct err *change_one(struct api_req *r, const struct change *c, const struct subject *s)
+static struct err *change_nodes(struct api_req *r, const struct change *c, const struct subject *list, unsigned n)
 {
         AUTO_SNAPSHOT const struct snapshot *before = cluster_pin(r->node->cluster);
         uint64_t next = before->placement.epoch + 1;
         if (!c->args.skip_rebalance)
-                return apply(r, c, s);
+                return apply(r, c, list, n);
         TRY(jobs_rebalance_skip(r->api->jobs, next, false));
-        struct err *e = apply(r, c, s);
+        struct err *e = apply(r, c, list, n);
         AUTO_SNAPSHOT const struct snapshot *after = cluster_pin(r->node->cluster);
         if (after->placement.epoch < next)
                 e = err_first(e, jobs_rebalance_skip(r->api->jobs, next, true));
@@ -320,8 +337,13 @@ struct err *api__member_change(struct api_req *r)
         struct change c = { .n = 0 };
         char id[40] = "";
         TRY(decode_change(r, &c));
+        /* A node that does not wait for a rebalance may be removed before the next one's document is written. */
+        bool singly = c.action == REMOVE_UNSAFE || (ends_process(c.action) && c.args.skip_rebalance);
+        if (!singly)
+                TRY(change_nodes(r, &c, c.list, c.n));
         for (unsigned i = 0; i < c.n; i++) {
-                TRY(change_one(r, &c, &c.list[i]));
+                if (singly)
+                        TRY(change_nodes(r, &c, &c.list[i], 1));
                 log_info("%s of node %s%s", action_names[c.action], c.list[i].id,
                          c.args.skip_rebalance ? ", without a rebalance" : "");
         }

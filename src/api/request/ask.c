@@ -340,7 +340,7 @@ static struct err *attempt_at(struct api_req *r, const struct cluster_member *m,
                 return err_static(ERR_NO_MEMORY);
         struct err *e = pass_on(r, m, target, &answered, &index);
         bool lost = !answered && (err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT);
-        *ret_again = api__did_nothing(err_code(e), answered) || (lost && r->rq->method == HTTP_GET);
+        *ret_again = api__did_nothing(err_code(e), answered) || (lost && (r->rq->method == HTTP_GET || r->rq->method == HTTP_HEAD));
         *ret_lost = lost && !*ret_again;
         if (e == NULL && r->api->is_gateway && r->rq->method != HTTP_GET && r->rq->method != HTTP_HEAD)
                 api__wait_change(r, index);
