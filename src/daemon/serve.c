@@ -936,6 +936,17 @@ static void wait_for_end(struct service *v, const sigset_t *signals)
         }
 }
 
+static void print_ready(const struct service *v)
+{
+        char text[4096];
+        if (v->api != NULL && api_serves_console(v->api)) {
+                snprintf(text, sizeof(text), "console at %s/ui/\n", v->url);
+                logfile_print(v->log, str_of(text));
+        }
+        snprintf(text, sizeof(text), "S3 at %s\nready %s\n", v->s3_url, v->url);
+        logfile_print(v->log, str_of(text));
+}
+
 struct err *serve_check(struct settings *s)
 {
         struct service v = { .set = s };
@@ -966,9 +977,7 @@ struct err *serve(struct settings *s)
         starting_done();
         if (e == NULL) {
                 v.serving = true;
-                if (v.api != NULL && api_serves_console(v.api))
-                        fprintf(stderr, "console at %s/ui/\n", v.url);
-                fprintf(stderr, "S3 at %s\nready %s\n", v.s3_url, v.url);
+                print_ready(&v);
                 notify_manager("READY=1\nSTATUS=Serving");
                 wait_for_end(&v, &signals);
                 notify_manager("STOPPING=1");

@@ -4,18 +4,22 @@
  * and a new one begins; then the oldest are removed until all fit max_total. Without: stderr, and the last 256 KiB
  * in memory for queries.
  *
+ * Stderr and the file each have a queue and a thread (log_queue.h), so either may block.
+ *
  * Called with a line, we can not report our own failure by a line: what can not be written to the file goes to
  * stderr instead, and rotation is tried again with the next line. System calls here do not pass the fault layer,
- * whose counts must not depend on how much is logged. `lock` guards all that changes. */
+ * whose counts must not depend on how much is logged. `lock` guards all that changes, except the limits. */
 #include "os/logfile.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/log_queue.h"
 #include "os/logfile_priv.h"
 #include "os/thread.h"
 
@@ -24,8 +28,9 @@ enum { TAIL_SIZE = 256 * 1024, NAME_TEXT_MAX = 128, FILES_MAX = 1000 };
 struct logfile {
         struct mutex lock;
         char name[64];
-        uint64_t max_size, max_total;
+        _Atomic uint64_t max_size, max_total;
         bool to_stderr, alone;
+        struct log_queue *stderr_queue, *file_queue; /* null for a destination that is not used */
         int dirfd, fd; /* -1 without a directory */
         uint64_t size;
         unsigned seq;
@@ -159,24 +164,44 @@ static void write_raw(int fd, const char *p, size_t n)
         }
 }
 
+static void write_stderr(void *arg, struct str lines)
+{
+        (void)arg;
+        write_raw(STDERR_FILENO, lines.p, lines.n);
+}
+
+static void write_file(void *arg, struct str lines)
+{
+        struct logfile *l = arg;
+
+        mutex_lock(&l->lock);
+        if (l->size > 0 && l->size + lines.n > l->max_size)
+                err_free(rotate_locked(l));
+        bool written = write(l->fd, lines.p, lines.n) == (ssize_t)lines.n;
+        l->size += lines.n;
+        mutex_unlock(&l->lock);
+        if (!written && !l->to_stderr)
+                write_stderr(NULL, lines);
+}
+
 static void sink(void *arg, enum log_level level, const char *line, size_t n)
 {
         struct logfile *l = arg;
-        bool written = false;
 
         (void)level;
-        mutex_lock(&l->lock);
-        if (l->fd >= 0) {
-                if (l->size > 0 && l->size + n > l->max_size)
-                        err_free(rotate_locked(l));
-                written = write(l->fd, line, n) == (ssize_t)n;
-                l->size += n;
+        if (l->file_queue) {
+                log_queue_add(l->file_queue, (struct str){ line, n });
         } else {
+                LOCK_SCOPE(&l->lock);
                 to_tail_locked(l, line, n);
         }
-        mutex_unlock(&l->lock);
-        if (l->to_stderr || !written)
-                write_raw(STDERR_FILENO, line, n);
+        logfile_print(l, (struct str){ line, n });
+}
+
+void logfile_print(struct logfile *l, struct str lines)
+{
+        if (l->stderr_queue)
+                log_queue_add(l->stderr_queue, lines);
 }
 
 struct err *logfile_add(struct logfile *l, struct str lines)
@@ -221,6 +246,10 @@ struct err *logfile_open(const struct logfile_options *o, struct logfile **ret)
                 e = open_dir(l, o->dir);
         else if (!(l->tail = malloc(TAIL_SIZE)))
                 e = err_static(ERR_NO_MEMORY);
+        if (!e && !l->alone && o->dir)
+                e = log_queue_start("the log file", write_file, l, &l->file_queue);
+        if (!e && !l->alone && l->to_stderr)
+                e = log_queue_start("stderr", write_stderr, NULL, &l->stderr_queue);
         if (e) {
                 logfile_close(l);
                 return err_wrap(e, "open log %s", o->dir ? o->dir : "");
@@ -237,6 +266,9 @@ void logfile_close(struct logfile *l)
                 return;
         if (!l->alone)
                 log_set_sink(NULL, NULL);
+        (void)log_queue_stop(l->stderr_queue);
+        if (!log_queue_stop(l->file_queue))
+                return; /* its thread still uses the file */
         cleanup_fd(&l->fd);
         cleanup_fd(&l->dirfd);
         mutex_fini(&l->lock);
@@ -246,13 +278,14 @@ void logfile_close(struct logfile *l)
 
 void logfile_set_limits(struct logfile *l, uint64_t max_size, uint64_t max_total)
 {
-        LOCK_SCOPE(&l->lock);
         l->max_size = max_size;
         l->max_total = max_total;
 }
 
 struct err *logfile_rotate(struct logfile *l)
 {
+        if (l->file_queue && log_queue_is_stuck(l->file_queue))
+                return err_new(ERR_UNAVAILABLE, "the disk of %s.log does not respond", l->name);
         LOCK_SCOPE(&l->lock);
         return l->fd >= 0 ? rotate_locked(l) : NULL;
 }

@@ -23,6 +23,8 @@ MUST_CHECK struct err *logfile_open(const struct logfile_options *o, struct logf
 void logfile_close(struct logfile *l);
 /* Appends lines to the current file, all or none. Of one that is alone. Any thread. IO. */
 MUST_CHECK struct err *logfile_add(struct logfile *l, struct str lines);
+/* Writes lines to stderr alone, as they are and in order with the log. Any thread. */
+void logfile_print(struct logfile *l, struct str lines);
 /* Replaces the limits of logfile_options. Any thread. */
 void logfile_set_limits(struct logfile *l, uint64_t max_size, uint64_t max_total);
 /* Starts a new file now. */
