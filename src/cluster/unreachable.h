@@ -14,6 +14,8 @@ MUST_CHECK struct err *cluster_report_unreachable(struct cluster *c, const char 
 MUST_CHECK struct err *cluster_withdraw(struct cluster *c, bool out);
 /* Whether a write to the state directory has made no progress for 20 s. The node then sends no heartbeats. */
 bool cluster_state_hangs(struct cluster *c);
+/* The state directory, if cluster_state_hangs(). Otherwise null. */
+const char *cluster_hung_state_directory(struct cluster *c);
 /* The median time of the last three writes to the state directory. 0: unknown. */
 int64_t cluster_state_write_ns(struct cluster *c);
 /* Whether this mountpath is also the node's state directory. */

@@ -30,6 +30,9 @@ MUST_CHECK struct err *store_mountpath_abandon(struct store *s, unsigned index);
 /* Says that the caller holds a key's write lock, or a scarce worker, while it writes this data. The writes then end with
  * UNAVAILABLE if the disk hangs, at the cost of a copy. After a failed write, the put must be aborted. */
 void store_put_under_lock(struct put *p);
+/* Writes the buffered data, which store_put_read() would otherwise write without a time limit. UNAVAILABLE if the disk
+ * hangs. After an error, the put must be aborted. */
+MUST_CHECK struct err *store_put_flush(struct put *p);
 /* Whether the put's disk was taken out for a hang. That disk cannot return before the put has ended. Never blocks. */
 bool store_put_disk_has_left(const struct put *p);
 /* Enables the abandoned disks that respond again, and repeats failed tries after a pause. Returns whether there was one. */

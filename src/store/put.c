@@ -279,6 +279,15 @@ struct err *store_put_write(struct put *p, const void *data, size_t n)
         return e;
 }
 
+struct err *store_put_flush(struct put *p)
+{
+        struct err *e = p->chunks ? chunk_writer_flush(p->chunks) : p->writer ? disk_writer_flush(p->mp, &p->writer) : NULL;
+        if (err_code(e) == ERR_IO && !p->chunks)
+                store__io_error(p->mp);
+        p->lost |= e != NULL;
+        return before_commit(p->mp, &p->key, e);
+}
+
 /* A write of lent bytes must not be split between two files, as can happen where chunks begin. */
 struct lent store_put_lend(struct put *p)
 {

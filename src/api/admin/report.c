@@ -159,7 +159,10 @@ static void add_silent_node(struct report *r, const struct cluster_member *m)
                 say(r->problems, "node %s %s", m->id, m->up ? "does not respond" : "is down");
         const json_t *share = json_object_get(r->down_shares, m->id);
         add_disks(r, m, share);
-        if (stores && json_array_size(json_object_get(share, "disks")) > 0)
+        if (text(share, "state_hangs")[0] != '\0')
+                say(r->blockers, "node %s has left service, because the disk of its state directory %s does not respond: repair "
+                                 "that disk, and the node returns by itself", m->id, text(share, "state_hangs"));
+        else if (stores && json_array_size(json_object_get(share, "disks")) > 0)
                 say(r->blockers, "node %s has left service and has a faulty disk: repair that, or declare the node lost with \"orlop cluster "
                                  "remove %s --lost\"", m->id, m->id);
         else if (stores && !m->up)

@@ -35,6 +35,7 @@ void report_metadata_share(struct cluster *c, const struct snapshot *s, json_t *
         struct cluster_condition condition;
         cluster_condition(c, &condition);
         set_text(share, condition.state_gone ? "state_gone" : "state_error", condition.state_error);
+        set_text(share, "state_hangs", cluster_hung_state_directory(c));
         set_text(share, "vote_hindrance", condition.hindrance);
         set_text(share, "stale", cluster_staleness(c));
         if (condition.differs_at != 0)

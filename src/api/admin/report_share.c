@@ -370,7 +370,7 @@ json_t *report_gather_down(struct api *a, const struct snapshot *s)
         json_t *shares = json_object();
         size_t n = 0;
         for (unsigned i = 0; i < s->member_count && calls != NULL; i++)
-                if (!s->members[i].up && s->members[i].target[0] != '\0' && strcmp(s->members[i].id, s->member_id) != 0)
+                if (!s->members[i].up && strcmp(s->members[i].id, s->member_id) != 0)
                         calls[n++] = (struct rpc_fan){ .peer = cluster_peer_of(&s->members[i]), .rq = rq };
         if (n > 0)
                 rpc_fanout(cluster_rpc(a->node->cluster), calls, n, clock_mono_ns() + DOWN_CALL_NS);

@@ -77,6 +77,11 @@ bool cluster_state_hangs(struct cluster *c)
         return clock_mono_ns() - MAX(since_ns, atomic_load(&c->many->state_backlog.write_ns)) > HUNG_NS;
 }
 
+const char *cluster_hung_state_directory(struct cluster *c)
+{
+        return cluster_state_hangs(c) ? c->many->state_path : NULL;
+}
+
 int64_t cluster_state_write_ns(struct cluster *c)
 {
         int64_t x = c->places.took_ns[0], y = c->places.took_ns[1], z = c->places.took_ns[2];

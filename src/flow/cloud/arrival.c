@@ -31,6 +31,7 @@
 #include "os/pool.h"
 #include "os/sysinfo.h"
 #include "os/trace.h"
+#include "store/faults.h"
 
 #define CLAIM_WAIT_NS (300 * NS_PER_SEC) /* others may be moving a large content */
 #define LOOK_NS (200 * NS_PER_MS)        /* how often who waits is asked whether he still does */
@@ -307,6 +308,8 @@ static struct err *take(struct flow_arrival *v, struct str piece)
         v->writing = true;
         mutex_unlock(&v->lock);
         struct err *e = flow__fill_write(&v->fill, piece.p, piece.n);
+        if (e == NULL && v->meta.size >= FOLLOWED) /* followers read with the lock held */
+                e = store_put_flush(v->fill.put);
         int fd = e == NULL ? store_put_file(v->fill.put, &there) : -1;
         LOCK_SCOPE(&v->lock);
         v->writing = false;

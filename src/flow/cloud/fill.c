@@ -7,6 +7,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "s3/when.h"
+#include "store/faults.h"
 
 static int64_t cloud_mtime(struct str custom)
 {
@@ -37,7 +38,9 @@ struct err *flow__fill_begin(struct cache_fill *f)
                 return err_static(ERR_NO_MEMORY);
         if (f->of.size > 0 && is_counted(f))
                 TRY(flow__room_check(f->node, f->bucket, f->name, f->of.size));
-        return flow__store_put_begin(f->node, &key, (int64_t)f->of.size, &f->put);
+        TRY(flow__store_put_begin(f->node, &key, (int64_t)f->of.size, &f->put));
+        store_put_under_lock(f->put); /* other readers and writers of the key wait for this one */
+        return NULL;
 }
 
 struct err *flow__fill_write(void *fill, const void *p, size_t n)

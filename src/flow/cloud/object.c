@@ -30,6 +30,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "s3/read.h"
+#include "store/faults.h"
 #include "store/slices.h"
 #include "store/unstored.h"
 
@@ -305,6 +306,8 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         e = judge(n, b, name, &attrs->cond, a, &c.condition);
         if (e == NULL)
                 e = flow_resolve_tags(n, b, name, a, &about.custom, NULL);
+        if (e == NULL)
+                e = store_put_flush(put);
         if (e == NULL)
                 e = store_put_read(
                         put, 0, NULL,

@@ -5,6 +5,7 @@
 
 #include "base/digest.h"
 #include "flow/own/kept_index.h"
+#include "store/faults.h"
 
 #define KEY_MAX 96
 #define BUCKET_STEM (sizeof(FLOW_PIECE_PREFIX) - 1 + 16)
@@ -74,6 +75,7 @@ static struct err *keep(const struct flow_pieces *p, uint64_t index, struct str 
         buf_add_lstr(&custom, p->name);
         TRY(buf_err(&custom));
         TRY(store_put_begin(p->store, &key, (int64_t)data.n, SPACE_FOR_CLIENT, &put));
+        store_put_under_lock(put); /* the reader needs no copy, so a hung disk must not hold it */
         struct err *e = store_put_write(put, data.p, data.n);
         if (e != NULL) {
                 store_put_abort(put);

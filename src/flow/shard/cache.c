@@ -12,6 +12,7 @@
 #include "flow/object/decrypt.h"
 #include "flow/work.h"
 #include "os/sysinfo.h"
+#include "store/faults.h"
 
 #define MAX_SHARE 16                 /* of the memory */
 #define MAX_DEFAULT ((size_t)64 << 20)
@@ -146,6 +147,7 @@ static struct err *keep(struct node *n, const struct bucket *b, struct str name,
         TRY(buf_err(&custom));
         attrs.custom = buf_str(&custom);
         TRY(store_put_begin(n->store, &key, (int64_t)(flow_key_exists(&data_key) ? s3_sealed_size(bytes.n) : bytes.n), SPACE_FOR_CLIENT, &put));
+        store_put_under_lock(put); /* other readers of the shard wait for its index */
         struct err *e = write_index(put, &data_key, bytes);
         if (e != NULL) {
                 store_put_abort(put);

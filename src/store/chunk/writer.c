@@ -171,6 +171,12 @@ struct err *chunk_writer_write(struct chunk_writer *w, const void *data, size_t 
         return remember(w, write_chunks(w, (struct str){ data, n }, under_lock));
 }
 
+struct err *chunk_writer_flush(struct chunk_writer *w)
+{
+        TRY(check_intact(w));
+        return w->file ? remember(w, blame(w->disk, disk_writer_flush(w->disk, &w->file))) : NULL;
+}
+
 struct lent chunk_writer_lend(struct chunk_writer *w)
 {
         if (!w->file)

@@ -16,6 +16,8 @@ MUST_CHECK struct err *chunk_writer_new(struct joined *into, struct mountpath *h
 /* Appends bytes. See store_put_under_lock() for the flag. After an error, all further calls fail. */
 MUST_CHECK struct err *chunk_writer_write(struct chunk_writer *w, const void *data, size_t n,
                                           bool under_lock);
+/* See store_put_flush(). */
+MUST_CHECK struct err *chunk_writer_flush(struct chunk_writer *w);
 /* See content_writer_write_back(). */
 void chunk_writer_write_back(struct chunk_writer *w);
 /* Reads what was written. After one call, several threads may read until the next write. */

@@ -43,6 +43,11 @@ int content_writer_file(const struct content_writer *w, uint64_t *ret_size)
         return w->fd;
 }
 
+bool content_writer_is_flushed(const struct content_writer *w)
+{
+        return w->fill == 0 && w->direct == NULL;
+}
+
 struct content_id content_writer_id(const struct content_writer *w)
 {
         return w->id;

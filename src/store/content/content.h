@@ -66,6 +66,8 @@ MUST_CHECK struct err *content_writer_suspend(struct content_writer *w, bool fas
 MUST_CHECK struct err *content_writer_read(struct content_writer *w, uint64_t offset, void *p, size_t n);
 /* The file, and how much of the data it has by now, from its first byte on: less than was written while some is buffered. */
 int content_writer_file(const struct content_writer *w, uint64_t *ret_size);
+/* Whether content_writer_read() would write nothing first. */
+bool content_writer_is_flushed(const struct content_writer *w);
 /* Writes checksums and self-description, syncs unless fast, and gives the file its name in content/ (synced directory
  * too). Ends the writer whatever the outcome. */
 MUST_CHECK struct err *content_writer_finish(struct content_writer *w, struct str self, bool fast);

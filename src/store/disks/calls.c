@@ -15,6 +15,7 @@ struct call {
                 CREATE,
                 RESUME,
                 WRITE,
+                FLUSH,
                 SUSPEND,
                 FINISH,
                 FINISH_APPEND,
@@ -55,6 +56,8 @@ static struct err *perform(void *call)
                 return content_writer_resume(dir, c->id, (uint64_t)c->size, &c->writer);
         case WRITE:
                 return content_writer_write(w, c->base.bytes.p, c->base.bytes.n);
+        case FLUSH:
+                return content_writer_read(w, 0, NULL, 0);
         case SUSPEND:
                 c->writer = NULL;
                 c->id = content_writer_id(w);
@@ -158,6 +161,16 @@ void disk_writer_go_direct(struct mountpath *mp, struct content_writer *w, int64
 struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w, struct str data)
 {
         struct call c = { .kind = WRITE, .base.mp = mp, .writer = *w, .base.bytes = data };
+        struct err *e = run(&c);
+        *w = c.writer;
+        return e;
+}
+
+struct err *disk_writer_flush(struct mountpath *mp, struct content_writer **w)
+{
+        if (content_writer_is_flushed(*w))
+                return NULL;
+        struct call c = { .kind = FLUSH, .base.mp = mp, .writer = *w };
         struct err *e = run(&c);
         *w = c.writer;
         return e;

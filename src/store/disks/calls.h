@@ -19,6 +19,8 @@ void disk_writer_go_direct(struct mountpath *mp, struct content_writer *w, int64
 /* See content_writer_write(). Copies the data. *w becomes null if the helper keeps the writer. */
 MUST_CHECK struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w,
                                          struct str data);
+/* Writes the buffered data. *w becomes null if the helper keeps the writer. */
+MUST_CHECK struct err *disk_writer_flush(struct mountpath *mp, struct content_writer **w);
 /* See content_writer_finish(). */
 MUST_CHECK struct err *disk_writer_finish(struct mountpath *mp, struct content_writer *w,
                                           struct str self, bool fast);
