@@ -268,7 +268,7 @@ void logfile_close(struct logfile *l)
                 log_set_sink(NULL, NULL);
         (void)log_queue_stop(l->stderr_queue);
         if (!log_queue_stop(l->file_queue))
-                return; /* its thread still uses the file */
+                return; /* the queue's thread still uses the file */
         cleanup_fd(&l->fd);
         cleanup_fd(&l->dirfd);
         mutex_fini(&l->lock);

@@ -122,10 +122,15 @@ static bool is_unwanted(void *unused, int64_t waited_ns)
         return waited_ns >= STOPPED_WAIT_NS && flow_cause_is_stopped();
 }
 
-/* The owner of a cloud object may be waiting for a silent cloud, and a stopped job does not wait with it. */
+static bool owner_calls_cloud(const struct bucket *b)
+{
+        return b != NULL && bck_is_remote(&b->bck);
+}
+
+/* A stopped job does not wait for an owner whose cloud is silent. */
 static void end_with_job(const struct bucket *b, struct rpc_request *rq)
 {
-        if (b != NULL && bck_is_remote(&b->bck) && flow_cause().stopped != NULL)
+        if (owner_calls_cloud(b) && flow_cause().stopped != NULL)
                 rq->gives_up = is_unwanted;
 }
 
@@ -353,7 +358,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         }
         struct err *e = send_parcels(n, m, b, RPC_ARGS(&flow__write_spec, &q), &one, 1, PARCEL_RECORD_MAX + 4, &answer, &begun);
         enum err_code code = err_code(e);
-        if (bck_is_remote(&b->bck) && (code == ERR_FORBIDDEN || code == ERR_NOT_IMPLEMENTED || code == ERR_REMOTE_BUCKET_NOT_FOUND))
+        if (owner_calls_cloud(b) && (code == ERR_FORBIDDEN || code == ERR_NOT_IMPLEMENTED || code == ERR_REMOTE_BUCKET_NOT_FOUND))
                 return e; /* the cloud's refusal, which a retry does not change */
         if (code == ERR_EXISTS) /* the owner cannot decide obj_cond.since */
                 return e;

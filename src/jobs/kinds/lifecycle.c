@@ -402,7 +402,7 @@ static struct err *abort_uploads(struct life *l)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct bucket *b;
-        if (!has_rule_for_uploads(&l->rules)) /* listing them fails while a disk is away */
+        if (!has_rule_for_uploads(&l->rules)) /* a listing of uploads fails while a disk is away */
                 return NULL;
         TRY(job__bucket(l->job, l->bid, &snap, &b));
         unsigned tries = 0;
