@@ -10,7 +10,7 @@ enum tls_result tls_writev_more(struct tls_conn *c, const struct iovec *iov, uns
 /* Frees the unused part of the connection's buffers. After a write has returned TLS_WANT_WRITE, the result says how many
  * of its bytes are encrypted already. The caller may free them, and call tls_flush() instead of repeating the write. */
 size_t tls_shrink(struct tls_conn *c);
-/* Sends those encrypted bytes. With TLS_OK, all of them count as written. */
+/* Sends the bytes that tls_shrink() has reported. With TLS_OK, they count as written. */
 enum tls_result tls_flush(struct tls_conn *c);
 /* The bytes that the peer has sent since the previous call, even if they complete no record. `read`
  * is what tls_read() has returned meanwhile, and is the result between nodes. */

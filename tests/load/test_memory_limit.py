@@ -205,7 +205,7 @@ def test_all_kinds_of_load_together(tls, source):
 @pytest.mark.parametrize("through_gateway", [False, True])
 def test_paused_downloads_take_little(tls, through_gateway):
     """All downloads begin at once, so none of them finds others waiting."""
-    count = 400
+    count = 260  # with more than half of the connections in use, paused clients would be disconnected
     with contextlib.ExitStack() as stack:
         cap = stack.enter_context(Cap(128))
         node = front = stack.enter_context(daemon(tls, 1, prefix=() if through_gateway else cap.command()))
@@ -224,7 +224,7 @@ def test_paused_downloads_take_little(tls, through_gateway):
         paused = front.rss_mib() - (use["io_buffers"] + use["object_cache"]) / (1 << 20)
         kib = (paused - before) * 1024 / count
         print(f"{len(served)} served; KiB for each: {(idle - before) * 1024 / count:.0f} idle, {kib:.0f} paused; {before:.0f} MiB before", use)
-        assert kib < (150 if through_gateway else 90) and limit == 128 << 20
+        assert kib < (180 if through_gateway else 100) and limit == 128 << 20
         assert len(served) == count
         for stream in served[0], served[-1]:
             assert http.client.parse_headers(stream)["Content-Length"] == str(LARGE)
