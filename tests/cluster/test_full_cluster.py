@@ -249,12 +249,21 @@ def test_large_repairs_do_not_starve_each_other(full_cluster):
 
 @pytest.mark.own_cluster
 def test_an_owner_without_disks_for_the_mirror_relays_reads(cluster, admin):
+    """The owner's refused copies must leave no files either, or repeated reads and repairs would fill its disk."""
     admin.orlop("bucket", "create", "ais://data", *(f"--props={prop}" for prop in MIRRORED))
     objects = {f"o{i}": os.urandom(100 * KIB) for i in range(40)}
+    member = cluster.members[1]
+    admin.orlop("mountpath", "detach", member.dirs[1], "--node", member.ids()["target"])
+    member.dirs.pop()
+    member.stop()
+    cluster.wait_map(lambda smap: len(smap["tmap"]) == 2)
     with admin.wire() as w:
         for name, data in objects.items():
             w.expect(w.put("data", name, data))
-        member = cluster.members[1]
-        admin.orlop("mountpath", "detach", member.dirs[1], "--node", member.ids()["target"], "--give-up")
+        member.start()
+        cluster.wait_map(lambda smap: len(smap["tmap"]) == 3)
         for name, data in objects.items():
             assert w.expect(w.get("data", name))[2] == data
+    admin.orlop("config", "set", "rebalance.enabled=false")
+    admin.orlop("cluster", "rebalance", "stop", status=None)
+    until("the end of the refused copies", lambda: not any((member.dirs[0] / "orlop/content").glob("??/*")))

@@ -3,6 +3,7 @@
 #define ORLOP_STORE_COMMIT_COMMIT_H
 
 #include "store/engine.h"
+#include "store/unstored.h"
 #include "store/names.h"
 
 struct mirror_file;
@@ -36,7 +37,7 @@ struct commit_row {
 static inline bool store__may_have_happened(const struct err *e)
 {
         enum err_code code = err_code(e);
-        return code == ERR_IO || code == ERR_NO_SPACE || code == ERR_UNAVAILABLE;
+        return code == ERR_IO || code == ERR_NO_SPACE || (code == ERR_UNAVAILABLE && !store__is_uncommitted(e));
 }
 /* Adds them to a batch. */
 void store__add_rows(struct records_batch *b, struct records *r, const struct commit_row *rows, unsigned n);
