@@ -180,13 +180,14 @@ static void print_job(const struct cli_job *j)
 }
 
 /* These kinds only count ordinary requests, and would keep `job ls --running` from ever being empty. */
-static void drop_activity(json_t *nodes)
+static void drop_activity(json_t *nodes, bool keep_batches)
 {
-        static const char *const kinds[] = { "list", "put-copies", "ec-put", "ec-get", "ec-resp" };
+        static const char *const kinds[] = { "get-batch", "list",   "put-copies",
+                                             "ec-put",    "ec-get", "ec-resp" };
         const char *node;
         json_t *snaps;
         json_object_foreach(nodes, node, snaps)
-                for (size_t k = 0; k < ARRAY_LEN(kinds); k++)
+                for (size_t k = keep_batches ? 1 : 0; k < ARRAY_LEN(kinds); k++)
                         for (size_t i = json_array_size(snaps); i > 0; i--)
                                 if (strcmp(cli__field(json_array_get(snaps, i - 1), "kind"), kinds[k]) == 0)
                                         json_array_remove(snaps, i - 1);
@@ -200,7 +201,7 @@ static int print_jobs(struct cli *c, const struct cli_args *a, const char *id)
         if (code)
                 return code == CLI_NOT_FOUND && !id[0] ? CLI_OK : code;
         if (!id[0] && !cli_has(a, "kind"))
-                drop_activity(nodes);
+                drop_activity(nodes, c->json);
         AUTO_FREE struct cli_job *jobs = gather(nodes, &n);
         if (!jobs)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));

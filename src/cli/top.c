@@ -11,6 +11,7 @@
 /* Of one target, or of all. */
 struct rates {
         double get, get_bytes, get_ms, put, put_bytes, put_ms, other, errors; /* per second; ms: each */
+        double batches, batch_objects, batch_bytes; /* per second; get_bytes includes the last */
         uint64_t busy, full;                                                  /* the busiest disk, the fullest mountpath; per cent */
         const char *wrong; /* what keeps it from taking writes, or ""; borrowed from the reading */
 };
@@ -54,7 +55,14 @@ static struct rates rates_of(const json_t *stats, const json_t *earlier, double 
         r.put = grown(now, before, "put.n");
         r.get_ms = r.get > 0 ? grown(now, before, "get.ns.total") / r.get / 1e6 : 0;
         r.put_ms = r.put > 0 ? grown(now, before, "put.ns.total") / r.put / 1e6 : 0;
-        r.get_bytes = grown(now, before, "get.size") / seconds;
+        r.batches = grown(now, before, "getbatch.n") / seconds;
+        r.batch_objects =
+                (grown(now, before, "getbatch.obj.n") + grown(now, before, "getbatch.file.n")) /
+                seconds;
+        r.batch_bytes = (grown(now, before, "getbatch.obj.size") +
+                         grown(now, before, "getbatch.file.size")) /
+                        seconds;
+        r.get_bytes = grown(now, before, "get.size") / seconds + r.batch_bytes;
         r.put_bytes = grown(now, before, "put.size") / seconds;
         r.get /= seconds;
         r.put /= seconds;
@@ -80,6 +88,9 @@ static void add(struct rates *sum, const struct rates *r)
         sum->put = put;
         sum->get_bytes += r->get_bytes;
         sum->put_bytes += r->put_bytes;
+        sum->batches += r->batches;
+        sum->batch_objects += r->batch_objects;
+        sum->batch_bytes += r->batch_bytes;
         sum->other += r->other;
         sum->errors += r->errors;
         sum->busy = MAX(sum->busy, r->busy);
@@ -94,15 +105,27 @@ static void print_row(const char *name, const char *host, const struct rates *r)
                r->other, r->errors, r->busy, r->full, host);
 }
 
-static void write_row(struct json_w *w, const char *name, const struct rates *r)
+static void print_batches(const struct rates *r)
+{
+        char objects[32], bytes[32];
+        printf("batches: %.1f/s, with %s objects/s and %s/s, which the bytes of GET include\n",
+               r->batches, cli__count((uint64_t)(r->batch_objects + 0.5), objects),
+               cli__bytes((uint64_t)r->batch_bytes, bytes));
+}
+
+static void write_row(struct json_w *w, const char *name, const struct rates *r, double seconds)
 {
         jw_object(w, name);
+        jw_double(w, "seconds", seconds);
         jw_double(w, "get_per_s", r->get);
         jw_double(w, "get_bytes_per_s", r->get_bytes);
         jw_double(w, "get_ms", r->get_ms);
         jw_double(w, "put_per_s", r->put);
         jw_double(w, "put_bytes_per_s", r->put_bytes);
         jw_double(w, "put_ms", r->put_ms);
+        jw_double(w, "batch_per_s", r->batches);
+        jw_double(w, "batch_objects_per_s", r->batch_objects);
+        jw_double(w, "batch_bytes_per_s", r->batch_bytes);
         jw_double(w, "other_per_s", r->other);
         jw_double(w, "errors_per_s", r->errors);
         jw_uint(w, "disk_busy_pct", r->busy);
@@ -131,7 +154,7 @@ static void show(const struct cli *c, const struct reading *now, const struct re
                 struct rates r = rates_of(stats, json_object_get(before->targets, id), seconds);
                 add(&all, &r);
                 if (c->json)
-                        write_row(&w, id, &r);
+                        write_row(&w, id, &r, seconds);
                 else
                         print_row(id, c->tty_out ? cli_hosts_in(c, id) : "", &r);
         }
@@ -139,6 +162,8 @@ static void show(const struct cli *c, const struct reading *now, const struct re
                 cli__json_end(&w);
         else if (json_object_size(now->targets) > 1)
                 print_row("all", "", &all);
+        if (!c->json && all.batches > 0)
+                print_batches(&all);
         json_object_foreach(now->targets, id, stats)
         {
                 const char *wrong = cli__field(json_object_get(stats, "capacity"), "cs_err");

@@ -25,7 +25,7 @@ static struct err *append_end(struct api_req *r, void *arg, struct err *e)
         TRY(flow_append_failed(r->node, r->bucket, r->object, api_param(r, "append_handle"), piece, e));
         api_reply_empty(r, 200);
         http_resp_header(r->rs, "Ais-Append-Handle", str_of(piece->handle));
-        api__count_done(r, API_OP_APPEND, 0);
+        api__count_done(r, API_OP_APPEND, piece->size);
         return NULL;
 }
 

@@ -119,6 +119,8 @@ struct many {
         struct buf *out, first;        /* first: what was written before there was a body */
         bool by_place;
         uint32_t at;                   /* of the index: next to be looked at */
+        struct flow_stats *stats;      /* the size is not known ahead, so each step is counted */
+        uint64_t bid;
 };
 
 static void many_release(void *arg)
@@ -182,6 +184,8 @@ static struct err *many_next(void *arg, struct buf *out, bool *ret_end)
                 TRY(archive_reader_read(m->reader, p, STEP, &n));
                 TRY(n > 0 ? archive_writer_write(m->writer, p, n) : begin_match(m, ret_end));
         }
+        stat_add_of(m->stats, stat_series(m->stats, m->bid, NULL), STAT_GET_SIZE,
+                    (int64_t)(out->n - before));
         return buf_err(out);
 }
 
@@ -224,6 +228,8 @@ static struct err *send_many(struct api_req *r, struct flow_shard **s, const str
         char text[192];
         if (m == NULL)
                 return err_static(ERR_NO_MEMORY);
+        m->stats = &r->node->stats;
+        m->bid = r->bucket->bid;
         m->shard = *s;
         *s = NULL;
         struct err *e = begin_many(m, q);

@@ -82,8 +82,16 @@ function recordRates(nodes) {
       const [value, before] = [tracker[name] ?? 0, previous.trackers.get(id)[name] ?? 0];
       return value >= before ? value - before : value;
     });
-    const of = op => ({ requests: grown(`${op}.n`) / seconds, bytes: grown(`${op}.size`) / seconds, ms: grown(`${op}.ns.total`) / (grown(`${op}.n`) || 1) / 1e6 });
-    rates.push({ at: reading.at, get: of('get'), put: of('put') });
+    const of = (op, requests, sizes) => ({
+      requests: sum(requests, grown) / seconds,
+      bytes: sum(sizes, grown) / seconds,
+      ms: grown(`${op}.ns.total`) / (grown(`${op}.n`) || 1) / 1e6,
+    });
+    rates.push({
+      at: reading.at,
+      get: of('get', ['get.n', 'getbatch.n'], ['get.size', 'getbatch.obj.size', 'getbatch.file.size']),
+      put: of('put', ['put.n', 'append.n'], ['put.size']),
+    });
     rates.splice(0, rates.length - RATES_KEPT);
   }
   previous = reading;
@@ -112,8 +120,8 @@ function jobOf(parts) {
   };
 }
 
-// Counts, listings, reads and writes are requests rather than work, and a running ETL is a job for as long as it exists.
-const NOT_SHOWN = ['summary-bck', 'list', 'put-copies', 'ec-put', 'ec-get', 'ec-resp', 'etl-inline'];
+// Counts, listings, batches, reads and writes are requests rather than work, and a running ETL is a job for as long as it exists.
+const NOT_SHOWN = ['summary-bck', 'list', 'get-batch', 'put-copies', 'ec-put', 'ec-get', 'ec-resp', 'etl-inline'];
 
 export async function loadJobs(onlyRunning, signal) {
   const targets = await askJson('cluster?what=qryxstats', {}, { signal });
