@@ -20,6 +20,7 @@
 #include "api/s3/can.h"
 #include "api/s3/keys.h"
 #include "api/s3/kms.h"
+#include "cluster/member_url.h"
 #include "flow/site/losses.h"
 #include "os/clock.h"
 
@@ -33,6 +34,7 @@ static void write_member(struct api_req *r, struct json_w *w, const struct clust
         jw_cstr(w, "target", m->target);
         jw_cstr(w, "host", m->host);
         jw_uint(w, "port", m->port);
+        jw_cstr(w, "url", snapshot_member_url(s, m));
         jw_bool(w, "up", m->up);
         jw_bool(w, "voter", m->voter);
         jw_bool(w, "votes", cluster_member_votes(r->node->cluster, m));

@@ -2,14 +2,16 @@
 
 import base64
 import hashlib
+import itertools
 import json
 import re
 import threading
 
+import pytest
 from playwright.sync_api import expect
 
 from bed import PASSWORD, orlop
-from lib.orlop import Follower
+from lib.orlop import Follower, until
 from lib.signer import Request
 
 
@@ -33,6 +35,34 @@ def test_overview(admin, bed):
     admin.check("overview")
     admin.click("Full check")
     expect(admin.dialog).to_contain_text("Your data is safe")
+
+
+def test_system_buckets_come_last(admin, bed):
+    bed.wire.expect(bed.request("POST", "/s3/landscapes/unfinished?uploads"), 200)
+    options = admin.open("can").main.get_by_label("Bucket").locator("option")
+    expect(options.last).to_have_text(re.compile(r"^ais://\.sys"))
+    expect(admin.main.get_by_label("Bucket")).to_have_value(re.compile(r"^ais://\w"))
+    expect(admin.open().main.get_by_role("group", name="Buckets").get_by_role("row").nth(1)).not_to_contain_text(".sys")
+    bed.orlop("uploads", "rm", "ais://landscapes/unfinished")
+
+
+def test_overview_counts_batches(admin, bed):
+    """The page's own rates, times their intervals, add up to the bytes of the batch."""
+    size = len(bed.s3("GET", "landscapes", "shards/train-000.tar"))
+    admin.open().sees("Your data is safe")
+
+    def rates():
+        return admin.page.evaluate("import('./lib/cluster.js').then(async m => (await m.loadNodes(new AbortController().signal)).rates)")
+
+    def shown():
+        return sum(b["get"]["bytes"] * (b["at"] - a["at"]) / 1000 for a, b in itertools.pairwise(rates()) if a["at"] >= since)
+
+    began = admin.page.evaluate("Date.now()")
+    since = until("a new rate", lambda: [rate for rate in rates() if rate["at"] > began])[0]["at"]
+    bed.orlop("get-batch", "ais://landscapes", "/dev/null", *["shards/train-000.tar"] * 20)
+    until("the bytes of the batch", lambda: shown() == pytest.approx(20 * size, rel=0.1))
+    kinds = admin.page.evaluate("import('./lib/cluster.js').then(async m => (await m.loadJobs(false)).map(job => job.kind))")
+    assert "get-batch" not in kinds and "get-batch" in bed.orlop("job", "ls", "--json")
 
 
 def test_overview_shows_replication(admin, bed):

@@ -46,10 +46,15 @@ def test_node_down(admin, bed, tmp_path):
     member = next(m for m in members(bed) if m["port"] == victim.cluster_port)
     admin.open().sees("some data has only one copy")
     address = f"{member['host']}:{member['port']}"
+    assert "one more voter" not in bed.orlop("health")
     victim.kill()
     admin.sees("Some data is unavailable", f"Node {member['id']} ({address}) is down", "2 of 3")
     for command in "health", "status", "doctor", "cluster nodes", "cluster show":
         assert address in bed.orlop(*command.split(), check=False), command
+    admin.sees("If one more voter fails, the whole cluster stops")
+    assert "one more voter would stop the whole cluster" in bed.orlop("health", check=False)
+    expect(admin.main.get_by_role("group", name="Nodes").get_by_role("row").filter(has_text=member["id"])).to_contain_text(f"{victim.host}:{victim.port}")
+    admin.sees("A target does not report its space")
     admin.check("down-overview")
     admin.open("buckets")
     expect(admin.row("scratch")).to_contain_text("Unavailable")

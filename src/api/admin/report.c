@@ -579,6 +579,10 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         }
         gateway_list_judge(shares, warnings);
         AUTO_JSON json_t *majority = o->lost != NULL ? add_majority(&r) : NULL;
+        bool bare = r.serving && report_majority_is_bare(a->node->cluster, s, shares);
+        if (bare)
+                say(warnings, "the loss of one more voter would stop the whole cluster, whatever "
+                              "the redundancy of its buckets: bring back the missing proxies");
         if (detailed) {
                 report_domains(a->node->cluster, s, notes);
                 TRY(shares_warn(s, warnings));
@@ -601,6 +605,8 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
                 json_object_set(*ret, "warnings", warnings);
         if (*ret != NULL)
                 json_object_set(*ret, "usable", usable);
+        if (*ret != NULL)
+                json_object_set_new(*ret, "majority_at_risk", json_boolean(bare));
         if (*ret != NULL && majority != NULL)
                 json_object_set(*ret, "majority", majority);
         if (*ret != NULL && o->lost != NULL)

@@ -38,6 +38,8 @@ json_t *report_gather_down(struct api *a, const struct snapshot *s);
 MUST_CHECK struct err *report_read_without(struct api_req *r, struct str list, struct report_options *o);
 /* Whether a majority of the voters can vote without the lost members, as JSON. Null at a node that does not know the voters. */
 json_t *report_majority(struct cluster *c, const struct snapshot *s, const json_t *shares, const bool *lost);
+/* Whether a proxy is missing or a voter cannot vote, and the loss of one more voter would stop the cluster. */
+bool report_majority_is_bare(struct cluster *c, const struct snapshot *s, const json_t *shares);
 /* Whether the lost members may stop now, from a report that was built without them. */
 bool report_may_stop(const struct snapshot *s, const bool *lost, const json_t *report);
 /* Appends a note for each failure domain whose loss would stop the cluster or an erasure-coded bucket. */

@@ -44,8 +44,8 @@ struct err *report_read_without(struct api_req *r, struct str list, struct repor
 }
 
 /* The primary's list comes first, because a voter that was removed still has its old one. */
-json_t *report_majority(struct cluster *c, const struct snapshot *s, const json_t *shares,
-                        const bool *lost)
+static unsigned count_votes(struct cluster *c, const struct snapshot *s, const json_t *shares,
+                            const bool *lost, unsigned *ret_voters)
 {
         const json_t *listed = report_voters(shares);
         unsigned voters = 0, left = 0;
@@ -53,9 +53,26 @@ json_t *report_majority(struct cluster *c, const struct snapshot *s, const json_
                 if (listed != NULL ? json_object_get(listed, s->members[i].id) != NULL
                                    : cluster_member_votes(c, &s->members[i])) {
                         voters++;
-                        left += !lost[i] && report_can_vote(s, shares, i);
+                        left += !(lost != NULL && lost[i]) && report_can_vote(s, shares, i);
                 }
+        *ret_voters = voters;
+        return left;
+}
+
+json_t *report_majority(struct cluster *c, const struct snapshot *s, const json_t *shares,
+                        const bool *lost)
+{
+        unsigned voters, left = count_votes(c, s, shares, lost, &voters);
         return voters == 0 ? json_null() : json_boolean(2 * left > voters);
+}
+
+bool report_majority_is_bare(struct cluster *c, const struct snapshot *s, const json_t *shares)
+{
+        unsigned voters, left = count_votes(c, s, shares, NULL, &voters), missing = 0;
+        for (unsigned i = 0; i < s->member_count; i++)
+                missing += s->members[i].proxy[0] != '\0' &&
+                           !json_is_object(json_array_get(shares, i));
+        return (missing > 0 || left < voters) && left == voters / 2 + 1;
 }
 
 static bool responds(const struct snapshot *s, const json_t *report, unsigned i)

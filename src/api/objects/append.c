@@ -10,14 +10,22 @@
 #include "api/request/request.h"
 #include "flow/object/append_failed.h"
 
-static struct err *take(void *piece, const void *p, size_t n)
+struct appending {
+        struct flow_append piece;
+        uint64_t received; /* the piece's own size includes a copy of the object */
+};
+
+static struct err *take(void *arg, const void *p, size_t n)
 {
-        return flow_append_write(piece, p, n);
+        struct appending *a = arg;
+        a->received += n;
+        return flow_append_write(&a->piece, p, n);
 }
 
 static struct err *append_end(struct api_req *r, void *arg, struct err *e)
 {
-        struct flow_append *piece = arg;
+        struct appending *a = arg;
+        struct flow_append *piece = &a->piece;
         if (e != NULL)
                 flow_append_abort(piece);
         else
@@ -25,17 +33,17 @@ static struct err *append_end(struct api_req *r, void *arg, struct err *e)
         TRY(flow_append_failed(r->node, r->bucket, r->object, api_param(r, "append_handle"), piece, e));
         api_reply_empty(r, 200);
         http_resp_header(r->rs, "Ais-Append-Handle", str_of(piece->handle));
-        api__count_done(r, API_OP_APPEND, piece->size);
+        api__count_done(r, API_OP_APPEND, a->received);
         return NULL;
 }
 
 static struct err *append(struct api_req *r, struct str handle)
 {
-        struct flow_append *piece = arena_new(r->arena, struct flow_append);
-        if (piece == NULL)
+        struct appending *a = arena_new(r->arena, struct appending);
+        if (a == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(flow_append_begin(r->node, r->bucket, r->object, handle, piece));
-        return api__body_take(r, take, append_end, piece);
+        TRY(flow_append_begin(r->node, r->bucket, r->object, handle, &a->piece));
+        return api__body_take(r, take, append_end, a);
 }
 
 static struct err *flush(struct api_req *r, struct str handle)

@@ -7,6 +7,7 @@
 #include "base/tree.h"
 #include "cluster/coding.h"
 #include "cluster/handover.h"
+#include "cluster/member_url.h"
 #include "cluster/notifications.h"
 #include "cluster/replication.h"
 #include "cluster/state/files.h"
@@ -28,6 +29,7 @@ struct full {
         char uuid[CLUSTER_UUID_MAX + 1], creation_time[24], member_id[NODE_ID_MAX + 1];
         struct cluster_node *nodes;     /* of the map; behind them those of this process and the primary, if they are not in it */
         struct cluster_member *members;
+        char **urls; /* by member, and then null */
         struct placement *earlier;
         void *sets;                     /* memory of all placements */
         struct cluster_key keys[SNAPSHOT_KEYS_MAX];
@@ -47,6 +49,11 @@ static const struct bucket_set *buckets_of(const struct snapshot *s)
 }
 
 /* ---- nodes ---- */
+
+const char *snapshot_member_url(const struct snapshot *s, const struct cluster_member *m)
+{
+        return view_of(s)->full->urls[m - s->members];
+}
 
 static bool is_set_aside(unsigned flags)
 {
@@ -131,11 +138,15 @@ static bool fill_nodes(struct full *f, const struct state *s, const char *self)
         unsigned extra;
         f->nodes = calloc(2 * (size_t)s->member_count + 5, sizeof(*f->nodes));
         f->members = calloc((size_t)s->member_count + 1, sizeof(*f->members));
-        if (!f->nodes || !f->members)
+        f->urls = calloc((size_t)s->member_count + 1, sizeof(*f->urls));
+        if (!f->nodes || !f->members || !f->urls)
                 return false;
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct member *m = &s->members[i];
                 f->members[i] = m->m;
+                f->urls[i] = str_dup(str_of(m->addr[CLUSTER_NET_PUBLIC].url));
+                if (!f->urls[i])
+                        return false;
                 for (unsigned target = 0; m->m.up && target < 2; target++) {
                         if (!(target ? m->m.target[0] : m->m.proxy[0]))
                                 continue;
@@ -241,6 +252,9 @@ static void full_free(struct full *f)
         cluster__traits_fini(&f->traits);
         free(f->nodes);
         free(f->members);
+        for (size_t i = 0; f->urls && f->urls[i]; i++)
+                free(f->urls[i]);
+        free(f->urls);
         free(f->earlier);
         free(f->sets);
         memset(f->keys, 0, sizeof(f->keys));

@@ -8,7 +8,7 @@ const MAINTENANCE = 4;
 const DECOMMISSION = 8;
 const STATS_WAIT_MS = 8000;
 
-const withoutObjects = ({ healthy, serving, problems, notes, nodes }) => ({ healthy, serving, problems, notes, nodes });
+const withoutObjects = ({ healthy, serving, problems, notes, nodes, majority_at_risk }) => ({ healthy, serving, problems, notes, nodes, majority_at_risk });
 
 // Only administrators get the states of objects. In an outage they would mislead, because no object can be read.
 export async function loadHealth({ scanTime = '1s', without, signal } = {}) {
@@ -55,7 +55,7 @@ export async function loadNodes(signal) {
       version: reported?.version,
       address: reported?.address ?? member.host,
       primary: member.primary && cluster.leased,
-      url: (smap.pmap?.[member.proxy] ?? smap.tmap?.[member.target])?.public_net.direct_url,
+      url: (smap.pmap?.[member.proxy] ?? smap.tmap?.[member.target])?.public_net.direct_url ?? member.url,
       disks: disksOf(target, mountpaths?.targets?.[member.target], health.disks_down.filter(disk => disk.node === member.id)),
       tracker: target?.tracker,
       used,

@@ -43,7 +43,7 @@ export async function listBuckets() {
         return { ...bucketOf(name, provider, global ? '' : namespace.replace(/^@#/, '#').replace(/#$/, '')), props, global };
       })));
   const isShadowed = one => one.provider !== 'ais' && all.some(other => other !== one && other.global && other.name === one.name);
-  return all.map(one => ({ ...one, browsable: one.global && !isShadowed(one) })).sort((a, b) => a.uri.localeCompare(b.uri));
+  return all.map(one => ({ ...one, browsable: one.global && !isShadowed(one) })).sort((a, b) => a.system - b.system || a.uri.localeCompare(b.uri));
 }
 
 export async function bucketProps(bucket) {

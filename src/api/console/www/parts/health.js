@@ -44,6 +44,8 @@ function verdict({ healthy, serving, objects, nodes, buckets }) {
   return ['good', 'Your data is safe', `${up} Every object has all the redundancy that its bucket specifies.`];
 }
 
+const STOPS = ' If one more voter fails, the whole cluster stops until a majority of the voters is back.';
+
 function repairText({ running, waiting, objects_left: left, seconds_left: seconds }) {
   return `${plural(left, 'object')} left${waiting ? ', waiting for space' : !running ? ', not running' : seconds === null ? '' : `, about ${duration(seconds)}`}`;
 }
@@ -76,7 +78,7 @@ export function Health({ health, action }) {
     <div class="health">
       <div class="verdict ${tone}">
         <div class="verdict-icon"><${Icon} name=${tone === 'good' || tone === 'info' ? 'safe' : 'warning'} /></div>
-        <div><h2>${title}</h2><p class="muted">${sentence}</p></div>
+        <div><h2>${title}</h2><p class="muted">${sentence}${health.majority_at_risk && STOPS}</p></div>
         ${action}
       </div>
       ${objects && html`

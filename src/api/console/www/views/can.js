@@ -34,7 +34,7 @@ export function Can({ params }) {
     setRows(undefined);
     setRows(await Promise.all(QUESTIONS.map(answer)));
   }
-  const form = all => (all.length === 0 ? html`<${Empty} icon="bucket" title="There are no buckets to check" />` : html`
+  const form = all => (all.every(bucket => bucket.system) ? html`<${Empty} icon="bucket" title="There are no buckets to check" />` : html`
     <${Form} submit="Check" run=${check} command=${({ user, uri, object }) => command('orlop can', user || 'USER', 'GET', object ? `${uri}/${object}` : uri)}>
       <div class="fields">
         <${Field} label="User or access key" name="user" list="users" required readonly=${!isAdmin()} value=${params.user ?? session.value.me.login ?? session.value.me.user} />

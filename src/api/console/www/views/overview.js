@@ -63,7 +63,7 @@ function BucketRows({ buckets, health }) {
       { title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBar} counts=${counts(bucket)} />` },
     ] : []),
   ];
-  return html`<${Table} label="Buckets" columns=${columns} rows=${buckets.toSorted((a, b) => trouble(b) - trouble(a) || size(b) - size(a)).slice(0, ROWS)} />`;
+  return html`<${Table} label="Buckets" columns=${columns} rows=${buckets.toSorted((a, b) => a.system - b.system || trouble(b) - trouble(a) || size(b) - size(a)).slice(0, ROWS)} />`;
 }
 
 const NODE_COLUMNS = [
