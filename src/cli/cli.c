@@ -4,35 +4,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/handle.h"
 #include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/profile.h"
 #include "cli/run/run.h"
-#include "os/clock.h"
-
-static int open_handle(struct cli *c, const struct cli_args *a)
-{
-        struct orlop_error error;
-        int64_t timeout;
-        struct err *e = cli_opt_duration(a, "timeout", 60 * NS_PER_SEC, &timeout);
-        if (e)
-                return cli__usage(a, e);
-        const struct orlop_options o = {
-                .endpoint = cli_opt(a, "endpoint"),
-                .token_file = cli_opt(a, "token-file"),
-                .ca_file = cli_opt(a, "ca-file"),
-                .insecure = cli_has(a, "insecure"),
-                .timeout_ms = (unsigned)MIN(MAX(timeout / NS_PER_MS, 1), (int64_t)INT32_MAX),
-                .connections = 256,
-        };
-        if (!orlop_open(&o, &c->h, &error)) {
-                if (getenv("ORLOP_RETRY") == NULL)
-                        orlop_set_retry(c->h, 0, ORLOP_RETRY_FAILOVER);
-                return CLI_OK;
-        }
-        int code = cli__fail(&error, "open");
-        return error.code == ORLOP_INVALID ? CLI_USAGE : code;
-}
 
 /* "orlop health" and the log name whole nodes, whose IDs end in "m". The AIStore API knows only proxies and targets. */
 static int run_with_role(struct cli *c, const struct cli_args *a)
@@ -62,7 +38,7 @@ static int run(struct cli *c, const struct cli_args *a)
                 e = cli_profile_apply(a);
         if (e)
                 return cli__fail_err(e);
-        int code = a->command->offline ? CLI_OK : open_handle(c, a);
+        int code = a->command->offline ? CLI_OK : cli__open(a, cli_opt(a, "endpoint"), &c->h);
         if (!code)
                 code = run_with_role(c, a);
         if (!code && c->filter.includes > 0 && !included)

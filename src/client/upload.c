@@ -1,6 +1,7 @@
 /* client/upload.c: writing an object in pieces: append, and multipart uploads. */
 #include <stdio.h>
 
+#include "client/attempts.h"
 #include "client/edit.h"
 #include "client/priv.h"
 #include "os/clock.h"
@@ -254,10 +255,8 @@ enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts, 
         return ORLOP_OK;
 }
 
-void orlop_upload_abort(struct orlop_upload *u)
+bool client_upload_abort(struct orlop_upload *u)
 {
-        if (!u)
-                return;
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf body = BUF_INIT;
         object_request(&rq, "DELETE", &u->bucket, u->object);
@@ -265,6 +264,13 @@ void orlop_upload_abort(struct orlop_upload *u)
         client__envelope(&body, "mpt-abort", "", NULL);
         rq.idempotent = rq.no_wait = true;
         rq.body = buf_str(&body);
-        (void)client__do(u->h, &rq, NULL, NULL, NULL); /* the server forgets abandoned uploads by itself */
+        enum orlop_code code = client__do(u->h, &rq, NULL, NULL, NULL);
         upload_free(u);
+        return code == ORLOP_OK || code == ORLOP_NOT_FOUND;
+}
+
+void orlop_upload_abort(struct orlop_upload *u)
+{
+        if (u) /* the server forgets abandoned uploads by itself */
+                (void)client_upload_abort(u);
 }

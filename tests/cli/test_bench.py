@@ -81,7 +81,8 @@ def test_the_table_and_its_notes(user, bucket):
     text = user.orlop("bench", f"ais://{bucket}/mine", *QUICK).stdout
     assert re.match(rf"writing at most .* below ais://{bucket}/mine/orlop-bench-\w+/, with redundancy 3", text)
     assert re.findall(r"^(\w+ \w+) +[\d,]+ ", text, re.M) == TESTS
-    assert re.search("fitted into the nodes' .* of memory in: small read, small batches, large read, large reread, checkpoint read", text)
+    assert re.search(r"from the disks: small read \d+%, small batches \d+%, large read \d+%, large reread \d+%, checkpoint read \d+%", text)
+    assert "not healthy" not in text
     assert user.orlop("ls", "-r", f"ais://{bucket}").stdout == "mine/kept\n"
 
 
@@ -93,6 +94,15 @@ def test_an_interruption_leaves_nothing(admin, user, bucket, number):
         assert "no test data is left" in bench.communicate(timeout=PATIENCE)[1]
     assert bench.returncode == 130
     assert_empty(admin, bucket)
+
+
+def test_an_interruption_in_a_namespace_leaves_nothing(admin):
+    admin.orlop("bucket", "create", "ais://#team/bench")
+    before = counters(admin)["put_bytes"]
+    with start(admin, "ais://#team/bench", "--only=checkpoint", "--size=2GiB", "--time=1h") as bench:
+        until("a part", lambda: counters(admin)["put_bytes"] > before)
+        bench.terminate()
+        assert "no test data is left" in bench.communicate(timeout=PATIENCE)[1]
 
 
 def test_an_interruption_aborts_the_upload(admin, user, bucket):

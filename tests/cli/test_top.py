@@ -118,6 +118,9 @@ WRITES = {
     "member": lambda who, at: who.wire(at).request("PUT", "/v1/objects/data/grown.tar?archpath=a", LARGE[:MIB]),
 }
 
+# A limit that docs/operate/monitoring.md states: no target serves these requests.
+BY_TRUSTED_GATEWAY = {"read range", "read slices", "read batch", "read batch of slices", "read batch of members", "write slices", "write parts"}
+
 
 @pytest.mark.parametrize("through", ["node", "gateway", "trusted gateway"])
 def test_each_way_is_counted(filled, admin, add_gateway, through):
@@ -139,7 +142,8 @@ def test_each_way_is_counted(filled, admin, add_gateway, through):
         (got, put), _ = shown(admin, lambda write=write: write(admin, at))
         if put != pytest.approx(MIB, rel=0.1) or got > 0:
             wrong[f"write {name}"] = got, put
-    assert not wrong, "\n".join(map(str, wrong.items()))
+    uncounted = BY_TRUSTED_GATEWAY if through == "trusted gateway" else set()
+    assert wrong.keys() == uncounted, "\n".join(map(str, wrong.items()))
 
 
 def test_batches_are_load_and_no_jobs(filled, admin):

@@ -282,6 +282,9 @@ static void add_nodes(struct report *r)
                                                           "rebalance_due", json_is_true(json_object_get(share, "rebalance_due")),
                                                           "slices", add_slice_blocker(r, m, needs)));
                 json_object_set_new(json_array_get(r->nodes, i), "can_vote", json_boolean(report_can_vote(r->snap, r->shares, i)));
+                if (json_object_get(share, "load") != NULL)
+                        json_object_set(json_array_get(r->nodes, i), "load",
+                                        json_object_get(share, "load"));
                 if (m->host[0] != '\0')
                         json_object_set_new(json_array_get(r->nodes, i), "address",
                                             json_sprintf(str_find(str_of(m->host), ':') >= 0 ? "[%s]:%u" : "%s:%u", m->host, m->port));
@@ -620,6 +623,7 @@ static struct err *read_options(struct api_req *r, struct report_options *ret)
 {
         struct str without = api_param(r, "without"), scan = api_param(r, "scan_time");
         *ret = (struct report_options){ .scan_ns = 0 };
+        TRY(api_param_bool(r, "load", &ret->load));
         if (str_eq(api_param(r, "objects"), STR("false")))
                 return NULL;
         TRY(api_permit(r, NULL, ACCESS_ADMIN));

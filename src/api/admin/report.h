@@ -19,6 +19,7 @@ struct report_options {
         const char *without; /* as in census_options */
         const bool *lost;    /* by member: it is counted as lost; null: none is */
         bool brief;          /* for the metrics: buckets without objects have no row, and rows have the bucket's `id` */
+        bool load;           /* the shares have the counters of report_load.h */
         bool measure;        /* this node samples its free space first */
         const struct task *task; /* a background report, which is in no hurry, and ends when this task stops; or null */
 };

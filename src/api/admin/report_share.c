@@ -5,6 +5,7 @@
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
 #include "api/admin/report_crash.h"
+#include "api/admin/report_load.h"
 #include "api/admin/report_metadata.h"
 #include "api/admin/report_time.h"
 #include "api/request/capacity.h"
@@ -244,6 +245,8 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
                         TRY(api__leave_uploads(a, s, &uploads));
                 json_object_set_new(share, "uploads", json_integer(uploads));
                 json_object_set_new(share, "space", capacity_share(a->node, s, o->measure));
+                if (o->load)
+                        TRY(report_load_share(a->node, share));
         }
         *ret = json_incref(share);
         return NULL;
@@ -253,16 +256,18 @@ struct err *report_share_serve(struct rpc_req *rq)
 {
         struct api *a = rq->ctx;
         AUTO_FREE char *without = str_dup(rpc_query(rq, "without"));
-        uint64_t scan_ms, measure;
+        uint64_t scan_ms, measure, load;
         json_t *share;
         if (!atomic_load(&a->ready))
                 return err_static(ERR_STARTING);
         TRY(rpc_query_u64(rq, "scan_ms", 0, &scan_ms));
         TRY(rpc_query_u64(rq, "measure", 0, &measure));
+        TRY(rpc_query_u64(rq, "load", 0, &load));
         if (without == NULL)
                 return err_static(ERR_NO_MEMORY);
         const struct report_options o = { .scan_ns = (int64_t)MIN(scan_ms, (uint64_t)INT32_MAX) * NS_PER_MS,
                                           .without = without[0] != '\0' ? without : NULL,
+                                          .load = load != 0,
                                           .measure = measure != 0 };
         TRY(report_share(a, &o, &share));
         return rpc_reply_json(rq, share);
@@ -343,6 +348,8 @@ struct err *report_gather(struct api *a, const struct snapshot *s, const struct 
                 each.scan_ns = (o->scan_ns + (int64_t)waves - 1) / (int64_t)waves;
         buf_printf(&target, "/node/health?scan_ms=%lld&without=%s", (long long)((each.scan_ns + NS_PER_MS - 1) / NS_PER_MS),
                    o->without != NULL ? o->without : "");
+        if (o->load)
+                buf_adds(&target, STR("&load=1"));
         TRY(buf_err(&target));
         for (size_t i = 0; i < n; i++)
                 calls[i].rq = (struct rpc_request){ .method = "GET", .target = buf_str(&target), .max = SHARE_MAX,

@@ -47,17 +47,19 @@ struct bench_set {
 struct bench_room {
         bool limited;      /* the cluster has named a figure; otherwise no write is held back */
         bool complete;     /* all targets have reported */
-        uint64_t at_start; /* what fitted below space.highwm and the quotas */
+        uint64_t at_start; /* the bytes that fitted below space.highwm and the quotas */
         uint64_t objects;  /* that the quotas allowed; UINT64_MAX: any number */
         uint64_t window;   /* may be written between two checks, and may be in flight */
         /* The main thread's: */
         uint64_t limit; /* of `taken`, by the last check */
         uint64_t finished_at_check;
         int64_t checked_ns;
-        /* Atomic: the writes that were begun, have ended, and may begin without a new check. */
+        /* Atomic: the writes that were begun, are complete, and may begin without a new check. */
         _Atomic uint64_t taken, finished, allowed;
         atomic_bool used_up; /* no further write of this test begins */
 };
+
+#define BENCH_ENDPOINTS_MAX 64
 
 struct bench {
         struct cli *cli;
@@ -71,6 +73,11 @@ struct bench {
         uint64_t memory;  /* of all targets; 0 if the user cannot see it */
         uint64_t size;    /* of --size, or less after a cut */
         bool cut;         /* the plan was reduced to the room */
+        bool upload_left; /* an upload was begun, and neither its end nor its abort is confirmed */
+        bool unhealthy;   /* a node or disk was down during the run */
+        /* One for each endpoint; the first is the command's own. Requests take them in turn. */
+        struct orlop *handles[BENCH_ENDPOINTS_MAX];
+        unsigned handle_count;
         struct bench_room room;
         struct bench_set sets[BENCH_KINDS];
         struct bench_pool pool;
@@ -98,7 +105,9 @@ struct bench_result {
         double cores;        /* that this process used */
         bool client_limited; /* it used nearly all cores that its workers could */
         bool host_busy;      /* this host had nearly no idle CPU time, whoever used it */
-        bool out_of_room;    /* it stopped writing, because half of the room was used */
+        bool out_of_room;    /* the test stopped writing, because half of the room was used */
+        int from_disks_pct;  /* of the test's bytes; -1: not known */
+        json_t *outliers;    /* of bench_outliers(); owned; null: not known */
 };
 
 /* ---- load.c ---- */
@@ -125,8 +134,23 @@ void bench_room_finish(struct bench_room *r, uint64_t size);
 int bench_survey(struct bench *b);
 /* Whether a listing shows that the run's prefix is empty. It prints nothing. */
 bool bench_is_clean(const struct bench *b);
-/* Whether a listing shows no unfinished upload there. liborlop does not report a failed abort. */
-bool bench_has_no_upload(const struct bench *b);
+
+/* ---- nodes.c: the nodes' own figures, if the user may view the cluster ---- */
+
+/* Returns the health report with the nodes' counters, or null. It warns once if the cluster is not
+ * healthy. The caller json_decref()s. */
+json_t *bench_nodes_read(struct bench *b);
+/* Completes a test's result from the reports before and after it, which may be null. */
+void bench_nodes_judge(const json_t *before, const json_t *after, const struct bench_test *test,
+                       struct bench_result *r);
+
+/* ---- outliers.c ---- */
+
+/* Compares the members "nodes" of two such reports, and returns the nodes and disks that were much
+ * slower than the others: [{node, address, disk, what, ms, median_ms}]. Pure. */
+json_t *bench_outliers(const json_t *before, const json_t *after);
+/* The counters of the node with this ID in such a list, or null. */
+const json_t *bench_counters_of(const json_t *nodes, const char *id);
 
 /* ---- bystanders.c ---- */
 
@@ -138,7 +162,7 @@ int bench_check_bystanders(const struct bench *b);
 
 /* The names of the tests that each closing note applies to. */
 struct bench_notes {
-        struct buf client_limited, host_busy, fits_memory, retried, out_of_room;
+        struct buf client_limited, host_busy, fits_memory, retried, out_of_room, from_disks;
 };
 /* Says how much the run will write, and where. */
 void bench_report_plan(const struct bench *b);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/bench/bench.h"
+#include "cli/handle.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -204,22 +205,38 @@ static void await_turn(const struct bench *b, unsigned n)
         }
 }
 
+/* Runs a test, and prints its result with the nodes' view of it. */
+static int run_test(struct bench *b, const struct bench_test *test, struct bench_notes *notes)
+{
+        struct bench_result result;
+        AUTO_JSON json_t *before = bench_nodes_read(b);
+        int code = cli__interrupted() && test->action != BENCH_DELETE
+                           ? CLI_INTERRUPTED
+                           : bench_load(b, test, &result);
+        if (code)
+                return code;
+        AUTO_JSON json_t *after = bench_nodes_read(b);
+        bench_nodes_judge(before, after, test, &result);
+        bench_report_result(b, test, &result, notes);
+        json_decref(result.outliers);
+        return CLI_OK;
+}
+
 static int run_tests(struct bench *b, struct bench_notes *notes)
 {
         unsigned n = 0;
         bool measured = false;
         for (size_t i = 0; i < ARRAY_LEN(tests); i++) {
-                struct bench_result result;
-                if (b->sets[tests[i].kind].planned == 0)
+                const struct bench_set *set = &b->sets[tests[i].kind];
+                if (set->planned == 0)
                         continue;
                 await_turn(b, n++);
-                if (tests[i].action != BENCH_WRITE && b->sets[tests[i].kind].begun == 0)
+                if (tests[i].action != BENCH_WRITE && set->begun == 0)
                         continue; /* there was no room */
-                int code = cli__interrupted() ? CLI_INTERRUPTED : bench_load(b, &tests[i], &result);
+                int code = run_test(b, &tests[i], notes);
                 if (code)
                         return code;
-                bench_report_result(b, &tests[i], &result, notes);
-                measured = measured || result.requests > 0;
+                measured = measured || set->begun > 0;
         }
         await_turn(b, n);
         if (!measured)
@@ -235,15 +252,12 @@ static bool clean_up(struct bench *b, struct bench_notes *notes)
                 struct bench_result result;
                 if (b->sets[k].begun == 0)
                         continue;
-                if (bench_load(b, &deletes[k], &result))
+                if (notes && k == BENCH_SMALL ? run_test(b, &deletes[k], notes)
+                                              : bench_load(b, &deletes[k], &result))
                         deleted = false;
-                else if (notes && k == BENCH_SMALL)
-                        bench_report_result(b, &deletes[k], &result, notes);
         }
-        bool maybe_aborted = !notes && b->sets[BENCH_CHECKPOINT].begun > 0;
         /* After Ctrl-C, a listing would get only one attempt. */
-        if ((cli__interrupted() ? deleted : bench_is_clean(b)) &&
-            (!maybe_aborted || bench_has_no_upload(b)))
+        if ((cli__interrupted() ? deleted : bench_is_clean(b)) && !b->upload_left)
                 return true;
         cli__error("test data may be left: delete it with \"orlop rm -r %s\", and an unfinished "
                    "upload with \"orlop uploads rm -r %s\"",
@@ -253,7 +267,7 @@ static bool clean_up(struct bench *b, struct bench_notes *notes)
 
 static int run(struct bench *b)
 {
-        struct bench_notes notes = { BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT };
+        struct bench_notes notes = { BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT, BUF_INIT };
         cli__signals_with_cleanup();
         bench_report_heads(b);
         int code = run_tests(b, &notes);
@@ -268,8 +282,30 @@ static int run(struct bench *b)
         buf_fini(&notes.host_busy);
         buf_fini(&notes.fits_memory);
         buf_fini(&notes.retried);
+        buf_fini(&notes.from_disks);
         buf_fini(&notes.out_of_room);
         return code || clean ? code : CLI_PARTIAL;
+}
+
+/* Each further handle begins with another endpoint, and fails over to the rest. */
+static int open_handles(struct bench *b)
+{
+        AUTO_FREE char *all = orlop_endpoints(b->cli->h);
+        if (!all)
+                return cli__fail_err(err_static(ERR_NO_MEMORY));
+        b->handles[b->handle_count++] = b->cli->h;
+        for (const char *comma = strchr(all, ','); comma && b->handle_count < BENCH_ENDPOINTS_MAX;
+             comma = strchr(comma + 1, ',')) {
+                AUTO_BUF struct buf list = BUF_INIT;
+                buf_printf(&list, "%s,%.*s", comma + 1, (int)(comma - all), all);
+                int code = list.bad ? cli__fail_err(buf_err(&list))
+                                    : cli__open(b->args, buf_cstr(&list),
+                                                &b->handles[b->handle_count]);
+                if (code)
+                        return code;
+                b->handle_count++;
+        }
+        return CLI_OK;
 }
 
 int cli__run_bench(struct cli *c, const struct cli_args *a)
@@ -294,6 +330,14 @@ int cli__run_bench(struct cli *c, const struct cli_args *a)
         if (code)
                 return code;
         bench_report_plan(b);
+        json_decref(bench_nodes_read(b)); /* warns of an unhealthy cluster */
         code = bench_check_bystanders(b);
-        return code || c->dry ? code : run(b);
+        if (code || c->dry)
+                return code;
+        code = open_handles(b);
+        if (!code)
+                code = run(b);
+        for (unsigned i = 1; i < b->handle_count; i++)
+                orlop_close(b->handles[i]);
+        return code;
 }

@@ -27,7 +27,6 @@ struct load {
         struct bench *bench; /* workers change only the atomic members of its room */
         const struct bench_test *test;
         const struct bench_set *set;
-        struct orlop *h;
         struct orlop_upload *upload; /* of the checkpoint */
         uint32_t *order;             /* in which objects are read; null: ascending */
         uint64_t pieces;             /* of one pass over the set */
@@ -35,9 +34,9 @@ struct load {
         int64_t deadline_ns;
 
         _Atomic uint64_t next, requests;
-        _Atomic int64_t end_ns; /* of the last worker */
-        atomic_uint ended;      /* workers */
-        atomic_int code;        /* of the first failure */
+        _Atomic int64_t end_ns;     /* of the last worker */
+        atomic_uint started, ended; /* workers */
+        atomic_int code;            /* of the first failure */
         struct cli_progress progress;
         struct cli_latency latency;
 };
@@ -113,15 +112,15 @@ static enum orlop_code judge(const struct body *body, const char *name, struct o
         return e->code;
 }
 
-static enum orlop_code write_piece(const struct load *l, uint64_t piece, struct orlop_error *e)
+static enum orlop_code write_piece(const struct load *l, struct orlop *h, uint64_t piece,
+                                   struct orlop_error *e)
 {
         char name[NAME_SIZE];
         struct body body = body_of(l, piece);
         const struct orlop_source source = { (int64_t)l->set->size, body_read, body_rewind, &body };
         if (is_checkpoint(l))
                 return orlop_upload_part(l->upload, (unsigned)piece + 1, &source, e);
-        return orlop_put(l->h, &l->bench->at.bucket, name_of(l, piece, name), &source, NULL, NULL,
-                         e);
+        return orlop_put(h, &l->bench->at.bucket, name_of(l, piece, name), &source, NULL, NULL, e);
 }
 
 static uint64_t piece_to_read(const struct load *l, uint64_t number)
@@ -129,7 +128,8 @@ static uint64_t piece_to_read(const struct load *l, uint64_t number)
         return l->order ? l->order[number % l->pieces] : number % l->pieces;
 }
 
-static enum orlop_code read_piece(const struct load *l, uint64_t number, struct orlop_error *e)
+static enum orlop_code read_piece(const struct load *l, struct orlop *h, uint64_t number,
+                                  struct orlop_error *e)
 {
         char name[NAME_SIZE];
         uint64_t piece = piece_to_read(l, number);
@@ -137,12 +137,13 @@ static enum orlop_code read_piece(const struct load *l, uint64_t number, struct 
         const struct orlop_get_options range = { .offset = (int64_t)body.begin,
                                                  .length = (int64_t)l->set->size };
         enum orlop_code code =
-                orlop_get(l->h, &l->bench->at.bucket, name_of(l, piece, name),
+                orlop_get(h, &l->bench->at.bucket, name_of(l, piece, name),
                           is_checkpoint(l) ? &range : NULL, body_check, &body, NULL, e);
         return code && !body.wrong ? code : judge(&body, name, e);
 }
 
-static enum orlop_code read_batch(const struct load *l, uint64_t first, struct orlop_error *e)
+static enum orlop_code read_batch(const struct load *l, struct orlop *h, uint64_t first,
+                                  struct orlop_error *e)
 {
         struct orlop_item items[BATCH_OBJECTS];
         struct orlop_batch *batch = NULL;
@@ -155,7 +156,7 @@ static enum orlop_code read_batch(const struct load *l, uint64_t first, struct o
                 items[i] = (struct orlop_item){ .object = name_of(l, piece_to_read(l, first + i),
                                                                   names + i * NAME_SIZE) };
         enum orlop_code code =
-                orlop_batch_get(l->h, &l->bench->at.bucket, items, l->step, false, &batch, e);
+                orlop_batch_get(h, &l->bench->at.bucket, items, l->step, false, &batch, e);
         for (size_t i = 0; !code && i < l->step; i++) {
                 struct body body = body_of(l, piece_to_read(l, first + i));
                 size_t n = 0;
@@ -169,12 +170,13 @@ static enum orlop_code read_batch(const struct load *l, uint64_t first, struct o
 }
 
 /* After Ctrl-C, liborlop returns CANCELLED instead of waiting for a busy node. */
-static enum orlop_code delete_piece(const struct load *l, uint64_t piece, struct orlop_error *e)
+static enum orlop_code delete_piece(const struct load *l, struct orlop *h, uint64_t piece,
+                                    struct orlop_error *e)
 {
         char name[NAME_SIZE];
         for (unsigned attempt = 1;; attempt++) {
                 enum orlop_code code =
-                        orlop_remove(l->h, &l->bench->at.bucket, name_of(l, piece, name), e);
+                        orlop_remove(h, &l->bench->at.bucket, name_of(l, piece, name), e);
                 if (code == ORLOP_NOT_FOUND) /* its write has failed */
                         return ORLOP_OK;
                 if ((code != ORLOP_BUSY && code != ORLOP_CANCELLED) || attempt == DELETE_ATTEMPTS)
@@ -183,17 +185,18 @@ static enum orlop_code delete_piece(const struct load *l, uint64_t piece, struct
         }
 }
 
-static enum orlop_code send_request(const struct load *l, uint64_t number, struct orlop_error *e)
+static enum orlop_code send_request(const struct load *l, struct orlop *h, uint64_t number,
+                                    struct orlop_error *e)
 {
         switch (l->test->action) {
         case BENCH_WRITE:
-                return write_piece(l, number, e);
+                return write_piece(l, h, number, e);
         case BENCH_BATCH:
-                return read_batch(l, number, e);
+                return read_batch(l, h, number, e);
         case BENCH_DELETE:
-                return delete_piece(l, number, e);
+                return delete_piece(l, h, number, e);
         default:
-                return read_piece(l, number, e);
+                return read_piece(l, h, number, e);
         }
 }
 
@@ -253,10 +256,13 @@ static bool take(struct load *l, uint64_t *ret)
 static void work(void *arg)
 {
         struct load *l = arg;
+        const struct bench *b = l->bench;
+        unsigned turn = l->started++;
         for (uint64_t number; take(l, &number);) {
                 struct orlop_error e;
                 int64_t start = clock_mono_ns();
-                enum orlop_code code = send_request(l, number, &e);
+                struct orlop *h = b->handles[turn++ % b->handle_count];
+                enum orlop_code code = send_request(l, h, number, &e);
                 if (l->test->action == BENCH_WRITE)
                         bench_room_finish(&l->bench->room, l->set->size);
                 if (code) {
@@ -297,16 +303,18 @@ static void write_checkpoint(struct load *l)
 {
         char name[NAME_SIZE];
         struct orlop_error e;
-        if (orlop_upload_begin(l->h, &l->bench->at.bucket, name_of(l, 0, name), &l->upload, &e)) {
+        if (orlop_upload_begin(l->bench->cli->h, &l->bench->at.bucket, name_of(l, 0, name),
+                               &l->upload, &e)) {
+                l->bench->upload_left = e.status == 0 || e.status >= 500;
                 fail(l, &e);
                 return;
         }
         run_workers(l);
         if (l->code || cli__interrupted() || l->requests == 0) {
-                orlop_upload_abort(l->upload);
+                l->bench->upload_left = !client_upload_abort(l->upload);
         } else if (orlop_upload_complete(l->upload, (unsigned)l->requests, &e)) {
                 fail(l, &e);
-                orlop_upload_abort(l->upload);
+                l->bench->upload_left = !client_upload_abort(l->upload);
         }
         l->end_ns = clock_mono_ns();
 }
@@ -373,7 +381,7 @@ static struct err *measure(struct load *l, struct bench_result *ret)
 int bench_load(struct bench *b, const struct bench_test *test, struct bench_result *ret)
 {
         struct bench_set *set = &b->sets[test->kind];
-        struct load l = { .bench = b, .test = test, .set = set, .h = b->cli->h };
+        struct load l = { .bench = b, .test = test, .set = set };
         struct err *e = prepare(&l);
         cli__progress_init(b->cli, b->args, &l.progress);
         l.progress.scanning = repeats(&l) || test->action == BENCH_WRITE; /* the end is not known */

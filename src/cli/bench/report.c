@@ -106,6 +106,11 @@ static void result_json(const struct bench *b, const struct bench_test *test,
         jw_double(&w, "client_cores", r->cores);
         jw_bool(&w, "client_limited", r->client_limited);
         jw_bool(&w, "host_busy", r->host_busy);
+        jw_bool(&w, "unhealthy", b->unhealthy);
+        if (r->from_disks_pct >= 0)
+                jw_int(&w, "from_disks_pct", r->from_disks_pct);
+        if (r->outliers)
+                jw_json(&w, "outliers", r->outliers);
         if (test->action == BENCH_WRITE)
                 jw_bool(&w, "out_of_room", r->out_of_room);
         if (memory_matters(b, test))
@@ -130,6 +135,20 @@ static void result_text(const struct bench *b, const struct bench_test *test,
                  cli__elapsed(r->p99_ns, p99), cores);
 }
 
+static void outliers_text(const struct bench *b, const json_t *outliers)
+{
+        for (size_t i = 0; i < json_array_size(outliers); i++) {
+                const json_t *one = json_array_get(outliers, i);
+                const char *disk = cli__field(one, "disk");
+                cli__say(b->cli,
+                         "  slow: %s%s%snode %s (%s): %.1f ms per %s; the median is %.2f ms\n",
+                         disk[0] ? "disk " : "", disk, disk[0] ? " of " : "",
+                         cli__field(one, "node"), cli__field(one, "address"),
+                         json_number_value(json_object_get(one, "ms")), cli__field(one, "what"),
+                         json_number_value(json_object_get(one, "median_ms")));
+        }
+}
+
 static void add_name(struct buf *names, const struct bench_test *test)
 {
         buf_printf(names, "%s%s", names->n > 0 ? ", " : "", test->name);
@@ -142,6 +161,7 @@ void bench_report_result(const struct bench *b, const struct bench_test *test,
                 result_json(b, test, r);
         else
                 result_text(b, test, r);
+        outliers_text(b, r->outliers);
         fflush(stdout);
         if (r->out_of_room)
                 add_name(&notes->out_of_room, test);
@@ -151,14 +171,25 @@ void bench_report_result(const struct bench *b, const struct bench_test *test,
                 add_name(&notes->client_limited, test);
         else if (r->host_busy)
                 add_name(&notes->host_busy, test);
-        if (memory_matters(b, test) && fits_memory(b, test))
+        if (r->from_disks_pct >= 0) {
+                add_name(&notes->from_disks, test);
+                buf_printf(&notes->from_disks, " %d%%", r->from_disks_pct);
+        } else if (memory_matters(b, test) && fits_memory(b, test)) {
                 add_name(&notes->fits_memory, test);
+        }
 }
 
 void bench_report_notes(const struct bench *b, struct bench_notes *notes)
 {
         char size[32];
         cli__say(b->cli, "\nAll bytes were read back as written, and the test data is deleted.\n");
+        if (b->unhealthy)
+                cli__say(
+                        b->cli,
+                        "\nThe cluster was not healthy during the run, so writes may have got less "
+                        "than redundancy %s.\nRepeat the run when \"orlop health\" finds no "
+                        "problem.\n",
+                        b->redundancy);
         if (notes->out_of_room.n > 0)
                 cli__say(b->cli,
                          "\nWriting stopped early in: %s.\nThis run and other clients had used "
@@ -179,6 +210,11 @@ void bench_report_notes(const struct bench *b, struct bench_notes *notes)
                          "\nThis host had no idle CPU time in: %s.\nThe cluster may be faster. "
                          "Run on a host without nodes or other work.\n",
                          buf_cstr(&notes->host_busy));
+        if (notes->from_disks.n > 0)
+                cli__say(b->cli,
+                         "\nShare of the bytes that came from the disks: %s.\nThe rest came from "
+                         "memory. To measure the disks, raise --size and --time.\n",
+                         buf_cstr(&notes->from_disks));
         if (notes->fits_memory.n > 0)
                 cli__say(b->cli,
                          "\nThe data fitted into the nodes' %s of memory in: %s.\nThese reads may "

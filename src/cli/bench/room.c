@@ -62,7 +62,7 @@ void bench_room_renew(struct bench *b, uint64_t size)
         if (!r->limited || r->used_up)
                 return;
         bool runs_low = taken + MAX(r->window / 2, cost) > allowed;
-        /* At the limit, a check can allow more only when the writes in flight have ended. */
+        /* At the limit, a check can allow more only when the writes in flight are complete. */
         bool may_grow = allowed < r->limit ? allowed < taken + MAX(r->window, cost)
                                            : taken + cost > allowed && r->finished == taken;
         if (!(runs_low && may_grow) && clock_mono_ns() - r->checked_ns < CHECK_NS)

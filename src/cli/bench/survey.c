@@ -126,20 +126,3 @@ bool bench_is_clean(const struct bench *b)
                           ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW, stop_listing, NULL,
                           NULL) == ORLOP_OK;
 }
-
-/* cli_s3_each_upload() would not start after Ctrl-C. */
-bool bench_has_no_upload(const struct bench *b)
-{
-        AUTO_BUF struct buf query = BUF_INIT;
-        struct orlop_reply *reply;
-        char path[ORLOP_BUCKET_MAX + 8];
-        snprintf(path, sizeof(path), "/s3/%s/", b->at.bucket.name);
-        buf_adds(&query, STR("uploads=&prefix="));
-        buf_add_percent(&query, str_of(b->at.object), false);
-        const struct orlop_call call = { .method = "GET", .path = path, .query = buf_cstr(&query) };
-        if (b->at.bucket.namespace_[0] || orlop_call(b->cli->h, &call, &reply, NULL))
-                return false;
-        bool none = strstr(orlop_reply_body(reply, NULL), "<Upload>") == NULL;
-        orlop_reply_free(reply);
-        return none;
-}

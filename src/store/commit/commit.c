@@ -337,6 +337,23 @@ static bool decide_all(struct committer *c, struct list *ops, unsigned n, bool *
         return false;
 }
 
+static void note_duration(struct committer *c, int64_t ns)
+{
+        unsigned slot = 63 - (unsigned)__builtin_clzll((uint64_t)(ns / 1000) | 1);
+        c->timings[MIN(slot, STORE_TIMING_SLOTS - 1u)]++;
+}
+
+bool store_commit_timings(struct store *s, unsigned index, uint64_t ret[static STORE_TIMING_SLOTS])
+{
+        struct mountpath *mp = index < atomic_load(&s->nmp) ? s->mp[index] : NULL;
+        if (!mp || !mountpath_enter(mp))
+                return false;
+        for (unsigned i = 0; i < STORE_TIMING_SLOTS; i++)
+                ret[i] = mp->committer ? mp->committer->timings[i] : 0;
+        mountpath_leave(mp);
+        return true;
+}
+
 static void run_batch(struct committer *c, struct list *ops, unsigned n)
 {
         bool durable = false;
@@ -365,6 +382,8 @@ static void run_batch(struct committer *c, struct list *ops, unsigned n)
                 }
         }
         progress_track(NULL);
+        if (durable)
+                note_duration(c, clock_mono_ns() - began);
         if (clock_mono_ns() - began >= PROGRESS_SLOW_NS) /* the background may have waited for this batch */
                 atomic_store(&c->mp->backlog.write_ns, clock_mono_ns());
         atomic_store(&c->mp->commit_ns, 0);

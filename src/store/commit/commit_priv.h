@@ -4,6 +4,7 @@
 
 #include "store/cache.h"
 #include "store/commit/counts.h"
+#include "store/timings.h"
 
 /* A key as this batch sees it: what is stored, then what the changes of the batch made of it. */
 struct entry {
@@ -37,6 +38,7 @@ struct committer {
         bool stop;
         _Atomic bool failed; /* a write or sync failed: nothing is written any more */
         _Atomic bool unsynced; /* written without sync since the last sync */
+        _Atomic uint64_t timings[STORE_TIMING_SLOTS];
         /* the commit thread's alone */
         struct records_batch *batch;
         struct arena arena;
