@@ -154,6 +154,7 @@ static const struct cli_option bench_options[] = {
         { 0, "small", "SIZE", "size of a small object (default 16KiB)", CLI_NOTHING },
         { 0, "large", "SIZE", "size of a large object (default 16MiB)", CLI_NOTHING },
         { 0, "start", "SECONDS", "begin at this Unix time, and keep in step with other hosts that do", CLI_NOTHING },
+        { 0, "read-only", NULL, "write nothing, and read up to --size of the folder's objects once", CLI_NOTHING },
         { 0, "yes", NULL, "do not ask before writing to a bucket with other objects or notifications", CLI_NOTHING },
         OPT_JOBS,
         OPT_DRY_RUN,
@@ -623,6 +624,7 @@ static const struct cli_command commands[] = {
                      "It writes at most half of what fits below space.highwm and the quotas. Give it a bucket of its own.\n"
                      "Versioned, locked, replicated and cloud buckets are refused. Exit code 4 means that data may be left.",
           .examples = "  orlop bench ais://bench\n"
+                      "  orlop bench ais://train/images/ --read-only\n"
                       "  orlop bench ais://bench --only large --size 1TiB --time 10m --json",
           .options = bench_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_bench },
         { .name = "log", .synopsis = "[NODE]", .summary = "show a node's log",

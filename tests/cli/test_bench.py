@@ -175,6 +175,24 @@ def test_a_user_of_one_folder(admin, bucket):
     assert_empty(admin, bucket)
 
 
+def test_a_read_only_run_reads_each_object_once(admin, bucket):
+    admin.orlop("bucket", "settings", "set", f"ais://{bucket}", "versioning", "on")
+    w, reader = admin.wire(), admin.add_user(f"--bucket={bucket}=ro")
+    sizes = {**{f"set/{i:02}": 100 * i for i in range(20)}, "set/large": 2 << 20}
+    for name, size in {**sizes, "set-beside": 7}.items():
+        w.expect(w.put(bucket, name, bytes(size)))
+    words, before = ("bench", f"ais://{bucket}/set", "--read-only", "--time=1h"), counters(admin)
+    rows = results(reader.orlop(*words, "--json").stdout)
+    counted = counters(admin) - before
+    assert {test: row["objects"] for test, row in rows.items()} == {"existing read": 11, "existing batches": 10}
+    assert sum(row["bytes"] for row in rows.values()) == sum(sizes.values())
+    assert_reads_match(counted, rows)
+    assert counted["put_count"] == counted["del_count"] == 0
+    assert reader.json(*words, "--size=1000", "--dry-run")["max_objects"] == 5
+    assert "Nothing was written" in reader.orlop(*words).stdout
+    assert "has no objects" in reader.orlop("bench", f"ais://{bucket}/none", "--read-only", status=3).stderr
+
+
 def test_a_dry_run_only_plans(admin, user, bucket):
     before = counters(admin)["put_count"]
     plan = user.json("bench", f"ais://{bucket}", "--dry-run")
@@ -183,6 +201,7 @@ def test_a_dry_run_only_plans(admin, user, bucket):
 
 
 @pytest.mark.parametrize("words", ["--size=1MiB", "--small=0", "--large=2GiB", "--time=0s", "--only=tiny", "--start=1", "--jobs=0",
-                                   "--only=small --large=1MiB", "--only=checkpoint --jobs=2", "--only=checkpoint --size=0"])
+                                   "--only=small --large=1MiB", "--only=checkpoint --jobs=2", "--only=checkpoint --size=0",
+                                   "--read-only --only=small"])
 def test_bad_options_are_named(admin, words):
     assert words.split()[-1].partition("=")[0] in admin.orlop("bench", "ais://any", *words.split(), status=2).stderr.splitlines()[0]

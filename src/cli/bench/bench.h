@@ -35,8 +35,16 @@ bool bench_data_check(struct bench_cursor *at, const void *p, size_t n);
 
 enum bench_kind { BENCH_SMALL, BENCH_LARGE, BENCH_CHECKPOINT, BENCH_KINDS };
 
+/* An object that a read-only run has found. */
+struct bench_object {
+        char *name;
+        uint64_t size;
+};
+
 /* Pieces of equal size: objects, or the parts of the checkpoint. */
 struct bench_set {
+        struct bench_object
+                *existing;         /* of a read-only run: its pieces, of at most `size`; owned */
         uint64_t size;             /* of a piece */
         uint64_t planned;          /* pieces; 0: the set's tests are skipped */
         uint64_t begun;            /* the pieces below this number may exist */
@@ -73,6 +81,7 @@ struct bench {
         uint64_t memory;  /* of all targets; 0 if the user cannot see it */
         uint64_t size;    /* of --size, or less after a cut */
         bool cut;         /* the plan was reduced to the room */
+        bool read_only;
         bool upload_left; /* an upload was begun, and neither its end nor its abort is confirmed */
         bool unhealthy;   /* a node or disk was down during the run */
         /* One for each endpoint; the first is the command's own. Requests take them in turn. */
@@ -130,7 +139,7 @@ void bench_room_finish(struct bench_room *r, uint64_t size);
 /* ---- survey.c: what a run asks the cluster besides its tests ---- */
 
 /* Refuses a bucket in which the run could not remove all that it writes, and notes the bucket's
- * redundancy and the targets' memory. */
+ * redundancy and the targets' memory. A read-only run is refused only in a cloud bucket. */
 int bench_survey(struct bench *b);
 /* Whether a listing shows that the run's prefix is empty. It prints nothing. */
 bool bench_is_clean(const struct bench *b);
@@ -151,6 +160,14 @@ void bench_nodes_judge(const json_t *before, const json_t *after, const struct b
 json_t *bench_outliers(const json_t *before, const json_t *after);
 /* The counters of the node with this ID in such a list, or null. */
 const json_t *bench_counters_of(const json_t *nodes, const char *id);
+
+/* ---- existing.c: the objects of a read-only run ---- */
+
+/* Lists the first objects below b->at, up to b->size bytes. The small set gets those that are read
+ * in batches, and the large set those that are read one by one. */
+int bench_existing_find(struct bench *b);
+/* Frees the lists of objects. */
+void bench_existing_free(struct bench *b);
 
 /* ---- bystanders.c ---- */
 

@@ -28,6 +28,10 @@ static const struct bench_test tests[] = {
         { "checkpoint write", BENCH_CHECKPOINT, BENCH_WRITE },
         { "checkpoint read", BENCH_CHECKPOINT, BENCH_READ },
 };
+static const struct bench_test read_only_tests[] = {
+        { "existing read", BENCH_LARGE, BENCH_READ },
+        { "existing batches", BENCH_SMALL, BENCH_BATCH },
+};
 static const struct bench_test deletes[BENCH_KINDS] = {
         { "small delete", BENCH_SMALL, BENCH_DELETE },
         { "large delete", BENCH_LARGE, BENCH_DELETE },
@@ -122,6 +126,23 @@ static struct err *plan_times(struct bench *b)
         return NULL;
 }
 
+static struct err *plan_read_only(struct bench *b, const struct cli_uri *folder)
+{
+        static const char *const for_writes[] = { "only", "small", "large", "yes" };
+        struct str name = str_of(folder->object);
+        for (size_t i = 0; i < ARRAY_LEN(for_writes); i++)
+                if (cli_has(b->args, for_writes[i]))
+                        return err_new(ERR_INVALID, "--%s has no effect with --read-only",
+                                       for_writes[i]);
+        snprintf(b->at.object, sizeof(b->at.object), "%.*s%s", FOLDER_MAX, folder->object,
+                 name.n == 0 || str_ends(name, STR("/")) ? "" : "/");
+        orlop_uri_text(&b->at.bucket, b->at.object, b->uri, sizeof(b->uri));
+        TRY(cli_opt_size(b->args, "size", SIZE_DEFAULT, &b->size));
+        TRY(cli__jobs(b->args, &b->sets[BENCH_SMALL].jobs));
+        b->sets[BENCH_LARGE].jobs = b->sets[BENCH_SMALL].jobs;
+        return plan_times(b);
+}
+
 static struct err *plan(struct bench *b, const struct cli_uri *folder)
 {
         char id[BENCH_ID_LENGTH + 1];
@@ -131,6 +152,8 @@ static struct err *plan(struct bench *b, const struct cli_uri *folder)
                                FOLDER_MAX);
         random_id(id, BENCH_ID_LENGTH);
         b->at.bucket = folder->bucket;
+        if (b->read_only)
+                return plan_read_only(b, folder);
         const char *slash = name.n == 0 || str_ends(name, STR("/")) ? "" : "/";
         b->folder_n = name.n + strlen(slash);
         snprintf(b->at.object, sizeof(b->at.object), "%.*s%s" BENCH_FOLDER "%s/", FOLDER_MAX,
@@ -224,16 +247,18 @@ static int run_test(struct bench *b, const struct bench_test *test, struct bench
 
 static int run_tests(struct bench *b, struct bench_notes *notes)
 {
+        const struct bench_test *list = b->read_only ? read_only_tests : tests;
+        size_t count = b->read_only ? ARRAY_LEN(read_only_tests) : ARRAY_LEN(tests);
         unsigned n = 0;
         bool measured = false;
-        for (size_t i = 0; i < ARRAY_LEN(tests); i++) {
-                const struct bench_set *set = &b->sets[tests[i].kind];
+        for (size_t i = 0; i < count; i++) {
+                const struct bench_set *set = &b->sets[list[i].kind];
                 if (set->planned == 0)
                         continue;
                 await_turn(b, n++);
-                if (tests[i].action != BENCH_WRITE && set->begun == 0)
+                if (list[i].action != BENCH_WRITE && set->begun == 0)
                         continue; /* there was no room */
-                int code = run_test(b, &tests[i], notes);
+                int code = run_test(b, &list[i], notes);
                 if (code)
                         return code;
                 measured = measured || set->begun > 0;
@@ -271,12 +296,12 @@ static int run(struct bench *b)
         cli__signals_with_cleanup();
         bench_report_heads(b);
         int code = run_tests(b, &notes);
-        if (code == CLI_INTERRUPTED)
+        if (code == CLI_INTERRUPTED && !b->read_only)
                 cli__error("interrupted: deleting the test data; a second Ctrl-C would leave it");
-        bool clean = clean_up(b, code ? NULL : &notes);
+        bool clean = b->read_only || clean_up(b, code ? NULL : &notes);
         if (!code && clean)
                 bench_report_notes(b, &notes);
-        else if (clean)
+        else if (clean && !b->read_only)
                 cli__error("no test data is left");
         buf_fini(&notes.client_limited);
         buf_fini(&notes.host_busy);
@@ -308,6 +333,17 @@ static int open_handles(struct bench *b)
         return CLI_OK;
 }
 
+static int prepare_writes(struct bench *b)
+{
+        bench_room_measure(b);
+        int code = fit_into_room(b);
+        if (code)
+                return code;
+        bench_report_plan(b);
+        json_decref(bench_nodes_read(b)); /* warns of an unhealthy cluster */
+        return bench_check_bystanders(b);
+}
+
 int cli__run_bench(struct cli *c, const struct cli_args *a)
 {
         struct cli_uri folder;
@@ -319,25 +355,20 @@ int cli__run_bench(struct cli *c, const struct cli_args *a)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         b->cli = c;
         b->args = a;
+        b->read_only = cli_has(a, "read-only");
         struct err *e = plan(b, &folder);
         if (e)
                 return cli__usage(a, e);
         code = bench_survey(b);
         if (code)
                 return code;
-        bench_room_measure(b);
-        code = fit_into_room(b);
-        if (code)
-                return code;
-        bench_report_plan(b);
-        json_decref(bench_nodes_read(b)); /* warns of an unhealthy cluster */
-        code = bench_check_bystanders(b);
-        if (code || c->dry)
-                return code;
-        code = open_handles(b);
-        if (!code)
+        code = b->read_only ? bench_existing_find(b) : prepare_writes(b);
+        if (!code && !c->dry)
+                code = open_handles(b);
+        if (!code && !c->dry)
                 code = run(b);
         for (unsigned i = 1; i < b->handle_count; i++)
                 orlop_close(b->handles[i]);
+        bench_existing_free(b);
         return code;
 }

@@ -128,6 +128,34 @@ static uint64_t piece_to_read(const struct load *l, uint64_t number)
         return l->order ? l->order[number % l->pieces] : number % l->pieces;
 }
 
+static bool discard(void *arg, const void *p, size_t n)
+{
+        (void)p;
+        *(uint64_t *)arg += n;
+        return !cli__interrupted();
+}
+
+/* liborlop verifies the objects' checksums. *bytes grows by the data that has arrived. */
+static enum orlop_code read_existing(const struct load *l, struct orlop *h, uint64_t first,
+                                     uint64_t *bytes, struct orlop_error *e)
+{
+        const struct orlop_bucket *bucket = &l->bench->at.bucket;
+        struct orlop_item items[BATCH_OBJECTS];
+        struct orlop_batch *batch = NULL;
+        if (l->test->action != BENCH_BATCH)
+                return orlop_get(h, bucket, l->set->existing[piece_to_read(l, first)].name, NULL,
+                                 discard, bytes, NULL, e);
+        for (size_t i = 0; i < l->step; i++)
+                items[i] = (struct orlop_item){
+                        .object = l->set->existing[piece_to_read(l, first + i)].name
+                };
+        enum orlop_code code = orlop_batch_get(h, bucket, items, l->step, false, &batch, e);
+        for (size_t i = 0, n = 0; !code && i < l->step; i++)
+                *bytes += orlop_batch_item(batch, i, &n) ? n : 0;
+        orlop_batch_free(batch);
+        return code;
+}
+
 static enum orlop_code read_piece(const struct load *l, struct orlop *h, uint64_t number,
                                   struct orlop_error *e)
 {
@@ -211,7 +239,8 @@ static void fail(struct load *l, const struct orlop_error *e)
 
 static bool repeats(const struct load *l)
 {
-        return l->test->action == BENCH_REPEAT || l->test->action == BENCH_BATCH;
+        return !l->set->existing &&
+               (l->test->action == BENCH_REPEAT || l->test->action == BENCH_BATCH);
 }
 
 static unsigned jobs_of(const struct load *l)
@@ -250,6 +279,8 @@ static bool take(struct load *l, uint64_t *ret)
         if (l->code || (cli__interrupted() && l->test->action != BENCH_DELETE))
                 return false;
         *ret = atomic_fetch_add(&l->next, l->step);
+        if (l->set->existing)
+                return *ret + l->step <= l->pieces && (*ret == 0 || !is_late(l));
         return *ret < l->pieces || (repeats(l) && !is_late(l));
 }
 
@@ -262,7 +293,9 @@ static void work(void *arg)
                 struct orlop_error e;
                 int64_t start = clock_mono_ns();
                 struct orlop *h = b->handles[turn++ % b->handle_count];
-                enum orlop_code code = send_request(l, h, number, &e);
+                uint64_t bytes = l->set->existing ? 0 : l->step * l->set->size;
+                enum orlop_code code = l->set->existing ? read_existing(l, h, number, &bytes, &e)
+                                                        : send_request(l, h, number, &e);
                 if (l->test->action == BENCH_WRITE)
                         bench_room_finish(&l->bench->room, l->set->size);
                 if (code) {
@@ -272,7 +305,7 @@ static void work(void *arg)
                 cli__latency_add(&l->latency, clock_mono_ns() - start);
                 l->requests++;
                 l->progress.done += l->step;
-                l->progress.bytes += l->step * l->set->size;
+                l->progress.bytes += bytes;
         }
         l->end_ns = clock_mono_ns();
         l->ended++;
@@ -384,7 +417,8 @@ int bench_load(struct bench *b, const struct bench_test *test, struct bench_resu
         struct load l = { .bench = b, .test = test, .set = set };
         struct err *e = prepare(&l);
         cli__progress_init(b->cli, b->args, &l.progress);
-        l.progress.scanning = repeats(&l) || test->action == BENCH_WRITE; /* the end is not known */
+        /* The end of these tests is not known. */
+        l.progress.scanning = repeats(&l) || test->action == BENCH_WRITE || b->read_only;
         if (test->action == BENCH_WRITE) {
                 b->room.used_up = false;
                 b->room.checked_ns = 0;

@@ -22,8 +22,11 @@ static int refuse(const struct bench *b, const char *reason)
 
 static int check_properties(struct bench *b)
 {
-        static const char cloud[] = "is stored in a cloud or another cluster, which would get all "
-                                    "the test data";
+        const char *cloud =
+                b->read_only ? "is stored in a cloud or another cluster, so a run would fetch its "
+                               "objects from there"
+                             : "is stored in a cloud or another cluster, which would get all the "
+                               "test data";
         AUTO_FREE char *text = NULL;
         AUTO_JSON json_t *props = NULL;
         struct orlop_error error;
@@ -42,9 +45,9 @@ static int check_properties(struct bench *b)
                 return cli__fail_err(err_wrap(e, "the bucket's properties"));
         if (cli__field(json_object_get(props, "backend_bck"), "name")[0])
                 return refuse(b, cloud);
-        if (cli__field(props, "object_lock")[0])
+        if (!b->read_only && cli__field(props, "object_lock")[0])
                 return refuse(b, "has Object Lock, which can prevent deleting the test data");
-        if (cli__field(props, "versions")[0])
+        if (!b->read_only && cli__field(props, "versions")[0])
                 return refuse(b, "has S3 versioning, which would retain the deleted test data");
         const char *redundancy = cli__field(props, "redundancy");
         str_copy(b->redundancy, sizeof(b->redundancy), str_of(redundancy[0] ? redundancy : "1"));
@@ -104,6 +107,8 @@ static uint64_t memory_of_targets(const struct bench *b)
 int bench_survey(struct bench *b)
 {
         int code = check_properties(b);
+        if (b->read_only)
+                return code;
         if (!code)
                 code = check_replication(b);
         if (!code)
