@@ -21,7 +21,9 @@ struct address {
         const char *uri, *login;
         double timeout;
         PyObject *patience; /* seconds; null or None: the default */
+        PyObject *own_patience; /* likewise; the package's choice, which `patience` overrides */
         int insecure;
+        bool waits_for_limits; /* set by open_handle() */
 };
 
 #define PATIENCE_MS 120000u
@@ -34,7 +36,8 @@ static enum orlop_code open_handle(struct address *a, struct orlop **ret)
                 return ORLOP_INVALID;
         }
         bool given = a->patience && a->patience != Py_None;
-        double patience = given ? PyFloat_AsDouble(a->patience) : 0;
+        PyObject *chosen = given ? a->patience : a->own_patience == Py_None ? NULL : a->own_patience;
+        double patience = chosen ? PyFloat_AsDouble(chosen) : 0;
         if (!(patience >= 0 && patience < 4e6)) {
                 PyErr_SetString(PyExc_ValueError, "patience is a number of seconds, 0 or more");
                 return ORLOP_INVALID;
@@ -44,26 +47,32 @@ static enum orlop_code open_handle(struct address *a, struct orlop **ret)
         a->o.insecure = a->insecure;
         a->o.timeout_ms = (unsigned)(a->timeout * 1000) + 1;
         enum orlop_code code = orlop_open_saved(&a->o, a->login, ret, &e);
-        if (code)
+        if (code) {
                 core__raise(&e);
-        else if (given)
-                orlop_set_retry(*ret, (unsigned)(patience * 1000),
-                                ORLOP_RETRY_DISCOVER | ORLOP_RETRY_FIRST);
-        else if (!in_environment || !in_environment[0])
-                orlop_set_retry(*ret, PATIENCE_MS, ORLOP_RETRY_DISCOVER);
-        return code;
+                return code;
+        }
+        a->waits_for_limits = !given && (!in_environment || !in_environment[0]);
+        unsigned flags = ORLOP_RETRY_DISCOVER | (a->waits_for_limits ? ORLOP_RETRY_LIMITS : 0);
+        if (chosen)
+                orlop_set_retry(*ret, (unsigned)(patience * 1000), flags | ORLOP_RETRY_FIRST);
+        else if (a->waits_for_limits)
+                orlop_set_retry(*ret, PATIENCE_MS, flags);
+        orlop_on_limit(*ret, core__on_limit, NULL);
+        return ORLOP_OK;
 }
 
 static PyObject *bucket_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
 {
         static char *words[] = { "uri",      "endpoint", "token",    "token_file", "ca_file",
-                                 "insecure", "timeout",  "patience", "_login",     NULL };
+                                 "insecure", "timeout",  "patience", "_login",     "_own_patience",
+                                 NULL };
         struct address a = { .timeout = 60 };
         char rest[ORLOP_OBJECT_MAX + 1];
         struct orlop_error e;
-        if (!PyArg_ParseTupleAndKeywords(args, keywords, "s|zzzzpdOz:Bucket", words, &a.uri,
+        if (!PyArg_ParseTupleAndKeywords(args, keywords, "s|zzzzpdOzO:Bucket", words, &a.uri,
                                          &a.o.endpoint, &a.o.token, &a.o.token_file, &a.o.ca_file,
-                                         &a.insecure, &a.timeout, &a.patience, &a.login))
+                                         &a.insecure, &a.timeout, &a.patience, &a.login,
+                                         &a.own_patience))
                 return NULL;
         struct core_bucket *b =
                 (struct core_bucket *)((allocfunc)PyType_GetSlot(type, Py_tp_alloc))(type, 0);
@@ -74,8 +83,10 @@ static PyObject *bucket_new(PyTypeObject *type, PyObject *args, PyObject *keywor
         else if (rest[0] || !b->b.name[0])
                 PyErr_Format(PyExc_ValueError, "\"%s\" names no bucket, as ais://train does",
                              a.uri);
-        else if (!open_handle(&a, &b->h))
+        else if (!open_handle(&a, &b->h)) {
+                b->waits_for_limits = a.waits_for_limits;
                 return (PyObject *)b;
+        }
         Py_DECREF(b);
         return NULL;
 }

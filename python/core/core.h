@@ -24,6 +24,9 @@
 /* For orlop_options: true when a signal's handler raised an exception on this thread. */
 bool core__interrupted(void *arg);
 
+/* For orlop_on_limit(): calls the package's function. False: an exception is set. */
+bool core__on_limit(void *arg, const char *message);
+
 /* Raises the exception of an error, unless one is set already (by a callback, or Ctrl-C). Returns null. */
 void *core__raise(const struct orlop_error *e);
 
@@ -55,6 +58,7 @@ void core__items_fini(struct core_items *x);
 struct core_bucket {
         PyObject_HEAD struct orlop *h;
         struct orlop_bucket b;
+        bool waits_for_limits; /* the user has set no patience */
 };
 /* Adds the type to the module; false: an exception is set. */
 bool core__add_bucket(PyObject *module);

@@ -49,7 +49,7 @@ static bool wait_for(struct epoch *x)
         x->busy = true;
         while (!ready && !stop) {
                 WAITING(ready = orlop_epoch_ready(x->e, 100));
-                stop = PyErr_CheckSignals() != 0;
+                stop = PyErr_Occurred() || PyErr_CheckSignals() != 0;
         }
         x->busy = false;
         return !stop;
@@ -133,14 +133,17 @@ PyObject *core__epoch(PyObject *bucket, PyObject *args, PyObject *keywords)
         unsigned long long seed = 0, number = 0;
         Py_ssize_t start = 0, skip = 0, ahead_bytes = 0;
         int missing_ok = 0, shuffle = 1;
-        double patience = 120;
         const char *etl = NULL, *etl_args = NULL;
-        PyObject *names, *positions = NULL;
+        PyObject *names, *positions = NULL, *given_patience = Py_None;
         struct orlop_error e;
-        if (!PyArg_ParseTupleAndKeywords(args, keywords, "O|KKIInIIpdnIzzpnS:epoch", words, &names,
+        if (!PyArg_ParseTupleAndKeywords(args, keywords, "O|KKIInIIpOnIzzpnS:epoch", words, &names,
                                          &seed, &number, &o.rank, &o.world, &start, &o.batch,
-                                         &o.ahead, &missing_ok, &patience, &skip, &o.block,
+                                         &o.ahead, &missing_ok, &given_patience, &skip, &o.block,
                                          &etl, &etl_args, &shuffle, &ahead_bytes, &positions))
+                return NULL;
+        bool is_given = given_patience != Py_None;
+        double patience = is_given ? PyFloat_AsDouble(given_patience) : 1;
+        if (PyErr_Occurred())
                 return NULL;
         if (start < 0 || skip < 0 || ahead_bytes < 0 || !(patience > 0 && patience < 4e6)) {
                 PyErr_SetString(
@@ -175,7 +178,8 @@ PyObject *core__epoch(PyObject *bucket, PyObject *args, PyObject *keywords)
         o.start = (size_t)start;
         o.skip = (size_t)skip;
         o.missing_ok = missing_ok;
-        o.patience_ms = (unsigned)(patience * 1000) + 1;
+        if (is_given || !b->waits_for_limits) /* otherwise the default of liborlop applies */
+                o.patience_ms = (is_given ? (unsigned)(patience * 1000) : orlop_patience_ms(b->h)) + 1;
         const struct orlop_epoch_extras extras = { x->etl, x->etl_args, (size_t)ahead_bytes,
                                                    !shuffle };
         if (orlop_epoch_open_with(b->h, &b->b, &o, &extras, &x->e, &e)) {

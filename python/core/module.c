@@ -4,6 +4,7 @@
 #include <string.h>
 
 static PyObject *errors; /* {code: exception class}, by the package */
+static PyObject *on_limit; /* a function of the message, by the package; may be null */
 
 bool core__interrupted(void *arg)
 {
@@ -12,6 +13,29 @@ bool core__interrupted(void *arg)
         bool stop = PyErr_CheckSignals() != 0;
         PyGILState_Release(state);
         return stop;
+}
+
+bool core__on_limit(void *arg, const char *message)
+{
+        (void)arg;
+        PyGILState_STATE state = PyGILState_Ensure();
+        if (on_limit && !PyErr_Occurred()) {
+                PyObject *text = PyUnicode_DecodeUTF8(message, (Py_ssize_t)strlen(message),
+                                                      "backslashreplace");
+                Py_XDECREF(text ? PyObject_CallFunction(on_limit, "O", text) : NULL);
+                Py_XDECREF(text);
+        }
+        bool goes_on = !PyErr_Occurred();
+        PyGILState_Release(state);
+        return goes_on;
+}
+
+static PyObject *set_on_limit(PyObject *self, PyObject *function)
+{
+        (void)self;
+        Py_XDECREF(on_limit);
+        on_limit = Py_NewRef(function);
+        Py_RETURN_NONE;
 }
 
 void *core__raise(const struct orlop_error *e)
@@ -93,6 +117,7 @@ static PyMethodDef functions[] = {
           "buckets(endpoint, ...) -> list" },
         { "members", core__members, METH_O, "members(view) -> [(name, view)]" },
         { "set_errors", set_errors, METH_O, "set_errors({code: exception class})" },
+        { "set_on_limit", set_on_limit, METH_O, "set_on_limit(function)" },
         { NULL, NULL, 0, NULL },
 };
 static struct PyModuleDef module = { PyModuleDef_HEAD_INIT,

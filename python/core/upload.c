@@ -1,4 +1,4 @@
-/* upload.c: multipart uploads, for orlop/streams.py. An upload is a capsule, which the caller ends by upload_complete()
+/* upload.c: multipart uploads, for orlop/_client/_streams.py. An upload is a capsule, which the caller ends by upload_complete()
  * or upload_abort() once no part is in transit. After that the capsule is refused. */
 #include "core.h"
 

@@ -12,7 +12,7 @@ checkpoint.
 """
 
 from . import _moved, checkpoints  # noqa: F401 (_moved lets old pickles load)
-from ._client import _printable  # noqa: F401 (it filters the logger)
+from ._client import _limits, _printable  # noqa: F401 (these hook into the C extension and the logger)
 from ._core import Epoch, Sample
 from ._core import version as __version__
 from .bucket import Bucket, Entry, Info

@@ -19,6 +19,7 @@ def xxh64(data: ReadableBuffer, /) -> int: ...
 def xxh64_of_pieces(pieces: Iterable[bytes], /) -> int: ...
 def members(archive: memoryview, /) -> list[tuple[str, memoryview]]: ...
 def set_errors(table: dict[int, type[OSError]], /) -> None: ...
+def set_on_limit(function: Callable[[str], None], /) -> None: ...
 
 class Sample:
     """The data of one object or archive member, as a buffer that is not copied. `bytes(sample)` makes a copy."""
@@ -51,6 +52,7 @@ class Bucket:
         timeout: float = ...,
         patience: float | None = ...,
         _login: str | None = ...,
+        _own_patience: float | None = ...,
     ) -> None: ...
     @property
     def login(self) -> str | None: ...
@@ -93,7 +95,7 @@ class Bucket:
         batch: int = ...,
         ahead: int = ...,
         missing_ok: bool = ...,
-        patience: float = ...,
+        patience: float | None = ...,
         skip: int = ...,
         block: int = ...,
         etl: str | None = ...,

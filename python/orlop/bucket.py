@@ -94,6 +94,7 @@ class Bucket:
     `endpoint` may be several nodes, as a list or with commas between them; the others are learned from the cluster map. While the
     cluster is unreachable or busy, calls are repeated for `patience` seconds. The default is ORLOP_RETRY, else 120 seconds
     once this process has reached the cluster, so that a wrong address fails at once.
+    Without `patience` and ORLOP_RETRY, a call waits for a rate limit as long as that takes, and logs one warning.
     """
 
     def __init__(
@@ -108,6 +109,7 @@ class Bucket:
         timeout: float = 60,
         patience: float | None = None,
         _login: str | None = None,
+        _own_patience: float | None = None,
     ) -> None:
         self._options: dict[str, Any] = {
             "endpoint": join_endpoints(endpoint),
@@ -120,6 +122,8 @@ class Bucket:
         }
         if _login:
             self._options["_login"] = _login
+        if _own_patience is not None:  # Unlike the user's `patience`, the package's own does not end the wait for a rate limit.
+            self._options["_own_patience"] = _own_patience
         self._core = _core.Bucket(uri, **self._options)
         self.uri = self._core.uri
 
@@ -129,7 +133,7 @@ class Bucket:
     def __reduce__(self) -> tuple[Any, ...]:
         options = self._options
         if get_spawning_popen() is not None:  # the child cannot ask a node that has died meanwhile
-            options = {**self._options_elsewhere(), "patience": self._core.patience}
+            options = {**self._options_elsewhere(), "_own_patience": self._core.patience}
         return _open, (self.uri, options)
 
     def _options_elsewhere(self) -> dict[str, Any]:
@@ -314,7 +318,7 @@ class Bucket:
         Each of `world` readers gets its share by its rank. `start` resumes at the `position` of an earlier iterator.
         A request has `batch` samples, and `ahead` requests are in flight. Requests for large samples are smaller, so that
         all of them take about `ahead_bytes` of memory. While the cluster is unavailable, requests are retried for `patience` seconds
-        (by default, the bucket's).
+        (by default, the bucket's). A traffic limit makes the requests smaller.
 
         To resume with a different number of readers, set `skip` to the number of samples that all readers have consumed.
         This requires that each of them consumed the same number of blocks of `block` samples.
@@ -333,7 +337,7 @@ class Bucket:
             batch=batch,
             ahead=ahead,
             missing_ok=missing_ok,
-            patience=max(self._core.patience, 0.001) if patience is None else patience,
+            patience=patience,
             skip=skip,
             block=block,
             etl=etl,
@@ -348,7 +352,7 @@ class Bucket:
 
 def locate(where: str | Bucket, options: Mapping[str, Any]) -> tuple[Bucket, str]:
     """The bucket and the rest of "ais://bucket/rest" or "ais://@cluster/bucket/rest"."""
-    if unknown := sorted(options.keys() - {*_OPTIONS, "_login"}):
+    if unknown := sorted(options.keys() - {*_OPTIONS, "_login", "_own_patience"}):
         raise TypeError(
             f"unknown argument {', '.join(unknown)}; the connection options are {', '.join(_OPTIONS)}"
         )

@@ -26,7 +26,7 @@ from .errors import Changed, Denied, Error, Invalid, NotFound
 _MARKER = ".complete"
 _POINTERS = ("latest", "latest_checkpointed_iteration.txt")  # of DeepSpeed and Megatron
 _DCP_FILE = re.compile(rb"__\d+_\d+\.distcp")  # found without unpickling, which could run code
-_BRIEF_WAITS = {"patience": 15, "timeout": 15}  # seconds; a failover takes less
+_BRIEF_WAITS = {"_own_patience": 15, "timeout": 15}  # seconds; a failover takes less
 _COPY_BYTES = 64 << 20
 _NAMES_IN_WARNING = 5
 

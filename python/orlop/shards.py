@@ -9,12 +9,13 @@ from __future__ import annotations
 import re
 import tarfile
 from collections.abc import Iterable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 from importlib import import_module
 from itertools import filterfalse, islice
 from typing import Any
 
 from . import _core
+from ._client._limits import Pool
 from ._client._markers import is_folder
 from .bucket import Bucket
 from .errors import Invalid
@@ -82,7 +83,7 @@ def samples(
     A sample has its `__key__`, the `__url__` of its archive, and a memoryview for each extension. A file without an extension
     or with a hidden name belongs to no sample, as in WebDataset."""
     shards = filterfalse(is_folder, expand(names) if isinstance(names, str) else names)
-    with ThreadPoolExecutor(max(ahead, 1), thread_name_prefix="orlop-shards") as pool:
+    with Pool(max(ahead, 1), thread_name_prefix="orlop-shards") as pool:
         waiting: list[tuple[str, Future[Iterator[tuple[str, memoryview]]]]] = []
         try:
             while True:

@@ -49,6 +49,7 @@ enum orlop_code client__batch_ask(struct orlop *h, const struct orlop_bucket *b,
         rq.place = q->place;
         rq.is_batch = true;
         rq.no_wait = q->no_wait;
+        rq.no_limit_wait = q->no_limit_wait;
         client__header_add(&rq, "Content-Type", "application/json");
         if (q->plans)
                 client__header_add(&rq, "Orlop-Plan", "omit");

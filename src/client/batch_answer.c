@@ -18,7 +18,24 @@ struct answer {
         struct http_reply *reply;
         struct buf *to;
         bool plans; /* it may omit items */
+        struct client_allowance *allowance;
+        size_t allowed; /* the bytes that this response has taken from the allowance */
 };
+
+bool client__allowance_take(struct client_allowance *a, size_t bytes)
+{
+        size_t wanted = a ? atomic_fetch_add(&a->wanted, bytes) + bytes : 0;
+        if (!a || wanted <= a->most)
+                return true;
+        a->exceeded = wanted;
+        return false;
+}
+
+static struct err *allow(struct answer *x, size_t bytes)
+{
+        x->allowed += bytes;
+        return client__allowance_take(x->allowance, bytes) ? NULL : err_new(ERR_TOO_LARGE, "the response exceeds its share of the memory");
+}
 
 /* Reads what has come; *ret_n = 0 at the end. */
 static struct err *receive(struct answer *x, size_t most, size_t *ret_n)
@@ -53,10 +70,18 @@ static struct err *make_room(struct answer *x, uint64_t *ret_size)
 {
         int64_t length = http_reply_length(x->reply);
         buf_clear(x->to);
-        if (length > 0)
+        if (length > 0) {
+                TRY(allow(x, MIN((uint64_t)length, CLIENT_SAMPLE_MAX)));
                 client__memory_take(x->to, (uint64_t)length);
-        for (size_t got = 1; length < 0 && got > 0;)
+        }
+        for (size_t got = 1; length < 0 && got > 0;) {
                 TRY(receive(x, READ_SIZE, &got));
+                struct err *e = allow(x, got);
+                if (e) { /* The rest is unknown. Guessing as much again keeps the attempts few. */
+                        (void)client__allowance_take(x->allowance, x->to->n);
+                        return e;
+                }
+        }
         *ret_size = length < 0 ? x->to->n : (uint64_t)length;
         return buf_err(x->to);
 }
@@ -177,23 +202,31 @@ static struct err *take(struct answer *x, struct archive_reader *r, const struct
         return NULL;
 }
 
-struct err *client__batch_answer(struct http_reply *reply, const struct orlop_bucket *b,
-                                 const struct client_part *part, bool plans)
+static struct err *take_all(struct answer *x, const struct orlop_bucket *b, const struct client_part *part)
 {
         AUTO_ARCHIVE_READER struct archive_reader *r = NULL;
-        struct answer x = { reply, part->archive, plans };
-        struct archive_source source = { read_archive, &x, 0 };
+        struct archive_source source = { read_archive, x, 0 };
         struct waiting waiting = { .n = 0 };
         struct archive_member more;
         bool end;
-        TRY(make_room(&x, &source.size));
+        TRY(make_room(x, &source.size));
         TRY(archive_reader_in_memory(&source, &r));
         for (size_t i = 0; i < part->n; i++) {
-                TRY(take(&x, r, b, &part->items[i], &part->contents[i]));
+                TRY(take(x, r, b, &part->items[i], &part->contents[i]));
                 if (part->contents[i].p)
                         TRY(check(&waiting, part->items[i].object, part->contents[i]));
         }
         TRY(check_waiting(&waiting));
         TRY(archive_reader_next(r, &more, &end));
-        return end ? wait_for(&x, source.size) : other_number(); /* the connection serves again */
+        return end ? wait_for(x, source.size) : other_number(); /* the connection serves again */
+}
+
+struct err *client__batch_answer(struct http_reply *reply, const struct orlop_bucket *b,
+                                 const struct client_part *part, bool plans)
+{
+        struct answer x = { .reply = reply, .to = part->archive, .plans = plans, .allowance = part->allowance };
+        struct err *e = take_all(&x, b, part);
+        if (e && x.allowance) /* another response may replace this one */
+                x.allowance->wanted -= x.allowed;
+        return e;
 }

@@ -12,7 +12,7 @@
 #include "os/clock.h"
 #include "os/pool.h"
 
-#define BATCH_MAX ((size_t)1 << 30)
+#define REUSED_SAMPLE_MAX ((size_t)128 << 20) /* the memory of a larger sample is freed, since it would stay resident */
 #define AT_ONCE 32u
 #define PLANS_AT_ONCE 8u /* each has a connection for each data slice */
 #define PIECES 8u /* of a batch that lacks too much: 256 items, of which a tenth is missing, then need one more round */
@@ -43,6 +43,7 @@ struct work {
         unsigned ntasks;
         struct client_part *parts; /* the tasks are either these */
         struct omitted *omitted;   /* or these */
+        size_t wanted_before;      /* of the allowance, when this batch began */
         atomic_bool plan_failed;
         _Atomic unsigned next;
         atomic_bool quit;
@@ -53,10 +54,10 @@ struct work {
         struct orlop_error error; /* the first */
 };
 
-/* With `latest`, each GET would ask the cloud. */
+/* With `latest`, each GET would ask the cloud. Under a rate limit, a batch that takes several requests would seldom get through. */
 static bool wants_plans(const struct work *w)
 {
-        return w->o.plans && !w->h->latest && clock_mono_ns() >= w->h->no_plans_until_ns;
+        return w->o.plans && !w->h->latest && clock_mono_ns() >= MAX(w->h->no_plans_until_ns, w->h->unsplit_until_ns);
 }
 
 /* From its target, or from any. */
@@ -71,6 +72,7 @@ static enum orlop_code get_part(const struct work *w, const struct client_part *
                                            .place = any ? NULL : x->place,
                                            .missing_ok = w->o.missing_ok,
                                            .no_wait = true,
+                                           .no_limit_wait = w->o.wait_for_limit != NULL,
                                            .etl = w->o.etl,
                                            .etl_args = w->o.etl_args,
                                            .plans = wants_plans(w),
@@ -85,6 +87,11 @@ static enum orlop_code get_part(const struct work *w, const struct client_part *
 static bool is_final(enum orlop_code code)
 {
         return code == ORLOP_OK || code == ORLOP_NOT_FOUND || code == ORLOP_CANCELLED || code == ORLOP_NO_MEMORY;
+}
+
+static bool is_abandoned(const struct work *w)
+{
+        return w->o.allowance && w->o.allowance->exceeded > 0;
 }
 
 static void fail(struct work *w, enum orlop_code code, const struct orlop_error *error)
@@ -105,7 +112,7 @@ static void do_part(struct work *w, unsigned i)
         enum orlop_code code = get_part(w, x, false, &cut_off, &error);
         if (code && error.status == 429)
                 w->h->unsplit_until_ns = clock_mono_ns() + UNSPLIT_NS;
-        if ((x->target ? !is_final(code) : cut_off) && !w->quit) {
+        if ((x->target ? !is_final(code) : cut_off) && !w->quit && !is_abandoned(w)) {
                 client__owners_forget(w->h);
                 code = get_part(w, x, true, &cut_off, &error);
         }
@@ -255,7 +262,8 @@ static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct o
         x->archives = calloc(w->ntasks, sizeof(*x->archives));
         enum orlop_code code = x->archives ? ORLOP_OK : client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         for (; x->archives && x->narchives < w->ntasks; x->narchives++) {
-                x->archives[x->narchives].limit = BATCH_MAX;
+                x->archives[x->narchives].limit = x->n == 1 ? CLIENT_SAMPLE_MAX : CLIENT_BATCH_MAX;
+                w->parts[x->narchives].allowance = w->o.allowance;
                 w->parts[x->narchives].archive = &x->archives[x->narchives];
         }
         if (!code)
@@ -274,11 +282,26 @@ enum orlop_code orlop_batch_get(struct orlop *h, const struct orlop_bucket *b, c
         return orlop_batch_get_through(h, b, items, n, missing_ok, NULL, NULL, ret, ret_error);
 }
 
+struct piece_wait {
+        struct orlop *h;
+        struct client_retry *retry;
+};
+
+static bool wait_for_piece(void *arg, enum orlop_code *code, struct orlop_error *error)
+{
+        const struct piece_wait *w = arg;
+        return client__retry(w->h, w->retry, code, error);
+}
+
 enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, bool missing_ok,
                                         const char *etl, const char *args, struct orlop_batch **ret, struct orlop_error *ret_error)
 {
-        const struct client_batch_options o = { .missing_ok = missing_ok, .etl = etl, .etl_args = args };
-        struct backoff retry = { .failures = 0 };
+        struct client_retry retry = { .refusals = 0 };
+        struct piece_wait wait = { h, &retry };
+        const struct client_batch_options o = { .missing_ok = missing_ok, .etl = etl, .etl_args = args,
+                                                .wait_for_limit = h->wait_for_limits ? wait_for_piece : NULL, .wait_arg = &wait };
+        struct orlop_error own;
+        ret_error = ret_error ? ret_error : &own; /* its status identifies a rate limit */
         for (bool awaited = false;;) {
                 int64_t began = clock_mono_ns();
                 enum orlop_code code = client__batch_get(h, b, items, n, &o, ret, ret_error);
@@ -336,7 +359,7 @@ static void do_omitted(struct work *w, unsigned i)
 /* They share one more archive. False: memory is short, or they are larger than their parts may be. */
 static bool place_omitted(struct orlop_batch *x, struct omitted *list, unsigned n)
 {
-        size_t limit = x->narchives * BATCH_MAX, total = 0;
+        size_t limit = x->n == 1 ? CLIENT_SAMPLE_MAX : x->narchives * CLIENT_BATCH_MAX, total = 0;
         for (unsigned i = 0; i < n && total <= limit; i++)
                 total += list[i].content->n;
         if (total > limit || !add_archives(x, &(struct buf){ .limit = limit }, 1))
@@ -360,6 +383,8 @@ static enum orlop_code get_without_plans(const struct work *w, struct orlop_batc
         for (unsigned i = 0; i < w->ntasks; i++) {
                 if (is_omitted(*w->omitted[i].content)) {
                         items[n] = *w->omitted[i].item;
+                        if (o.allowance) /* the response takes these bytes again */
+                                o.allowance->wanted -= MIN(w->omitted[i].content->n, CLIENT_SAMPLE_MAX);
                         w->omitted[n++] = w->omitted[i];
                 }
         }
@@ -384,9 +409,14 @@ static enum orlop_code get_omitted(const struct work *parts, struct orlop_batch 
         AUTO_FREE struct omitted *list = w.omitted = calloc(w.ntasks, sizeof(*list));
         if (!list)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
-        for (size_t i = 0, n = 0; i < x->n; i++)
-                if (is_omitted(x->items[i]))
+        for (size_t i = 0, n = 0; i < x->n; i++) {
+                if (is_omitted(x->items[i])) {
                         list[n++] = (struct omitted){ .item = &items[i], .content = &x->items[i] };
+                        (void)client__allowance_take(w.o.allowance, MIN(x->items[i].n, CLIENT_SAMPLE_MAX));
+                }
+        }
+        if (is_abandoned(&w))
+                return client__error(ret_error, ORLOP_FAILED, "the batch exceeds its share of the memory");
         w.plan_failed = !place_omitted(x, list, w.ntasks);
         enum orlop_code code = w.plan_failed ? ORLOP_OK : run_tasks(&w, PLANS_AT_ONCE, ret_error);
         return !code && w.plan_failed ? get_without_plans(&w, x, ret_error) : code;
@@ -402,10 +432,14 @@ static enum orlop_code get_in_pieces(const struct work *w, struct orlop_batch *x
         size_t step = (x->n + PIECES - 1) / PIECES;
         while (x->narchives > 0)
                 client__memory_give(&x->archives[--x->narchives]);
+        if (w->o.allowance)
+                w->o.allowance->wanted = w->wanted_before;
         for (size_t at = 0; at < x->n; at += step) {
                 struct orlop_batch *piece = NULL;
-                enum orlop_code code =
-                        client__batch_get(w->h, w->b, items + at, MIN(step, x->n - at), &w->o, &piece, ret_error);
+                enum orlop_code code;
+                do
+                        code = client__batch_get(w->h, w->b, items + at, MIN(step, x->n - at), &w->o, &piece, ret_error);
+                while (code && ret_error->status == 429 && w->o.wait_for_limit && w->o.wait_for_limit(w->o.wait_arg, &code, ret_error));
                 if (!code)
                         code = adopt(x, piece, ret_error);
                 if (!code)
@@ -422,7 +456,7 @@ enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,
                                   const struct client_batch_options *o, struct orlop_batch **ret,
                                   struct orlop_error *ret_error)
 {
-        struct work w = { .h = h, .b = b, .o = *o };
+        struct work w = { .h = h, .b = b, .o = *o, .wanted_before = o->allowance ? o->allowance->wanted : 0 };
         struct orlop_batch *x = calloc(1, sizeof(*x) + n * sizeof(x->items[0]));
         if (!x)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
@@ -450,8 +484,12 @@ void orlop_batch_free(struct orlop_batch *x)
 {
         if (!x)
                 return;
-        for (unsigned i = 0; i < x->narchives; i++)
-                client__memory_give(&x->archives[i]);
+        for (unsigned i = 0; i < x->narchives; i++) {
+                if (x->n == 1 && x->archives[i].cap > REUSED_SAMPLE_MAX)
+                        buf_fini(&x->archives[i]);
+                else
+                        client__memory_give(&x->archives[i]);
+        }
         free(x->archives);
         free(x);
 }

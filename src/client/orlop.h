@@ -113,10 +113,15 @@ char *orlop_token(struct orlop *h);
 #define ORLOP_RETRY_DISCOVER 1u /* read the cluster map once a minute, and fail over to its proxies too; they get the token */
 #define ORLOP_RETRY_FIRST 2u    /* also wait for endpoints that have never responded; otherwise a wrong address fails at once */
 #define ORLOP_RETRY_FAILOVER 4u /* if a redirect leads to a dead node, wait up to 10 s for its failover, whatever the patience */
+#define ORLOP_RETRY_LIMITS 8u   /* wait as long as a rate limit refuses a call (status 429), whatever the patience */
 /* While the cluster is unreachable or busy, calls are repeated for patience_ms. Reads, puts, copies, deletes and upload parts
  * are always safe to repeat; other calls are repeated only if they had no effect. The default is 0 with
  * ORLOP_RETRY_FAILOVER, or the duration in ORLOP_RETRY ("2m") with the other two flags. */
 void orlop_set_retry(struct orlop *h, unsigned patience_ms, unsigned flags);
+/* Sets a function that learns of waits for a rate limit. Call this before the handle is used. The message names the limit.
+ * With ORLOP_RETRY_LIMITS, `waiting` runs on the calling thread throughout a pause, and cancels the call by returning false.
+ * For an epoch, `waiting` runs on the reader's thread after each refusal, and its result is ignored. */
+void orlop_on_limit(struct orlop *h, bool (*waiting)(void *arg, const char *message), void *arg);
 /* From now on, gets, copies and lists compare cached copies with their cloud, and never return a stale one. This costs one
  * request to the cloud for each cached object that is read. It has no effect on other buckets. */
 void orlop_set_latest(struct orlop *h, bool latest);
@@ -337,7 +342,7 @@ enum orlop_code orlop_batch_archive_through(struct orlop *h, const struct orlop_
                                             const char *format, bool missing_ok, const char *etl, const char *args,
                                             bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_error *ret_error);
 struct orlop_batch;
-/* Like orlop_batch_archive(), but unpacks the result in memory (at most 1 GiB). Each target gets a request for its own objects,
+/* Like orlop_batch_archive(), but unpacks the result in memory (at most 1 GiB, unless there is only one item). Each target gets a request for its own objects,
  * in parallel. Whole objects are verified if the server sends their checksums (CHECKSUM). With missing_ok, any number of
  * items may be missing. Free *ret with orlop_batch_free. */
 enum orlop_code orlop_batch_get(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, bool missing_ok,
@@ -381,7 +386,8 @@ struct orlop_epoch_options {
         size_t start;                   /* samples of the share that were read before */
         unsigned batch, ahead;          /* samples per request (0: 256); requests ahead of the reader (0: 2, at most 64) */
         bool missing_ok;                /* as above */
-        unsigned patience_ms;           /* how long to retry while the cluster is unavailable or busy; 0: 120,000 */
+        unsigned patience_ms;           /* how long to retry while the cluster is unavailable or busy; 0: 120,000, and
+                                         * as long as a rate limit refuses the requests */
         /* To resume with a different number of readers: all readers leave out the first `skip` samples of the whole order. The
          * rest is distributed in blocks of `block` samples (0: 1), so readers that have each consumed the same number of blocks
          * have together consumed a prefix of the order. */
@@ -397,8 +403,8 @@ enum orlop_code orlop_epoch_open_through(struct orlop *h, const struct orlop_buc
                                          const char *args, struct orlop_epoch **ret, struct orlop_error *ret_error);
 struct orlop_epoch_extras {
         const char *etl, *etl_args; /* as in orlop_epoch_open_through(); may be null */
-        size_t ahead_bytes;         /* 0, or the memory for reading ahead: requests get fewer samples than `batch`, judged by
-                                     * the sizes seen so far, but at least one */
+        size_t ahead_bytes;         /* 0, or the memory for reading ahead: requests get fewer samples than `batch` if the
+                                     * samples are large or a traffic limit is exceeded, but at least one */
         bool in_order;              /* do not shuffle */
 };
 /* The same, with further options. */

@@ -26,10 +26,13 @@ struct orlop {
         char *system_ca_file;                    /* in use without ca_file */
         _Atomic uint64_t token_state, tls_state; /* renewal.c: of the files that were read last */
         _Atomic int64_t renew_ns;                /* when they are checked next */
-        atomic_uint patience_ms;    /* these four: orlop_set_retry() */
+        atomic_uint patience_ms;    /* these five: orlop_set_retry() */
         atomic_bool wait_for_first;
         atomic_bool discover;
         atomic_bool wait_for_failover;
+        atomic_bool wait_for_limits;
+        bool (*on_limit)(void *arg, const char *message); /* orlop_on_limit(); may be null */
+        void *on_limit_arg;
         _Atomic int64_t failover_ns; /* when the last wait for a failover began */
         _Atomic int64_t target_lost_ns; /* when a request last lost the target of its redirect */
         atomic_bool latest;         /* orlop_set_latest() */
@@ -39,7 +42,7 @@ struct orlop {
         char *user_agent;
         bool (*interrupted)(void *arg); /* of the options; may be null */
         void *interrupted_arg;
-        atomic_bool redirects; /* a body was redirected: ask before sending the next ones */
+        atomic_bool redirects; /* a body was redirected or refused: ask before sending the next ones */
         _Atomic int64_t unsplit_until_ns;  /* batch_get.c: a rate limit has refused a part */
         _Atomic int64_t no_plans_until_ns; /* get.c: a target with a slice could not be reached */
         atomic_bool has_reached_others;  /* send.c: a request has reached another node than its endpoint */
@@ -63,6 +66,7 @@ struct client_request {
         bool idempotent; /* may be repeated when its outcome is unknown; GET and HEAD always are */
         bool deletes;    /* NOT_FOUND after an unknown outcome counts as success */
         bool no_wait;    /* other endpoints are tried, but the caller does the waiting and repeating */
+        bool no_limit_wait; /* the caller waits for a rate limit, so status 429 is returned at once */
         bool is_batch;   /* it is much work for its target, which may therefore be slow to answer a probe */
         bool was_spread; /* set by send.c: the last attempt followed the redirect of a hot object */
         bool lost_target; /* the same: its target disconnected, or is dead */
@@ -132,8 +136,17 @@ void client__endpoints_learn(struct endpoints *l, struct str cluster_map, bool t
 bool client__wait_is_cancelled(void *h);
 /* Whether the same request may succeed later. */
 bool client__is_transient(enum orlop_code code);
+/* The Retry-After of the last error response on this thread, or 0. The public struct orlop_error has no room for the value. */
+extern _Thread_local unsigned client__retry_after_s;
+/* The pause after a rate limit has refused this thread's request, which was refused `refusals` times before. */
+int64_t client__limit_pause_ns(unsigned refusals);
+/* The waits of one call. */
+struct client_retry {
+        struct backoff outage;
+        unsigned refusals; /* by a rate limit */
+};
 /* Pauses and returns true if a call that ended with *code is to be repeated. *r starts as zeros. An interruption sets CANCELLED. */
-bool client__retry(struct orlop *h, struct backoff *r, enum orlop_code *code, struct orlop_error *ret_error);
+bool client__retry(struct orlop *h, struct client_retry *r, enum orlop_code *code, struct orlop_error *ret_error);
 /* Pauses and returns true if a call that was redirected to a dead node is to be repeated (ORLOP_RETRY_FAILOVER). */
 bool client__await_failover(struct orlop *h);
 /* A call has succeeded after that wait, so the next failure gets a whole wait again. */
@@ -200,7 +213,7 @@ struct client_question {
         const char *target; /* who puts the answer together; null: any */
         _Atomic(char *) *place; /* of the target; may be null */
         bool missing_ok;
-        bool no_wait;       /* as in client_request */
+        bool no_wait, no_limit_wait; /* as in client_request */
         const char *etl, *etl_args; /* what contents pass through; may be null */
         bool plans;         /* the server may omit large erasure-coded objects (docs/format/read-plan.md) */
         bool sums;          /* each member's header has the checksum of the object, if the server can say it */
@@ -212,6 +225,18 @@ enum orlop_code client__batch_ask(struct orlop *h, const struct orlop_bucket *b,
 
 /* ---- batch_answer.c ---- */
 
+#define CLIENT_BATCH_MAX ((size_t)1 << 30)  /* of a response with several items */
+#define CLIENT_SAMPLE_MAX ((size_t)1 << 40) /* of a response with one item; memory ends earlier */
+
+/* Bounds the memory that the responses of one batch take together. Any thread. */
+struct client_allowance {
+        size_t most;
+        _Atomic size_t wanted;
+        _Atomic size_t exceeded; /* 0, or a value of `wanted` above `most`: the batch is abandoned, and may need even more */
+};
+/* Adds bytes to `wanted`. False: the allowance is exceeded. Null allows everything. */
+bool client__allowance_take(struct client_allowance *a, size_t bytes);
+
 /* What one request brings of a batch. */
 struct client_part {
         const char *target; /* null: any */
@@ -220,6 +245,7 @@ struct client_part {
         struct str *contents; /* of the items: places in the archive; p null: missing, or with n > 0 omitted */
         size_t n;
         struct buf *archive;
+        struct client_allowance *allowance; /* may be null */
 };
 /* Fills the part's archive and contents. MALFORMED, BAD_CHECKSUM, TOO_LARGE, or the network's. */
 MUST_CHECK struct err *client__batch_answer(struct http_reply *reply, const struct orlop_bucket *b,
@@ -235,8 +261,13 @@ struct client_batch_options {
         const char *etl, *etl_args; /* may be null */
         struct pool *helpers;       /* of who asks again and again; null: some for this call */
         bool plans;                 /* large erasure-coded objects are read from their slices */
+        struct client_allowance *allowance; /* may be null */
+        /* Null, or the caller waits for rate limits. A batch that takes several requests in a row then calls this function after
+         * status 429, and repeats only the refused request if the result is true. */
+        bool (*wait_for_limit)(void *arg, enum orlop_code *code, struct orlop_error *error);
+        void *wait_arg;
 };
-/* One attempt of orlop_batch_get_through(). */
+/* One attempt of orlop_batch_get_through(). ret_error must not be null. */
 enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,
                                   const struct orlop_item *items, size_t n,
                                   const struct client_batch_options *o, struct orlop_batch **ret,

@@ -234,7 +234,10 @@ static struct err *send_all(struct orlop *h, struct client_request *rq, struct h
                         failed_attempts++;
                 if (e)
                         return e;
-                unsigned wait_ms = busy_wait_ms(r, busy);
+                bool caller_waits = status == 429 && (rq->no_limit_wait || (h->wait_for_limits && !rq->no_wait));
+                if (caller_waits && rq->source) /* further bodies are announced, so that a refusal comes before their bytes */
+                        atomic_store(&h->redirects, true);
+                unsigned wait_ms = caller_waits ? 0 : busy_wait_ms(r, busy);
                 rq->saw_unavailable |= status == 503;
                 if (!http_is_redirect(status) && (!wait_ms || (feed->started && !rq->source->rewind))) {
                         *ret = r;
@@ -277,6 +280,8 @@ static enum orlop_code fail_reply(struct orlop *h, struct client_request *rq, st
         int status = http_reply_status(r);
         struct str header = http_reply_header(r, STR("Hdr-Error"));
         bool s3 = http_reply_header(r, STR("x-amz-request-id")).n > 0;
+        uint64_t after_s;
+        client__retry_after_s = str_u64(http_reply_header(r, STR("Retry-After")), &after_s) ? (unsigned)MIN(after_s, UINT32_MAX) : 0;
         if (s3 && !str_starts(buf_str(&rq->target), STR("/s3/"))) {
                 http_reply_close(r);
                 return client__error_s3(ret_error, orlop_endpoint(h));
@@ -382,7 +387,7 @@ static bool begins_relay(struct orlop *h, struct client_request *rq, bool was_se
 static enum orlop_code send_with_retries(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *error)
 {
         struct feed feed = { rq->source, false };
-        struct backoff retry = { .failures = 0 };
+        struct client_retry retry = { .refusals = 0 };
         bool reloaded = false, unknown = false, at_owner = false, awaited = false;
         for (unsigned failovers = 0;;) {
                 client__renew(h);
@@ -463,7 +468,7 @@ enum orlop_code client__do(struct orlop *h, struct client_request *rq, struct bu
         AUTO_BUF struct buf drop = BUF_INIT;
         struct buf *to = b ? b : &drop;
         const size_t before = to->n;
-        struct backoff retry = { .failures = 0 };
+        struct client_retry retry = { .refusals = 0 };
         enum orlop_code code;
         do {
                 struct http_reply *r = NULL;

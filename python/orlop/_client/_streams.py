@@ -8,13 +8,14 @@ import struct
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 from contextlib import contextmanager
 from typing import Any, BinaryIO
 from urllib.parse import quote, urlencode
 
 from ..bucket import Bucket, _raw
 from ..errors import Busy, Changed, Error, Invalid, NotFound, TimedOut, Unreachable
+from ._limits import Pool
 
 PART = 16 << 20
 _PARTS_PER_SIZE = 1000  # then the size doubles, since an upload has at most 10,000 parts
@@ -106,7 +107,7 @@ class _Parts:
         self._bucket, self._name = bucket, name
         self._upload: object = None
         self._streams = streams()
-        self._pool = ThreadPoolExecutor(self._streams, thread_name_prefix="orlop-upload")
+        self._pool = Pool(self._streams, thread_name_prefix="orlop-upload")
         self._sending: deque[tuple[Future[None], bytearray]] = deque()
         self._part, self._filled, self._parts = bytearray(), 0, 0
         self.begun = False
@@ -143,9 +144,10 @@ class _Parts:
 
     def _begin(self) -> None:
         # This request waits for the cluster, and fails at once if the address or the bucket is wrong. The requests of the
-        # upload itself must not wait: its node may never come back.
+        # upload itself must not wait, except for a rate limit: its node may never come back.
         self._bucket._core.fetch("/v1/health", "")
-        self._core = Bucket(self._bucket.uri, **{**self._bucket._options, "patience": 0})._core
+        key = "_own_patience" if self._bucket._options["patience"] is None else "patience"
+        self._core = Bucket(self._bucket.uri, **{**self._bucket._options, key: 0})._core
         try:
             self._upload = self._core.upload_begin(_raw(self._name))
         except (Busy, TimedOut, Unreachable):
@@ -209,7 +211,7 @@ class Version:
         """Fills the view, which must not reach beyond the end of the object."""
         self._bucket._core.huge_pages(view)
         if len(view) > PART:
-            with ThreadPoolExecutor(streams(), thread_name_prefix="orlop-read") as pool:
+            with Pool(streams(), thread_name_prefix="orlop-read") as pool:
                 places = range(0, len(view), PART)
                 list(pool.map(lambda at: self._fill(start + at, view[at : at + PART]), places))
         elif view:

@@ -9,6 +9,7 @@ import hashlib
 import io
 import json
 import logging
+import mmap
 import multiprocessing
 import os
 import pickle
@@ -26,6 +27,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from .._client._limits import stop_waiting_if
 from .._tables._formats import require
 from ..bucket import Bucket, _open
 from ..errors import Error, Invalid
@@ -71,13 +73,14 @@ def log_progress(message: str) -> Callable[[int], None]:
     return progress
 
 
-def _adopt(function: Function, parent: int) -> None:
+def _adopt(function: Function, parent: int, has_ended: Any) -> None:
     def exit_with_parent() -> None:
         while os.getppid() == parent:
             time.sleep(0.2)
         os._exit(1)
 
     _worker.function = function
+    stop_waiting_if(lambda: has_ended[0] == 1)
     threading.Thread(target=exit_with_parent, daemon=True).start()
     os.environ["TOKENIZERS_PARALLELISM"] = "false"  # Hugging Face's tokenizers would wait for the parent's threads.
     if torch := sys.modules.get("torch"):
@@ -113,12 +116,14 @@ def _watched(future: Future[Any]) -> Any:
 @contextmanager
 def _processes(function: Function, count: int) -> Iterator[_Workers]:
     """They are forked, so that a lambda works, and a script does not require a __main__ guard."""
-    pool = ProcessPoolExecutor(count, multiprocessing.get_context("fork"), _adopt, (function, os.getpid()))
+    has_ended = mmap.mmap(-1, 1)  # a byte that the workers share
+    pool = ProcessPoolExecutor(count, multiprocessing.get_context("fork"), _adopt, (function, os.getpid(), has_ended))
     try:
         yield _Workers(lambda task: partial(_watched, pool.submit(_call_adopted, task)), lambda: count)
     except BrokenProcessPool as e:
         raise Error("a worker process died, perhaps out of memory: call again to resume, or pass engine=1") from e
     finally:
+        has_ended[0] = 1
         pool.shutdown(cancel_futures=True)
 
 

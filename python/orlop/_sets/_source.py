@@ -18,7 +18,7 @@ from .. import _core, shards
 from .._client import _markers
 from .._client._login import warn_of_expiry
 from .._tables import _aliases
-from ..bucket import Bucket, Name, _by_position, _raw, locate
+from ..bucket import AHEAD_BYTES, Bucket, Name, _by_position, _raw, locate
 from ..errors import Changed, Error, Invalid, NotFound
 from . import _versions
 from ._listing import listing
@@ -199,7 +199,7 @@ class Source:
     ) -> Iterator[Any]:
         """These samples in this order, read ahead; a Bad for each that cannot be read. `how` is for epoch()."""
         checked = skip_bad or isinstance(self.names, SampleList)
-        core = self.bucket._core
+        core, how = self.bucket._core, {"ahead_bytes": AHEAD_BYTES, **how}
         while window := list(islice(indexes, _WINDOW)):
             files, positions = self._files(window)
             if skip_bad and not isinstance(self.names, SampleList) and (impossible := _impossible(files)):
@@ -213,7 +213,6 @@ class Source:
                 shuffle=False,
                 positions=array("I", positions).tobytes(),
                 missing_ok=checked,
-                patience=max(core.patience, 0.001),
                 **how,
             )
             with closing(epoch):
@@ -234,8 +233,7 @@ class Source:
             """A batch does not say why a sample is missing: its node may just be down."""
             how: dict[str, Any] = {"etl": etl, "etl_args": etl_args}
             core, position = self.bucket._core, array("I", [i]).tobytes()
-            patience = max(core.patience, 0.001)
-            with closing(core.epoch([name], positions=position, patience=patience, **how)) as one:
+            with closing(core.epoch([name], positions=position, **how)) as one:
                 return next(one)
 
         def or_bad(i: int, read: Callable[..., Any], *args: Any) -> Any:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -14,6 +13,7 @@ from typing import Any
 import numpy
 
 from .. import _core, frozen
+from .._client._limits import Pool
 from .._client._streams import Version
 from .._corpora._blocks import Chunk, Selection
 from .._corpora._layouts import permutation
@@ -68,7 +68,7 @@ class Tokenizer:
 
     def key(self) -> int:
         """Identifies the documents, and the tokenizer by its first results."""
-        with ThreadPoolExecutor(1) as pool:
+        with Pool(1) as pool:
             span = range(min(self.documents.size, _PROBED_DOCUMENTS))
             first = self.documents.samples(0, span, Reader(0, None, pool, {}, {}))
             return digest_of(self.documents.identity, [self.tokens(sample).tolist() for sample in first])
@@ -85,7 +85,7 @@ class Tokenizer:
             return chain.from_iterable(self.documents.chunks(block, None, 0) for block in range(*task))
 
         done = int(self.documents.sizes[: task[0]].sum())
-        with ThreadPoolExecutor(1) as pool:
+        with Pool(1) as pool:
             for chunk, samples in zip(chunks(), self.documents.fetch(chunks(), Reader(0, None, pool, {}, {}))):
                 yield chunk, map(self.tokens, samples)
                 found(done := done + len(chunk.rows))
@@ -160,7 +160,7 @@ class Tokenizer:
         """The digest of the first chunk of these units, as _write() has stored it."""
         documents = self.documents.of_units(units)
         first = next(documents.chunks(int(numpy.flatnonzero(documents.sizes)[0]), None, 0))
-        with ThreadPoolExecutor(1) as pool:
+        with Pool(1) as pool:
             return _digest(map(self.tokens, next(documents.fetch(iter([first]), Reader(0, None, pool, {}, {})))))
 
     def _reusable(self, earlier: frozen.Frozen, key: int, signatures: Any, bucket: Bucket) -> list[tuple[int, Any]]:
