@@ -9,7 +9,6 @@ from __future__ import annotations
 import logging
 from base64 import b64decode
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from itertools import chain, islice
@@ -17,6 +16,7 @@ from typing import Any
 
 from ._changes import _succession
 from ._client import _streams
+from ._client._limits import Pool
 from ._sets import _engines, _indexing, _listing, _reuse, _templates, _versions
 from ._sets._builders import BlockBuilder, Builder
 from ._sets._frozen_file import BLOCK_UNITS as BLOCK_UNITS
@@ -199,6 +199,11 @@ def freeze(
     `engine` is a number of local processes, "local" for all cores, "ray", "dask" or a Dask Client. By default, files are
     indexed on all cores, and objects are listed in this process. A repeated call skips the files that are finished.
     `progress` is called with the number of samples so far. The `options` are those of `Bucket`."""
+    if not isinstance(where, (str, Bucket)):
+        raise Invalid(
+            f"freeze() requires the URI of stored files, not a {type(where).__name__}. To keep a subset, store its rows or a manifest of its "
+            'objects, and freeze that: see "Derive a data set" in docs/train/language-models.md'
+        )
     unit, advice = ("objects", "pass `unit` (--unit)") if unit is None else (unit, None)
     if dtype is not None and unit != "tokens":
         raise Invalid('dtype requires the unit "tokens"')
@@ -234,12 +239,17 @@ def freeze(
     if earlier is not None:
         told = _reuse.told_again(earlier, bucket, prefix, told, keeps_types=types is None)
     names = _listing.files(bucket, prefix, unit, listed, told.delimiter is not None)
+    if arrow := [file for file in names if file.lower().endswith(".arrow")]:
+        raise Invalid(
+            f"{bucket.uri}/{arrow[0]} is an Arrow IPC file, as save_to_disk() of Hugging Face datasets writes them, and cannot be read as "
+            f'{unit}: store the data set with to_parquet() and freeze that with the unit "rows", or choose other files with a pattern'
+        )
     if unit == "rows" and _check_tables(where, names, told):
         if method == 1:
             method = 3  # Format 2 has no CSV, and method 4 would split a manifest differently.
         elif earlier is None:
             method = _METHOD
-    with ThreadPoolExecutor(4) as pool:
+    with Pool(4) as pool:
         infos = dict(zip(names, pool.map(bucket.info, names)))
     files = [{"name": name, **_formats.identity(infos[name])} for name in names]
     known = _reuse.Index(earlier, bucket, told, dtype)

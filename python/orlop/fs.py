@@ -150,11 +150,12 @@ class OrlopFileSystem(AbstractFileSystem):
             if e.name != prefix
         ]
         if found or not name:
-            return found
+            folders = {entry["name"] for entry in found if entry["type"] == "directory"}
+            return [entry for entry in found if entry["size"] or entry["type"] == "directory" or entry["name"] not in folders]
         info = self.info(f"{bucket}/{name}")
         return [info] if info["type"] == "file" else []
 
-    def info(self, path: str, **kwargs: Any) -> dict[str, Any]:
+    def info(self, path: str, _object_first: bool = False, **kwargs: Any) -> dict[str, Any]:
         bucket, name = self._split(path)
         if not bucket:
             return _directory("")
@@ -168,6 +169,9 @@ class OrlopFileSystem(AbstractFileSystem):
                 if not b._has_prefix(name + "/"):
                     raise
             else:
+                with suppress(Denied):  # Some copying tools leave an empty object for each folder.
+                    if i.size == 0 and not _object_first and b._has_prefix(name + "/"):
+                        return _directory(f"{bucket}/{name}")
                 return {
                     "name": f"{bucket}/{name}",
                     "size": i.size,
@@ -234,10 +238,12 @@ class OrlopFileSystem(AbstractFileSystem):
                     found[f"{bucket}/{e.name}"] = _file(bucket, e, modified)
                 if not file and _marked is not None:
                     _marked.add(f"{bucket}/{e.name[:-1]}")
-                if withdirs:
-                    folder = top
-                    for word in folders[:maxdepth]:
-                        folder += "/" + word
+                folder = top
+                for word in folders[:maxdepth]:
+                    folder += "/" + word
+                    if folder in found and found[folder]["type"] == "file" and found[folder]["size"] == 0 and _marked is None:
+                        del found[folder]  # An empty object does not hide a folder, but a bulk call must copy or delete the object.
+                    if withdirs:
                         found.setdefault(folder, _directory(folder))
             if empty and name:
                 found[top] = self.info(top)

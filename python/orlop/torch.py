@@ -24,11 +24,12 @@ from torch.utils.data import (
 
 from ._client import _streams
 from ._corpora._orders import LANES, Order
-from ._corpora._shares import Share
+from ._corpora._shares import Share, Turns
 from ._loader import _accelerate, _audit, _frameworks, _gaps, _lightning, _passes
-from ._loader._cursors import position_of
+from ._loader._cursors import Cursor, position_of
 from ._loader._position import Position
 from ._loader._ranks import Peers
+from ._loader._reading import Reading
 from ._saving import _dcp
 from ._sets import _skipping
 from ._sets._source import Source, copy_out
@@ -286,6 +287,41 @@ class Samples(_Data, IterableDataset[Any]):
             problem = _audit.new_problem(now, delivered) if steps else None
         if problem:
             warnings.warn(problem, stacklevel=2)
+
+    def names_of_step(
+        self,
+        step: int,
+        *,
+        rank: int,
+        world: int,
+        workers: int,
+        epoch: int | None = None,
+        after: dict[str, Any] | None = None,
+        loader_batch_size: int | None = None,
+    ) -> list[Any]:
+        """The samples that a rank reads in a step, in a job of `world` ranks whose DataLoaders have `num_workers=workers`.
+
+        `step` counts the rank's batches from 0 at the start of `epoch`. If the job has resumed within the epoch, pass the
+        `state_dict()` that it loaded as `after` instead, and count from there. `loader_batch_size` is the DataLoader's `batch_size`.
+
+        An object is given by its name. A row, line or token window is given as a pair: the URI of its file, and its number there from 0.
+        No sample is read, so bad samples are included. The exception is a packed sequence, which is read and returned.
+        The position of this data set does not change."""
+        if (epoch is None) == (after is None):
+            raise ValueError("names_of_step() requires either `epoch` or `after`")
+        if not 0 <= rank < world or workers < 0 or (loader_batch_size is not None and loader_batch_size < 1):
+            raise ValueError("names_of_step() requires 0 <= rank < world, workers >= 0, and a loader_batch_size of None or at least 1")
+        if after is not None and any(after.get(key, value) != value for key, value in self._identity().items()):
+            raise ValueError("the state in `after` is that of other samples, or of another value of `shuffle`")
+        start = {"seed": self.seed, "epoch": epoch, "done": 0, "deals": []} if after is None else position_of(after)
+        share = Share(self._size, rank, world, self.batch_size or 1, self.drop_last, self.pad)
+        length, steps = loader_batch_size or 1, share.steps(start["done"])
+        if not 0 <= (first := step * length) < steps:
+            raise IndexError(f"rank {rank} has {-(-steps // length)} steps there, so it has no step {step}")
+        turns = Turns(workers, length) if workers > 1 and self.split_workers is not False else Turns(1, 1)
+        cursor = Cursor(share, turns, turns.worker(first), 0 if self._corpus is None else self.shuffle_blocks).at(start)
+        cursor.taken = turns.items(cursor.worker, first)
+        return Reading(self, cursor, self.shuffle, names_only=True).names(min(length, steps - first))
 
     def state_dict(self) -> dict[str, Any]:
         """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks, except with

@@ -10,6 +10,7 @@ from preparing import check_engine
 
 import orlop
 from lib.orlop import ROOT
+from orlop.corpus import load
 
 pytestmark = pytest.mark.usefixtures("small_tasks")
 
@@ -22,11 +23,11 @@ def check(engine, node, bucket, tmp_path, monkeypatch):
 
 @pytest.fixture
 def recipe(node, monkeypatch, capsys):
-    def run(name):
+    def run(name, expected="90 pictures"):
         monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
         monkeypatch.syspath_prepend(ROOT / "examples/training")
         runpy.run_path(ROOT / f"examples/training/{name}.py", run_name="__main__")
-        assert "90 pictures" in capsys.readouterr().out
+        assert expected in capsys.readouterr().out
 
     return run
 
@@ -52,5 +53,8 @@ def test_ray(node, bucket, tmp_path, monkeypatch, recipe):
     try:
         check("ray", node, bucket, tmp_path, monkeypatch)
         recipe("with_ray_data")
+        recipe("derive_with_ray_data", "50 documents")
+        derived = {row["id"]: row["embedding"] for row in load("ais://documents/v2.frozen")}
+        assert sorted(derived) == [i for i in range(100) if i % 10 >= 5] and derived[15] == [18, 1]
     finally:
         ray.shutdown()

@@ -8,7 +8,6 @@ import itertools
 import os
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, TypeVar
 from urllib.parse import quote, unquote_plus, urlencode
@@ -19,6 +18,7 @@ from fsspec.spec import AbstractFileSystem
 
 from ..bucket import Bucket, _raw
 from ..errors import Error, NotFound, TimedOut, Unreachable
+from ._limits import Pool
 from ._streams import quoted
 
 T = TypeVar("T")
@@ -54,7 +54,7 @@ class Plan(AbstractFileSystem):
     def info(self, path: str, **_: Any) -> dict[str, Any]:
         path = self._strip_protocol(path)
         if path not in self.known:
-            self.known[path] = self._fs.info(path)
+            self.known[path] = self._fs.info(path, _object_first=True)
         return self.known[path]
 
     def kind(self, path: str) -> str | None:
@@ -85,7 +85,7 @@ def each(call: Callable[[T], R], items: Iterable[T]) -> list[R]:
     items = list(items)
     if len(items) <= 1 or not threading.main_thread().is_alive():  # no thread can start at exit
         return [call(item) for item in items]
-    with ThreadPoolExecutor(_THREADS, thread_name_prefix="orlop-fs") as pool:
+    with Pool(_THREADS, thread_name_prefix="orlop-fs") as pool:
         return [result for some in chunks(items, _KEYS) for result in pool.map(call, some)]
 
 

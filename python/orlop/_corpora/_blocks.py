@@ -9,6 +9,7 @@ from __future__ import annotations
 import copy
 import logging
 from abc import abstractmethod
+from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, lru_cache, partial
 from itertools import accumulate, chain, groupby, islice, repeat, starmap
@@ -546,7 +547,18 @@ class Blocks(Selection):
         rows = _columns.rows(uri, stored, blank, tensor, is_flat)
         return map(partial(_aliases.with_aliases, self._aliased), rows) if self._aliased else rows
 
+    def _names(self, chunk: Chunk) -> list[tuple[str, int]]:
+        """Windows that span the arrays of tokenize() have no file, and are numbered within the data set."""
+        frozen, block = self._frozen, self._block(chunk.block)
+        uri = f"{frozen.bucket.uri}/{frozen._files[block.file]['name']}" if self._arrays is None else frozen.uri
+        earlier_blocks = self._table[bisect_left(self._table[:, 0], block.file) : chunk.block]
+        first = int(earlier_blocks[:, 3].sum()) + chunk.number * block.chunk_rows
+        return [(uri, first + row) for row in chunk.rows.tolist()]
+
     def _load(self, chunks: Iterable[Chunk], reader: Reader) -> Iterator[Iterable[Any]]:
+        if reader.names_only:
+            yield from map(self._names, chunks)
+            return
         if (opened := reader.cache.get(id(self._frozen._files))) is None:
             opened = reader.cache.setdefault(id(self._frozen._files), self.opener())
         for number, group in groupby(chunks, lambda chunk: chunk.block):
@@ -624,6 +636,8 @@ class Objects(Selection):
         return numbers if self._numbers is None else self._numbers[numbers]
 
     def _read(self, numbers: Any, reader: Reader) -> Iterator[Any]:
+        if reader.names_only:
+            return map(self._source.names.__getitem__, map(int, self._in_source(numbers)))
         options = {"verify": True, "skip_bad": False, "etl": None, "etl_args": None, **reader.options}
         return self._source.read(map(int, self._in_source(numbers)), **options)
 

@@ -240,6 +240,8 @@ class Joined(Wrapper):
             )
 
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
+        if reader.names_only:
+            return self._inner.read(span, deals, reader)
         how = {"verify": True, "etl": None, "etl_args": None, **reader.options, "skip_bad": True}
         how["ahead_bytes"] = how.get("ahead_bytes", AHEAD_BYTES) // len(self.manifest.keys)
 

@@ -11,12 +11,12 @@ import json
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from itertools import chain, cycle, groupby, islice
 from operator import sub
 from typing import Any, NamedTuple
 
 from .. import _core
+from .._client._limits import Pool
 from .._sets._source import Bad, name_of
 from ..errors import Invalid
 from ._shares import Progress, Spans, after_round_robin, cut, in_proportion, length
@@ -34,11 +34,12 @@ def digest_of(*values: Any) -> int:
 class Reader(NamedTuple):
     number: int  # in the latest deal
     seed: int | None  # None: the samples are not shuffled
-    pool: ThreadPoolExecutor  # reads ahead
+    pool: Pool  # reads ahead
     options: dict[str, Any]  # for Source.read()
     cache: dict[Any, Any]  # what the lanes of this reader share
     tensor: Callable[[Any], Any] | None = None  # if set, rows keep their stored types, and lists become tensors
     by_epoch: bool = False  # the readers of a mix finish an epoch of a corpus together before they begin the next
+    names_only: bool = False  # yields the names of objects, and the file and number of rows, instead of reading them
 
 
 class Unread(NamedTuple):
@@ -103,17 +104,18 @@ def read(
     number: int,
     options: dict[str, Any],
     tensor: Callable[[Any], Any] | None = None,
+    names_only: bool = False,
 ) -> Iterator[Any]:
-    pool = ThreadPoolExecutor(_THREADS, thread_name_prefix="orlop-corpus")
+    pool = Pool(_THREADS, thread_name_prefix="orlop-corpus")
     try:
         span = range(epoch * order.size, (epoch + 1) * order.size)
-        yield from order.read(span, deals, Reader(number, seed, pool, options, {}, tensor))
+        yield from order.read(span, deals, Reader(number, seed, pool, options, {}, tensor, names_only=names_only))
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
 
 
 def unread(order: Order, seed: int | None, epoch: int, deals: list[Progress]) -> list[Unread]:
-    with ThreadPoolExecutor(1) as pool:
+    with Pool(1) as pool:
         return order.unread(range(epoch * order.size, (epoch + 1) * order.size), deals, Reader(0, seed, pool, {}, {}))
 
 
@@ -307,7 +309,8 @@ class Mapped(Wrapper):
             return Bad(name_of(sample), e)
 
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
-        return map(self._apply, self._inner.read(span, deals, reader._replace(tensor=None)))
+        samples = self._inner.read(span, deals, reader._replace(tensor=None))
+        return samples if reader.names_only else map(self._apply, samples)
 
     def take(self, indexes: list[int]) -> list[Any]:
         return list(map(self._apply, self._inner.take(indexes)))

@@ -28,8 +28,8 @@ OMITTED = object()  # stands for a step that has only bad samples
 
 
 class Reading:
-    def __init__(self, data: Samples, cursor: Cursor, shuffle: bool) -> None:
-        self._data, self._cursor = data, cursor
+    def __init__(self, data: Samples, cursor: Cursor, shuffle: bool, names_only: bool = False) -> None:
+        self._data, self._cursor, self._names_only = data, cursor, names_only
         self._seed = cursor.seed if shuffle else None
         # Windows that no function of the program sees are copied only once, into their batch.
         self._is_plain = data.batch_size and data.decode is copy_out and data.collate is default_collate
@@ -75,6 +75,14 @@ class Reading:
             else:
                 yield collate(good) if data.batch_size else good[0]
 
+    def names(self, items: int) -> list[Any]:
+        """Of the samples in the next items. It requires `names_only`."""
+        data, cursor = self._data, self._cursor
+        count = sum(len(cursor.places(item)) for item in range(cursor.taken, cursor.taken + items))
+        if data._corpus is None:
+            return [data.names[i] for i in islice(self._indexes(cursor.taken, cursor.items()), count)]
+        return list(islice(chain(self._own_blocks(), self._first(1)), count))
+
     def _tally(self) -> _skipping.Tally:
         data, cursor, share = self._data, self._cursor, self._cursor.share
         key, samples = [cursor.epoch, cursor.done, cursor.turns.workers], (share.n - cursor.done) // share.world
@@ -113,7 +121,7 @@ class Reading:
         assert self._data._corpus is not None
         order = self._tokens or self._data._corpus
         tensor = torch.from_numpy if self._data.decode is copy_out else None
-        return _orders.read(order, self._seed, self._cursor.epoch, deals, reader, self._options, tensor)
+        return _orders.read(order, self._seed, self._cursor.epoch, deals, reader, self._options, tensor, self._names_only)
 
     def _first(self, n: int) -> Iterator[Any]:
         if self._data._corpus is None:

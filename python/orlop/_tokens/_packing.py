@@ -177,7 +177,7 @@ class Packed(Sequential):
 
     def _sequences(self, source: Callable[..., Any], epoch: int, span: range, reader: Reader) -> Iterator[Any]:
         tokens = range(span.start * self._length, min(span.stop * self._length, self._total))
-        stream = source(epoch, tokens, reader._replace(tensor=None))
+        stream = source(epoch, tokens, reader._replace(tensor=None, names_only=False))
         sequences = self._cut(stream)
         yield from islice(sequences, len(span) - 1)
         last = next(sequences)
