@@ -165,6 +165,7 @@ static struct slot *plan_locked(struct orlop_epoch *e)
 static void note_sizes_locked(struct orlop_epoch *e, struct slot *s)
 {
         size_t bytes = 0, size;
+        ASSERT(s->n > 0);
         if (e->ahead_bytes == 0 || s->code)
                 return;
         for (size_t i = 0; i < s->n; i++)
