@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import random
 import re
 import shutil
 import tempfile
@@ -56,6 +57,18 @@ def test_each_target_gives_its_own(cluster, bucket):
     assert all(a > b for a, b in zip(batches_of(cluster), before))
     with pytest.raises(orlop.NotFound):
         bucket.get_many([*names, "nothing"])
+
+
+@pytest.mark.parametrize("ahead", [1, 2, 7])
+def test_responses_that_exceed_their_share_change_no_order(cluster, ahead):
+    bucket, rng = bucket_of(cluster, f"ais://mixed{ahead}").create(), random.Random(ahead)
+    contents = {f"o{i}": rng.randbytes(size) for i, size in enumerate([0, 9, 900, 30_000, 200_000, 900_000] * 2)}
+    for name, data in contents.items():
+        bucket.put(name, data)
+    names = [name for _ in range(30) for name in rng.choices(rng.sample([*contents, "gone"], 2), k=rng.choice([1, 3, 30]))]
+    samples = bucket.epoch(names, shuffle=False, ahead=ahead, ahead_bytes=400_000, missing_ok=True)
+    assert [None if sample is None else bytes(sample) for sample in samples] == list(map(contents.get, names))
+    bucket.destroy()
 
 
 def test_after_a_rename(cluster):

@@ -50,6 +50,13 @@ def test_epoch(bucket):
     assert sorted(bytes(s) for s in samples) == sorted(b"OBJECT %d" % i for i in range(20))
 
 
+def test_transformed_samples_may_exceed_the_read_ahead(bucket):
+    bucket.put("large", b"a" * 3_000_000)
+    names = [*["o01"] * 20, "large", "large", "o01"]
+    assert list(map(len, bucket.epoch(names, shuffle=False, etl="upper", ahead_bytes=100_000))) == [*[8] * 20, 3_000_000, 3_000_000, 8]
+    bucket.delete("large")
+
+
 def test_dropped_samples_count_as_missing(bucket):
     from orlop.torch import Samples
 
