@@ -1,4 +1,4 @@
-"""The recipe for a subset, and the mistakes on the way to a derived data set. on_clusters.py runs the recipe for Ray Data."""
+"""The recipe for a subset, and the usual mistakes in deriving a data set. on_clusters.py runs the recipe for Ray Data."""
 
 import runpy
 

@@ -301,7 +301,7 @@ enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_buck
         const struct client_batch_options o = { .missing_ok = missing_ok, .etl = etl, .etl_args = args,
                                                 .wait_for_limit = h->wait_for_limits ? wait_for_piece : NULL, .wait_arg = &wait };
         struct orlop_error own;
-        ret_error = ret_error ? ret_error : &own; /* its status identifies a rate limit */
+        ret_error = ret_error ? ret_error : &own; /* the status identifies a rate limit */
         for (bool awaited = false;;) {
                 int64_t began = clock_mono_ns();
                 enum orlop_code code = client__batch_get(h, b, items, n, &o, ret, ret_error);

@@ -26,7 +26,7 @@
 
 /* One request. A fetcher owns the slot until it is ready, except that `from`, `n` and `bytes` change only under the lock. */
 struct slot {
-        size_t from, n; /* its samples, as places in the order; n = 0: the slot is free */
+        size_t from, n; /* the samples, as places in the order; n = 0: the slot is free */
         size_t bytes;   /* the allowance of the response, and then its size */
         struct orlop_batch *batch;
         enum orlop_code code;
@@ -210,7 +210,7 @@ static void begin_patience(struct attempts *a)
                                       .deadline_ns = clock_mono_ns() + (int64_t)a->e->o.patience_ms * NS_PER_MS };
 }
 
-/* False: the patience has ended, or the epoch is being closed. */
+/* False: the patience has expired, or the epoch is being closed. */
 static bool wait_for_limit(void *arg, enum orlop_code *code, struct orlop_error *error)
 {
         struct attempts *a = arg;

@@ -44,7 +44,7 @@ _core.set_on_limit(_waiting)
 
 
 class Pool(ThreadPoolExecutor):
-    """Its threads stop waiting for rate limits if an exception leaves the `with` block, or if shutdown() cancels the futures."""
+    """The threads of this pool stop waiting for rate limits if an exception leaves the `with` block, or if shutdown() cancels the futures."""
 
     def __init__(self, threads: int, thread_name_prefix: str = "") -> None:
         self._abandoned = threading.Event()
