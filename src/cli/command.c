@@ -154,6 +154,8 @@ static const struct cli_option bench_options[] = {
         { 0, "small", "SIZE", "size of a small object (default 16KiB)", CLI_NOTHING },
         { 0, "large", "SIZE", "size of a large object (default 16MiB)", CLI_NOTHING },
         { 0, "start", "SECONDS", "begin at this Unix time, and keep in step with other hosts that do", CLI_NOTHING },
+        { 0, "api", "API", "native (default), or s3, which requires an access key in the environment", CLI_NOTHING },
+        { 0, "s3-endpoint", "URL", "with --api s3: measure a bucket s3://NAME of another store", CLI_NOTHING },
         { 0, "read-only", NULL, "write nothing, and read up to --size of the folder's objects once", CLI_NOTHING },
         { 0, "yes", NULL, "do not ask before writing to a bucket with other objects or notifications", CLI_NOTHING },
         OPT_JOBS,

@@ -202,6 +202,6 @@ def test_a_dry_run_only_plans(admin, user, bucket):
 
 @pytest.mark.parametrize("words", ["--size=1MiB", "--small=0", "--large=2GiB", "--time=0s", "--only=tiny", "--start=1", "--jobs=0",
                                    "--only=small --large=1MiB", "--only=checkpoint --jobs=2", "--only=checkpoint --size=0",
-                                   "--read-only --only=small"])
+                                   "--read-only --only=small", "--api=ftp", "--s3-endpoint=http://127.0.0.1:1", "--read-only --api=s3"])
 def test_bad_options_are_named(admin, words):
     assert words.split()[-1].partition("=")[0] in admin.orlop("bench", "ais://any", *words.split(), status=2).stderr.splitlines()[0]

@@ -82,6 +82,8 @@ struct bench {
         uint64_t size;    /* of --size, or less after a cut */
         bool cut;         /* the plan was reduced to the room */
         bool read_only;
+        bool uses_s3, other_store; /* another store gets no request of the native API */
+        struct bench_s3 *s3;       /* s3.h; null for the native API */
         bool upload_left; /* an upload was begun, and neither its end nor its abort is confirmed */
         bool unhealthy;   /* a node or disk was down during the run */
         /* One for each endpoint; the first is the command's own. Requests take them in turn. */

@@ -3,7 +3,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/xml.h"
 #include "cli/bench/bench.h"
+#include "cli/bench/s3.h"
 #include "cli/settings.h"
 
 #define RUNS_MAX 1000 /* of other hosts, whose folders a search skips */
@@ -35,20 +37,52 @@ static bool note_first(void *arg, const struct orlop_entry *entry)
         return false;
 }
 
+/* Passes the first object after s->after to note_first(), if there is one. */
+static enum finding find_next(const struct bench *b, struct search *s)
+{
+        const struct search before = *s;
+        if (b->other_store) {
+                char name[ORLOP_OBJECT_MAX + 1];
+                AUTO_ERR struct err *e = bench_s3_first_name(b->s3, "", before.after, name);
+                if (e != NULL || name[0] == '\0')
+                        return e != NULL ? FOUND_UNKNOWN : FOUND_NONE;
+                note_first(s, &(struct orlop_entry){ .name = name });
+                return FOUND_SOME;
+        }
+        enum orlop_code code =
+                orlop_list(b->cli->h, &b->at.bucket, NULL, before.after[0] ? before.after : NULL,
+                           ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW, note_first, s, NULL);
+        return code == ORLOP_CANCELLED ? FOUND_SOME : code == ORLOP_OK ? FOUND_NONE : FOUND_UNKNOWN;
+}
+
 static enum finding find_other_objects(const struct bench *b)
 {
         struct search s = { .after = "" };
         for (unsigned runs = 0; runs < RUNS_MAX; runs++) {
-                const struct search before = s;
-                enum orlop_code code =
-                        orlop_list(b->cli->h, &b->at.bucket, NULL, runs > 0 ? before.after : NULL,
-                                   ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW, note_first, &s, NULL);
-                if (code != ORLOP_CANCELLED)
-                        return code == ORLOP_OK ? FOUND_NONE : FOUND_UNKNOWN;
-                if (!s.in_run)
-                        return FOUND_SOME;
+                enum finding next = find_next(b, &s);
+                if (next != FOUND_SOME || !s.in_run)
+                        return next;
         }
         return FOUND_UNKNOWN;
+}
+
+static enum finding find_s3_notifications(const struct bench *b)
+{
+        static const char *const kinds[] = { "TopicConfiguration", "QueueConfiguration",
+                                             "CloudFunctionConfiguration",
+                                             "EventBridgeConfiguration" };
+        AUTO_ARENA struct arena a;
+        const struct xml_node *setting;
+        arena_init(&a, 4096, 0);
+        const struct backend_s3_call call = { .method = "GET",
+                                              .query = STR("notification="),
+                                              .root = "NotificationConfiguration",
+                                              .ret_xml = &setting };
+        AUTO_ERR struct err *e = bench_s3_call(b->s3, 0, &call, &a);
+        for (size_t i = 0; e == NULL && i < ARRAY_LEN(kinds); i++)
+                if (xml_child(setting, kinds[i]) != NULL)
+                        return FOUND_SOME;
+        return e == NULL ? FOUND_NONE : FOUND_UNKNOWN;
 }
 
 static enum finding find_notifications(const struct bench *b)
@@ -83,7 +117,9 @@ static bool has_person(const struct cli *c)
 
 int bench_check_bystanders(const struct bench *b)
 {
-        enum finding objects = find_other_objects(b), notifications = find_notifications(b);
+        enum finding objects = find_other_objects(b);
+        enum finding notifications =
+                (b->other_store ? find_s3_notifications : find_notifications)(b);
         char bucket[256];
         if (objects == FOUND_NONE && notifications == FOUND_NONE)
                 return CLI_OK;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/bench/bench.h"
+#include "cli/bench/s3.h"
 #include "cli/handle.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -143,6 +144,25 @@ static struct err *plan_read_only(struct bench *b, const struct cli_uri *folder)
         return plan_times(b);
 }
 
+static struct err *plan_api(struct bench *b)
+{
+        const char *api = cli_opt(b->args, "api");
+        b->uses_s3 = api != NULL && strcmp(api, "s3") == 0;
+        b->other_store = cli_has(b->args, "s3-endpoint");
+        if (api != NULL && !b->uses_s3 && strcmp(api, "native") != 0)
+                return err_new(ERR_INVALID, "--api: expected native or s3, not \"%s\"", api);
+        if (b->other_store && (!b->uses_s3 || strcmp(b->at.bucket.provider, "aws") != 0 ||
+                               !cli_opt(b->args, "s3-endpoint")[0]))
+                return err_new(ERR_INVALID,
+                               "--s3-endpoint requires a URL, --api s3 and a bucket s3://NAME");
+        if (b->uses_s3 && (b->read_only || cli_has(b->args, "insecure")))
+                return err_new(ERR_INVALID, "--api s3 cannot be combined with --%s",
+                               b->read_only ? "read-only" : "insecure");
+        if (b->uses_s3 && b->at.bucket.namespace_[0])
+                return err_new(ERR_INVALID, "--api s3 cannot reach a bucket in a namespace");
+        return NULL;
+}
+
 static struct err *plan(struct bench *b, const struct cli_uri *folder)
 {
         char id[BENCH_ID_LENGTH + 1];
@@ -152,6 +172,7 @@ static struct err *plan(struct bench *b, const struct cli_uri *folder)
                                FOLDER_MAX);
         random_id(id, BENCH_ID_LENGTH);
         b->at.bucket = folder->bucket;
+        TRY(plan_api(b));
         if (b->read_only)
                 return plan_read_only(b, folder);
         const char *slash = name.n == 0 || str_ends(name, STR("/")) ? "" : "/";
@@ -253,7 +274,7 @@ static int run_tests(struct bench *b, struct bench_notes *notes)
         bool measured = false;
         for (size_t i = 0; i < count; i++) {
                 const struct bench_set *set = &b->sets[list[i].kind];
-                if (set->planned == 0)
+                if (set->planned == 0 || (b->s3 && list[i].action == BENCH_BATCH))
                         continue;
                 await_turn(b, n++);
                 if (list[i].action != BENCH_WRITE && set->begun == 0)
@@ -284,6 +305,11 @@ static bool clean_up(struct bench *b, struct bench_notes *notes)
         /* After Ctrl-C, a listing would get only one attempt. */
         if ((cli__interrupted() ? deleted : bench_is_clean(b)) && !b->upload_left)
                 return true;
+        if (b->other_store) {
+                cli__error("test data may be left: delete the objects and uploads below %s",
+                           b->uri);
+                return false;
+        }
         cli__error("test data may be left: delete it with \"orlop rm -r %s\", and an unfinished "
                    "upload with \"orlop uploads rm -r %s\"",
                    b->uri, b->uri);
@@ -359,16 +385,19 @@ int cli__run_bench(struct cli *c, const struct cli_args *a)
         struct err *e = plan(b, &folder);
         if (e)
                 return cli__usage(a, e);
-        code = bench_survey(b);
-        if (code)
-                return code;
-        code = b->read_only ? bench_existing_find(b) : prepare_writes(b);
-        if (!code && !c->dry)
-                code = open_handles(b);
+        code = open_handles(b);
+        e = !code && b->uses_s3 ? bench_s3_open(b) : NULL;
+        if (e)
+                code = cli__fail_err(e);
+        if (!code)
+                code = bench_survey(b);
+        if (!code)
+                code = b->read_only ? bench_existing_find(b) : prepare_writes(b);
         if (!code && !c->dry)
                 code = run(b);
         for (unsigned i = 1; i < b->handle_count; i++)
                 orlop_close(b->handles[i]);
+        bench_s3_close(b->s3);
         bench_existing_free(b);
         return code;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/bench/bench.h"
+#include "cli/bench/s3.h"
 #include "client/attempts.h"
 #include "os/clock.h"
 #include "os/crew.h"
@@ -213,6 +214,39 @@ static enum orlop_code delete_piece(const struct load *l, struct orlop *h, uint6
         }
 }
 
+/* Frees the error. */
+static enum orlop_code convert(struct err *from, struct orlop_error *e)
+{
+        if (from == NULL)
+                return ORLOP_OK;
+        char text[sizeof(e->message)];
+        *e = (struct orlop_error){ .code = ORLOP_FAILED };
+        snprintf(e->message, sizeof(e->message), "%s", err_text(from, text, sizeof(text)));
+        err_free(from);
+        return e->code;
+}
+
+static enum orlop_code send_s3(const struct load *l, unsigned turn, uint64_t number,
+                               struct orlop_error *e)
+{
+        struct bench_s3 *s3 = l->bench->s3;
+        uint64_t piece = piece_to_read(l, number);
+        struct body body = body_of(l, piece);
+        char name[NAME_SIZE];
+        name_of(l, piece, name);
+        if (l->test->action == BENCH_DELETE)
+                return convert(bench_s3_delete(s3, turn, name), e);
+        if (l->test->action == BENCH_WRITE) {
+                unsigned part = is_checkpoint(l) ? (unsigned)piece + 1 : 0;
+                return convert(bench_s3_put(s3, turn, name, part, body.at, l->set->size), e);
+        }
+        if (convert(bench_s3_get(s3, turn, name, body.begin, is_checkpoint(l) ? l->set->size : 0,
+                                 body_check, &body),
+                    e))
+                return e->code;
+        return cli__interrupted() ? ORLOP_OK : judge(&body, name, e);
+}
+
 static enum orlop_code send_request(const struct load *l, struct orlop *h, uint64_t number,
                                     struct orlop_error *e)
 {
@@ -295,6 +329,7 @@ static void work(void *arg)
                 struct orlop *h = b->handles[turn++ % b->handle_count];
                 uint64_t bytes = l->set->existing ? 0 : l->step * l->set->size;
                 enum orlop_code code = l->set->existing ? read_existing(l, h, number, &bytes, &e)
+                                       : b->s3          ? send_s3(l, turn, number, &e)
                                                         : send_request(l, h, number, &e);
                 if (l->test->action == BENCH_WRITE)
                         bench_room_finish(&l->bench->room, l->set->size);
@@ -352,6 +387,24 @@ static void write_checkpoint(struct load *l)
         l->end_ns = clock_mono_ns();
 }
 
+static void write_s3_checkpoint(struct load *l)
+{
+        struct bench_s3 *s3 = l->bench->s3;
+        char name[NAME_SIZE];
+        struct orlop_error e;
+        if (convert(bench_s3_begin(s3, name_of(l, 0, name), (unsigned)l->pieces), &e)) {
+                fail(l, &e);
+                return;
+        }
+        run_workers(l);
+        bool whole = !l->code && !cli__interrupted() && l->requests > 0;
+        if (whole && convert(bench_s3_end(s3, name, (unsigned)l->requests), &e))
+                fail(l, &e);
+        if (!whole || l->code)
+                l->bench->upload_left = convert(bench_s3_end(s3, name, 0), &e) != ORLOP_OK;
+        l->end_ns = clock_mono_ns();
+}
+
 /* ---- a test ---- */
 
 static struct err *prepare(struct load *l)
@@ -385,22 +438,27 @@ static void judge_cpu(const struct load *l, const struct sysinfo_cpu_mem *before
         r->host_busy = after->cpu_util_pct >= BUSY_PCT;
 }
 
+static uint64_t failed_attempts(const struct load *l)
+{
+        return client_failed_attempts() + bench_s3_retries(l->bench->s3);
+}
+
 static struct err *measure(struct load *l, struct bench_result *ret)
 {
         struct sysinfo_cpu_mem before, after;
         TRY(sysinfo_read(&before));
         int64_t start = clock_mono_ns(), wall = clock_wall_ns();
-        uint64_t failed_before = client_failed_attempts();
+        uint64_t failed_before = failed_attempts(l);
         l->deadline_ns = start + l->bench->time_ns;
         if (l->test->action == BENCH_WRITE && is_checkpoint(l))
-                write_checkpoint(l);
+                (l->bench->s3 ? write_s3_checkpoint : write_checkpoint)(l);
         else
                 run_workers(l);
         *ret = (struct bench_result){
                 .requests = l->requests,
                 .objects = is_checkpoint(l) ? l->requests > 0 : l->requests * l->step,
                 .bytes = l->test->action == BENCH_DELETE ? 0 : atomic_load(&l->progress.bytes),
-                .retries = client_failed_attempts() - failed_before,
+                .retries = failed_attempts(l) - failed_before,
                 .start_ns = wall,
                 .elapsed_ns = MAX(atomic_load(&l->end_ns) - start, 1),
                 .p50_ns = cli__latency_pct(&l->latency, 50),

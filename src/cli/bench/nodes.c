@@ -23,7 +23,7 @@ json_t *bench_nodes_read(struct bench *b)
                                          .query = "objects=false&load=true" };
         struct orlop_reply *reply;
         json_t *report = NULL;
-        if (!cli__interrupted() && !orlop_call(b->cli->h, &call, &reply, NULL)) {
+        if (!b->other_store && !cli__interrupted() && !orlop_call(b->cli->h, &call, &reply, NULL)) {
                 err_free(json_parse(str_of(orlop_reply_body(reply, NULL)), SIZE_MAX, &report));
                 orlop_reply_free(reply);
         }

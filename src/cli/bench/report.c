@@ -223,7 +223,7 @@ void bench_report_notes(const struct bench *b, struct bench_notes *notes)
                          "\nThe data fitted into the nodes' %s of memory in: %s.\nThese reads may "
                          "not have reached the disks. To measure those, raise --size and --time.\n",
                          cli__bytes(b->memory, size), buf_cstr(&notes->fits_memory));
-        if (b->memory == 0 && notes->from_disks.n == 0)
+        if (!b->other_store && b->memory == 0 && notes->from_disks.n == 0)
                 cli__say(b->cli, "\nThe reads may have come from the nodes' memory. Its size is "
                                  "unknown, because this login cannot view the cluster.\n");
 }

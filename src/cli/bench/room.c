@@ -27,7 +27,7 @@ static bool has(const json_t *row, const char *key)
 
 void bench_room_measure(struct bench *b)
 {
-        AUTO_JSON json_t *row = cli_usable_of(b->cli, &b->at.bucket);
+        AUTO_JSON json_t *row = b->other_store ? NULL : cli_usable_of(b->cli, &b->at.bucket);
         struct bench_room *r = &b->room;
         r->limited = has(row, FIGURE);
         r->complete = has(row, "bytes_below_highwm");
@@ -36,7 +36,7 @@ void bench_room_measure(struct bench *b)
         r->window = r->at_start / WINDOWS;
         r->limit = r->at_start / 2;
         if (!r->limited)
-                cli__error("warning: the room in the bucket is unknown, because the cluster "
+                cli__error("warning: the room in the bucket is unknown, because the store "
                            "provides no estimate: check that --size fits, with its redundancy");
         else if (!r->complete)
                 cli__error("warning: the room on some targets is unknown, because they do not "

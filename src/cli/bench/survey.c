@@ -2,15 +2,22 @@
  * ordinary user of the bucket has. */
 #include <string.h>
 
+#include "base/xml.h"
 #include "cli/bench/bench.h"
+#include "cli/bench/s3.h"
 #include "cli/settings.h"
+
+static const char LOCKED[] = "has Object Lock, which can prevent deleting the test data";
+static const char VERSIONED[] = "has S3 versioning, which would retain the deleted test data";
 
 static int refuse(const struct bench *b, const char *reason)
 {
         char bucket[256];
         cli__error("bench: %s %s", orlop_uri_text(&b->at.bucket, NULL, bucket, sizeof(bucket)),
                    reason);
-        if (strcmp(b->at.bucket.provider, "aws") == 0)
+        if (b->other_store)
+                cli__error("hint: use a new bucket without versioning and Object Lock");
+        else if (strcmp(b->at.bucket.provider, "aws") == 0)
                 cli__error("hint: the bucket that S3 clients call %s is ais://%s here, if it is "
                            "the cluster's own",
                            bucket, b->at.bucket.name);
@@ -46,9 +53,9 @@ static int check_properties(struct bench *b)
         if (cli__field(json_object_get(props, "backend_bck"), "name")[0])
                 return refuse(b, cloud);
         if (!b->read_only && cli__field(props, "object_lock")[0])
-                return refuse(b, "has Object Lock, which can prevent deleting the test data");
+                return refuse(b, LOCKED);
         if (!b->read_only && cli__field(props, "versions")[0])
-                return refuse(b, "has S3 versioning, which would retain the deleted test data");
+                return refuse(b, VERSIONED);
         const char *redundancy = cli__field(props, "redundancy");
         str_copy(b->redundancy, sizeof(b->redundancy), str_of(redundancy[0] ? redundancy : "1"));
         return CLI_OK;
@@ -79,6 +86,12 @@ static int check_deletes(const struct bench *b)
         char name[ORLOP_OBJECT_MAX + 16];
         struct orlop_error e;
         snprintf(name, sizeof(name), "%sprobe", b->at.object);
+        if (b->s3) {
+                struct err *refused = bench_s3_delete(b->s3, 0, name);
+                return refused ? cli__fail_err(err_wrap(
+                                         refused, "bench: check that the test data can be deleted"))
+                               : CLI_OK;
+        }
         enum orlop_code code = orlop_remove(b->cli->h, &b->at.bucket, name, &e);
         if (code && code != ORLOP_NOT_FOUND)
                 return cli__fail(&e, "bench: check that the test data can be deleted");
@@ -104,8 +117,44 @@ static uint64_t memory_of_targets(const struct bench *b)
         return total;
 }
 
+/* Refuses the bucket if the setting has this member. A store may lack the setting altogether. */
+static int check_s3_setting(const struct bench *b, const char *query, const char *root,
+                            const char *member, const char *reason)
+{
+        AUTO_ARENA struct arena a;
+        const struct xml_node *setting;
+        int status = 0;
+        arena_init(&a, 4096, 0);
+        const struct backend_s3_call call = { .method = "GET",
+                                              .query = str_of(query),
+                                              .root = root,
+                                              .ret_xml = &setting,
+                                              .ret_status = &status };
+        struct err *e = bench_s3_call(b->s3, 0, &call, &a);
+        if (e == NULL)
+                return xml_child_text(setting, member).n > 0 ? refuse(b, reason) : CLI_OK;
+        if (status != 404 && status != 501)
+                return cli__fail_err(err_wrap(e, "bench: read the bucket's %s", root));
+        err_free(e);
+        return CLI_OK;
+}
+
+static int check_other_store(struct bench *b)
+{
+        str_copy(b->redundancy, sizeof(b->redundancy), STR("unknown"));
+        int code = check_s3_setting(b, "object-lock=", "ObjectLockConfiguration",
+                                    "ObjectLockEnabled", LOCKED);
+        return code ? code
+                    : check_s3_setting(b, "versioning=", "VersioningConfiguration", "Status",
+                                       VERSIONED);
+}
+
 int bench_survey(struct bench *b)
 {
+        if (b->other_store) {
+                int code = check_other_store(b);
+                return code ? code : check_deletes(b);
+        }
         int code = check_properties(b);
         if (b->read_only)
                 return code;
@@ -127,6 +176,11 @@ static bool stop_listing(void *arg, const struct orlop_entry *entry)
 
 bool bench_is_clean(const struct bench *b)
 {
+        if (b->other_store) {
+                char first[ORLOP_OBJECT_MAX + 1];
+                AUTO_ERR struct err *e = bench_s3_first_name(b->s3, b->at.object, "", first);
+                return e == NULL && first[0] == '\0';
+        }
         return orlop_list(b->cli->h, &b->at.bucket, b->at.object, NULL,
                           ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW, stop_listing, NULL,
                           NULL) == ORLOP_OK;
