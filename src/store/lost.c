@@ -4,6 +4,8 @@
  * so writes and deletes need not know about notes. */
 #include "store/lost.h"
 
+#include "store/commit/commit.h"
+#include "store/disks/health.h"
 #include "store/disks/reads.h"
 #include "store/find.h"
 #include "store/lost_row.h"
@@ -155,6 +157,73 @@ bool store_is_lost(struct store *s, const struct obj_key *name)
         to[v.to.n++] = '\1';          /* the keys of its versions continue with NUL */
         err_free(visit_disks(s, &v)); /* health reports a failing disk anyway */
         return v.stopped;
+}
+
+static bool has_disk_out_of_service(struct store *s)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                if (atomic_load(&s->mp[i]->detached))
+                        continue;
+                if (!mountpath_enter(s->mp[i]))
+                        return true;
+                AUTO_MOUNTPATH struct mountpath *mp = s->mp[i];
+                if (store__contents_missing(
+                            mp)) /* the disk has vanished, and is about to be taken out */
+                        return true;
+        }
+        return false;
+}
+
+/* Whether every record with this timestamp has corrupt data, and there is one. */
+static bool all_copies_are_corrupt(struct store *s, const struct obj_key *key, struct stamp stamp)
+{
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+        unsigned corrupt = 0;
+        for (unsigned i = 0; i < set->nall; i++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+                struct record r;
+                AUTO_ERR struct err *e = store__record_here(set->mp[i], key, &b, &r);
+                if (err_code(e) == ERR_NOT_FOUND || (!e && stamp_cmp(r.stamp, stamp) < 0))
+                        continue;
+                if (e || stamp_cmp(r.stamp, stamp) > 0)
+                        return false;
+                e = mirror__check(set->mp[i], key);
+                if (err_code(e) != ERR_CORRUPT)
+                        return false;
+                corrupt++;
+        }
+        return corrupt > 0 && !has_disk_out_of_service(s);
+}
+
+bool store_proves_corrupt(struct store *s, const struct obj_key *key, struct stamp stamp)
+{
+        if (!all_copies_are_corrupt(s, key, stamp))
+                return false;
+        enum err_code failure = mirror__make_anew(s, key);
+        if (!store__is_beyond_repair(failure))
+                return false;
+        if (!store_is_lost(s, &(struct obj_key){ key->bid, object_name_of(key->name) }))
+                store__note_if_corrupt(s, key, failure);
+        return true;
+}
+
+struct err *store_put_placeholder(struct store *s, const struct obj_key *key,
+                                  const struct put_attrs *given, uint64_t size)
+{
+        struct put_attrs a = *given;
+        ASSERT(a.given && a.epoch == 0 && !a.marker);
+        a.born = a.born != 0 ? a.born : a.stamp.hlc;
+        a.stamp = record_placeholder_stamp(a.stamp);
+        a.born = a.born != a.stamp.hlc ? a.born : 0;
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+        struct commit_op op = { .kind = COMMIT_PUT,
+                                .key = *key,
+                                .attrs = &a,
+                                .size = size,
+                                .set = set,
+                                .where = RECORD_FILE,
+                                .id = RECORD_PLACEHOLDER_ID };
+        return store__commit_versions(set, &op, NULL, 0);
 }
 
 void store_postpone_repair(struct store *s, const struct obj_key *key)

@@ -22,6 +22,15 @@ uint64_t store_count_postponed(struct store *s);
 /* Repeats the repair of some of those. An error says that some remain. */
 MUST_CHECK struct err *store_repair_postponed(struct store *s, bool (*go_on)(void *arg), void *arg);
 
+/* Whether the version with this timestamp is corrupt beyond repair: it was read to the damage, no mirror
+ * copy is intact, and no disk is out of service. It is then noted as lost. */
+bool store_proves_corrupt(struct store *s, const struct obj_key *key, struct stamp stamp);
+/* Stores a record without data for a corrupt version on another node, whose record `given` describes.
+ * Reads get CORRUPT. The placeholder's timestamp is the next smaller one, so an intact copy replaces it,
+ * and the other node's record still counts as newer. Conditions accept either timestamp. */
+MUST_CHECK struct err *store_put_placeholder(struct store *s, const struct obj_key *key,
+                                             const struct put_attrs *given, uint64_t size);
+
 /* ---- inside store; the caller holds the mountpath ---- */
 
 struct mountpath;

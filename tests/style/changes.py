@@ -39,6 +39,7 @@ ALLOWED = {
     "flow/layout/convert.c": "the same version in another shape, which no client sees",
     "flow/own/install.c": "changes that an earlier owner has decided",
     "flow/single/release.c": "copies that another target has taken over",
+    "flow/single/corrupt.c": "corrupt copies that a newer record at the owner replaces",
     "flow/repair/single.c": "copies that another target has taken over",
     "flow/answer.c": "objects that a rebalance brings",
     "flow/bucket_changes.c": "removed buckets",

@@ -20,7 +20,8 @@ static struct err *look(struct node *n, const struct bucket *b, struct str name,
         int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
         for (;;) {
                 AUTO_OWN struct flow_ownership own = { NULL, 0, false };
-                struct err *e = flow_own(n, b, name, false, deadline, &own, NULL);
+                struct flow_takeover t = { .key = name, .use = FLOW_CHANGES, .discards = true, .deadline = deadline };
+                struct err *e = flow__own(n, b, &t, &own);
                 if (err_code(e) == ERR_NOT_OWNER) {
                         err_free(e);
                         return flow_head_anywhere(n, b, name, a, ret);
@@ -85,7 +86,9 @@ static struct err *gather(struct node *n, const struct bucket *b, struct str nam
         struct buf_reader r = buf_reader_of(buf_str(&o.b));
         while (e == NULL && r.p != r.end) {
                 AUTO_OWN struct flow_ownership own = { NULL, 0, false };
-                e = flow_own(n, b, buf_get_lstr(&r), false, clock_mono_ns() + FLOW_WAIT_NS, &own, NULL);
+                struct flow_takeover t = { .key = buf_get_lstr(&r), .use = FLOW_CHANGES, .discards = true,
+                                           .deadline = clock_mono_ns() + FLOW_WAIT_NS };
+                e = flow__own(n, b, &t, &own);
         }
         buf_fini(&o.b);
         return e;
@@ -189,7 +192,7 @@ struct err *flow_put_marker(struct node *n, const struct bucket *b, struct str n
         struct flow_txn txn;
         TRY(flow__gather_null(n, b, name));
         TRY(flow__change_begin(n, b, name, CHANGE_MARKER, 0, &change));
-        struct err *e = flow__txn_begin(n, b, name, FLOW_CHANGES, NULL, &txn);
+        struct err *e = flow__txn_begin(n, b, name, FLOW_DELETES, NULL, &txn);
         if (e == NULL)
                 e = flow__txn_end(&txn, store_put_marker(n->store, &key, keep, cond, b->props.fast, ret));
         const struct obj_meta marker = { .marker = true, .has_id = keep == VERSIONS_ON, .born = e == NULL ? ret->stamp.hlc : 0 };
@@ -210,7 +213,7 @@ struct err *flow_drop_version(struct node *n, const struct bucket *b, struct str
         TRY(flow__check_owner(n, b, name));
         TRY(gather(n, b, name));
         TRY(flow__change_begin(n, b, name, CHANGE_DROP, id, &change));
-        struct err *e = flow__txn_begin(n, b, name, FLOW_CHANGES, NULL, &txn);
+        struct err *e = flow__txn_begin(n, b, name, FLOW_DELETES, NULL, &txn);
         if (e == NULL)
                 e = flow__txn_end(&txn, store_drop_version(n->store, &key, id, only, b->props.fast));
         return flow__change_end(&change, e, NULL);

@@ -23,6 +23,7 @@ MUST_CHECK struct err *flow__own_for(struct node *n, const struct bucket *b, str
 struct flow_takeover {
         struct str key;
         enum flow_use use;
+        bool discards;                       /* the operation needs no object data, so a corrupt object will do (single/corrupt.h) */
         int64_t deadline;                    /* clock_mono */
         const struct cluster_member *source; /* out: as in flow_own() */
 };

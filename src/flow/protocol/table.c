@@ -19,6 +19,7 @@
 #include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
 #include "flow/single/count.h"
+#include "flow/single/corrupt.h"
 #include "flow/single/release.h"
 #include "flow/single/settle.h"
 
@@ -71,7 +72,8 @@ struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
                                                    flow__join_routes,    flow__coded_routes,
                                                    flow__pin_routes,     flow__chain_routes,
                                                    flow__range_routes,   flow__shared_routes,
-                                                   flow__extend_routes,  flow__repair_routes };
+                                                   flow__extend_routes,  flow__repair_routes,
+                                                   flow__corrupt_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;

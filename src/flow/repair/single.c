@@ -20,6 +20,7 @@
 #include "flow/replica/shared.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/spare.h"
+#include "flow/single/corrupt.h"
 #include "flow/work.h"
 #include "store/chunks.h"
 #include "store/names.h"
@@ -152,6 +153,17 @@ static unsigned set_damaged_aside(struct node *n, struct flow_sending *list, uns
         return count;
 }
 
+/* A damaged object cannot be sent. It stays, and counts as left, until a client has deleted or overwritten it. */
+static void drop_or_leave(struct node *n, const struct snapshot *s, const char *owner, const struct obj_key *key, struct sent *sum)
+{
+        const struct cluster_member *m = snapshot_member(s, str_of(owner));
+        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
+        struct err *e = m != NULL && m->up ? flow__drop_corrupt(n, m, key) : err_static(ERR_CORRUPT);
+        sum->left += e != NULL;
+        log_err(LOG_WARN, LOG_FOLDER, e, "%s/" STR_FMT " could not be moved to %s", b != NULL ? b->bck.name : "",
+                STR_ARG(object_name_of(key->name)), owner);
+}
+
 static struct err *send_prepared(struct node *n, const struct snapshot *s, const char *owner, struct flow_sending *list,
                                  unsigned count, struct sent *sum)
 {
@@ -164,10 +176,15 @@ static struct err *send_prepared(struct node *n, const struct snapshot *s, const
         }
         struct err *e = flow__peer_send(n, m, s->placement.epoch, list, count);
         unsigned intact = e != NULL && count > 1 ? set_damaged_aside(n, list, count) : count;
-        if (intact > 0 && intact < count) {
-                log_err(LOG_WARN, LOG_FOLDER, e, "%u damaged objects could not be moved to %s", count - intact, owner);
-                sum->left += count - intact;
+        if (count == 1 && err_code(e) == ERR_CORRUPT)
+                intact = 0;
+        if (intact < count) {
+                err_free(e);
+                for (unsigned i = intact; i < count; i++)
+                        drop_or_leave(n, s, owner, &(struct obj_key){ list[i].parcel.bid, list[i].parcel.name }, sum);
                 count = intact;
+                if (count == 0)
+                        return NULL;
                 e = flow__peer_send(n, m, s->placement.epoch, list, count);
         }
         if (err_code(e) == ERR_CONFLICT)
@@ -224,7 +241,10 @@ static struct err *send_batch(struct node *n, const struct snapshot *s, const st
                 struct err *e = check_surplus_copy(n, s, b->owner, &b->keys[i]);
                 if (e == NULL)
                         e = prepare(n, &b->keys[i], &a, &list[count], &any);
-                if (e != NULL) {
+                if (err_code(e) == ERR_CORRUPT) {
+                        err_free(e);
+                        drop_or_leave(n, s, b->owner, &b->keys[i], sum);
+                } else if (e != NULL) {
                         log_err(LOG_ERROR, LOG_FOLDER, e, STR_FMT " cannot be moved", STR_ARG(b->keys[i].name));
                         sum->left++;
                 } else if (any) {

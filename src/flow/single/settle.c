@@ -20,6 +20,7 @@
 #include "flow/own/begin.h"
 #include "flow/own/install.h"
 #include "flow/own/owner.h"
+#include "flow/single/corrupt.h"
 #include "flow/single/release.h"
 #include "flow/work.h"
 #include "os/backoff.h"
@@ -61,6 +62,8 @@ struct settling {
         uint64_t digest, epoch;
         struct obj_key key;
         enum flow_use use;
+        bool discards;
+        bool damaged; /* the transfer has failed as it does for corrupt data */
         int64_t deadline;
         struct arena arena;
         bool here; /* this node has a record: */
@@ -170,11 +173,23 @@ static struct err *fetch(struct settling *s, enum space_purpose purpose)
         struct rpc_peer peer = cluster_peer_of(s->from);
         AUTO_REPLY struct http_reply *reply = NULL;
         struct parcel_result result;
+        struct err *e = NULL;
         if (parcel_content_size(&s->newest) > 0 || (!s->newest.meta.tombstone && !s->newest.meta.marker))
-                TRY(flow__peer_open(s->node, &peer, s->key.bid, s->key.name, s->newest.meta.stamp,
-                                    &reply));
-        TRY(flow__install(s->node, &s->newest, s->epoch, s->partial ? 0 : s->epoch, purpose, read_reply, reply, &result));
+                e = flow__peer_open(s->node, &peer, s->key.bid, s->key.name, s->newest.meta.stamp, &reply);
+        s->damaged = !s->cloud && err_code(e) == ERR_CORRUPT;
+        TRY(e);
+        e = flow__install(s->node, &s->newest, s->epoch, s->partial ? 0 : s->epoch, purpose, read_reply, reply, &result);
+        s->damaged = !s->cloud && reply != NULL && err_code(e) == ERR_UNAVAILABLE; /* a sender stops before a bad block */
+        TRY(e);
         return result.superseded ? err_static(ERR_CONFLICT) : NULL;
+}
+
+static struct err *fetch_for_change(struct settling *s)
+{
+        struct err *e = fetch(s, SPACE_FOR_CLIENT);
+        if (s->damaged && s->discards)
+                return flow__take_over_corrupt(s->node, s->snap, s->from, &s->newest, e);
+        return await_failover(s, e);
 }
 
 /* Where nobody was asked, nobody will be the next time. */
@@ -200,11 +215,11 @@ static struct err *settle_key(struct settling *s, const struct cluster_member **
         if (s->from == NULL || !is_newer(s, s->newest.meta.stamp))
                 return confirm(s);
         if (s->use != FLOW_READS || s->partial || s->newest.meta.tombstone || s->newest.meta.size == 0)
-                return await_failover(s, fetch(s, SPACE_FOR_CLIENT));
+                return fetch_for_change(s);
         /* A reader can do without the copy, so reading a bucket must not fill the clients' space. */
         if (s->newest.meta.size <= FLOW_FETCH_MAX) {
                 struct err *e = fetch(s, SPACE_FOR_REPAIR);
-                if (err_code(e) != ERR_NO_SPACE)
+                if (err_code(e) != ERR_NO_SPACE && !s->damaged) /* a damaged object still has its metadata */
                         return await_failover(s, e);
                 err_free(e);
         }
@@ -235,6 +250,7 @@ static struct err *settle_alone(struct node *n, struct flow_ownership *o, const 
                               .epoch = o->snap->placement.epoch,
                               .key = { b->bid, t->key },
                               .use = t->use,
+                              .discards = t->discards,
                               .deadline = t->deadline,
                               .cloud = bck_is_remote(&b->bck) };
         arena_init(&s.arena, 2048, 0);
@@ -255,7 +271,7 @@ struct flight {
         uint64_t bid, epoch;
         struct str name;
         enum flow_use use;
-        bool done, partial;
+        bool discards, done, partial;
         unsigned users; /* who still looks at it */
         enum err_code code;
         char text[256];
@@ -263,11 +279,11 @@ struct flight {
         const struct snapshot *snap;
 };
 
-static struct flight *find_locked(struct flow_stripe *w, uint64_t bid, struct str name, uint64_t epoch, enum flow_use use)
+static struct flight *find_locked(struct flow_stripe *w, uint64_t bid, uint64_t epoch, const struct flow_takeover *t)
 {
         LIST_FOREACH(at, &w->flights) {
                 struct flight *f = LIST_ENTRY(at, struct flight, link);
-                if (f->bid == bid && f->epoch == epoch && f->use == use && str_eq(f->name, name))
+                if (f->bid == bid && f->epoch == epoch && f->use == t->use && f->discards == t->discards && str_eq(f->name, t->key))
                         return f;
         }
         return NULL;
@@ -332,7 +348,7 @@ struct err *flow__single_take_over(struct node *n, struct flow_ownership *o, con
 {
         struct flow_stripe *w = flow__stripe(n->work, obj_key_digest(&(struct obj_key){ b->bid, t->key }));
         mutex_lock(&w->lock);
-        struct flight *f = find_locked(w, b->bid, t->key, o->snap->placement.epoch, t->use);
+        struct flight *f = find_locked(w, b->bid, o->snap->placement.epoch, t);
         if (f != NULL) {
                 f->users++;
                 mutex_unlock(&w->lock);
@@ -341,7 +357,7 @@ struct err *flow__single_take_over(struct node *n, struct flow_ownership *o, con
         f = calloc(1, sizeof(*f));
         if (f != NULL) {
                 *f = (struct flight){ .bid = b->bid, .epoch = o->snap->placement.epoch, .name = t->key,
-                                      .use = t->use, .users = 1, .snap = snapshot_ref(o->snap) };
+                                      .use = t->use, .discards = t->discards, .users = 1, .snap = snapshot_ref(o->snap) };
                 list_append(&w->flights, &f->link);
         }
         mutex_unlock(&w->lock);

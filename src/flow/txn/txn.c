@@ -152,7 +152,10 @@ static struct err *try_begin(struct flow_txn *t, const struct bucket *b, struct 
         ASSERT(!t->change.revised); /* only an attempt that has changed nothing is repeated */
         TRY(flow__await_disk(n, stage(t, b, t->change.key.name, data)));
         bool was_doubtful = flow__is_doubtful(n);
-        TRY(flow__own_for(n, b, key, use == FLOW_DELETES ? FLOW_CHANGES : use, &t->own));
+        struct flow_takeover takeover = { .key = key, .use = use == FLOW_DELETES ? FLOW_CHANGES : use,
+                                          .discards = use == FLOW_DELETES || data != NULL,
+                                          .deadline = clock_mono_ns() + FLOW_WAIT_NS };
+        TRY(flow__own(n, b, &takeover, &t->own));
         b = flow__bucket_now(t->own.snap, b);
         t->replicated = flow__is_replicated(t->own.snap, b) ? b : NULL;
         struct err *e = check_staged(t, b, data);

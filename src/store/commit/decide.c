@@ -44,7 +44,7 @@ struct err *decide_cond(const struct entry *en, const struct mp_set *set, const 
                 holds = here;
                 break;
         case COND_STAMP:
-                holds = here && stamp_cmp(en->record.stamp, cond->stamp) == 0;
+                holds = here && record_stands_for(&en->record, cond->stamp);
                 break;
         case COND_CKSUM:
                 holds = here && str_eq(str_of(en->record.cksum), cond->cksum);

@@ -358,7 +358,7 @@ struct err *decide_drop(struct committer *c, struct commit_op *op)
         struct entry *gone = current ? en : older;
         if (!gone || !entry_kept(gone))
                 return err_static(ERR_NOT_FOUND);
-        if (op->cond && stamp_cmp(gone->record.stamp, op->cond->stamp) != 0)
+        if (op->cond && !record_stands_for(&gone->record, op->cond->stamp))
                 return err_static(ERR_PRECONDITION);
         struct record was = gone->record;
         if (current)

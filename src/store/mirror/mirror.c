@@ -147,6 +147,8 @@ static struct err *follow_one(const struct leader *l, struct mountpath *mp, bool
                 record_take_content(&r, &(struct record){ .where = RECORD_EMPTY });
                 return store__place(mp, l->key, &r, STR_NONE, how);
         }
+        if (record_is_placeholder(&r)) /* there is no file to copy */
+                return store__place(mp, l->key, &r, STR_NONE, how);
         if (r.where == RECORD_FILE && file && file->mp == mp) {
                 r.id = file->id;
                 file->mp = NULL;

@@ -100,6 +100,23 @@ static inline bool content_id_eq(struct content_id a, struct content_id b)
 {
         return a.hi == b.hi && a.lo == b.lo;
 }
+/* A placeholder (store/lost.h) names a file that never exists. */
+#define RECORD_PLACEHOLDER_ID ((struct content_id){ .hi = UINT64_MAX, .lo = UINT64_MAX })
+static inline bool record_is_placeholder(const struct record *r)
+{
+        return r->where == RECORD_FILE && content_id_eq(r->id, RECORD_PLACEHOLDER_ID);
+}
+/* The largest timestamp below that of the version for which a placeholder stands. */
+static inline struct stamp record_placeholder_stamp(struct stamp version)
+{
+        return (struct stamp){ version.hlc - (version.node == 0), version.node - 1 };
+}
+/* Whether the record has this timestamp, or is the placeholder of the version with this timestamp. */
+static inline bool record_stands_for(const struct record *r, struct stamp stamp)
+{
+        return stamp_cmp(r->stamp, stamp) == 0 ||
+               (record_is_placeholder(r) && stamp_cmp(r->stamp, record_placeholder_stamp(stamp)) == 0);
+}
 /* The file that a record names first, or what its small content carries. */
 static inline struct content_id record_first_id(const struct record *r)
 {
