@@ -1,6 +1,7 @@
+#!/usr/bin/env python3
 """New code in src/ and python/orlop must not decide by the text of an error, which would make that text an interface.
 
-Usage: error_text.py [COMMIT]     checks the code that is new since COMMIT (default: release 0.6.0)"""
+A file that has to read the errors of a foreign library belongs in this script's table EXEMPT."""
 
 import ast
 import re
@@ -77,7 +78,7 @@ def in_python(source: str) -> Iterator[Finding]:
 
 
 def check(name: str, source: str) -> Iterator[Finding]:
-    if name in EXEMPT or re.search(r"_(test|fuzz)\.[ch]$|/test_\w*\.[ch]$", name):
+    if re.search(r"_(test|fuzz)\.[ch]$|/test_\w*\.[ch]$", name):
         return
     if re.fullmatch(r"src/.*\.[ch]", name):
         yield from in_c(source)
@@ -86,7 +87,7 @@ def check(name: str, source: str) -> Iterator[Finding]:
 
 
 def main() -> int:
-    found = new_code.findings(check, *sys.argv[1:])
+    found = new_code.findings(check, new_code.command_line(__doc__), EXEMPT)
     print(*(f"error text: {finding}" for finding in found), f"error text: {len(found)} findings", sep="\n")
     return int(bool(found))
 

@@ -98,3 +98,32 @@ def test_moved_code_is_exempt_and_copied_code_is_not(repository, script):
     assert repository.findings(script) == []
     repository.commit({"src/c/copy.c": OLD_C})
     assert {place.split(":")[0] for place in repository.findings(script)} == {"src/c/copy.c"}
+
+
+def test_code_may_move_out_of_an_exempt_file(repository):
+    decision = 'bool lacks = strstr(e->msg, ".sst") || strstr(e->msg, ".ldb");\n'
+    repository.commit({"src/store/fsck/engine.c": decision})
+    repository.git("tag", "-f", "base")
+    repository.commit({"src/store/fsck/tables.c": decision})
+    assert repository.findings("error_text.py") == ["src/store/fsck/tables.c:1"]
+    repository.commit({"src/store/fsck/engine.c": ""})
+    assert repository.findings("error_text.py") == []
+
+
+def test_both_places_are_named_if_a_new_comment_repeats_a_moved_one(repository):
+    repository.commit({"src/a/old.c": "", "src/b/new.c": "/* Frees it. */\n", "src/c/moved.c": OLD_C})
+    done = subprocess.run([STYLE / "wording.py", "base"], cwd=repository.root, capture_output=True, text=True)
+    assert done.returncode == 1 and "src/b/new.c:1" in done.stdout and "src/c/moved.c:1" in done.stdout
+
+
+@pytest.mark.parametrize("script", ["wording.py", "error_text.py"])
+def test_a_mistake_in_the_call_is_no_pass(repository, script):
+    def run(commit):
+        return subprocess.run([STYLE / script, commit], cwd=repository.root / "python", capture_output=True, text=True)
+
+    repository.write({"src/copy.c": OLD_C})
+    assert "src/copy.c:" in run("base").stdout
+    mistyped = run("bsae")
+    assert mistyped.returncode == 2 and '"bsae" is not a commit' in mistyped.stderr
+    repository.write({"python/orlop/broken.py": "a = 1\ndef (\n"})
+    assert run("base").stderr.startswith("python/orlop/broken.py:2: ")

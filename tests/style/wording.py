@@ -1,11 +1,10 @@
+#!/usr/bin/env python3
 """Text that users see uses the glossary's terms: the messages in src/ and python/orlop, and the pages of the manual.
 
 Only phrases that cannot mean anything else are listed. Names in `code`, flags and identifiers are not text.
 The architecture page is left out, because it translates the source code's own terms.
 
-New comments use those terms too, and name their subject instead of starting with a pronoun.
-
-Usage: wording.py [COMMIT]     checks the comments that are new since COMMIT (default: release 0.6.0)"""
+New comments use those terms too, and name their subject instead of starting with a pronoun."""
 
 import ast
 import pathlib
@@ -36,7 +35,14 @@ INSTEAD = {
     r"(not|cannot) answer(ed)?|answers (%d|again|with)|(the|an|'s) answer|is asked|be asked": "respond, response, request",
     r"makes? way|in turns": "throttle, fair scheduling",
     r"shut in|walls|wardens?": "sandboxed, sandbox, supervisor",
-    r"parcels?|trays?|shel(f|ves)|crews?|heirs?|standstill|stamps?|beats?": "the field's term",
+    r"parcels?": "transfer frame",
+    r"trays?": "shared-memory batch",
+    r"shel(f|ves)": "slice listing",
+    r"crews?": "thread group",
+    r"heirs?": "successor",
+    r"standstill": "VM pause",
+    r"stamps?": "timestamp",
+    r"beats?": "heartbeat",
     r"he|his|him|himself": "they",
 }
 # Texts that programs compare.
@@ -87,7 +93,7 @@ def check_comments(name: str, source: str) -> Iterator[Finding]:
 
 def main() -> int:
     findings = 0
-    for finding in new_code.findings(check_comments, *sys.argv[1:]):
+    for finding in new_code.findings(check_comments, new_code.command_line(__doc__)):
         findings += 1
         print(f"wording: {finding}")
     for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
