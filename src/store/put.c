@@ -35,6 +35,8 @@ static struct err *reserve_copies(struct reservation *space, const struct mp_set
                                   struct mountpath *home, uint64_t size)
 {
         struct mountpath *at[MIRROR_MAX];
+        if (size <= home->store->o.small_max) /* small data is written to the journal, and again to the database */
+                size *= 2;
         struct space_need needs[MIRROR_MAX] = { { home, size } };
         unsigned n = 1, copies = mirror__number(set, key->bid).want;
         copies = copies > 1 ? mirror__places(set, obj_key_digest(key), copies, at) : 0;

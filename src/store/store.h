@@ -134,7 +134,7 @@ struct put; /* a content being written; nobody sees it before commit */
 enum space_purpose {
         SPACE_FOR_CLIENT,      /* up to space.out_of_space */
         SPACE_FOR_REPAIR,      /* leaves the last STORE_HEADROOM_PCT percent to clients */
-        SPACE_FOR_REPLACEMENT, /* of a damaged file, which is then removed; one file may pass the limit */
+        SPACE_FOR_REPLACEMENT, /* as much data is removed afterwards, so one file may pass the limit */
 };
 
 /* Begins a put. `size_hint` is in bytes, or -1 if the size is unknown. Small data stays in memory, and larger data goes

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import json
 import os
 import random
 import re
@@ -88,9 +89,19 @@ class FullCluster:
         member.start("--join", self.cluster.token())
         until("the join", member.ids)
         self.await_reserves(member)
+        self.fill(member, rooms)
+        return member
+
+    def fill(self, member, rooms):
+        """A node far from its marks notices another program's files only with its next sample."""
         for disk, room in zip(self.disks[member], rooms):
             disk.leave(room)
-        return member
+
+        def least_usage():
+            with self.admin.wire(member) as w:
+                return json.loads(w.expect(w.request("GET", "/v1/daemon?what=node_status"))[2])["capacity"]["pct_min"]
+
+        until("a sample of the disks", lambda: least_usage() >= 85)
 
     def start_rebalance(self):
         self.admin.orlop("config", "set", "rebalance.enabled=true")
@@ -188,8 +199,8 @@ def test_a_full_cluster_keeps_serving(full_cluster):
     c = full_cluster(2300, 2300, 2600, 2600, 3000, 3000)
     for bucket, props in {"copies": [], "slices": ["redundancy=2+2"], "chunks": CHUNKED, "mirrors": MIRRORED}.items():
         c.add_bucket(bucket, props, all_sizes(c.rng, 60))
-    for disk in c.all_disks():
-        disk.leave(c.rng.randrange(3 * MIB))
+    for member, disks in c.disks.items():
+        c.fill(member, [c.rng.randrange(3 * MIB) for _ in disks])
 
     def lose_node():
         lost = c.cluster.targets[0]
@@ -245,6 +256,54 @@ def test_large_repairs_do_not_starve_each_other(full_cluster):
     room = sum(disk.free() - disk.mark for disk in c.disks[member])
     assert 0 < room < 20 * MIB
     c.finish()
+
+
+def test_a_full_new_owner_reads_versions_and_deletes(full_cluster):
+    """Both buckets have one copy, so their new owner cannot defer any data."""
+    c = full_cluster(2300)
+    c.add_bucket("plain", ["redundancy=1"], all_sizes(c.rng, 30))
+    c.add_bucket("versions", ["redundancy=1"], [])
+    s3, versions = c.admin.s3(), []
+    s3.put_bucket_versioning(Bucket="versions", VersioningConfiguration={"Status": "Enabled"})
+    for i in range(40):
+        key, data = f"o{i % 16}", c.rng.randbytes(c.rng.choice([0, 100, MIB, 5 * MIB]))
+        versions.append((key, s3.put_object(Bucket="versions", Key=key, Body=data)["VersionId"], data))
+    for i in range(6):
+        s3.delete_object(Bucket="versions", Key=f"o{i}")
+
+    def read_versions(keys):
+        for key, version, data in versions:
+            if key in keys:
+                assert s3.get_object(Bucket="versions", Key=key, VersionId=version)["Body"].read() == data
+
+    member = c.join(2300, [0, 0])
+    with c.marks_hold("reads of versions"):
+        read_versions({f"o{i}" for i in range(0, 16, 2)})
+    for disk in c.disks[member]:
+        sick.set_usage(disk.fs, 96)
+    until("a full node", lambda: "out of space" in c.admin.orlop("health", status=None).stdout)
+    read_versions({f"o{i}" for i in range(16)})
+    with c.admin.wire() as w:
+        for i in range(6):
+            w.expect(w.get("versions", f"o{i}"), 404)
+        for bucket, name in list(c.model)[:-1]:
+            w.expect(w.delete(bucket, name))
+            del c.model[bucket, name]
+    c.start_rebalance()
+    c.finish()
+    read_versions({f"o{i}" for i in range(16)})
+
+
+def test_a_mirror_job_waits_for_space(full_cluster):
+    c = full_cluster(2300)
+    c.add_bucket("data", ["redundancy=1"], [MIB] * 30)
+    c.fill(c.cluster.targets[0], [3 * MIB, 3 * MIB])
+    with c.marks_hold("mirror"):
+        c.admin.orlop("bucket", "props", "set", "ais://data", *MIRRORED, "--force")
+        until("the advice", lambda: "no room for missing mirror copies" in c.admin.orlop("health", status=None).stdout)
+    c.finish()
+    until("all copies", lambda: sum(len(list(path.glob("orlop/content/??/*"))) for path in c.cluster.targets[0].dirs) == 60)
+    until("a healthy cluster", lambda: c.admin.orlop("health", status=None).returncode == 0)
 
 
 @pytest.mark.own_cluster

@@ -195,6 +195,8 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (member_is_stopping(m))
                 say(r->problems, "node %s is stopping", m->id);
         add_resilver(r, m, json_object_get(share, "resilver"));
+        if (json_is_true(json_object_get(share, "mirror_waits")))
+                say(r->problems, "node %s has no room for missing mirror copies: delete objects, or add disks", m->id);
         add_links(r, m, json_object_get(share, "bad_links"));
         report_metadata_judge(r->snap, r->shares, (unsigned)(m - r->snap->members), r->problems, r->warnings);
         long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));

@@ -25,6 +25,7 @@
 #include "store/chunks.h"
 #include "store/faults.h"
 #include "store/headroom.h"
+#include "store/resilver.h"
 #include "store/space.h"
 
 #define CALL_NS (2 * NS_PER_SEC) /* in addition to the time for the scan */
@@ -79,6 +80,10 @@ static void add_resilver(struct api *a, const struct snapshot *s, json_t *share)
                                              [RESILVER_FAILED] = "failed" };
         char error[256];
         enum resilver_state state = jobs_resilver_state(a->jobs, s, error);
+        struct store *store = a->node->store;
+        for (size_t i = 0; store_refuses_moves(store) && i < s->bucket_count; i++)
+                if (store_mirror_is_due(store, snapshot_bucket_at(s, i)->bid))
+                        json_object_set_new(share, "mirror_waits", json_true());
         if (state != RESILVER_NOT_DUE)
                 json_object_set_new(share, "resilver", json_pack("{s:s, s:o?}", "state", names[state], "error", json_string(error)));
 }

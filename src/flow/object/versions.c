@@ -7,30 +7,45 @@
 
 #include "flow/changes/record.h"
 #include "flow/list/scoped.h"
+#include "flow/own/ask.h"
 #include "flow/replica/holders.h"
 #include "flow/txn/txn.h"
 #include "os/clock.h"
 
 #define LOOKS_MAX 16 /* versions that change places while they are looked for */
 
+static bool has_one_copy(struct node *n, const struct bucket *b)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return !flow__is_replicated(s, flow__bucket_now(s, b));
+}
+
+static struct err *look_here(struct node *n, const struct flow_ownership *own, const struct bucket *b, struct str name,
+                             struct arena *a, struct obj_meta *ret)
+{
+        struct err *e = store_record_head(n->store, &(struct obj_key){ b->bid, name }, a, ret);
+        if (e == NULL && (ret->tombstone || ret->moved))
+                e = err_static(ERR_NOT_FOUND);
+        return flow__confirm_read(n, own, b, name, ret, e);
+}
+
 /* The record under one key, if it is a version; where another node owns it, if it is an object. NOT_FOUND. */
 static struct err *look(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
 {
-        struct obj_key key = { b->bid, name };
         int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
         for (;;) {
                 AUTO_OWN struct flow_ownership own = { NULL, 0, false };
-                struct flow_takeover t = { .key = name, .use = FLOW_CHANGES, .discards = true, .deadline = deadline };
+                /* With one copy, the version may stay at its previous owner, as for any other read. */
+                struct flow_takeover t = { .key = name, .use = has_one_copy(n, b) ? FLOW_READS : FLOW_CHANGES,
+                                           .discards = true, .deadline = deadline };
                 struct err *e = flow__own(n, b, &t, &own);
                 if (err_code(e) == ERR_NOT_OWNER) {
                         err_free(e);
                         return flow_head_anywhere(n, b, name, a, ret);
                 }
                 TRY(e);
-                e = store_record_head(n->store, &key, a, ret);
-                if (e == NULL && (ret->tombstone || ret->moved))
-                        e = err_static(ERR_NOT_FOUND);
-                e = flow__confirm_read(n, &own, b, name, ret, e);
+                e = t.source != NULL ? flow__confirm_relayed(n, &own, b, name, flow__peer_head(n, t.source, b, name, a, ret))
+                                     : look_here(n, &own, b, name, a, ret);
                 if (!flow__read_again(n, &own, deadline, &e))
                         return e;
         }

@@ -62,7 +62,7 @@ struct settling {
         uint64_t digest, epoch;
         struct obj_key key;
         enum flow_use use;
-        bool discards;
+        bool discards, versioned;
         bool damaged; /* the transfer has failed as it does for corrupt data */
         int64_t deadline;
         struct arena arena;
@@ -187,6 +187,11 @@ static struct err *fetch(struct settling *s, enum space_purpose purpose)
 static struct err *fetch_for_change(struct settling *s)
 {
         struct err *e = fetch(s, SPACE_FOR_CLIENT);
+        /* A full node must still delete. The fetched data is removed by that change, or there is no data. */
+        if (err_code(e) == ERR_NO_SPACE && (s->newest.meta.size == 0 || (s->discards && !s->versioned))) {
+                err_free(e);
+                e = fetch(s, SPACE_FOR_REPLACEMENT);
+        }
         if (s->damaged && s->discards)
                 return flow__take_over_corrupt(s->node, s->snap, s->from, &s->newest, e);
         return await_failover(s, e);
@@ -251,10 +256,11 @@ static struct err *settle_alone(struct node *n, struct flow_ownership *o, const 
                               .key = { b->bid, t->key },
                               .use = t->use,
                               .discards = t->discards,
+                              .versioned = bucket_versions(&b->props) != VERSIONS_OFF,
                               .deadline = t->deadline,
                               .cloud = bck_is_remote(&b->bck) };
         arena_init(&s.arena, 2048, 0);
-        if (s.use == FLOW_REPLACES && bucket_versions(&b->props) != VERSIONS_OFF)
+        if (s.use == FLOW_REPLACES && s.versioned)
                 s.use = FLOW_CHANGES;
         struct err *e = settle_key(&s, &t->source);
         if (e == NULL)

@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "base/log.h"
 #include "flow/bucket_changes.h"
 #include "jobs/core/docs.h"
 #include "jobs/kinds/kinds.h"
@@ -16,6 +17,17 @@
 
 #define ID_LEN 10
 #define LOOK_NS (2 * NS_PER_SEC)
+#define REST_MIN_NS (5 * NS_PER_SEC) /* after a lack of space */
+#define REST_FACTOR 9                /* each pass reads the bucket's records again */
+
+/* job_go_on() also lets a resilver run meanwhile. */
+static struct err *rest(struct job *j, int64_t ns)
+{
+        for (int64_t end = clock_mono_ns() + ns; clock_mono_ns() < end; clock_sleep_ns(100 * NS_PER_MS))
+                if (!job_go_on(j))
+                        return err_static(ERR_CANCELLED);
+        return NULL;
+}
 
 static struct err *mirror(struct job *j, void *plan)
 {
@@ -27,7 +39,15 @@ static struct err *mirror(struct job *j, void *plan)
                         return err_static(ERR_CANCELLED);
                 clock_sleep_ns(100 * NS_PER_MS);
         }
-        return store_mirror(job_node(j)->store, p->bid, job__so_far, &so_far);
+        for (;;) {
+                int64_t began = clock_mono_ns();
+                struct err *e = store_mirror(job_node(j)->store, p->bid, job__so_far, &so_far);
+                if (err_code(e) != ERR_NO_SPACE)
+                        return e;
+                log_err(LOG_INFO, "jobs", e, "the mirror job of %s waits for space", p->bck.name);
+                TRY(rest(j, MAX(REST_MIN_NS, REST_FACTOR * (clock_mono_ns() - began))));
+                so_far = (struct job_so_far){ .job = j };
+        }
 }
 
 static struct err *plan_for(struct jobs *js, const struct bucket *b, unsigned copies, struct job_plan **ret)

@@ -62,13 +62,15 @@ static struct err *take_for_client(struct reservation *r, uint64_t bytes)
         return NULL;
 }
 
-/* The damaged file is removed afterwards, so one file may take half of the space beyond the limit. */
+/* As much is removed afterwards, so one file may take half of the free space, also beyond the limit.
+ * The last percent stays free for the database, however many replacements follow each other. */
 static struct err *take_for_replacement(struct reservation *r, uint64_t bytes, bool first)
 {
         struct fs_usage fs = { .avail = 0 };
         if (first)
                 TRY(fs_usage(r->disk->orlop_fd, &fs));
-        if (bytes + store__space_promised(r->disk) > fs.avail / 2)
+        uint64_t room = MIN(fs.avail / 2, fs.avail - MIN(fs.avail, fs.total / 100));
+        if (bytes + store__space_promised(r->disk) > room)
                 TRY(store__space_take(r->disk, bytes));
         promise(r, bytes);
         return NULL;
@@ -112,7 +114,7 @@ struct err *reservation_take_all(struct reservation *r, const struct space_need 
         for (unsigned i = 0; i < n; i++)
                 TRY(add_disk(r, needs[i].disk));
         for (;;) {
-                uint64_t before = atomic_load(&s->repairs_admitted), spare;
+                uint64_t before = atomic_load(&s->repairs_admitted), spare = 0;
                 TRY(check_repair(needs, n, &spare));
                 LOCK_SCOPE(&s->repairs_lock);
                 if (atomic_load(&s->repairs_admitted) - before > spare)
