@@ -1,14 +1,20 @@
-/* The write buffers stay within their limit: under load, with further databases, and during a replay. */
+/* The write buffers stay within their limit: under load, with further databases, beside a hung flush,
+ * and during a replay. */
 #include "store/records/records.h"
 
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/test_util.h"
+#include "os/thread.h"
+
+#include <limits.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #ifndef ORLOP_STORE_MEM /* which has no write buffers */
 #define MIB ((size_t)1 << 20)
 #define LIMIT (4 * MIB)
-static char value[30000];
+static _Thread_local char value[30000];
 
 static int remove_dir(void **state)
 {
@@ -75,6 +81,74 @@ static void test_a_later_database_gets_its_part(void **state)
         records_env_free(env);
 }
 
+static _Atomic bool flushes_hang;
+static _Atomic unsigned hung_flushes;
+
+/* Replaces the C library's function. RocksDB's own threads then hang in it, as on a hung disk. */
+__attribute__((visibility("default"))) int fdatasync(int fd)
+{
+        char link[64], path[PATH_MAX] = "";
+        snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+        if (flushes_hang && readlink(link, path, sizeof(path) - 1) > 0 &&
+            strstr(path, "/hung-") != NULL && str_ends(str_of(path), STR(".blob"))) {
+                hung_flushes++;
+                while (flushes_hang)
+                        clock_sleep_ns(NS_PER_SEC / 100);
+        }
+        return (int)syscall(SYS_fdatasync, fd);
+}
+
+struct writer {
+        struct records_env *env;
+        struct records *db;
+        struct thread *thread;
+        size_t peak;
+        _Atomic bool is_done;
+};
+
+static void run_writer(void *writer)
+{
+        struct writer *w = writer;
+        w->peak = fill(w->env, w->db, 300);
+        w->is_done = true;
+}
+
+static void test_no_database_waits_for_a_hung_flush(void **state)
+{
+        static const char *const names[] = { "hung-1", "hung-2", "hung-3", "healthy" };
+        enum { ALL = ARRAY_LEN(names), HUNG = ALL - 1 };
+        struct writer writers[ALL] = { 0 }, *healthy = &writers[HUNG];
+        struct records_env *env;
+        assert_ok(records_env_new(0, &env));
+        records_env_set_buffers(env, ALL * RECORDS_BUFFER_LEAST, ALL);
+        for (unsigned i = 0; i < ALL; i++) {
+                writers[i].env = env;
+                writers[i].db = open_in(env, *state, names[i]);
+        }
+        flushes_hang = true;
+        for (unsigned i = 0; i < ALL; i++) {
+                for (int looks = 0; looks < 6000 && hung_flushes < i; looks++)
+                        clock_sleep_ns(NS_PER_SEC / 100);
+                assert_ok(thread_start(&writers[i].thread, "writer", THREAD_OTHER, run_writer,
+                                       &writers[i]));
+        }
+        for (int looks = 0; looks < 12000 && !healthy->is_done; looks++)
+                clock_sleep_ns(NS_PER_SEC / 100);
+        unsigned done = 0, hung = hung_flushes;
+        for (unsigned i = 0; i < ALL; i++)
+                done |= (unsigned)writers[i].is_done << i;
+        flushes_hang = false;
+        for (unsigned i = 0; i < ALL; i++) {
+                thread_join(writers[i].thread);
+                check(writers[i].db, 300);
+                records_close(writers[i].db);
+        }
+        records_env_free(env);
+        assert_int_equal(hung, HUNG);
+        assert_int_equal(done, 1u << HUNG); /* only the healthy one, after several flushes */
+        assert_in_range(healthy->peak, HUNG * RECORDS_BUFFER_LEAST / 2, ALL * RECORDS_BUFFER_LEAST);
+}
+
 static void test_replay_of_more_than_the_limit(void **state)
 {
         struct records_env *env;
@@ -105,6 +179,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_a_later_database_gets_its_part, test_dir_new,
                                                 remove_dir),
+                cmocka_unit_test_setup_teardown(test_no_database_waits_for_a_hung_flush,
+                                                test_dir_new, remove_dir),
                 cmocka_unit_test_setup_teardown(test_replay_of_more_than_the_limit, test_dir_new,
                                                 remove_dir),
         };
