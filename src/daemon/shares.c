@@ -20,7 +20,8 @@
 /* If all clients pause in a download, their connections take less than half of the memory (docs/deploy/sizing.md). */
 #define MEMORY_PER_CONNECTION ((uint64_t)48 << 10)
 #define MEMORY_PER_TLS_CONNECTION ((uint64_t)160 << 10)
-#define MEMORY_PER_UPSTREAM ((uint64_t)80 << 10) /* a gateway also has a connection to a node */
+#define MEMORY_PER_GATEWAY_CONNECTION                                                              \
+        ((uint64_t)240 << 10) /* with a connection to a node, and a piece of the cache */
 #define LOOPS_MAX 256u
 #define LOOPS_PER_GROUP 8u /* share one group of workers, and one measure of cache */
 #define LOOPS_PER_PEER_LOOP 2u
@@ -119,13 +120,16 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
         if (all < ENOUGH)
                 sysinfo_save_memory();
         unsigned eighth = (unsigned)MIN(files / 8, (uint64_t)1 << 20);
-        uint64_t upstream = settings_is_gateway(s) ? MEMORY_PER_UPSTREAM : 0;
+        uint64_t plain =
+                settings_is_gateway(s) ? MEMORY_PER_GATEWAY_CONNECTION : MEMORY_PER_CONNECTION;
+        uint64_t secure =
+                settings_is_gateway(s) ? MEMORY_PER_GATEWAY_CONNECTION : MEMORY_PER_TLS_CONNECTION;
         *ret = (struct shares){
                 .loops = (unsigned)loops,
                 .peer_loops = MAX((unsigned)loops / LOOPS_PER_PEER_LOOP, 1u),
                 .requests = MAX((size_t)requests, (size_t)LEAST_REQUESTS),
-                .connections = (unsigned)MAX(MIN(5 * (uint64_t)eighth, all / (MEMORY_PER_CONNECTION + upstream)), (uint64_t)16),
-                .tls_connections = (unsigned)MAX(MIN(5 * (uint64_t)eighth, all / (MEMORY_PER_TLS_CONNECTION + upstream)), (uint64_t)16),
+                .connections = (unsigned)MAX(MIN(5 * (uint64_t)eighth, all / plain), (uint64_t)16),
+                .tls_connections = (unsigned)MAX(MIN(5 * (uint64_t)eighth, all / secure), (uint64_t)16),
                 .tls_buffers = (size_t)(all / TLS_BUFFERS_PART),
                 .cache_files = MIN(MAX(eighth, 1u), 8192u * groups),
                 .uploads = MAX(eighth, 8u),

@@ -170,11 +170,23 @@ struct err *gateway__call_read_all(struct gateway_call *c, char *p, size_t n)
         return NULL;
 }
 
+struct err *gateway__call_read_lean(struct gateway_call *c, char *p, size_t n)
+{
+        const size_t tls_step = 8 << 10; /* TLS reads no further ahead than such a short read */
+        size_t step = gateway__has_tls(&c->url) ? tls_step : n;
+        for (size_t at = 0; at < n; at += step)
+                TRY(gateway__call_read_all(c, p + at, MIN(n - at, step)));
+        http_reply_shrink(c->reply);
+        return NULL;
+}
+
 struct err *gateway__call_skip(struct gateway_call *c, uint64_t n)
 {
         char unused[32768];
-        for (size_t got = 0; n > 0; n -= got)
-                TRY(gateway__call_read(c, unused, (size_t)MIN(n, (uint64_t)sizeof(unused)), &got));
+        for (size_t step = 0; n > 0; n -= step) {
+                step = (size_t)MIN(n, (uint64_t)sizeof(unused));
+                TRY(gateway__call_read_lean(c, unused, step));
+        }
         return NULL;
 }
 

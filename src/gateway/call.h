@@ -32,6 +32,8 @@ MUST_CHECK struct err *gateway__call(struct gateway_req *r, const struct gateway
 MUST_CHECK struct err *gateway__call_read(struct gateway_call *c, char *p, size_t n, size_t *ret_n);
 /* The same for exactly n bytes. */
 MUST_CHECK struct err *gateway__call_read_all(struct gateway_call *c, char *p, size_t n);
+/* Reads exactly n bytes, and leaves no read-ahead buffer behind, for a client that may pause. */
+MUST_CHECK struct err *gateway__call_read_lean(struct gateway_call *c, char *p, size_t n);
 /* The same, but it discards them. */
 MUST_CHECK struct err *gateway__call_skip(struct gateway_call *c, uint64_t n);
 /* Ends *c, which may be null, and makes it null. Any thread. */

@@ -128,13 +128,17 @@ static void end_turn(struct download *d, uint64_t at)
 }
 
 struct err *gateway__download_read(struct download *d, uint64_t offset, char *p, size_t n,
-                                   size_t *ret_n)
+                                   bool is_lean, size_t *ret_n)
 {
         uint64_t at = begin_turn(d);
         struct err *e = NULL;
         *ret_n = 0;
-        if (at == offset && at < d->end)
+        if (at == offset && is_lean && at + n < d->end) {
+                e = gateway__call_read_lean(d->call, p, n);
+                *ret_n = e == NULL ? n : 0;
+        } else if (at == offset && at < d->end) {
                 e = gateway__call_read(d->call, p, n, ret_n);
+        }
         end_turn(d, e == NULL ? at + *ret_n : d->end);
         return e;
 }

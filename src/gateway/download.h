@@ -36,9 +36,10 @@ struct download *gateway__download_join(struct gateway_downloads *all, struct ho
 /* Leaves *d, which may be null, and makes it null. Any thread. */
 void gateway__download_leave(struct download **d);
 
-/* Reads up to n bytes at this offset; none if the download does not have that offset. */
+/* Reads up to n bytes at this offset; none if the download does not have that offset. `is_lean`
+ * selects gateway__call_read_lean(), unless these bytes end the download. */
 MUST_CHECK struct err *gateway__download_read(struct download *d, uint64_t offset, char *p,
-                                              size_t n, size_t *ret_n);
+                                              size_t n, bool is_lean, size_t *ret_n);
 /* Discards its bytes before this offset, and returns their number. */
 uint64_t gateway__download_skip(struct download *d, uint64_t offset);
 /* See http_reply_splice(). */

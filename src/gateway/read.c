@@ -142,14 +142,15 @@ static struct err *ask_again(struct reading *x, uint64_t from, uint64_t to)
 }
 
 /* Reads 1 to n bytes, whichever node fails. */
-static struct err *receive(struct reading *x, uint64_t offset, char *p, size_t n, size_t *ret_n)
+static struct err *receive(struct reading *x, uint64_t offset, char *p, size_t n, bool is_lean,
+                           size_t *ret_n)
 {
         ASSERT(n > 0 && offset >= x->extent.offset && offset + n <= end_of(x));
         for (unsigned failures = 0;; failures++) {
                 *ret_n = 0;
-                struct err *e = x->download != NULL
-                                        ? gateway__download_read(x->download, offset, p, n, ret_n)
-                                        : NULL;
+                struct err *e = NULL;
+                if (x->download != NULL)
+                        e = gateway__download_read(x->download, offset, p, n, is_lean, ret_n);
                 if (e == NULL && *ret_n > 0)
                         return NULL;
                 if (failures == FAILURES_MAX)
@@ -159,10 +160,11 @@ static struct err *receive(struct reading *x, uint64_t offset, char *p, size_t n
         }
 }
 
+/* The cache's limit bounds the readers that hold a long piece, but not those with a short one. */
 static struct err *fetch(void *reading, uint64_t offset, char *p, size_t n)
 {
         for (size_t done = 0, got = 0; done < n; done += got)
-                TRY(receive(reading, offset + done, p + done, n - done, &got));
+                TRY(receive(reading, offset + done, p + done, n - done, n <= PART_MIN, &got));
         return NULL;
 }
 
@@ -180,7 +182,7 @@ static struct err *fill_buffer(struct reading *x, struct str *ret)
         uint64_t most = x->pipe != NULL ? PIPE_LEAD : BUFFER_SIZE;
         size_t room = (size_t)MIN(end_of(x) - x->at, most), used = 0;
         for (size_t got = 0; used < (x->pipe != NULL ? 1 : MIN(room, PART_MIN)); used += got)
-                TRY(receive(x, x->at + used, x->buffer + used, room - used, &got));
+                TRY(receive(x, x->at + used, x->buffer + used, room - used, false, &got));
         *ret = (struct str){ x->buffer, used };
         return NULL;
 }

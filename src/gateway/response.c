@@ -7,7 +7,6 @@
 
 #define CHUNK_MAX ((size_t)64 << 10)
 #define LEAN_CHUNK ((size_t)32 << 10)
-#define LEAN_READ ((size_t)8 << 10) /* TLS reads no further ahead than such a short read asks for */
 
 static bool is_for_client(struct str name, struct str value)
 {
@@ -86,9 +85,7 @@ static struct err *next_lean_chunk(void *passing, struct buf *out, bool *ret_end
         char *room = buf_reserve(out, n);
         if (room == NULL)
                 return buf_err(out);
-        for (size_t at = 0; at < n; at += LEAN_READ)
-                TRY(gateway__call_read_all(p->call, room + at, MIN(n - at, LEAN_READ)));
-        http_reply_shrink(p->call->reply);
+        TRY(gateway__call_read_lean(p->call, room, n));
         out->n += n;
         p->left -= n;
         *ret_end = p->left == 0;

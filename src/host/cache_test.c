@@ -247,6 +247,27 @@ static void test_stalled_readers_take_little_memory(void **state)
         host_cache_free(c);
 }
 
+static void test_a_crowd_of_stalled_readers_gets_small_pieces(void **state)
+{
+        (void)state;
+        struct host_cache *c = open_cache(NULL, 0);
+        struct range all = { .to = SIZE };
+        static struct host_reader readers[1000];
+        host_cache_set_memory(c, HOST_SEGMENT);
+        for (size_t i = 0; i < ARRAY_LEN(readers); i++) {
+                readers[i] = (struct host_reader){
+                        .cache = c, .key = { i, 0 }, .size = SIZE, .fetch = fetch, .arg = &all
+                };
+                assert_ok(host_reader_seek(&readers[i], 0, SIZE));
+        }
+        assert_in_range(host_cache_stats(c).memory_bytes, HOST_SEGMENT,
+                        2 * HOST_SEGMENT + ARRAY_LEN(readers) * (17 << 10));
+        for (size_t i = 0; i < ARRAY_LEN(readers); i++)
+                host_reader_fini(&readers[i]);
+        assert_true(host_cache_stats(c).memory_bytes <= HOST_SEGMENT);
+        host_cache_free(c);
+}
+
 static int remove_dir(void **state)
 {
         assert_ok(file_remove_tree(AT_FDCWD, *state));
@@ -266,6 +287,7 @@ int main(void)
                 IN_DIR(test_only_verified_bytes_are_spliced),
                 IN_DIR(test_disks_share_the_segments),
                 cmocka_unit_test(test_stalled_readers_take_little_memory),
+                cmocka_unit_test(test_a_crowd_of_stalled_readers_gets_small_pieces),
         };
         for (uint32_t i = 0; i < SIZE; i++)
                 object[i] = (char)(i * UINT64_C(0x9e3779b97f4a7c15) >> 56);

@@ -19,6 +19,8 @@
 
 #define GRAIN ((uint32_t)32 << 10) /* larger buffers are multiples of it, and are reused */
 #define TIGHT_PIECE (4 * GRAIN)
+#define LEAN_PIECE (GRAIN / 2)
+#define TIGHT_EXCESS_LEAST ((size_t)4 << 20) /* see capacity_at() */
 #define PAGE 4096u
 #define SPARES_MAX 64u                     /* of one shard */
 #define SPARE_BYTES_MAX ((size_t)64 << 20) /* of all, but each shard may keep two segments */
@@ -239,13 +241,23 @@ static struct host_piece *make_room(struct host_memory *all, uint32_t capacity)
         return found;
 }
 
-/* Counts a new buffer, and returns its capacity. Only a short one may exceed the limit. */
+/* Every paused reader holds a piece, so short pieces may exceed the limit. When they have added
+ * half to it, further pieces are so small that the limit of connections bounds their sum. */
+static uint32_t capacity_at(size_t bytes, size_t limit, uint32_t wanted)
+{
+        if (bytes + wanted <= limit)
+                return wanted;
+        bool is_crowded = bytes > limit + MAX(limit / 2, TIGHT_EXCESS_LEAST);
+        return MIN(wanted, is_crowded ? LEAN_PIECE : TIGHT_PIECE);
+}
+
+/* Counts a new buffer, and returns its capacity. */
 static uint32_t reserve(struct host_memory *all, uint32_t wanted)
 {
         size_t bytes = all->bytes;
         uint32_t capacity;
         do
-                capacity = bytes + wanted > all->limit ? MIN(wanted, TIGHT_PIECE) : wanted;
+                capacity = capacity_at(bytes, all->limit, wanted);
         while (!atomic_compare_exchange_weak(&all->bytes, &bytes, bytes + cost_of(capacity)));
         return capacity;
 }

@@ -13,11 +13,12 @@ static const struct {
         const char *name, *effect;
         enum log_level level; /* a warning if clients can fail */
 } limits[LIMIT_COUNT] = {
-        [LIMIT_CONNECTIONS] = { "connections", "new connections are paused; raise ulimit -n",
+        [LIMIT_CONNECTIONS] = { "connections",
+                                "new connections are paused; raise ulimit -n or the memory limit",
                                 LOG_WARN },
         [LIMIT_ADDRESS_CONNECTIONS] = { "address_connections",
-                                        "descriptors are scarce, so new connections of an address "
-                                        "that has many are closed; raise ulimit -n",
+                                        "connections are scarce, so new ones of an address that "
+                                        "has many are closed; raise ulimit -n or the memory limit",
                                         LOG_WARN },
         [LIMIT_WORKERS] = { "workers",
                             "all workers are busy and their queue is full, so requests get 503",

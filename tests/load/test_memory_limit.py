@@ -231,6 +231,46 @@ def test_paused_downloads_take_little(tls, through_gateway):
             assert (stream.read(LARGE) == DATA) is True
 
 
+@pytest.mark.parametrize("is_cached", [True, False])
+def test_paused_downloads_at_a_gateway_with_a_cache(tls, is_cached, tmp_path):
+    """Each reader holds its own piece of the cache. After a miss, it also has its own HTTPS connection to the node."""
+    count, step = 260, 16 << 10  # with more than half of the connections in use, paused clients would be disconnected
+    with contextlib.ExitStack() as stack:
+        node = stack.enter_context(daemon(tls, 1))
+        prepare(node)
+        args = ["--role", "gateway", "--endpoint", node.url, "--ca-file", tls[0][1], "--cache", tmp_path]
+        front = stack.enter_context(Node([], args=args, prefix=stack.enter_context(Cap(128)).command()))
+        until("the gateway", lambda: front.wire().head("b", "large")[0] == 200)
+        if is_cached:
+            assert (front.wire(60).get("b", "large")[2] == DATA) is True
+        before, streams = front.rss_mib(), []
+        for i in range(count):
+            s = stack.enter_context(socket.socket())
+            s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            s.settimeout(120)
+            s.connect(("127.0.0.1", front.port))
+            offset = (count - i) * step  # no earlier download has this byte
+            s.sendall(b"GET /v1/objects/b/large HTTP/1.1\r\nHost: localhost\r\nRange: bytes=%d-\r\n\r\n" % offset)
+            streams.append((stack.enter_context(s.makefile("rb")), offset))
+            assert streams[-1][0].readline().split()[1] == b"206"
+        use, _ = metrics(front)
+        kib = (front.rss_mib() - before) * 1024 / count
+        print(f"{kib:.0f} KiB for each", use)
+        assert use["object_cache"] < (12 << 20) + count * (17 << 10)
+        assert kib < 160
+        for stream, offset in streams[0], streams[-1]:
+            assert http.client.parse_headers(stream)["Content-Length"] == str(LARGE - offset)
+            assert (stream.read(LARGE - offset) == DATA[offset:]) is True
+
+
+def test_a_gateway_without_tls_has_the_same_limit_of_connections(tls):
+    with Cap(128) as cap, Node(1) as node, contextlib.ExitStack() as stack:
+        front = stack.enter_context(Node([], args=["--role", "gateway", "--endpoint", node.url], prefix=cap.command()))
+        for _ in range(560):
+            stack.enter_context(socket.create_connection(("127.0.0.1", front.port)))
+        until("the limit", lambda: "new connections are paused; raise ulimit -n or the memory limit" in front.log())
+
+
 def test_the_limit_of_connections_follows_the_memory(tls):
     with Cap(128) as cap, daemon(tls, 1, prefix=cap.command()) as node, node.wire() as w, contextlib.ExitStack() as stack:
         def counter(name):
