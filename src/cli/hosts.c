@@ -65,3 +65,25 @@ void cli_warn_of_down_targets(const struct cli *c)
                                    cli__field(member, "target"), cli_host_of(member));
         }
 }
+
+void cli_warn_of_missing_targets(const struct cli *c, const json_t *shown)
+{
+        const json_t *all = members(c);
+        for (size_t i = 0; i < json_array_size(all); i++) {
+                const json_t *member = json_array_get(all, i);
+                const char *id = cli__field(member, "target");
+                if (id[0] && !json_object_get(shown, id))
+                        cli__error("warning: target %s [%s] is down or out of service, and is not "
+                                   "shown",
+                                   id, cli_host_of(member));
+        }
+}
+
+const char *cli_host_of_target(const struct cli *c, const char *id)
+{
+        const json_t *all = members(c);
+        for (size_t i = 0; i < json_array_size(all); i++)
+                if (strcmp(cli__field(json_array_get(all, i), "target"), id) == 0)
+                        return cli__field(json_array_get(all, i), "host");
+        return "";
+}

@@ -14,6 +14,10 @@ const char *cli_host_of(const json_t *member);
 const char *cli_hosts_in(const struct cli *c, const char *text);
 /* Warns that the output lacks the targets that are down. */
 void cli_warn_of_down_targets(const struct cli *c);
+/* Warns of the targets whose IDs this object lacks. It suits a view that is repeated. */
+void cli_warn_of_missing_targets(const struct cli *c, const json_t *shown);
+/* The host of the target with this ID, or "" if it is not known. */
+const char *cli_host_of_target(const struct cli *c, const char *id);
 /* The first error of this run that may name nodes, or null (fail.c). The caller frees it. */
 char *cli_take_node_error(void);
 

@@ -1,6 +1,7 @@
 """`orlop bench --api s3`: at a node, through a gateway, and at another store."""
 
 import http.server
+import re
 import signal
 import subprocess
 import threading
@@ -57,6 +58,24 @@ def test_an_interruption_aborts_the_upload(admin, user, bucket):
         running.send_signal(signal.SIGINT)
         assert "no test data is left" in running.communicate(timeout=PATIENCE)[1]
     assert_empty(admin, bucket)
+
+
+def test_a_dead_endpoint_is_avoided(admin, user, bucket):
+    env = with_key(user)
+    dead = re.sub(r":\d+$", f":{free_port()}", env["ORLOP_ENDPOINT"])
+    rows, _ = bench(env, f"ais://{bucket}", f"--endpoint={dead},{env['ORLOP_ENDPOINT']}", "--only=small", "--size=1MiB", "--jobs=1", "--time=1s")
+    for row in rows.values():
+        assert row["retries"] <= 1 + row["seconds"] / 5, row  # The endpoint is tried again every 5 seconds.
+    bench(env, f"ais://{bucket}", f"--endpoint={dead},{env['ORLOP_ENDPOINT']}", "--only=checkpoint", "--size=1MiB")
+    assert_empty(admin, bucket)
+
+
+def test_mistakes_with_another_store(user, bucket):
+    env, endpoint = as_another_store(user)
+    assert "begins with https://" in bench(env, f"s3://{bucket}", "--s3-endpoint=127.0.0.1:1", status=2)[1]
+    assert "AWS_ACCESS_KEY_ID" in bench({**env, "AWS_SECRET_ACCESS_KEY": "wrong"}, f"s3://{bucket}", endpoint, status=1)[1]
+    ca = env.pop("AWS_CA_BUNDLE")
+    bench(env, f"s3://{bucket}", endpoint, f"--ca-file={ca}", "--only=small", "--size=16KiB", "--time=1ms")
 
 
 def test_another_store(admin, user, bucket):

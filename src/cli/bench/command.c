@@ -151,10 +151,14 @@ static struct err *plan_api(struct bench *b)
         b->other_store = cli_has(b->args, "s3-endpoint");
         if (api != NULL && !b->uses_s3 && strcmp(api, "native") != 0)
                 return err_new(ERR_INVALID, "--api: expected native or s3, not \"%s\"", api);
-        if (b->other_store && (!b->uses_s3 || strcmp(b->at.bucket.provider, "aws") != 0 ||
-                               !cli_opt(b->args, "s3-endpoint")[0]))
+        struct str url = str_of(cli_opt(b->args, "s3-endpoint"));
+        if (b->other_store && !str_starts(url, STR("https://")) && !str_starts(url, STR("http://")))
+                return err_new(
+                        ERR_INVALID,
+                        "--s3-endpoint: expected a URL that begins with https:// or http://");
+        if (b->other_store && (!b->uses_s3 || strcmp(b->at.bucket.provider, "aws") != 0))
                 return err_new(ERR_INVALID,
-                               "--s3-endpoint requires a URL, --api s3 and a bucket s3://NAME");
+                               "--s3-endpoint requires --api s3 and a bucket s3://NAME");
         if (b->uses_s3 && (b->read_only || cli_has(b->args, "insecure")))
                 return err_new(ERR_INVALID, "--api s3 cannot be combined with --%s",
                                b->read_only ? "read-only" : "insecure");

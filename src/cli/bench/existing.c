@@ -57,9 +57,10 @@ int bench_existing_find(struct bench *b)
                 cli__error("bench: %s has no objects to read", b->uri);
                 return CLI_NOT_FOUND;
         }
-        cli__say(b->cli, "%s at most %s objects with %s below %s, each once, %u at a time\n",
+        cli__say(b->cli, "%s at most %s object%s with %s below %s, each once, %u at a time\n",
                  b->cli->dry ? "would read" : "reading", cli__count(found, count),
-                 cli__bytes(l.bytes, size), b->uri, b->sets[BENCH_LARGE].jobs);
+                 found == 1 ? "" : "s", cli__bytes(l.bytes, size), b->uri,
+                 b->sets[BENCH_LARGE].jobs);
         if (b->cli->dry && b->cli->json) {
                 AUTO_JSON json_t *plan =
                         json_pack("{s:s, s:I, s:I}", "prefix", b->uri, "max_bytes",

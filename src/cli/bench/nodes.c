@@ -11,9 +11,13 @@ static void warn(const struct bench *b, const json_t *report)
 {
         const char *first =
                 json_string_value(json_array_get(json_object_get(report, "problems"), 0));
-        cli__error("warning: the cluster is not healthy (%s): writes may get less than redundancy "
-                   "%s, and the rates are not those of the whole cluster",
-                   first ? first : "a target is down, or does not report", b->redundancy);
+        char writes[80] = "";
+        if (!b->read_only)
+                snprintf(writes, sizeof(writes), "writes may get less than redundancy %s, and ",
+                         b->redundancy);
+        cli__error("warning: the cluster is not healthy (%s): %sthe rates are not those of the "
+                   "whole cluster",
+                   first ? first : "a target is down, or does not report", writes);
 }
 
 json_t *bench_nodes_read(struct bench *b)

@@ -17,14 +17,16 @@ static void plan_json(const struct bench *b, uint64_t bytes)
         jw_bool(&w, "cut", b->cut);
         if (b->room.complete)
                 jw_uint(&w, "room_bytes", b->room.at_start);
+        if (b->memory > 0)
+                jw_uint(&w, "memory_bytes", b->memory);
         cli__json_end(&w);
 }
 
 void bench_report_plan(const struct bench *b)
 {
-        static const char *const words[BENCH_KINDS][2] = { { "small objects", "objects" },
-                                                           { "large objects", "objects" },
-                                                           { "checkpoint", "parts" } };
+        static const char *const words[BENCH_KINDS][2] = { { "small objects", "object" },
+                                                           { "large objects", "object" },
+                                                           { "checkpoint", "part" } };
         char count[32], size[32], line[sizeof(b->uri) + 160];
         uint64_t bytes = 0;
         for (size_t k = 0; k < BENCH_KINDS; k++)
@@ -42,9 +44,9 @@ void bench_report_plan(const struct bench *b)
                 const struct bench_set *set = &b->sets[k];
                 if (set->planned == 0)
                         continue;
-                cli__say(b->cli, "  %s: up to %s %s of %s, %u at a time", words[k][0],
-                         cli__count(set->planned, count), words[k][1], cli__bytes(set->size, size),
-                         set->jobs);
+                cli__say(b->cli, "  %s: up to %s %s%s of %s, %u at a time", words[k][0],
+                         cli__count(set->planned, count), words[k][1], set->planned == 1 ? "" : "s",
+                         cli__bytes(set->size, size), set->jobs);
                 if (set->write_jobs < set->jobs)
                         cli__say(b->cli, " (%u when writing)", set->write_jobs);
                 cli__say(b->cli, "\n");
@@ -186,7 +188,10 @@ void bench_report_notes(const struct bench *b, struct bench_notes *notes)
                  b->read_only
                          ? "Nothing was written or deleted."
                          : "All bytes were read back as written, and the test data is deleted.");
-        if (b->unhealthy)
+        if (b->unhealthy && b->read_only)
+                cli__say(b->cli, "\nThe cluster was not healthy during the run.\nRepeat the run "
+                                 "when \"orlop health\" finds no problem.\n");
+        else if (b->unhealthy)
                 cli__say(
                         b->cli,
                         "\nThe cluster was not healthy during the run, so writes may have got less "
@@ -216,8 +221,10 @@ void bench_report_notes(const struct bench *b, struct bench_notes *notes)
         if (notes->from_disks.n > 0)
                 cli__say(b->cli,
                          "\nShare of the bytes that came from the disks: %s.\nThe rest came from "
-                         "memory. To measure the disks, raise --size and --time.\n",
-                         buf_cstr(&notes->from_disks));
+                         "memory. To measure the disks, %s.\n",
+                         buf_cstr(&notes->from_disks),
+                         b->read_only ? "choose a folder that was not used recently"
+                                      : "raise --size and --time");
         if (notes->fits_memory.n > 0)
                 cli__say(b->cli,
                          "\nThe data fitted into the nodes' %s of memory in: %s.\nThese reads may "

@@ -11,17 +11,20 @@
 
 #define ATTEMPTS 5
 #define PAUSE_NS (200 * NS_PER_MS)
+#define AVOID_NS (5 * NS_PER_SEC) /* an endpoint that has not responded */
 #define READ_STEP ((size_t)64 << 10)
 #define ETAG_SIZE 160
 
-/* Workers change only `retries`, and the ETags of their own parts. */
+/* Workers change only the atomic members, and the ETags of their own parts. */
 struct bench_s3 {
         struct backends *clients[BENCH_ENDPOINTS_MAX];
         unsigned count;
         struct bucket bucket;
         _Atomic uint64_t retries;
-        char *upload;             /* the query parameter with the upload's ID */
-        char (*etags)[ETAG_SIZE]; /* by part */
+        _Atomic int64_t avoided_until_ns[BENCH_ENDPOINTS_MAX];
+        _Atomic unsigned responded; /* the endpoint of the last response */
+        char *upload;               /* the query parameter with the upload's ID */
+        char (*etags)[ETAG_SIZE];   /* by part */
 };
 
 static struct err *add_client(struct bench_s3 *s, const struct backend_options *o)
@@ -41,13 +44,14 @@ struct err *bench_s3_open(struct bench *b)
                 return err_static(ERR_NO_MEMORY);
         s->bucket.bck.provider = PROVIDER_AWS;
         str_copy(s->bucket.bck.name, sizeof(s->bucket.bck.name), str_of(b->at.bucket.name));
+        const char *ca = cli_opt(b->args, "ca-file");
         if (b->other_store) {
                 backend_environment(&a, &o);
+                o.ca = ca != NULL ? str_of(ca) : o.ca;
                 o.endpoint = str_of(cli_opt(b->args, "s3-endpoint"));
                 return add_client(s, &o);
         }
         const struct cli_s3_key key = cli_s3_key_of_environment();
-        const char *ca = cli_opt(b->args, "ca-file");
         if (key.access.n == 0)
                 return err_new(ERR_INVALID, "S3 requests require an access key: set "
                                             "ORLOP_ACCESS_KEY and ORLOP_SECRET_KEY");
@@ -83,19 +87,46 @@ uint64_t bench_s3_retries(const struct bench_s3 *s)
         return s != NULL ? s->retries : 0;
 }
 
-/* Requests without a document are retried here, so that the attempts can be counted. */
+/* The first endpoint from this turn on that has not failed lately. False: all have. */
+static bool choose(const struct bench_s3 *s, unsigned turn, unsigned *ret)
+{
+        ASSERT(s->count > 0);
+        for (unsigned i = 0; i < s->count; i++) {
+                *ret = (turn + i) % s->count;
+                if (s->avoided_until_ns[*ret] <= clock_mono_ns())
+                        return true;
+        }
+        *ret = turn % s->count;
+        return false;
+}
+
+/* Requests without a document are retried here, so that the attempts can be counted. The client
+ * retries the others at one endpoint, so they begin at the endpoint that responded last. */
 static struct err *send(struct bench_s3 *s, unsigned turn, struct backend_s3_call call,
                         struct arena *a, struct http_reply **ret)
 {
+        int status;
+        unsigned at;
         call.once = call.root == NULL;
-        for (unsigned attempt = 1;; attempt++) {
-                struct backends *client = s->clients[(turn + attempt - 1) % s->count];
-                struct err *e = backend_s3_call(client, &s->bucket, &call, a, ret);
-                if (!call.once || err_code(e) != ERR_UNAVAILABLE || attempt == ATTEMPTS)
+        call.ret_status = call.ret_status != NULL ? call.ret_status : &status;
+        (void)choose(s, call.once ? turn : s->responded, &at);
+        for (unsigned pauses = 0, attempt = 1;; attempt++) {
+                *call.ret_status = 0;
+                struct err *e = backend_s3_call(s->clients[at], &s->bucket, &call, a, ret);
+                if (err_code(e) != ERR_UNAVAILABLE) {
+                        s->responded = at;
+                        return e;
+                }
+                bool silent = *call.ret_status == 0;
+                if (silent)
+                        s->avoided_until_ns[at] = clock_mono_ns() + AVOID_NS;
+                bool fails_over = choose(s, at + 1, &at) && silent && attempt < s->count;
+                if (!fails_over && (!call.once || ++pauses == ATTEMPTS))
                         return e;
                 err_free(e);
                 s->retries++;
-                clock_sleep_ns(PAUSE_NS * attempt);
+                if (!fails_over)
+                        clock_sleep_ns(PAUSE_NS * pauses);
         }
 }
 

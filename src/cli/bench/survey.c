@@ -5,6 +5,7 @@
 #include "base/xml.h"
 #include "cli/bench/bench.h"
 #include "cli/bench/s3.h"
+#include "cli/hosts.h"
 #include "cli/settings.h"
 
 static const char LOCKED[] = "has Object Lock, which can prevent deleting the test data";
@@ -98,6 +99,7 @@ static int check_deletes(const struct bench *b)
         return CLI_OK;
 }
 
+/* Targets with the same host share its memory. */
 static uint64_t memory_of_targets(const struct bench *b)
 {
         const struct orlop_call call = { .method = "GET",
@@ -112,8 +114,13 @@ static uint64_t memory_of_targets(const struct bench *b)
         uint64_t total = 0;
         const char *id;
         json_t *target;
-        json_object_foreach (json_object_get(nodes, "target"), id, target)
-                total += cli__number(json_object_get(target, "mem"), "Total");
+        AUTO_JSON json_t *counted = json_object();
+        json_object_foreach (json_object_get(nodes, "target"), id, target) {
+                const char *host = cli_host_of_target(b->cli, id);
+                if (!host[0] || !json_object_get(counted, host))
+                        total += cli__number(json_object_get(target, "mem"), "Total");
+                json_object_set_new(counted, host, json_true());
+        }
         return total;
 }
 
@@ -133,10 +140,15 @@ static int check_s3_setting(const struct bench *b, const char *query, const char
         struct err *e = bench_s3_call(b->s3, 0, &call, &a);
         if (e == NULL)
                 return xml_child_text(setting, member).n > 0 ? refuse(b, reason) : CLI_OK;
-        if (status != 404 && status != 501)
-                return cli__fail_err(err_wrap(e, "bench: read the bucket's %s", root));
-        err_free(e);
-        return CLI_OK;
+        if (status == 404 || status == 501) {
+                err_free(e);
+                return CLI_OK;
+        }
+        int code = cli__fail_err(err_wrap(e, "bench: read the bucket's %s", root));
+        if (status == 403)
+                cli__error("hint: put a key that may read this setting into AWS_ACCESS_KEY_ID and "
+                           "AWS_SECRET_ACCESS_KEY");
+        return code;
 }
 
 static int check_other_store(struct bench *b)
