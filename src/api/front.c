@@ -202,6 +202,8 @@ void api_stop(struct api *a)
         api__s3_logs_stop(a->s3_logs);
         a->s3_logs = NULL;
         task_stop(&a->gateway_reports);
+        if (a->gateways != NULL)
+                task_stop(&gateway_list_load(a->gateways)->task);
         task_stop(&a->job_rights);
         task_stop(&a->orphans.task);
         if (a->audit != NULL)

@@ -95,9 +95,19 @@ static struct err *send_report(void *api)
 
 struct err *api__gateway_reports_start(struct api *a)
 {
+        TRY(gateway_load_start(gateway_list_load(a->gateways), a->node));
         a->gateway_reports.quiet = true; /* the polls log an outage */
         task_wake(&a->gateway_reports);
         return task_start(&a->gateway_reports, "gateway-report", GATEWAY_REPORT_NS, send_report, a);
+}
+
+static struct err *serve_load(struct rpc_req *rq)
+{
+        const struct api *a = rq->ctx;
+        AUTO_JSON json_t *growth = NULL;
+        TRY(rpc_read_json(rq, &growth));
+        gateway_load_add(gateway_list_load(a->gateways), growth);
+        return rpc_reply_json(rq, json_object());
 }
 
 /* See api__gateway_batch_job(). */
@@ -229,6 +239,7 @@ const struct rpc_route api_calls_of_gateways[] = {
           .path = GATEWAY_BATCH_CALL,
           .cls = POOL_CONTROL,
           .handle = serve_batch },
+        { .method = "POST", .path = GATEWAY_LOAD_CALL, .cls = POOL_CONTROL, .handle = serve_load },
         { .method = "GET", .path = LIST_CALL, .cls = POOL_PEER, .handle = serve_list },
         { .method = NULL },
 };

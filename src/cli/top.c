@@ -7,12 +7,14 @@
 #include "os/clock.h"
 
 #define NAP_NS (50 * NS_PER_MS)
+#define GATEWAYS_PREFIX "gateway."
 
 /* Of one target, or of all. */
 struct rates {
         double get, get_bytes, get_ms, put, put_bytes, put_ms, other, errors; /* per second; ms: each */
         double batches, batch_objects, batch_bytes; /* per second; get_bytes includes the last */
         uint64_t busy, full;                                                  /* the busiest disk, the fullest mountpath; per cent */
+        bool diskless;
         const char *wrong; /* what keeps it from taking writes, or ""; borrowed from the reading */
 };
 struct reading {
@@ -79,6 +81,17 @@ static struct rates rates_of(const json_t *stats, const json_t *earlier, double 
         return r;
 }
 
+/* The counters that trusted gateways have sent to a target, in the form of a target's own. */
+static json_t *of_gateways(const json_t *stats)
+{
+        json_t *tracker = json_object(), *value;
+        const char *name;
+        json_object_foreach (json_object_get(stats, "tracker"), name, value)
+                if (str_starts(str_of(name), STR(GATEWAYS_PREFIX)))
+                        json_object_set(tracker, name + strlen(GATEWAYS_PREFIX), value);
+        return json_pack("{s:o}", "tracker", tracker);
+}
+
 static void add(struct rates *sum, const struct rates *r)
 {
         double get = sum->get + r->get, put = sum->put + r->put;
@@ -97,12 +110,35 @@ static void add(struct rates *sum, const struct rates *r)
         sum->full = MAX(sum->full, r->full);
 }
 
+/* False: no trusted gateway has served a request itself. */
+static bool rates_of_gateways(const struct reading *now, const struct reading *before,
+                              double seconds, struct rates *ret)
+{
+        bool any = false;
+        const char *id;
+        json_t *stats;
+        *ret = (struct rates){ .wrong = "", .diskless = true };
+        json_object_foreach (now->targets, id, stats) {
+                AUTO_JSON json_t *counted = of_gateways(stats);
+                AUTO_JSON json_t *earlier = of_gateways(json_object_get(before->targets, id));
+                const struct rates r = rates_of(counted, earlier, seconds);
+                add(ret, &r);
+                any = any || json_object_size(json_object_get(counted, "tracker")) > 0;
+        }
+        return any;
+}
+
 static void print_row(const char *name, const char *host, const struct rates *r)
 {
         char get[32], put[32], read[32], written[32];
-        printf("%-16s %9s %10s %8.2f  %9s %10s %8.2f  %7.0f %8.1f %4" PRIu64 "%% %4" PRIu64 "%%%s\n", name, cli__count((uint64_t)(r->get + 0.5), get),
-               cli__bytes((uint64_t)r->get_bytes, read), r->get_ms, cli__count((uint64_t)(r->put + 0.5), put), cli__bytes((uint64_t)r->put_bytes, written), r->put_ms,
-               r->other, r->errors, r->busy, r->full, host);
+        printf("%-16s %9s %10s %8.2f  %9s %10s %8.2f  %7.0f %8.1f", name,
+               cli__count((uint64_t)(r->get + 0.5), get), cli__bytes((uint64_t)r->get_bytes, read),
+               r->get_ms, cli__count((uint64_t)(r->put + 0.5), put),
+               cli__bytes((uint64_t)r->put_bytes, written), r->put_ms, r->other, r->errors);
+        if (r->diskless)
+                printf(" %5s %5s\n", "-", "-");
+        else
+                printf(" %4" PRIu64 "%% %4" PRIu64 "%%%s\n", r->busy, r->full, host);
 }
 
 static void print_batches(const struct rates *r)
@@ -139,7 +175,7 @@ static void show(const struct cli *c, const struct reading *now, const struct re
 {
         double seconds = MAX((double)(now->at_ns - before->at_ns) / 1e9, 1e-3);
         AUTO_BUF struct buf b = BUF_INIT;
-        struct rates all = { .wrong = "" };
+        struct rates all = { .wrong = "" }, gateways;
         struct json_w w;
         const char *id;
         json_t *stats;
@@ -158,9 +194,15 @@ static void show(const struct cli *c, const struct reading *now, const struct re
                 else
                         print_row(id, c->tty_out ? cli_hosts_in(c, id) : "", &r);
         }
+        bool has_gateways = rates_of_gateways(now, before, seconds, &gateways);
+        add(&all, &gateways);
+        if (has_gateways && c->json)
+                write_row(&w, "gateways", &gateways, seconds);
+        else if (has_gateways)
+                print_row("gateways", "", &gateways);
         if (c->json)
                 cli__json_end(&w);
-        else if (json_object_size(now->targets) > 1)
+        else if (json_object_size(now->targets) > 1 || has_gateways)
                 print_row("all", "", &all);
         if (!c->json && all.batches > 0)
                 print_batches(&all);
@@ -171,6 +213,7 @@ static void show(const struct cli *c, const struct reading *now, const struct re
                         printf("%s: %s\n", id, wrong);
         }
         (void)fflush(stdout);
+        cli_warn_of_missing_targets(c, now->targets);
 }
 
 static void wait_until(int64_t at_ns)

@@ -66,6 +66,12 @@ def test_requests_begin_at_all_endpoints(cluster, admin, user, bucket):
     assert asked() == [pytest.approx(rows["small write"]["requests"] / 3, abs=1)] * 3
 
 
+def test_the_plan_counts_a_machine_once(user, bucket):
+    words = "bench", f"ais://{bucket}", "--dry-run", "--size=32MiB"
+    assert 0 < user.json(*words)["memory_bytes"] <= os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    assert re.findall(r"up to ([\d,]+ \w+)", user.orlop(*words).stdout) == ["256 objects", "1 object", "1 part"]
+
+
 @pytest.mark.own_cluster
 def test_a_node_that_is_down_is_noted(cluster, admin, user, bucket):
     cluster.members[2].stop()
@@ -73,6 +79,10 @@ def test_a_node_that_is_down_is_noted(cluster, admin, user, bucket):
     done = user.orlop("bench", f"ais://{bucket}", "--only=large", "--large=1MiB", "--size=2MiB", "--time=100ms")
     assert re.search(r"warning: the cluster is not healthy \(node \w+ is down\)", done.stderr) and "room on some targets is unknown" in done.stderr
     assert "may have got less than redundancy 3" in done.stdout
+    assert re.fullmatch(rf"orlop: warning: target \w+ \[127.0.0.1:{cluster.members[2].cluster_port}\] is down.*\n", admin.orlop("top", "--every=100ms").stderr)
+    user.orlop("put", "-", f"ais://{bucket}/sample", stdin="x")
+    done = user.orlop("bench", f"ais://{bucket}", "--read-only")
+    assert "1 object with" in done.stdout and "not healthy" in done.stdout and not re.search("writes|--size", done.stdout + done.stderr)
 
 
 def test_the_share_from_the_disks_is_measured():

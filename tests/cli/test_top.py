@@ -33,8 +33,9 @@ def shard():
 def dashboard(admin):
     """The sums of the metrics in the panel "Throughput": read, written."""
     text = "".join(admin.wire(m).request("GET", "/metrics")[2].decode() for m in admin.cluster.members)
-    return [sum(map(int, re.findall(rf"^(?:{names})\{{.*\}} (\d+)$", text, re.M)))
-            for names in ("ais_target_get_bytes|orlop_batch_bytes_total", "ais_target_put_bytes")]
+    return [sum(map(int, re.findall(rf"^(?:{names})(?:\{{.*\}})? (\d+)$", text, re.M)))
+            for names in ("ais_target_get_bytes|orlop_batch_bytes_total|orlop_trusted_gateway_read_bytes_total",
+                          "ais_target_put_bytes|orlop_trusted_gateway_written_bytes_total")]
 
 
 def top(admin, *options):
@@ -48,6 +49,7 @@ def shown(admin, work):
         try:
             running.stdout.readline()
             result = work()
+            until("the bytes in the metrics", lambda: sum(dashboard(admin)) - sum(before) >= 0.9 * (len(result) if isinstance(result, bytes) else MIB))
             admin.wire().delete("data", "missing")  # This error marks the last reading that could lack bytes.
             rows = []
             while not any(row["errors_per_s"] for row in rows):
@@ -118,9 +120,6 @@ WRITES = {
     "member": lambda who, at: who.wire(at).request("PUT", "/v1/objects/data/grown.tar?archpath=a", LARGE[:MIB]),
 }
 
-# A limit that docs/operate/monitoring.md states: no target serves these requests.
-BY_TRUSTED_GATEWAY = {"read range", "read slices", "read batch", "read batch of slices", "read batch of members", "write slices", "write parts"}
-
 
 @pytest.mark.parametrize("through", ["node", "gateway", "trusted gateway"])
 def test_each_way_is_counted(filled, admin, add_gateway, through):
@@ -142,8 +141,9 @@ def test_each_way_is_counted(filled, admin, add_gateway, through):
         (got, put), _ = shown(admin, lambda write=write: write(admin, at))
         if put != pytest.approx(MIB, rel=0.1) or got > 0:
             wrong[f"write {name}"] = got, put
-    uncounted = BY_TRUSTED_GATEWAY if through == "trusted gateway" else set()
-    assert wrong.keys() == uncounted, "\n".join(map(str, wrong.items()))
+    assert not wrong, "\n".join(map(str, wrong.items()))
+    if through == "trusted gateway":
+        assert re.search(r"^gateways .* - +-\nall ", admin.orlop("top", "--every=100ms").stdout, re.M)
 
 
 def test_batches_are_load_and_no_jobs(filled, admin):

@@ -6,11 +6,13 @@ import itertools
 import json
 import re
 import threading
+from unittest import mock
 
 import pytest
 from playwright.sync_api import expect
 
 from bed import PASSWORD, orlop
+from lib.cluster import Gateway
 from lib.orlop import Follower, until
 from lib.signer import Request
 
@@ -61,6 +63,14 @@ def test_overview_counts_batches(admin, bed):
     since = until("a new rate", lambda: [rate for rate in rates() if rate["at"] > began])[0]["at"]
     bed.orlop("get-batch", "ais://landscapes", "/dev/null", *["shards/train-000.tar"] * 20)
     until("the bytes of the batch", lambda: shown() == pytest.approx(20 * size, rel=0.1))
+    gateway = Gateway(bed.cluster, 3, bed.orlop("cluster", "token", "--role=gateway").split()[0])
+    with mock.patch.object(bed.cluster, "args", bed.cluster.args[:-2]):  # Gateways run no ETL.
+        gateway.start()
+    try:
+        orlop(gateway.node.url, "get-batch", "ais://landscapes", "/dev/null", *["shards/train-000.tar"] * 20, token=bed.token)
+        until("the bytes of the gateway's batch", lambda: shown() == pytest.approx(40 * size, rel=0.1))
+    finally:
+        gateway.stop()
     kinds = admin.page.evaluate("import('./lib/cluster.js').then(async m => (await m.loadJobs(false)).map(job => job.kind))")
     assert "get-batch" not in kinds and "get-batch" in bed.orlop("job", "ls", "--json")
 

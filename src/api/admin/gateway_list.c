@@ -13,6 +13,7 @@
 #define LIFE_NS (3 * GATEWAY_REPORT_NS)
 
 struct gateway_list {
+        struct gateway_load load;
         struct mutex lock; /* guards the rest */
         unsigned n;
         struct entry {
@@ -36,6 +37,11 @@ void gateway_list_free(struct gateway_list *l)
         if (l != NULL)
                 mutex_fini(&l->lock);
         free(l);
+}
+
+struct gateway_load *gateway_list_load(struct gateway_list *l)
+{
+        return &l->load;
 }
 
 static void expire_locked(struct gateway_list *l)

@@ -3,12 +3,15 @@
 #ifndef ORLOP_API_ADMIN_GATEWAY_LIST_H
 #define ORLOP_API_ADMIN_GATEWAY_LIST_H
 
+#include "api/admin/gateway_load.h"
 #include "gateway/report.h"
 
 /* Null: out of memory. */
 struct gateway_list *gateway_list_new(void);
 /* Null is fine. */
 void gateway_list_free(struct gateway_list *l);
+/* The sums of the trusted gateways' requests, which live as long as the list. */
+struct gateway_load *gateway_list_load(struct gateway_list *l);
 /* Notes a report, unless the list or the share of this IP address is full. */
 void gateway_list_add(struct gateway_list *l, const struct gateway_report *report,
                       struct str address, bool trusted);

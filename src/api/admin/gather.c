@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/admin/backend_stats.h"
+#include "api/admin/gateway_list.h"
 #include "api/admin/wire_json.h"
 #include "api/request/request.h"
 
@@ -90,8 +91,10 @@ struct err *api__view_gather(struct api_req *r, struct view_node *ret)
                 TRY(gather_rebalance(r, &v));
         }
         api__metric_names(v.self->target, gather_metric, &a);
-        if (v.self->target)
+        if (v.self->target) {
+                gateway_load_each(gateway_list_load(r->api->gateways), gather_backend_stat, &v);
                 api__backend_stats(r, gather_backend_stat, &v);
+        }
         *ret = v;
         return NULL;
 }

@@ -684,6 +684,7 @@ struct err *api__metrics_get(struct api_req *r)
 
                 api__metric_names(true, metric, &target);
                 clouds(&target);
+                gateway_load_metrics(gateway_list_load(r->api->gateways), &b);
                 TRY(disks(&target));
         }
         own(&b, "scrape_token_refused", "gauge", "1 if the token of this request was refused, so that the metrics name no buckets", refused);

@@ -78,10 +78,11 @@ function recordRates(nodes) {
   if (seconds > 30) {
     rates.length = 0;
   } else {
-    const grown = name => sum([...reading.trackers].filter(([id]) => previous.trackers.has(id)), ([id, tracker]) => {
+    const grownAtTargets = name => sum([...reading.trackers].filter(([id]) => previous.trackers.has(id)), ([id, tracker]) => {
       const [value, before] = [tracker[name] ?? 0, previous.trackers.get(id)[name] ?? 0];
       return value >= before ? value - before : value;
     });
+    const grown = name => grownAtTargets(name) + grownAtTargets(`gateway.${name}`);
     const of = (op, requests, sizes) => ({
       requests: sum(requests, grown) / seconds,
       bytes: sum(sizes, grown) / seconds,
