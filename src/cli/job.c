@@ -64,7 +64,7 @@ int cli__run_job_stop(struct cli *c, const struct cli_args *a)
                 AUTO_JSON json_t *nodes = NULL;
                 code = cli__job_query(c, a, id, &nodes); /* stopping nothing is no error on the wire; here it is */
                 if (code == CLI_NOT_FOUND)
-                        cli__error("there is no job \"%s\"", id);
+                        code = cli__job_missing(c, id);
         }
         if (!code)
                 code = cli__act(c, "PUT", "/v1/cluster", NULL, NULL, "stop", "", buf_cstr(&value), NULL);

@@ -38,6 +38,35 @@ int cli__job_query(struct cli *c, const struct cli_args *a, const char *id, json
         return text ? cli__find_json(c, "/v1/cluster", "what=qryxstats", NULL, text, ret) : CLI_FAILED;
 }
 
+int cli__job_missing(struct cli *c, const char *id)
+{
+        AUTO_BUF struct buf body = BUF_INIT;
+        AUTO_JSON json_t *status = NULL;
+        struct json_w w;
+        jw_init(&w, &body, false);
+        jw_object(&w, NULL);
+        jw_cstr(&w, "id", id);
+        jw_object_end(&w);
+        const char *text = buf_cstr(&body);
+        int code = text ? cli__find_json(c, "/v1/cluster", "what=status", NULL, text, &status)
+                        : CLI_FAILED;
+        if (code == CLI_NOT_FOUND)
+                cli__error("there is no job \"%s\"; see \"orlop job ls\"", id);
+        if (code)
+                return code;
+        const char *kind = cli__field(status, "kind"), *error = cli__field(status, "err");
+        if (strcmp(kind, "resilver") == 0)
+                cli__error(
+                        "resilver %s is not running, because its node is down. It blocks no "
+                        "job. If it had not finished, it starts again with a new ID when the "
+                        "node returns; \"orlop config set resilver.enabled=false\" prevents that",
+                        id);
+        else
+                cli__error("no target that is up knows the %s job %s%s%s", kind, id,
+                           error[0] ? ": " : "", error);
+        return CLI_NOT_FOUND;
+}
+
 /* ---- rows ---- */
 
 static int64_t seconds_of(const char *rfc3339)
@@ -220,9 +249,7 @@ int cli__run_job_ls(struct cli *c, const struct cli_args *a)
 int cli__run_job_show(struct cli *c, const struct cli_args *a)
 {
         int code = print_jobs(c, a, a->pos[0]);
-        if (code == CLI_NOT_FOUND)
-                cli__error("there is no job \"%s\"; see \"orlop job ls\"", a->pos[0]);
-        return code;
+        return code == CLI_NOT_FOUND ? cli__job_missing(c, a->pos[0]) : code;
 }
 
 /* ---- wait ---- */
@@ -301,6 +328,8 @@ int cli__job_wait(struct cli *c, const struct cli_args *a, const char *id, int64
                 cli__error("%s", error.message);
                 return CLI_FAILED;
         }
+        if (error.code == ORLOP_NOT_FOUND)
+                return cli__job_missing(c, id);
         code = is_listed_later(c, error.message) ? CLI_FAILED : cli__fail(&error, "%s", what);
         if (error.code == ORLOP_FAILED)
                 print_other_errors(c, a, id, error.message);

@@ -303,6 +303,8 @@ const char *cli__job_state(const struct cli_job *j);
 void cli__job_text(const struct cli_job *j, int64_t now_s, char *buf, size_t size);
 /* The snapshots of a job, or, with an empty id, of those that the options ask for. Prints failures. */
 int cli__job_query(struct cli *c, const struct cli_args *a, const char *id, json_t **ret);
+/* Prints why no target reports a job. Returns an exit code, which is never CLI_OK. */
+int cli__job_missing(struct cli *c, const char *id);
 /* Waits for a job's end while it shows how far it is; 0: for ever. Prints failures: "what: …". */
 int cli__job_wait(struct cli *c, const struct cli_args *a, const char *id, int64_t timeout_ns, const char *what);
 

@@ -171,6 +171,9 @@ def test_the_resilver_of_a_node_that_is_down_blocks_no_job(monkeypatch, tmp_path
             assert job in admin.orlop("bucket", "cp", "ais://mirrored", "ais://copy", status=1).stderr
             member.kill()
         cluster.wait_map(lambda smap: len(smap["tmap"]) == 2)
+        for command in "stop", "show", "wait":
+            assert "its node is down" in admin.orlop("job", command, job, status=3).stderr
+            assert "there is no job" in admin.orlop("job", command, "unknown", status=3).stderr
         admin.orlop("bucket", "cp", "ais://mirrored", "ais://copy", "--wait")
         admin.orlop("config", "set", "resilver.enabled=true")
         member.start()

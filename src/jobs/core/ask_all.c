@@ -169,6 +169,7 @@ struct err *jobs_query_all(struct jobs *js, const struct job_query *q, struct ar
 /* ---- jobs as wholes ---- */
 
 struct statuses {
+        const struct snapshot *snap;
         const struct job_query *q;
         const struct job_kind *kind;
         struct arena *arena;
@@ -182,7 +183,10 @@ static struct err *add_status(void *arg, struct job_doc *d)
         struct job_snap s;
 
         job__doc_snap(d, &s);
-        if (s.kind->trait != JOB_NOTIFIES || !jobs__matches(&s, st->q, st->kind))
+        /* No target reports a stranded job, so only its document can explain the ID. */
+        bool has_status = s.kind->trait == JOB_NOTIFIES ||
+                          (st->q->id.n > 0 && job__plan_is_stranded(d->plan, st->snap));
+        if (!has_status || !jobs__matches(&s, st->q, st->kind))
                 return NULL;
         if (st->n == st->room) {
                 unsigned room = st->room ? 2 * st->room : 16;
@@ -230,6 +234,8 @@ struct err *jobs_status(struct jobs *js, const struct job_query *q, struct arena
         if (!js->peers)
                 return status_here(js, q, a, ret, ret_n);
         behind = cluster_sync(js->node->cluster, clock_mono_ns() + SYNC_TIMEOUT_NS);
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(js->node->cluster);
+        st.snap = snap;
         struct err *e = jobs__doc_each(js, true, add_status, &st);
         if (e || (behind && st.n == 0)) /* not known here, but perhaps to the leader */
                 return err_first(e, behind);
