@@ -1,12 +1,14 @@
 """A blocked log, a silent cloud or a hung disk stalls nothing else."""
 
 import contextlib
+import io
 import json
 import os
 import pathlib
 import re
 import shutil
 import sys
+import tarfile
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -124,19 +126,24 @@ def test_expiry_needs_no_listing_of_uploads_while_a_disk_is_away():
         admin.orlop("job", "start", "lifecycle", "--wait")
 
 
-def test_a_hung_disk_holds_no_reader_of_a_cloud_object(cloud):
+@contextlib.contextmanager
+def trio_with_a_disk_to_hang(cloud):
+    """Yields the cluster, its administrator, and a member with the file system of one of its disks."""
     if reason := loopfs.why_not("ext4"):
         pytest.skip(reason)
-    names, old, new = [f"o{i}" for i in range(36)], bytes(300_000), b"new"
-    for name in names:
-        cloud.put("remote", name, Blob(old))
     cluster = trio()
     victim, cluster.keep = cluster.members[2], True
     with contextlib.ExitStack() as undo:
         undo.callback(shutil.rmtree, cluster.root, ignore_errors=True)
         fs = undo.enter_context(sick.own_file_system(victim, 1, 400))
-        admin = admin_of(undo.enter_context(cluster), cloud)
-        pool = undo.enter_context(ThreadPoolExecutor(len(names)))
+        yield cluster, admin_of(undo.enter_context(cluster), cloud), victim, fs
+
+
+def test_a_hung_disk_holds_no_reader_of_a_cloud_object(cloud):
+    names, old, new = [f"o{i}" for i in range(36)], bytes(300_000), b"new"
+    for name in names:
+        cloud.put("remote", name, Blob(old))
+    with ThreadPoolExecutor(len(names)) as pool, trio_with_a_disk_to_hang(cloud) as (cluster, admin, victim, fs):
 
         def get(name, timeout=60):
             with contextlib.suppress(*DISCONNECTED), admin.wire(timeout=timeout) as w:
@@ -154,3 +161,42 @@ def test_a_hung_disk_holds_no_reader_of_a_cloud_object(cloud):
         until("the disk to return", lambda: "is back in service" in victim.log(), 90)
         cluster.idle()
         assert [get(name) for name in stuck] == [new] * len(stuck)
+
+
+def shard_of(members):
+    """The index of many members is too large to be stored inside a metadata record."""
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for i in range(members):
+            info = tarfile.TarInfo(f"{i:090}")
+            info.size = 4
+            tar.addfile(info, io.BytesIO(b"data"))
+    return archive.getvalue()
+
+
+@pytest.mark.parametrize("cache", ["index", "range"])
+def test_a_hung_disk_holds_no_reader_that_writes_a_cache(cloud, cache):
+    """The first read of a shard stores its index, and a read of an uncached range stores that piece."""
+    shard = shard_of(600)
+    names = [f"o{i}.tar" for i in range(48)]
+    with ThreadPoolExecutor(len(names)) as pool, trio_with_a_disk_to_hang(cloud) as (_, admin, victim, fs):
+        if cache == "index":
+            path, headers = f"/v1/objects/data/{{}}?archpath={7:090}", {}
+            with admin.wire() as w:
+                for name in names:
+                    w.expect(w.put("data", name, shard))
+        else:
+            path, headers = "/s3/remote/{}", {"Range": "bytes=512-515"}
+            admin.orlop("bucket", "props", "set", "az://remote", "extra.cold_range=pieces")
+            for name in names:
+                cloud.put("remote", name, Blob(shard))
+
+        def get(name):
+            with admin.wire(timeout=120) as w:
+                return w.request("GET", path.format(name), None, headers)
+
+        with sick.hung(fs):
+            reads = [pool.submit(get, name) for name in names]
+            until("the disk to be taken out", lambda: "taken out of service" in victim.log(), 90)
+            until("all readers", lambda: all(read.done() for read in reads))
+            assert [read.result()[2] for read in reads] == [b"data"] * len(names)
