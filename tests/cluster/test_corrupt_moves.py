@@ -119,6 +119,7 @@ def test_locks_apply_and_versions_stay_listed(world):
     noncurrent, old = world.store("noncurrent")
     s3.put_object(Bucket="data", Key=noncurrent, Body=b"current")
     world.decommission(locked, noncurrent)
+    assert f"its noncurrent version {old['VersionId']} is damaged" in world.leaving.log()
     assert status_of(s3.delete_object, Bucket="data", Key=locked, VersionId=first["VersionId"]) == 403
     assert world.files(locked)
     s3.put_object(Bucket="data", Key=locked, Body=b"new")

@@ -208,8 +208,11 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
                     "node %s has objects without an intact copy: restore, overwrite or delete them",
                     m->id);
         if (json_is_true(json_object_get(share, "lost")) && snapshot_is_pending(r->snap, str_of(m->target)))
-                say(r->blockers, "the rebalance cannot move the corrupt objects of node %s, whose log names them: restore, overwrite "
-                                 "or delete them", m->id);
+                say(r->blockers,
+                    "the rebalance cannot move the corrupt objects of node %s, whose log names "
+                    "them: restore, overwrite or delete them; delete a noncurrent version by the "
+                    "ID that the log shows",
+                    m->id);
         long long postponed = json_integer_value(json_object_get(share, "postponed"));
         if (postponed > 0)
                 say(r->problems, "%lld corrupt objects on node %s wait for their repair, and other nodes may have intact copies: run "
