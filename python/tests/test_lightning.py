@@ -201,3 +201,14 @@ def test_a_corpus_resumes_with_other_workers(corpora, tmp_path):
     whole = Run(lambda: loader(2), tmp_path, max_epochs=2).fit()
     path, n = whole.saved[6]
     assert sorted(sum(whole.seen[4:n] + Run(lambda: loader(0), max_epochs=2).fit(path).seen, [])) == list(range(101))
+
+
+@pytest.mark.parametrize("workers", [0, 1])
+def test_exactly_once_with_skip_bad_is_only_for_validation(samples, workers):
+    def once():
+        return batches_of(samples(exactly_once=True, skip_bad=True), num_workers=workers)
+
+    with pytest.raises(ValueError, match="cannot use exactly_once=True with skip_bad"):
+        Run(once).fit()
+    run = Run(lambda: batches_of(samples()), val=once, max_epochs=1).fit()
+    assert sorted(run.validated) == list(range(N))

@@ -21,6 +21,11 @@ if TYPE_CHECKING:
 State = dict[str, Any]
 
 
+def refuse_omitted_steps(data: Samples) -> None:
+    if data.exactly_once and data.skip_bad:
+        raise ValueError("Lightning counts the batches of its training loop, so that loop cannot use exactly_once=True with skip_bad")
+
+
 def follow(data: Samples) -> None:
     """Does nothing unless Lightning is setting up a DataLoader for training."""
     loop, loader = _frameworks.lightning_training()
@@ -32,6 +37,7 @@ def follow(data: Samples) -> None:
         return
     has_own_state = hasattr(type(loader), "state_dict") and not _frameworks.is_torchdata(loader)
     if loader.dataset is data and len(loop._combined_loader.flattened) == 1 and not has_own_state:
+        refuse_omitted_steps(data)  # An error at the start of the pass would be replaced by one of Lightning's teardown.
         loop._orlop_follower = Follower(loop, loader, before)
 
 

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from torch.utils.data import get_worker_info
 
 from .._corpora._shares import Share, Turns
-from . import _audit, _frameworks, _gaps
+from . import _audit, _frameworks, _gaps, _lightning
 from ._cursors import Cursor, furthest, position_of
 from ._frameworks import Loader
 from ._position import Loop, State, move
@@ -126,8 +126,8 @@ def _omits_steps(data: Samples, loader: Loader, share: Share) -> bool:
     """Whether a step without a good sample is left out. Ranks that wait for each other need equally many steps."""
     if not data.skip_bad or data.pad:
         return False
-    if data.exactly_once and loader.sets_epoch:
-        raise ValueError("Lightning counts the batches of its training loop, so that loop cannot use exactly_once=True with skip_bad")
+    if loader.sets_epoch:
+        _lightning.refuse_omitted_steps(data)
     return data.exactly_once or (share.world == 1 and loader.divides_among <= 1 and not loader.sets_epoch)
 
 
