@@ -59,9 +59,10 @@ def test_each_target_gives_its_own(cluster, bucket):
         bucket.get_many([*names, "nothing"])
 
 
-@pytest.mark.parametrize("ahead", [1, 2, 7])
-def test_responses_that_exceed_their_share_change_no_order(cluster, ahead):
-    bucket, rng = bucket_of(cluster, f"ais://mixed{ahead}").create(), random.Random(ahead)
+@pytest.mark.parametrize("ahead, is_coded", [(1, False), (2, False), (7, False), (2, True)])
+def test_responses_that_exceed_their_share_change_no_order(cluster, ahead, is_coded):
+    bucket, rng = bucket_of(cluster, f"ais://mixed{ahead}"), random.Random(ahead)
+    bucket.create(**({"redundancy": "2+1"} if is_coded else {}))
     contents = {f"o{i}": rng.randbytes(size) for i, size in enumerate([0, 9, 900, 30_000, 200_000, 900_000] * 2)}
     for name, data in contents.items():
         bucket.put(name, data)

@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+import zipfile
 
 from lib.orlop import ROOT
 
@@ -22,6 +23,8 @@ def run(*command):
 def test_wheel(node, bucket, tmp_path):
     bucket.put("x", b"from a wheel")
     wheel = run(ROOT / "python/wheel", tmp_path).splitlines()[-1]
+    modules = {str(path.relative_to(ROOT / "python")) for path in (ROOT / "python/orlop").rglob("*.py")}
+    assert {name for name in zipfile.ZipFile(wheel).namelist() if name.endswith(".py")} == modules
     run(sys.executable, "-m", "venv", "--without-pip", tmp_path / "new")
     python = tmp_path / "new/bin/python"
     run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-index", wheel)
