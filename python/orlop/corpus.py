@@ -133,8 +133,7 @@ class Corpus:
         With `run`, and for token windows, the side follows from the file's name and the sample's number in it, and `run`
         neighbours stay together. That reads nothing, but rewriting or renaming a file moves its samples.
 
-        Without `by`, objects that are not frozen and the frozen data sets of earlier releases keep the splits of those
-        releases, which change with the data."""
+        Without `by`, the split of objects that are not frozen changes with the data."""
         whole, weights = self._selection("split"), _checked(weights)
         is_list = isinstance(by, list) and len(by) > 0 and all(isinstance(column, str) for column in by)
         if not (by is None or is_list or isinstance(by, str) or callable(by)):
@@ -241,8 +240,8 @@ def load(
     frozen with `objects`, that is the default, and the objects are read as they were then. `objects=False` gives only the table.
 
     Folders such as lang=en become columns if `columns` names them, or with `partitions`. `shuffle_bytes` is the memory in
-    which each worker shuffles this corpus (default: 256 MiB); 0 streams files that are already shuffled. Without
-    `shuffle_bytes`, objects and the frozen data sets of earlier releases keep the order of those releases."""
+    which each worker shuffles this corpus (default: 256 MiB); 0 streams files that are already shuffled. Objects
+    that are packed or mixed get this shuffle only if `shuffle_bytes` is given."""
     if shuffle_bytes is not None and (type(shuffle_bytes) is not int or shuffle_bytes < 0):
         raise Invalid(f"shuffle_bytes must be a number of bytes, such as 256 << 20, not {shuffle_bytes!r}")
     source = _source_of(where, names, options)
