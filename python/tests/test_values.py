@@ -112,9 +112,40 @@ def test_freezing_again_keeps_positions_and_splits(bucket, in_release_0_6, monke
     assert type(load(rest)[0]["label"]) is int and len(indexed) == 2
 
 
-def stored(bucket, table):
+def parquet(table):
     pyarrow.parquet.write_table(table, file := io.BytesIO())
-    return frozen(bucket, "rows", {"a.parquet": file.getvalue()}), pyarrow.parquet.read_table(file)
+    return file.getvalue()
+
+
+def test_parquet_files_that_disagree_on_integers_and_floats(bucket, in_release_0_6):
+    from transformers import default_data_collator
+
+    whole = [{"id": i, "label": 1, "ok": True, "grid": [[0, 2]], "turns": [{"n": 1, "by": {"score": 1}}]} for i in range(40)]
+    tables = [pa.Table.from_pylist(whole), pa.Table.from_pylist(scored(40, 80))]
+    expected = pa.concat_tables(tables, promote_options="permissive").to_pylist()
+    for name, table in zip("ab", tables):
+        bucket.put(f"f/{name}.parquet", parquet(table))
+    before = in_release_0_6(EARLIER_RUN.replace('"lines"', '"rows"'), bucket.uri)
+
+    table = frozen(bucket, "rows", {})
+    assert frozen(bucket, "rows", {}).digest == table.digest
+    corpus = load(table)
+    assert repr(list(corpus)) == repr(corpus[:]) == repr(expected)
+    batches = DataLoader(Samples(table, columns=["id", "label"]), batch_size=8, collate_fn=default_data_collator)
+    labels = {i: label for batch in batches for i, label in zip(batch["id"].tolist(), batch["labels"].tolist())}
+    assert labels == {row["id"]: row["label"] for row in expected}
+    assert {row["grid"].dtype for row in Samples(table)} == {torch.float64}
+
+    parts = [*corpus.split([1, 1]), *corpus.split([1, 1], by=str), *corpus.split([1, 1], by=["id", "grid"])]
+    parts.append(corpus.pack(7, lambda row: str(row).encode()))
+    now = [[part._order.digest, [str(row["id"] if type(row) is dict else row) for row in part.read()]] for part in parts]
+    assert now == json.loads(before)
+    assert in_release_0_6("from orlop.corpus import load; print(len(list(load(sys.argv[1]))))", table.uri) == b"80\n"
+
+
+def stored(bucket, table):
+    data = parquet(table)
+    return frozen(bucket, "rows", {"a.parquet": data}), pyarrow.parquet.read_table(io.BytesIO(data))
 
 
 def batch_of(table):
@@ -248,5 +279,7 @@ def test_decimal_commas(bucket, caplog):
 
     bare = frozen(bucket, "rows", {"a.csv": b"1,5;2,5\n3,5;4,5\n"}, "bare", header=["a", "b"], decimal=",")
     assert load(bare)[1] == {"a": 3.5, "b": 4.5}
+    for name, data, header in ("one", b"price\n1,5\n2,5\n", None), ("named", b"1,5\n2,5\n", ["price"]), ("quoted", b'n,price\n1,"1,5"\n2,"2,5"\n', None):
+        assert load(frozen(bucket, "rows", {"a.csv": data}, name, header=header, decimal=",")).column("price") == [1.5, 2.5]
     with pytest.raises(orlop.Invalid, match="decimal must be"):
         frozen(bucket, "rows", {}, decimal=";")

@@ -260,7 +260,7 @@ class Blocks(Selection):
     _nulls: dict[str, None] = {}  # the columns that a file or line may lack
     _aliased: _aliases.Aliases = {}  # of all files, unless columns are chosen
     _partitions: Sequence[dict[str, Any]] = ()  # for each file
-    _float_tree: _floats.Tree = {}  # the fields of JSON Lines whose integers become floats
+    _float_tree: _floats.Tree = {}  # the fields whose integers become floats
     _open_files = _OPEN_FILES
     _arrays: Any = None  # the table of the arrays, if windows span them
 

@@ -122,7 +122,7 @@ class BlockBuilder:
 
     def encode(self) -> tuple[bytes, bytes]:
         start, rest = self._encode({})
-        if self._unit != "lines":
+        if not _floats.are_recorded(self._unit, self._files):
             return start, rest
         del rest  # The keys can take 400 MB.
         floats = {"fields": list(self.floats.fields), "files": self._floats_of_files}

@@ -84,13 +84,13 @@ class Indexer:
         elif reads_all:
             wanted = keys if self.method > 2 else None
             blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text", wanted, floats))
-            notes += [_floats.TOO_MANY] if floats.is_incomplete else []
             if self.method == 1:
                 file.pop("columns", None)
         elif self.unit == "rows":
-            blocks = list(_formats.index_rows(version, file, self.method))
+            blocks = list(_formats.index_rows(version, file, self.method, floats))
         else:
             blocks = [(block, version.size) for block in _formats.index_tokens(version, file, self.bucket, self.dtype)]
+        notes += [_floats.TOO_MANY] if floats.is_incomplete else []
         if isinstance(version, Uncached):
             version._confirm()
         return {"file": file, "blocks": blocks, "keys": b64encode(keys).decode(), "floats": list(floats.fields), "notes": notes}

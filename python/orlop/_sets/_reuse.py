@@ -49,7 +49,9 @@ class Index:
     def __init__(self, earlier: SampleList | None, bucket: Bucket, told: _csv.Told, dtype: str | None) -> None:
         self._bucket = bucket
         self._numbers: dict[int, int] = {}  # by signature
-        self._lacks_floats = earlier is not None and earlier.unit == "lines" and earlier._floats is None
+        self._lacks_floats = bool(
+            earlier is not None and earlier._has_blocks and earlier._floats is None and _floats.are_recorded(earlier.unit, earlier._files)
+        )
         if earlier is None or earlier._tokenizer is not None or earlier._told != told.given():
             return
         self._earlier = earlier

@@ -81,7 +81,8 @@ class SampleList(Sequence[Name]):
     def _parse_blocks(self, header: dict[str, Any], at: int) -> None:
         self._samples, self._files = int(header["samples"]), list(header["files"])
         self._floats: dict[str, Any] | None = header.get("floats")  # Releases up to 0.6.0 did not record them.
-        self._float_tree = _floats.tree_of(self._floats["fields"] if self._floats else ())
+        record = self._floats or {"fields": [], "files": []}
+        self._float_tree = _floats.tree_of(record["fields"] if self.unit == "lines" else _floats.of_some_files(record))
         self._keys = memoryview(self._map)[at : at + 4 * header.get("keys", 0)].cast("I")
         at += 8 * -(-len(self._keys) // 2)
         self._blocks = memoryview(self._map)[at:].cast("q")

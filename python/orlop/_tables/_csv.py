@@ -346,7 +346,8 @@ def _find_delimiter(version: Version, file: File, told: Told, method: int) -> No
             return (counts.count(counts[0]) / len(counts), counts[0]) if counts and counts[0] else (0, delimiter == ",")
 
         file["delimiter"] = best = max("\t;" if told.decimal == "," else "\t;,", key=fitness)
-        if told.decimal == "," and fitness(best)[0] == 0:
+        has_one_column = len(told.header) == 1 if isinstance(told.header, list) else fitness(",")[0] == 0
+        if told.decimal == "," and fitness(best)[0] == 0 and not has_one_column:
             file["delimiter"] = best = ","
         # Files with pipes seldom quote. Pipes also separate the items within a value, so a tie needs more evidence.
         (share, count), (other_share, other_count) = max(fitness("|"), fitness("|", first)), fitness(best)

@@ -1,5 +1,6 @@
-"""Gives a field of JSON Lines one type. Many programs write 1.0 as 1, and a collator may take a batch's type from one row.
+"""Gives a field of JSON Lines or Parquet one type of number, because a collator may take a batch's type from one row.
 
+Many programs write 1.0 as 1 in JSON, and infer the types of each Parquet file from its own rows.
 A field is the sequence of keys that leads to a number. Lists add nothing to that sequence.
 """
 
@@ -7,6 +8,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from functools import reduce
+from operator import and_
+from types import NoneType
 from typing import Any
 
 Field = tuple[str, ...]
@@ -46,6 +50,19 @@ class Found:
             for inner in value if dict in kinds or list in kinds else ():
                 self.search(inner, field)
 
+    def search_type(self, kind: Any, field: Field = ()) -> None:
+        """`kind` is an Arrow type. Maps are left out, because their values arrive as pairs."""
+        from pyarrow import types
+
+        kind = getattr(kind, "storage_type", kind)
+        if types.is_floating(kind):
+            self._note(field)
+        elif types.is_struct(kind):
+            for inner in kind:
+                self.search_type(inner.type, (*field, inner.name))
+        elif hasattr(kind, "value_type") and not types.is_map(kind):
+            self.search_type(kind.value_type, field)
+
     def add_file(self, fields: Iterable[Sequence[str]]) -> str:
         """Returns a hexadecimal number that has a bit for each of the file's fields."""
         for field in (own := list(map(tuple, fields))):
@@ -53,10 +70,21 @@ class Found:
         return f"{sum(1 << self.fields[field] for field in own if field in self.fields):x}"
 
 
+def are_recorded(unit: str, files: Sequence[dict[str, Any]]) -> bool:
+    """True for JSON Lines and Parquet. The reader of CSV gives each column one type by itself."""
+    return unit == "lines" or (unit == "rows" and not any("delimiter" in file for file in files))
+
+
 def of_file(record: dict[str, Any], number: int) -> list[Sequence[str]]:
     """`record` is the key "floats" of a frozen data set's header."""
     bits = int(record["files"][number], 16)
     return [field for i, field in enumerate(record["fields"]) if bits >> i & 1]
+
+
+def of_some_files(record: dict[str, Any]) -> list[Sequence[str]]:
+    """The fields that have floats in some files, but not in all. The others need no conversion in Parquet."""
+    in_all = reduce(and_, (int(bits, 16) for bits in record["files"]), -1)
+    return [field for i, field in enumerate(record["fields"]) if not in_all >> i & 1]
 
 
 def tree_of(fields: Iterable[Sequence[str]]) -> Tree:
@@ -75,9 +103,11 @@ def converted(tree: Tree, value: Any) -> Any:
         return float(value) if None in tree and value.bit_length() < 1024 and float(value) == value else value
     if isinstance(value, dict):
         for key in tree if len(tree) < len(value) else value:
-            if key in tree and type(value.get(key)) in (int, dict, list):
+            if key in tree and type(value.get(key)) not in (float, NoneType):
                 value[key] = converted(tree[key], value[key])
     elif type(value) is list and not {int, dict, list}.isdisjoint(map(type, value)):
         for i, inner in enumerate(value):
             value[i] = converted(tree, inner)
+    elif None in tree and str(getattr(value, "dtype", "")) == "torch.int64" and value.double().long().equal(value):
+        return value.double()
     return value

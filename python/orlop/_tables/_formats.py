@@ -324,10 +324,12 @@ def _parquet(version: Version) -> Iterator[Callable[[Any], Any]]:
         raise ranges.error or Invalid(f"{version.uri} is not a readable Parquet file: {e}") from None
 
 
-def index_rows(version: Version, file: File, method: int) -> Iterator[tuple[Block, int]]:
+def index_rows(version: Version, file: File, method: int, floats: _floats.Found) -> Iterator[tuple[Block, int]]:
     with _parquet(version) as opened:
         table = opened(_metadata(footer := _footer(version)))
         file["columns"] = table.schema_arrow.names
+        for column in table.schema_arrow:
+            floats.search_type(column.type, (column.name,))
         groups = map(table.metadata.row_group, range(table.num_row_groups))
         if method == 1:
             for i, group in enumerate(groups):
