@@ -1,11 +1,11 @@
 /* flow/single/corrupt.c: see corrupt.h. */
 #include "flow/single/corrupt.h"
 
-#include "flow/object/version_id.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/call.h"
 #include "flow/own/install.h"
+#include "meta/version.h"
 #include "os/clock.h"
 #include "store/lost.h"
 
@@ -85,12 +85,10 @@ struct err *flow__drop_corrupt(struct node *n, const struct cluster_member *owne
         if (!there.absent && !there.meta.moved && stamp_cmp(there.meta.stamp, here.stamp) > 0)
                 return store_mark_moved(n->store, key, here.stamp);
         (void)store_proves_corrupt(n->store, key, here.stamp); /* the health report then names it */
-        char text[17];
-        struct str version = flow_version_text(&here, text);
         if (object_is_older(key->name)) /* a write or delete of the name would leave this version */
                 return err_new(ERR_CORRUPT,
-                               "its noncurrent version " STR_FMT " is damaged: delete that version "
-                               "with \"orlop versions rm\"",
-                               STR_ARG(version));
+                               "its noncurrent version %s is damaged: delete that version with "
+                               "\"orlop versions rm\"",
+                               version_id_text(obj_version_id(&here), (char[17]){ "" }));
         return err_new(ERR_CORRUPT, "its data is damaged: restore, overwrite or delete it");
 }
