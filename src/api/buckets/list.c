@@ -60,11 +60,13 @@ static bool is_wanted(const struct api_req *r, const struct wanted *w, const str
 }
 
 /* As in AIStore, a list without a namespace omits attached clusters: `ais rmb --all` destroys every bucket in that list.
- * Orlop's released clients expect those buckets. They send presence=2, except that `orlop bucket ls --all` sends none. */
+ * Orlop's released clients expect those buckets. They send presence=2, except that `orlop bucket ls --all` sends none.
+ * A request with neither a provider nor a presence is not one of AIStore's clients, and keeps its list too. */
 static bool lists_attached_clusters(const struct api_req *r)
 {
-        return api__asks_presence(r) ||
-               (api_param(r, "presence").n == 0 && str_starts(http_req_header(r->rq, STR("User-Agent")), STR("orlop/")));
+        if (api_param(r, "presence").n > 0)
+                return api__asks_presence(r);
+        return api_param(r, "provider").n == 0 || str_starts(http_req_header(r->rq, STR("User-Agent")), STR("orlop/"));
 }
 
 static struct err *decode_wanted(struct api_req *r, struct wanted *w)
