@@ -21,7 +21,7 @@ from torch.utils.data import DataLoader
 import orlop
 from orlop._sets import _indexing
 from orlop._tables import _floats, _formats
-from orlop.corpus import load
+from orlop.corpus import load, mix
 from orlop.torch import Samples
 
 
@@ -51,6 +51,18 @@ def test_whole_scores_in_json_lines_are_floats(bucket):
     batches = DataLoader(Samples(table, columns=["id", "label"]), batch_size=8, collate_fn=default_data_collator)
     labels = {i: label for batch in batches for i, label in zip(batch["id"].tolist(), batch["labels"].tolist())}
     assert labels == {row["id"]: row["label"] for row in expected}
+
+
+def test_a_mix_gives_a_column_one_type_of_number(bucket):
+    whole = load(frozen(bucket, "lines", {"a.jsonl": jsonl([{"id": i, "label": 1} for i in range(6)])}, folder="whole"))
+    halves = load(frozen(bucket, "rows", {"a.csv": b"id,label\n" + b"7,0.5\n" * 6}, folder="halves"))
+    classes = whole.map(lambda row: {"id": 9, "label": 3})
+
+    def types(corpus):
+        return {(repr(row["id"])[-2:] == ".0", repr(row["label"])) for row in Samples(corpus)}
+
+    assert types(mix([whole, classes, halves])) == {(False, "1.0"), (False, "3"), (False, "0.5")}
+    assert types(mix([whole, classes])) == {(False, "1"), (False, "3")}
 
 
 def test_integers_that_a_float_would_round_stay(bucket):

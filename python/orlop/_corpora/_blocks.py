@@ -530,6 +530,9 @@ class Blocks(Selection):
             return (range(len(rows)) for _, rows in wanted)
         return self._format.read(version, file, block, wanted)
 
+    def float_fields(self) -> frozenset[_floats.Field]:
+        return _floats.of_set(self._frozen._floats, self._frozen._files)
+
     def decoded(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None) -> Iterable[Any]:
         samples = self._parsed(file, stored, tensor, is_flat=False)
         return map(partial(_floats.converted, self._float_tree), samples) if self._float_tree else samples

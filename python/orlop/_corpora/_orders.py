@@ -11,6 +11,7 @@ import json
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import chain, cycle, groupby, islice
 from operator import sub
 from typing import Any, NamedTuple
@@ -18,6 +19,7 @@ from typing import Any, NamedTuple
 from .. import _core
 from .._client._limits import Pool
 from .._sets._source import Bad, name_of
+from .._tables import _floats
 from ..errors import Invalid
 from ._shares import Progress, Spans, after_round_robin, cut, in_proportion, length
 
@@ -40,6 +42,7 @@ class Reader(NamedTuple):
     tensor: Callable[[Any], Any] | None = None  # if set, rows keep their stored types, and lists become tensors
     by_epoch: bool = False  # the readers of a mix finish an epoch of a corpus together before they begin the next
     names_only: bool = False  # yields the names of objects, and the file and number of rows, instead of reading them
+    floats: frozenset[_floats.Field] = frozenset()  # the fields that have floats in some corpus of an enclosing mix
 
 
 class Unread(NamedTuple):
@@ -90,6 +93,10 @@ class Order(ABC):
     def warn(self) -> None:
         for text in dict.fromkeys(self.advice()):
             logging.getLogger("orlop").warning("%s", text)
+
+    def float_fields(self) -> frozenset[_floats.Field]:
+        """The fields whose numbers are known to arrive as floats."""
+        return frozenset()
 
     def stored_tokens(self) -> Order | None:
         """If the samples are token windows: the same order, with views of the stored type instead of int64 copies."""
@@ -245,6 +252,9 @@ class Continued(Order):
     def corpora(self) -> list[Sequential]:
         return [self._inner]
 
+    def float_fields(self) -> frozenset[_floats.Field]:
+        return self._inner.float_fields()
+
     def advice(self) -> list[str]:
         return self._inner.advice()
 
@@ -279,6 +289,9 @@ class Wrapper(Order):
     def corpora(self) -> list[Sequential]:
         return self._inner.corpora()
 
+    def float_fields(self) -> frozenset[_floats.Field]:
+        return self._inner.float_fields()
+
     def check_options(self, etl: str | None, verify: bool) -> None:
         self._inner.check_options(etl, verify)
 
@@ -300,6 +313,9 @@ class Mapped(Wrapper):
         super().__init__(inner)
         self._function = function
 
+    def float_fields(self) -> frozenset[_floats.Field]:
+        return frozenset()
+
     def _apply(self, sample: Any) -> Any:
         try:
             return sample if type(sample) is Bad else self._function(sample)
@@ -309,11 +325,19 @@ class Mapped(Wrapper):
             return Bad(name_of(sample), e)
 
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
-        samples = self._inner.read(span, deals, reader._replace(tensor=None))
+        samples = self._inner.read(span, deals, reader._replace(tensor=None, floats=frozenset()))
         return samples if reader.names_only else map(self._apply, samples)
 
     def take(self, indexes: list[int]) -> list[Any]:
         return list(map(self._apply, self._inner.take(indexes)))
+
+
+def _read_side(side: Order, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
+    """Gives a field one type of number in all corpora of a mix. The results of a user's function stay as they are."""
+    samples = side.read(span, deals, reader)
+    if reader.names_only or isinstance(side, (Mixed, Mapped)) or not (fields := reader.floats - side.float_fields()):
+        return samples
+    return map(partial(_floats.converted, _floats.tree_of(fields)), samples)
 
 
 class Mixed(Order):
@@ -332,6 +356,9 @@ class Mixed(Order):
 
     def corpora(self) -> list[Sequential]:
         return [corpus for side in self._sides for corpus in side.corpora()]
+
+    def float_fields(self) -> frozenset[_floats.Field]:
+        return frozenset().union(*(side.float_fields() for side in self._sides))
 
     def check_options(self, etl: str | None, verify: bool) -> None:
         for side in self._sides:
@@ -397,8 +424,8 @@ class Mixed(Order):
         return [*(corpus for side, share in sides for corpus in side.unread(*share)), *self.paused]
 
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
-        rest, shares = self._divide(span, deals, reader)
-        sides = [side.read(*share) for side, share in zip(self._sides, shares)]
+        rest, shares = self._divide(span, deals, reader._replace(floats=reader.floats | self.float_fields()))
+        sides = [_read_side(side, *share) for side, share in zip(self._sides, shares)]
         left, size = self._left, self.size
         for position in chain.from_iterable(rest[reader.number]):
             yield next(sides[position * left % size + left < size])

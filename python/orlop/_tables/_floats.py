@@ -81,6 +81,12 @@ def of_file(record: dict[str, Any], number: int) -> list[Sequence[str]]:
     return [field for i, field in enumerate(record["fields"]) if bits >> i & 1]
 
 
+def of_set(record: dict[str, Any] | None, files: Sequence[dict[str, Any]]) -> frozenset[Field]:
+    """All fields of a frozen data set that have floats. The entries of CSV files have the types of their columns."""
+    of_csv = ((name,) for file in files if "delimiter" in file for name, kind in zip(file["columns"], file["types"]) if kind == "double")
+    return frozenset([*map(tuple, record["fields"] if record else ()), *of_csv])
+
+
 def of_some_files(record: dict[str, Any]) -> list[Sequence[str]]:
     """The fields that have floats in some files, but not in all. The others need no conversion in Parquet."""
     in_all = reduce(and_, (int(bits, 16) for bits in record["files"]), -1)
