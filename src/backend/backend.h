@@ -78,7 +78,7 @@ MUST_CHECK struct err *backends_new(const struct backend_options *o, struct back
 void backends_end(struct backends *be);
 /* Does the same at this time of clock_mono, for requests that may finish until then. Null is fine. */
 void backends_end_at(struct backends *be, int64_t deadline_ns);
-/* Whether that was said: who reads something long stops, too. */
+/* Whether that time has come, so that long reads stop too. Null is fine. */
 bool backends_are_ending(struct backends *be);
 /* Asked before each attempt of a request that changes a cloud, and before the end of its body. Its error ends the request.
  * It is also asked while the cloud has not received all bytes. It must not wait then, and its error ends only that attempt. */

@@ -113,7 +113,7 @@ const struct cluster_node *api_self(const struct api_req *r)
 
 struct err *api_explain_cancel(const struct api_req *r, struct err *e)
 {
-        if (e->code != ERR_CANCELLED || r->node == NULL || r->node->backends == NULL || !backends_are_ending(r->node->backends))
+        if (e->code != ERR_CANCELLED || r->node == NULL || !backends_are_ending(r->node->backends))
                 return e;
         return err_recode(e, ERR_UNAVAILABLE, "the node is stopping, and a change may or may not take effect");
 }

@@ -15,7 +15,7 @@
 
 bool backends_are_ending(struct backends *be)
 {
-        int64_t end = atomic_load_explicit(&be->end_ns, memory_order_relaxed);
+        int64_t end = be != NULL ? atomic_load_explicit(&be->end_ns, memory_order_relaxed) : 0;
         return end != 0 && clock_mono_ns() >= end;
 }
 

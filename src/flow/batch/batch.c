@@ -34,7 +34,7 @@ static bool owns_all(const struct snapshot *s)
 /* The node has given its requests their time to finish. cluster_is_ending() becomes true only later. */
 static bool is_stopping(const struct node *n)
 {
-        return n->backends != NULL && backends_are_ending(n->backends);
+        return backends_are_ending(n->backends);
 }
 
 /* Finds everything from an item on that is not known yet. */

@@ -46,7 +46,7 @@ struct err *flow__fill_begin(struct cache_fill *f)
 struct err *flow__fill_write(void *fill, const void *p, size_t n)
 {
         struct cache_fill *f = fill;
-        if (f->node->backends != NULL && backends_are_ending(f->node->backends))
+        if (backends_are_ending(f->node->backends))
                 return err_new(ERR_UNAVAILABLE, "this node is stopping");
         cksum_update(f->stored, p, n);
         cksum_update(f->verified, p, n);
