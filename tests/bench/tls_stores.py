@@ -11,6 +11,7 @@ import pathlib
 import re
 import ssl
 import subprocess
+import sys
 import threading
 import time
 import urllib.parse
@@ -25,6 +26,7 @@ from other_stores import KEY, start
 
 HOST = "10.99.0.1"  # in a container, MinIO refuses the addresses of 127/8
 NODES, DISKS = 3, 2
+KEYS = {"RSA 2048": ["rsa:2048"], "ECDSA P-256": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]}
 Body = bytes | memoryview | None
 
 
@@ -48,12 +50,21 @@ class Shape(NamedTuple):
 TUTORIAL = Shape()
 
 
-def prepare_network(folder: pathlib.Path) -> Certificate:
+def isolate_with_default_tls() -> None:
+    """Runs this script again in a network that has only loopback, and there with OpenSSL's default settings.
+
+    A machine's openssl.cnf can prefer a key exchange that makes a handshake four times as expensive, and the stores in Go do not read it."""
+    isolate()
+    if os.environ.get("OPENSSL_CONF") != os.devnull:
+        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "OPENSSL_CONF": os.devnull})
+
+
+def prepare_network(folder: pathlib.Path, key: str = "RSA 2048") -> Certificate:
     """MinIO requires these file names, and trusts the folder CAs."""
     files = Certificate(folder / "certs/public.crt", folder / "certs/private.key")
     (folder / "certs/CAs").mkdir(parents=True)
     subprocess.run(["ip", "address", "replace", f"{HOST}/32", "dev", "lo"], check=True)
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=store", "-addext",
+    subprocess.run(["openssl", "req", "-x509", "-newkey", *KEYS[key], "-nodes", "-days", "2", "-subj", "/CN=store", "-addext",
                     f"subjectAltName=IP:{HOST}", "-keyout", files.key, "-out", files.cert], check=True, capture_output=True)
     os.link(files.cert, folder / "certs/CAs/public.crt")
     return files
