@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "cli/priv.h"
+#include "os/clock.h"
 #include "os/file.h"
 
 static void test_numbers(void **state)
@@ -81,6 +82,18 @@ static void test_progress(void **state)
         v = (struct cli_progress_view){ .done = 5, .total = 3, .bytes = 9, .bytes_total = 3, .rate = 5 };
         cli__progress_text(&v, 100, line, sizeof(line));
         assert_null(strchr(strchr(line, '['), '-'));
+}
+
+static void test_rate_after_a_retry(void **state)
+{
+        struct cli_progress p = { .shown = true,
+                                  .bytes = 16,
+                                  .last_bytes = 656,
+                                  .last_ns = clock_mono_ns() - 2 * NS_PER_SEC };
+        (void)state;
+        cli__progress_tick(&p);
+        assert_int_equal(p.last_bytes, 16);
+        assert_true(p.rate < 1);
 }
 
 static void test_percentiles(void **state)
@@ -185,9 +198,14 @@ static void test_tree(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_numbers), cmocka_unit_test(test_job),
-                cmocka_unit_test(test_progress), cmocka_unit_test(test_percentiles),
-                cmocka_unit_test(test_exit_codes), cmocka_unit_test(test_paths), cmocka_unit_test(test_tree),
+                cmocka_unit_test(test_numbers),
+                cmocka_unit_test(test_job),
+                cmocka_unit_test(test_progress),
+                cmocka_unit_test(test_percentiles),
+                cmocka_unit_test(test_rate_after_a_retry),
+                cmocka_unit_test(test_exit_codes),
+                cmocka_unit_test(test_paths),
+                cmocka_unit_test(test_tree),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

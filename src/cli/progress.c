@@ -78,7 +78,8 @@ static unsigned terminal_width(void)
 static void update_rate(struct cli_progress *p, int64_t now, uint64_t bytes)
 {
         double dt = (double)(now - p->last_ns) / 1e9;
-        double current = dt > 0 ? (double)(bytes - p->last_bytes) / dt : 0;
+        /* The count falls when a transfer is retried. */
+        double current = dt > 0 && bytes > p->last_bytes ? (double)(bytes - p->last_bytes) / dt : 0;
         double weight = p->drawn ? MIN(dt, 1.0) * 0.5 : 1.0;
         p->rate = p->rate * (1 - weight) + current * weight;
         p->last_ns = now;
