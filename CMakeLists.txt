@@ -5,7 +5,7 @@ if(NOT ORLOP_ANY_COMPILER AND NOT CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
   message(FATAL_ERROR "Orlop cannot be built without a C compiler. On Debian or Ubuntu, install one with:\n"
                       "  sudo apt-get install gcc libc6-dev\n")
 endif()
-project(orlop VERSION 0.7.0 LANGUAGES C)
+project(orlop VERSION 0.8.0 LANGUAGES C)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(orlop)
 enable_testing()

@@ -98,11 +98,13 @@ struct cluster_mountpath {
 #define FEATURE_LEVEL_10 10
 /* The level of release 0.5.0. */
 #define FEATURE_LEVEL_11 11
-/* The level of the previous release. */
+/* The level of release 0.6.0. */
 #define FEATURE_LEVEL_12 12
+/* The level of the previous release. */
+#define FEATURE_LEVEL_13 13
 /* The newest level. Formats and calls that the previous release does not know may be used only at this level. A new cluster
  * starts with it; an existing one reaches it when the operator finishes the upgrade. */
-#define FEATURE_LEVEL_13 13
+#define FEATURE_LEVEL_14 14
 
 /* One state of the cluster: immutable. Everything reachable from it lives as long as a reference to it is held. */
 struct cluster_key;

@@ -8,7 +8,7 @@
 #include "cluster/state/docs.h"
 
 /* What this program can do with the state: raised with each kind of document that an older one would not understand. */
-#define FEATURE_LEVEL FEATURE_LEVEL_13
+#define FEATURE_LEVEL FEATURE_LEVEL_14
 
 /* A configuration that several snapshots share. */
 struct shared_config {
