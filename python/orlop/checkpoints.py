@@ -14,6 +14,8 @@ import os
 import re
 import shutil
 import uuid
+from collections.abc import Iterator, Sequence
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -43,16 +45,33 @@ def newest(where: str, *archives: str, **options: Any) -> str | None:
     `torch.distributed.checkpoint` has recorded, or if the pointer of DeepSpeed or Megatron names it.
 
     It skips temporary names, empty files, and ZIP and safetensors files that are truncated. The logger `orlop` gets a warning for
-    each of them, and for other possible checkpoints if they were written later than the result, or if the result is None.
+    each of them, and for other possible checkpoints if they were written later than the result.
+
+    It raises Invalid instead of returning None if a folder has a whole file such as `checkpoint.pt`, whose name has no step,
+    because a job that starts again would overwrite that file. It also raises if an address is such a file.
 
     If an earlier folder has a checkpoint, an unavailable archive gives a warning, and the default of `patience` and `timeout`
     is 15 seconds there. Otherwise it raises its error."""
-    best, address = None, None
+    address, unordered = _search(where, archives, options)
+    if address is None and unordered:
+        raise Invalid(
+            f"newest() finds no checkpoint with a step, but {unordered[0]} may be a checkpoint, and a job that starts again could "
+            "overwrite it. To resume from that file, load it by its address, or name it after its step, as in step-100.pt. "
+            "If it is no checkpoint, such as initial weights, move it to another folder"
+        )
+    return address
+
+
+def _search(where: str, archives: Sequence[str], options: dict[str, Any]) -> tuple[str | None, list[str]]:
+    """The result of newest(), and the whole files that look like checkpoints in the folders without a result."""
+    best, address, unordered = None, None, []
     for place in where, *archives:
         bucket, prefix = _locate_folder(place, _BRIEF_WAITS | options if best else options)
         _login.warn_of_expiry(bucket)
         try:
-            found = _choose(bucket, prefix, best)
+            found = _choose(bucket, prefix, saves := _listed(bucket, prefix), best)
+            if not (found or best):
+                unordered += islice(_whole_files(bucket, prefix, saves), 1)
         except Error as error:
             if best is None or isinstance(error, (Denied, Invalid, NotFound)):
                 raise
@@ -60,7 +79,7 @@ def newest(where: str, *archives: str, **options: Any) -> str | None:
             continue
         if found:
             best, address = found, f"{place.rstrip('/')}/{found.name.rstrip('/')}"
-    return address
+    return address, unordered
 
 
 def mark(where: str, **options: Any) -> None:
@@ -138,11 +157,27 @@ def _read_marker(bucket: Bucket, prefix: str) -> dict[str, int]:
     raise Invalid(f"{bucket.uri}/{prefix}{_MARKER} has an unknown format: delete it, or call mark() if the checkpoint is whole")
 
 
-def _choose(bucket: Bucket, prefix: str, to_beat: Save | None) -> Save | None:
+def _listed(bucket: Bucket, prefix: str) -> list[Save]:
+    """The saves in a folder. The address of a file is refused, because it would look like an empty folder."""
+    saves, name = _saves.listed(bucket, prefix), prefix[:-1]
+    if not saves and _saves.is_named_like_checkpoint(name.rpartition("/")[2]):
+        if "*" in name or (name in bucket and bucket.info(name).size):
+            raise Invalid(f"{bucket.uri}/{name} is a file or a pattern: pass its folder to newest(), or load the file by its address")
+        if _saves.has_checkpoint_suffix(name):
+            _log.warning("chose no checkpoint in %s/%s, which is named like a file: pass its folder to newest()", bucket.uri, name)
+    return saves
+
+
+def _whole_files(bucket: Bucket, prefix: str, saves: list[Save]) -> Iterator[str]:
+    """The addresses of the whole files that are named like checkpoints, beginning with the latest."""
+    names = {save.name for save in saves}
+    for save in sorted(saves, key=lambda save: save.written, reverse=True):
+        if not save.is_folder and _saves.is_named_like_checkpoint(save.name) and _flaw(bucket, prefix, save, names) is None:
+            yield f"{bucket.uri}/{prefix}{save.name}"
+
+
+def _choose(bucket: Bucket, prefix: str, saves: list[Save], to_beat: Save | None) -> Save | None:
     """The newest whole checkpoint of one folder, if it is newer than an earlier folder's. It warns of what it passes over."""
-    saves = _saves.listed(bucket, prefix)
-    if not saves and _saves.has_checkpoint_suffix(prefix[:-1]):
-        _log.warning("chose no checkpoint in %s/%s, which is named like a file: pass its folder to newest()", bucket.uri, prefix[:-1])
     candidates = [save for save in saves if save.is_folder or save.has_checkpoint_name]
     if to_beat and not any(save.may_follow(to_beat) for save in candidates):
         return None

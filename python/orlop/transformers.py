@@ -103,8 +103,9 @@ class Checkpoints(TrainerCallback):
             except Error as error:
                 _log.warning("old checkpoints remain in %s until the next save: %s", self._places[0], error)
 
-    def _newest(self) -> str | None:
-        return checkpoints.newest(*self._places, **self._options)
+    def _newest(self, with_archive: bool = True) -> str | None:
+        """The callback writes only folders, so a file beside them, such as the final model, does not stop a run."""
+        return checkpoints._search(self._places[0], self._places[1:] if with_archive else [], self._options)[0]
 
     def _take_folder(self, step: int) -> str:
         """The later of two runs wins, because a lock would block a job that is requeued after a kill."""
@@ -127,7 +128,7 @@ class Checkpoints(TrainerCallback):
 
     def _check_start(self, step: int) -> None:
         """Otherwise this run would overwrite another, and a restart would continue that other run."""
-        found = checkpoints.newest(*self._places[: 1 if step else None], **self._options)
+        found = self._newest(with_archive=step == 0)
         if found and _saves.step_of(found) > step:
             raise Exists(
                 f"training starts at step {step}, but {found} exists: pass resume_from_checkpoint=checkpoints.resume(arguments) "

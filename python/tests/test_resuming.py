@@ -32,7 +32,7 @@ def put(bucket, *names):
 
 @pytest.mark.parametrize(("names", "wanted"), [
     ([], None),
-    (["tokenizer.pt", "notes-5.txt", "checkpoint-7/trainer_state.json"], None),
+    (["train.bin", "notes-5.txt", "checkpoint-7/trainer_state.json"], None),
     (["epoch=0-step=9-loss=0.9.ckpt", "epoch=0-step=10-loss=0.1.ckpt", "last-v11.ckpt"], "epoch=0-step=10-loss=0.1.ckpt"),
     (["step=5.ckpt", "step=5-v1.ckpt"], "step=5-v1.ckpt"),
     (["resnet50-01-0.93.ckpt", "resnet50-02-0.31.ckpt"], "resnet50-02-0.31.ckpt"),
@@ -41,7 +41,7 @@ def put(bucket, *names):
     (["llama-3.1-20.pt", "llama-3.1-100.pt"], "llama-3.1-100.pt"),
     (["7b-20.pt", "7b-100.pt"], "7b-100.pt"),
     (["resnet50.pth", "llama-7b.pt", "step10.pt", "checkpoint9.pth"], "step10.pt"),
-    (["rng_state_7.pth", "model-00001-of-00002.safetensors", "step-5-rank-0.pt"], None),
+    (["step-1.pt", "rng_state_7.pth", "model-00001-of-00002.safetensors", "step-5-rank-0.pt"], "step-1.pt"),
     (["step=1/weights/.metadata", "step=2/weights/.metadata", "step=2-unfinished"], "step=1"),
     (["1/.metadata", "1/common.pt", "1/metadata.json", "2/.metadata", "2/common.pt"], "1"),
 ])
@@ -62,7 +62,6 @@ def test_names(bucket, names, wanted):
     (["step-8/.metadata", "last/__0_0.distcp"], "step-8", "last/"),
     (["step-900.pt", "step-100.pt"], "step-900.pt", "step-100.pt"),
     (["model_9_acc_91.pt", "model_10_acc_88.pt"], "model_9_acc_91.pt", "model_10_acc_88.pt"),
-    (["model_20270104_0930_5"], None, "model_20270104_0930_5"),
     (["step-9.pt", "step-10"], "step-9.pt", "step-10"),
     (["step-9.pt", "step-9.pt.sha256", "step-9-unfinished.log"], "step-9.pt", None),
     (["step-9.pt", "step-9-ema.pt"], "step-9-ema.pt", "that step: step-9.pt"),
@@ -70,8 +69,7 @@ def test_names(bucket, names, wanted):
     (["step-9-ema.pt", "step-9.pt"], "step-9-ema.pt", "later: step-9.pt"),
     (["step=5.ckpt", "step=5-v1.ckpt"], "step=5-v1.ckpt", None),
     (["step-9.pt", "STEP-10.PT"], "step-9.pt", "STEP-10.PT"),
-    (["checkpoint.pt"], None, "checkpoint.pt"),
-    (["rl_model_1000_steps.zip"], None, "rl_model_1000_steps.zip"),
+    (["data.zip"], None, "data.zip"),
     (["1/.metadata", "2.tmp/.metadata"], "1", "2.tmp/"),
     *((["step-1.pt", name], "step-1.pt", name) for name in ("step-2.tmp.pt", "tmp-step-2.pt", ".step-2.pt", "step-2.part.pt", "step-2.pt.tmp", "tmpab_12_cd.pt")),
 ])
@@ -82,9 +80,30 @@ def test_nothing_is_passed_over_in_silence(bucket, caplog, names, wanted, named)
 
 
 @pytest.mark.parametrize("name", ["last.ckpt", "*.ckpt"])
-def test_a_file_in_place_of_the_folder_gets_a_warning(bucket, caplog, name):
+def test_a_file_in_place_of_the_folder_is_refused(bucket, name):
     put(bucket, "run/last.ckpt")
-    assert newest(f"{bucket.uri}/run/{name}") is None and "pass its folder" in caplog.text
+    with pytest.raises(orlop.Invalid, match="pass its folder"):
+        newest(f"{bucket.uri}/run/{name}")
+    assert newest(f"{bucket.uri}/checkpoints") is None and newest(f"{bucket.uri}/new.ckpt") is None
+
+
+@pytest.mark.parametrize("name", ["checkpoint.pt", "latest.pt", "net.pth", "model.safetensors", "state.pkl", "rl_model_1000_steps.zip", "model_20270104_0930_5"])
+def test_a_restart_does_not_overwrite_a_checkpoint_without_a_step(bucket, name):
+    run, empty = f"{bucket.uri}/run", f"{bucket.uri}/empty"
+    ot.save({"step": 500}, f"{run}/{name}")
+    for places in [run], [run, empty], [empty, run]:
+        with pytest.raises(orlop.Invalid, match=f"{run}/{name} may be a checkpoint"):
+            newest(*places)
+    assert torch.load(io.BytesIO(bucket.get(f"run/{name}"))) == {"step": 500}
+    put(bucket, "archive/step-9.pt")
+    assert newest(run, f"{bucket.uri}/archive") == f"{bucket.uri}/archive/step-9.pt"
+
+
+def test_an_interrupted_first_save_is_no_checkpoint(bucket):
+    torch.save({"step": 1}, file := io.BytesIO())
+    for name, data in {"checkpoint.pt": file.getvalue()[:-30], "step-1.pt": b"", "latest.pt.tmp": file.getvalue(), "1/model.pt": file.getvalue()}.items():
+        bucket.put(name, data)
+    assert newest(bucket.uri) is None
 
 
 def test_a_later_copy_is_no_reason_to_warn(bucket, caplog):

@@ -32,6 +32,7 @@ _MODEL_FILE = re.compile(
 )
 _REPORT = re.compile(r"\.(?:txt|log|jsonl?|csv|ya?ml|md|py|sh|png|jpg|html|md5|sha\d+)$|-unfinished$")
 _WITHOUT_SUFFIX = re.compile(r"[^.]*(?:model|step|iter|epoch)s?[=_-]?\d[^.]*")  # as in model_20270104_0930_5
+_CHECKPOINT_WORD = re.compile(r"checkpoint|ch?kpt|model|weights|snapshot|(?<![a-z])(?:last|latest|best|state|steps?|iter|epoch)(?![a-z])")
 _FILES_PER_FOLDER = 1000  # beyond these, a folder's time may be too early
 _ZIP_START, _ZIP_END = b"PK\x03\x04", b"PK\x05\x06"
 _ZIP_END_BYTES, _ZIP_COMMENT_MAX = 22, 65535
@@ -56,6 +57,15 @@ def has_checkpoint_suffix(name: str) -> bool:
 
 def _is_model_file(name: str) -> bool:
     return bool(_MODEL_FILE.search(name)) and not _REPORT.search(name)
+
+
+def _may_be_checkpoint(name: str) -> bool:
+    return _is_model_file(name) or (bool(_WITHOUT_SUFFIX.fullmatch(name)) and not _REPORT.search(name))
+
+
+def is_named_like_checkpoint(name: str) -> bool:
+    """True for files such as net.pt and model.pkl, but not for data such as train.bin."""
+    return has_checkpoint_suffix(lower := name.lower()) or (_may_be_checkpoint(lower) and bool(_CHECKPOINT_WORD.search(lower)))
 
 
 @dataclass
@@ -93,9 +103,7 @@ class Save:
 
     @property
     def may_be_checkpoint(self) -> bool:
-        if self.is_folder:
-            return bool(self.written)
-        return _is_model_file(self.name) or (bool(_WITHOUT_SUFFIX.fullmatch(self.name)) and not _REPORT.search(self.name))
+        return bool(self.written) if self.is_folder else _may_be_checkpoint(self.name)
 
     def may_follow(self, other: Save) -> bool:
         """Whether its step or its epoch is higher."""
