@@ -102,6 +102,9 @@ def _parser() -> argparse.ArgumentParser:
         "Reads all data of a frozen data set, and names what has changed. Exits with 4 if a frozen version is unreadable.",
         "ais://data/v1.frozen",
     )
+    check.add_argument(
+        "--accept-fingerprints", action="store_true", help="accept a copied file without a checksum if its size and three ranges of 4 KiB are equal"
+    )
     diff = command(
         "diff",
         "print how two frozen data sets differ",
@@ -167,7 +170,7 @@ def _run(args: argparse.Namespace) -> int:
     if args.command == "show":
         return _reports.show(opened(args.name, bucket=args.bucket), args.listed, args.json)
     if args.command == "check":
-        return _reports.check(opened(args.name, bucket=args.bucket), args.json)
+        return _reports.check(opened(args.name, bucket=args.bucket, accept_fingerprints=args.accept_fingerprints), args.json)
     if args.command == "diff":
         return _reports.diff(opened(args.old), opened(args.new), args.summary, args.json)
     return _freeze(args)

@@ -15,7 +15,7 @@ from itertools import chain, islice
 from typing import Any
 
 from ._changes import _succession
-from ._client import _streams
+from ._client import _etags, _streams
 from ._client._limits import Pool
 from ._sets import _engines, _indexing, _listing, _reuse, _templates, _versions
 from ._sets._builders import BlockBuilder, Builder
@@ -29,7 +29,7 @@ from ._sets._sample_list import SampleList
 from ._sets._source import Bad, Source
 from ._sets._templates import ObjectsArgument
 from ._tables import _aliases, _csv, _floats, _formats
-from .bucket import AHEAD_BYTES, Bucket, Name, locate
+from .bucket import AHEAD_BYTES, Bucket, Info, Name, locate
 from .errors import Damaged, Exists, Invalid, NotFound
 
 _PARALLEL_BYTES = 8 << 20  # less is indexed faster than processes start
@@ -45,13 +45,14 @@ class Frozen(SampleList):
     Rows, lines and tokens have no names; read them with `orlop.corpus.load()` or `orlop.torch.Samples`.
 
     `bucket` says where the samples are. By default that is the list's own bucket if it has them, as after a copy or a
-    restore, and otherwise the bucket that was frozen.
+    restore, and otherwise the bucket that was frozen. With `accept_fingerprints`, a table's or token array's file that no
+    checksum or ETag identifies is read if its size and three ranges of 4 KiB are equal. Pass it only for a copy that you trust.
 
     `files(i)` gives the numbers of sample i's files, which also index `checksums`. `file(i, number)` gives the object, or
     (shard, member), of one of those numbers."""
 
-    def __init__(self, where: str, *, bucket: str | None = None, **options: Any) -> None:
-        self._open(*locate(where, options), None, bucket)
+    def __init__(self, where: str, *, bucket: str | None = None, accept_fingerprints: bool = False, **options: Any) -> None:
+        self._open(*locate(where, options), None, bucket, accept_fingerprints)
 
     def read(
         self, indexes: Iterable[int] | None = None, *, ahead_bytes: int = AHEAD_BYTES
@@ -143,6 +144,17 @@ def _add_files(builder: BlockBuilder, results: Iterator[Any], report: Callable[[
         report(len(builder))
     if builder.floats.is_incomplete and _floats.TOO_MANY not in reported:
         logging.getLogger("orlop").warning("%s: %s", builder.bucket.uri, _floats.TOO_MANY)
+
+
+def _record_s3_etags(builder: BlockBuilder, infos: Mapping[str, Info]) -> None:
+    """A file that S3 uploaded in parts has no checksum, so only that ETag identifies its copies."""
+
+    def record(file: _formats.File) -> None:
+        info = infos[file["name"]]
+        file["s3_etag"] = _etags.s3_etag(builder.bucket, file["name"], info) if info.etag == file["etag"] else ""
+
+    with Pool(4) as pool:
+        list(pool.map(record, [file for file in builder._files if not file["checksum"]]))
 
 
 def _check_tables(where: str, names: list[str], told: _csv.Told) -> bool:
@@ -262,6 +274,7 @@ def freeze(
         indexer = _indexing.Indexer(bucket, unit, method, target, dtype, told, found)
         results = journal.run(indexer, tasks, engine, lambda result: "floats" in result)  # unlike the results of 0.6.0
         _add_files(builder, known.merged(files, results), report)
+        _record_s3_etags(builder, infos)
         columns = dict.fromkeys(column for file in builder._files for column in _aliases.accepted(file))
         if unknown := [column for column in told.types or () if column not in columns]:
             raise Invalid(f"`types` has the column {unknown[0]!r}, but the columns of {where} are {list(columns)}")

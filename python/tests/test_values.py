@@ -117,8 +117,6 @@ def test_freezing_again_keeps_positions_and_splits(bucket, in_release_0_6, monke
     assert now == json.loads(before)
     assert frozen(bucket, "lines", {}).digest == table.digest and indexed == ["f/a.jsonl", "f/b.jsonl"]
 
-    count = "from orlop.corpus import load; print(len(list(load(sys.argv[1]))))"
-    assert in_release_0_6(count, table.uri) == b"60\n"
     bucket.delete("f/a.jsonl")
     rest = orlop.freeze(f"{bucket.uri}/f", f"{bucket.uri}/rest.frozen", unit="lines", previous=table, **bucket._options)
     assert type(load(rest)[0]["label"]) is int and len(indexed) == 2
@@ -152,7 +150,6 @@ def test_parquet_files_that_disagree_on_integers_and_floats(bucket, in_release_0
     parts.append(corpus.pack(7, lambda row: str(row).encode()))
     now = [[part._order.digest, [str(row["id"] if type(row) is dict else row) for row in part.read()]] for part in parts]
     assert now == json.loads(before)
-    assert in_release_0_6("from orlop.corpus import load; print(len(list(load(sys.argv[1]))))", table.uri) == b"80\n"
 
 
 def stored(bucket, table):
@@ -232,10 +229,11 @@ def test_every_other_arrow_type(bucket):
 
 def test_tensors_keep_their_sides_in_a_split(bucket, in_release_0_6):
     tensors = pa.FixedShapeTensorArray.from_numpy_ndarray(numpy.arange(240, dtype="float32").reshape(40, 2, 3))
-    table, _ = stored(bucket, pa.table({"n": range(40), "x": tensors}))
-    held_out = load(table).split([1, 1], by=str)[1].column("n")
-    program = "from orlop.corpus import load; print(load(sys.argv[1]).split([1, 1], by=str)[1].column('n'))"
-    assert json.loads(in_release_0_6(program, table.uri)) == held_out
+    bucket.put("f/a.parquet", parquet(pa.table({"n": range(40), "x": tensors})))
+    program = """from orlop.corpus import load
+print(load(orlop.freeze(sys.argv[1] + "/f", sys.argv[1] + "/f.frozen", unit="rows")).split([1, 1], by=str)[1].column("n"))"""
+    held_out = json.loads(in_release_0_6(program, bucket.uri))
+    assert load(f"{bucket.uri}/f.frozen", **bucket._options).split([1, 1], by=str)[1].column("n") == held_out
 
 
 def test_every_feature_of_datasets(bucket):

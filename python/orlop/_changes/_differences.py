@@ -144,6 +144,8 @@ def _is_same_file(a: _formats.File, b: _formats.File) -> bool:
     """The rules are those of _formats.is_same()."""
     if a["checksum"] and b["checksum"]:
         tag = "checksum" if a["checksum_type"] == b["checksum_type"] else "fingerprint"
+    elif a.get("s3_etag") and b.get("s3_etag"):
+        tag = "s3_etag"
     else:
         tag = "etag" if a["etag"] and b["etag"] else "version"
     return all(a[key] == b[key] for key in ("size", "fingerprint", tag))

@@ -517,7 +517,8 @@ class Blocks(Selection):
 
     def opener(self) -> Callable[[int], Any]:
         bucket, files, arrays = self._frozen.bucket, self._frozen._files, self._arrays
-        opened = lru_cache(self._open_files)(lambda file: _versions.FrozenFile(bucket, files[file]))
+        accepts = self._frozen._accepts_fingerprints
+        opened = lru_cache(self._open_files)(lambda file: _versions.FrozenFile(bucket, files[file], accepts))
         if arrays is None:
             return opened
         whole = _formats.Concatenated(arrays, opened)

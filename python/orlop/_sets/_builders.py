@@ -11,7 +11,7 @@ from .. import shards
 from .._tables import _floats, _formats
 from ..bucket import Bucket, _raw
 from . import _pins
-from ._frozen_file import BLOCK_FORMATS, FORMAT, HISTORY_FORMAT, PINS_FORMAT, START, encode
+from ._frozen_file import BLOCK_FORMATS, FILE_KEYS_OUTSIDE_IDENTITY, FORMAT, HISTORY_FORMAT, PINS_FORMAT, START, encode
 from ._renames import History
 
 _MOST_KEYS = 100_000_000  # of rows; every machine downloads them
@@ -122,14 +122,18 @@ class BlockBuilder:
 
     def encode(self) -> tuple[bytes, bytes]:
         start, rest = self._encode({})
-        if not _floats.are_recorded(self._unit, self._files):
+        lists = {key: [file.get(key) for file in self._files] for key in FILE_KEYS_OUTSIDE_IDENTITY}
+        outside: dict[str, object] = {key: values for key, values in lists.items() if any(values)}
+        if _floats.are_recorded(self._unit, self._files):
+            outside["floats"] = {"fields": list(self.floats.fields), "files": self._floats_of_files}
+        if not outside:
             return start, rest
         del rest  # The keys can take 400 MB.
-        floats = {"fields": list(self.floats.fields), "files": self._floats_of_files}
-        return self._encode({"identity": START.unpack(start)[3], "floats": floats})
+        return self._encode({"identity": START.unpack(start)[3], **outside})
 
     def _encode(self, last: dict[str, object]) -> tuple[bytes, bytes]:
-        header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
+        files = [{key: value for key, value in file.items() if key not in FILE_KEYS_OUTSIDE_IDENTITY} for file in self._files]
+        header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": files}
         number, pins = BLOCK_FORMATS[self._method], b""
         if self.pins:
             number, header["pins"], pins = max(number, PINS_FORMAT), self.pins.header, self.pins.tables

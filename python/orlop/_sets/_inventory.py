@@ -122,10 +122,10 @@ def original_of(frozen: SampleList) -> str | None:
     return None
 
 
-def _check_file(bucket: Bucket, file: File) -> Finding:
-    uri = f"{bucket.uri}/{file['name']}"
+def _check_file(frozen: SampleList, file: File) -> Finding:
+    uri = f"{frozen.bucket.uri}/{file['name']}"
     try:
-        version = FrozenFile(bucket, file)
+        version = FrozenFile(frozen.bucket, file, frozen._accepts_fingerprints)
         for at in range(0, version.size, PART):
             version.read(at, at + PART)
     except (Changed, Damaged, NotFound) as e:
@@ -152,7 +152,7 @@ def _check_objects(frozen: SampleList) -> Iterator[Finding]:
 def check(frozen: SampleList) -> Iterator[Finding]:
     """Reads every file, object and member as training would. An outage or a missing permission raises its error."""
     verify_stored(frozen._home, frozen._name, frozen.digest)
-    files = (_check_file(frozen.bucket, file) for file in (frozen._files if frozen._has_blocks else ()))
+    files = (_check_file(frozen, file) for file in (frozen._files if frozen._has_blocks else ()))
     progress = _engines.log_progress("check: read %d objects so far")
     for count, finding in enumerate(chain(files, _check_objects(frozen)), 1):
         yield finding

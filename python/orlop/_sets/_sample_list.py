@@ -13,7 +13,7 @@ from .._client import _streams
 from .._tables import _floats, _formats
 from ..bucket import Bucket, Name, locate
 from ..errors import Damaged, Denied, Invalid, NotFound
-from ._frozen_file import BLOCK_FORMATS, BLOCK_UNITS, START, UNITS, cached
+from ._frozen_file import BLOCK_FORMATS, BLOCK_UNITS, FILE_KEYS_OUTSIDE_IDENTITY, START, UNITS, cached
 from ._pins import Pins
 from ._renames import History
 
@@ -25,6 +25,7 @@ class SampleList(Sequence[Name]):
     """What a frozen data set stores. `orlop.Frozen` adds the reading of its samples."""
 
     _pins: Pins | None = None
+    _accepts_fingerprints = False
 
     @classmethod
     def _unstored(cls, home: Bucket, name: str, start: bytes, rest: bytes) -> SampleList:
@@ -38,8 +39,8 @@ class SampleList(Sequence[Name]):
         self._parse(length)
         return self
 
-    def _open(self, home: Bucket, name: str, digest: int | None, bucket: str | None = None) -> None:
-        self._home, self._name = home, name
+    def _open(self, home: Bucket, name: str, digest: int | None, bucket: str | None = None, accept_fingerprints: bool = False) -> None:
+        self._home, self._name, self._accepts_fingerprints = home, name, accept_fingerprints
         self.uri = f"{home.uri}/{name}"
         with cached(home, name, digest).open("rb") as f:
             self._map = mmap.mmap(f.fileno(), 0, access=mmap.ACCESS_READ)
@@ -56,7 +57,7 @@ class SampleList(Sequence[Name]):
 
     def _with_options(self, options: dict[str, Any]) -> SampleList:
         other = object.__new__(type(self))
-        other._open(locate(self._home, options)[0], self._name, self.digest, self.bucket.uri)
+        other._open(locate(self._home, options)[0], self._name, self.digest, self.bucket.uri, self._accepts_fingerprints)
         return other
 
     def _found_in(self, bucket: Bucket) -> float:
@@ -65,10 +66,12 @@ class SampleList(Sequence[Name]):
         probes = {(n - 1) * i // (_PROBES - 1) for i in range(_PROBES)}
         return sum(self._is_in(bucket, i) for i in probes) / len(probes)
 
-    def _is_in(self, bucket: Bucket, i: int) -> bool:
+    def _is_in(self, bucket: Bucket, i: int) -> float:
+        """A file that is only alike counts half, so that its error, which names the remedy, is raised if the original is gone."""
         try:
             if self.unit in BLOCK_UNITS:
-                return _formats.is_same(self._files[i], _streams.Version(bucket, self._files[i]["name"]))
+                file, version = self._files[i], _streams.Version(bucket, self._files[i]["name"])
+                return _formats.is_same(file, version) or _formats.is_alike(file, version) * (1 if self._accepts_fingerprints else 0.5)
             number = self.files(i)[0]
             name, checksum = self.file(i, number), self.checksums[number]
             name, member = name if isinstance(name, tuple) else (name, None)
@@ -80,6 +83,9 @@ class SampleList(Sequence[Name]):
 
     def _parse_blocks(self, header: dict[str, Any], at: int) -> None:
         self._samples, self._files = int(header["samples"]), list(header["files"])
+        for key in FILE_KEYS_OUTSIDE_IDENTITY:
+            for file, value in zip(self._files, header.get(key, ())):
+                file[key] = value
         self._floats: dict[str, Any] | None = header.get("floats")  # Releases up to 0.6.0 did not record them.
         record = self._floats or {"fields": [], "files": []}
         self._float_tree = _floats.tree_of(record["fields"] if self.unit == "lines" else _floats.of_some_files(record))
@@ -154,10 +160,10 @@ class SampleList(Sequence[Name]):
             yield numbers[at : at + _PAGE]
             self._map.madvise(mmap.MADV_DONTNEED)
 
-    def __getstate__(self) -> tuple[Bucket, str, int, str]:
-        return self._home, self._name, self.digest, self.bucket.uri
+    def __getstate__(self) -> tuple[Bucket, str, int, str, bool]:
+        return self._home, self._name, self.digest, self.bucket.uri, self._accepts_fingerprints
 
-    def __setstate__(self, state: tuple[Bucket, str, int, str]) -> None:
+    def __setstate__(self, state: tuple[Bucket, str, int, str, bool]) -> None:
         self._open(*state)
 
     def __repr__(self) -> str:

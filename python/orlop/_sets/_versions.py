@@ -9,7 +9,7 @@ import re
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
@@ -130,7 +130,7 @@ def _frozen_among(versions: list[Stored], file: File) -> Stored | None:
     """A listing of versions has no native checksums. Unless the ETag or the time of writing decides, a version is read whole."""
     alike = [v for v in versions if v.size == file["size"] and _formats.fingerprint(v, v.size) == file["fingerprint"]]
     etag = file["etag"].strip('"')
-    same = [v for v in alike if v.etag and v.etag in (etag, file["checksum"])][:1]
+    same = [v for v in alike if v.etag and v.etag in (etag, file["checksum"], file.get("s3_etag"))][:1]
     if not same and (native := re.fullmatch(r"v1-\w*-([0-9a-z]+)", etag)):
         second = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(int(native[1], 36) // 10**9))
         # The current version has replaced the frozen one, possibly within that second.
@@ -143,7 +143,7 @@ def _frozen_among(versions: list[Stored], file: File) -> Stored | None:
 class FrozenFile(Version):
     """A file as it was frozen: the current object while that is the same, and otherwise an earlier version."""
 
-    def __init__(self, bucket: Bucket, file: File) -> None:
+    def __init__(self, bucket: Bucket, file: File, accept_fingerprints: bool) -> None:
         self._bucket, self._name, self._file = bucket, file["name"], file
         self.size, self.uri, self.parsed = file["size"], f"{bucket.uri}/{file['name']}", None
         self._old: Stored | None = None
@@ -152,8 +152,17 @@ class FrozenFile(Version):
         except NotFound as e:
             self._find(e)
             return
-        if not _formats.is_same(file, self._current):
+        if _formats.is_same(file, self._current):
+            return
+        if not _formats.is_alike(file, self._current):
             self._find(Changed(f"{self.uri} was changed after it was frozen: restore it, or freeze again"))
+            return
+        with suppress(Changed) if accept_fingerprints else nullcontext():
+            self._find(Changed(
+                f"{self.uri} was changed or copied after it was frozen. Its size and three ranges of 4 KiB are equal, but no checksum "
+                "shows that the rest is. If it is a copy, open the data set with orlop.Frozen(uri, accept_fingerprints=True), "
+                "or check it with --accept-fingerprints. Otherwise restore the file, or freeze again"
+            ))
 
     def _find(self, otherwise: Exception) -> None:
         versions = of(self._bucket, self._name, f"{self.uri} was changed or deleted after it was frozen")

@@ -21,6 +21,7 @@ from itertools import chain, islice
 from typing import Any, NamedTuple
 
 from .. import _core
+from .._client._etags import s3_etag
 from .._client._streams import Version, _Ranges
 from ..bucket import Bucket, Info
 from ..errors import Error, Invalid
@@ -99,11 +100,23 @@ def is_same(file: File, version: Version) -> bool:
     info = version.info
     if info.checksum and file["checksum"]:
         if info.checksum_type != file["checksum_type"]:  # as in a copy of a multipart upload
-            return (info.size, fingerprint(version, info.size)) == (file["size"], file["fingerprint"])
+            return is_alike(file, version)
         key = "checksum"
     else:
         key = "etag" if info.etag and file["etag"] else "version"
-    return (info.size, getattr(info, key)) == (file["size"], file[key])
+    if (info.size, getattr(info, key)) == (file["size"], file[key]):
+        return True
+    if key == "checksum" or info.size != file["size"] or not file.get("s3_etag"):
+        return False
+    return bool(s3_etag(version._bucket, version._name, info) == file["s3_etag"]) and is_alike(file, version)
+
+
+def is_alike(file: File, version: Version) -> bool:
+    """Whether the size and fingerprint are equal, and no checksum shows a difference."""
+    info = version.info
+    if info.checksum and info.checksum_type == file["checksum_type"] and file["checksum"] not in ("", info.checksum):
+        return False
+    return info.size == file["size"] and fingerprint(version, info.size) == file["fingerprint"]
 
 
 def signature(bucket: Bucket, file: File) -> int:
