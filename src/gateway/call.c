@@ -80,17 +80,16 @@ static void write_head(const struct gateway_req *r, const struct gateway_attempt
 static void on_processing(void *call)
 {
         struct gateway_call *c = call;
-        if (c->interim_due_ns == 0)
-                c->interim_due_ns = clock_mono_ns() + HTTP_INTERIM_FIRST_NS;
+        c->is_slow = true;
 }
 
 static void keep_waiting(struct gateway_call *c)
 {
-        if (c->client == NULL || c->interim_due_ns == 0 || clock_mono_ns() < c->interim_due_ns ||
-            !http_req_is_received(c->client))
+        if (c->client == NULL || !c->is_slow || !http_req_is_received(c->client) ||
+            clock_mono_ns() < MAX(http_req_interim_due_ns(c->client), c->next_space_ns))
                 return;
         http_req_extend_interim(c->client, &c->interim);
-        c->interim_due_ns = clock_mono_ns() + HTTP_INTERIM_EVERY_NS;
+        c->next_space_ns = clock_mono_ns() + HTTP_INTERIM_EVERY_NS;
 }
 
 static bool times_out(void *call, int64_t waited_ns)

@@ -23,7 +23,8 @@ struct gateway_call {
         struct host_choice *choice;
         struct http_req *client;
         struct http_interim interim;
-        int64_t interim_due_ns; /* 0 until the node has sent 102 */
+        bool is_slow; /* the node has sent 102 */
+        int64_t next_space_ns;
         int64_t probe_ns;
 };
 

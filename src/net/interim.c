@@ -15,7 +15,8 @@ bool http_req_is_received(const struct http_req *rq)
 
 unsigned http_req_proxy_marks(const struct http_req *rq)
 {
-        static const char *const names[] = { "Via", "Forwarded", "X-Forwarded-For" };
+        static const char *const names[] = { "Via", "Forwarded", "X-Forwarded-For",
+                                             "X-Forwarded-Proto", "X-Real-IP" };
         unsigned marks = 0;
         for (size_t k = 0; k < ARRAY_LEN(names); k++) {
                 struct str value;
@@ -28,18 +29,38 @@ unsigned http_req_proxy_marks(const struct http_req *rq)
         return marks;
 }
 
-/* These use Python's http.client, aiohttp or Orlop's own client. Amazon's Python tools can use its C runtime instead. */
+/* A proxy that does not reveal itself may take the response for the final one. So it begins only when the client is
+ * about to fail anyway: shortly before the default timeout of its library. Python's requests has no such timeout.
+ * Returns 0 for a client that gets none. */
+static int64_t delay_ns(const struct http_req *rq)
+{
+        static const struct {
+                const char *agent;
+                int seconds;
+        } known[] = {
+                { "aiobotocore/", 10 }, /* s3fs waits 15 s */
+                { "ais/python", 10 },   /* 20 s */
+                { "Boto3/", 50 },       /* 60 s, like the rest */
+                { "Botocore/", 50 },    { "aws-cli/", 50 }, { "orlop/", 50 },
+        };
+        struct str agent = http_req_header(rq, STR("User-Agent"));
+        if (str_find_str(agent, STR("CRTS3NativeClient")) >= 0) /* not Python's HTTP client */
+                return 0;
+        for (size_t i = 0; i < ARRAY_LEN(known); i++)
+                if (str_starts(agent, str_of(known[i].agent)))
+                        return known[i].seconds * NS_PER_SEC;
+        return 0;
+}
+
 bool http_req_accepts_interim(const struct http_req *rq)
 {
-        static const char *const known[] = { "ais/python", "python-requests/", "Boto3/",
-                                             "Botocore/",  "aiobotocore/",     "aws-cli/",
-                                             "orlop/" };
-        struct str agent = http_req_header(rq, STR("User-Agent"));
-        bool is_known = false;
-        for (size_t i = 0; i < ARRAY_LEN(known); i++)
-                is_known |= str_starts(agent, str_of(known[i]));
-        return is_known && str_find_str(agent, STR("CRTS3NativeClient")) < 0 &&
-               rq->head->minor > 0 && http_req_proxy_marks(rq) == 0;
+        return delay_ns(rq) > 0 && rq->head->minor > 0 && http_req_proxy_marks(rq) == 0;
+}
+
+int64_t http_req_interim_due_ns(const struct http_req *rq)
+{
+        ASSERT(http_req_is_received(rq));
+        return MAX(CONTAINER_OF(rq, struct exchange, rq)->body.read_ns, rq->start_ns) + delay_ns(rq);
 }
 
 /* A lost client is noticed with the final response. */

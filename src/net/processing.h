@@ -26,13 +26,14 @@ void http_note_processing(void);
 
 /* Whether the request has its own connection, from which nothing more is read. */
 bool http_req_is_received(const struct http_req *rq);
-/* Counts the entries in Via, Forwarded and X-Forwarded-For. */
+/* Counts the entries in Via, Forwarded, X-Forwarded-For, X-Forwarded-Proto and X-Real-IP. */
 unsigned http_req_proxy_marks(const struct http_req *rq);
 /* Whether the client is known to accept the growing response, and no proxy is known to stand in between. */
 bool http_req_accepts_interim(const struct http_req *rq);
 
-/* Most writes are done before it begins, so few can meet a proxy that does not reveal itself. */
-#define HTTP_INTERIM_FIRST_NS (2 * NS_PER_SEC)
+/* When the growing response must begin (clock_mono), counted from the request's last byte. It requires
+ * http_req_accepts_interim() and http_req_is_received(). */
+int64_t http_req_interim_due_ns(const struct http_req *rq);
 #define HTTP_INTERIM_EVERY_NS NS_PER_SEC
 /* The growing response. All-zero: it has not begun. */
 struct http_interim {

@@ -6,6 +6,7 @@ import json
 import re
 import socket
 import ssl
+import time
 
 import boto3
 import pytest
@@ -99,7 +100,7 @@ def failure(admin, *words):
     return done.stdout + done.stderr
 
 
-def send(admin, at, method, target, body=b"", agent="Boto3/1", lines="", version="1.1"):
+def send(admin, at, method, target, body=b"", agent="aiobotocore/3", lines="", version="1.1"):
     """Returns the socket, on which the response is still to come."""
     context = ssl.create_default_context(cafile=admin.ca_file)
     sock = context.wrap_socket(socket.create_connection((at.host, at.port), 120), server_hostname=at.host)
@@ -178,7 +179,8 @@ def test_a_transient_400(cloud, admin, remote, code):
 
 def test_who_gets_an_interim_response(cloud, cluster, admin, remote):
     others = [{"agent": "aws-sdk-cpp/1.11"}, {"version": "1.0"}, {"lines": "Via: 1.1 proxy\r\n"}, {"lines": "Forwarded: for=a\r\n"},
-              {"lines": "X-Forwarded-For: 127.0.0.2\r\n"}]
+              {"lines": "X-Forwarded-For: 127.0.0.2\r\n"}, {"lines": "X-Forwarded-Proto: https\r\n"}, {"lines": "X-Real-IP: 127.0.0.2\r\n"},
+              {"agent": "python-requests/2.32"}]
     known = [(f"/s3/{remote}/{{}}", b"small"), (f"/s3/{remote}/{{}}", b"x" * 300000), (f"/v1/objects/{remote}/{{}}?provider=aws", b"x" * 100000)]
     held, silent, waiting = [], [], []
 
@@ -193,7 +195,7 @@ def test_who_gets_an_interim_response(cloud, cluster, admin, remote):
     for at in cluster.members[0], *cluster.gateways:
         silent += [hold(at, *known[0], **options) for options in others]
     for at in *cluster.members, *cluster.gateways:
-        waiting += [hold(at, *request).makefile("rb") for request in known]
+        waiting += [hold(at, *request, agent="ais/python/2" if "/v1/" in request[0] else "aiobotocore/3").makefile("rb") for request in known]
     for response in waiting:
         assert response.read(len(INTERIM) + 1) == INTERIM + b" "
     for request in held:
@@ -205,33 +207,46 @@ def test_who_gets_an_interim_response(cloud, cluster, admin, remote):
 
 
 def test_everything_outlasts_the_timeouts(cloud, cluster, admin, bucket, remote):
-    """The cloud throttles for longer than clients wait in silence (20 s here), and than nodes wait for each other (30 s)."""
+    """The cloud throttles for longer than clients wait in silence (60 s), and than nodes wait for each other (30 s)."""
     def client(at):
         return boto3.client("s3", endpoint_url=f"{at.node.url}/s3", region_name="us-east-1", verify=admin.ca_file,
                             aws_access_key_id=admin.s3_key[0], aws_secret_access_key=admin.s3_key[1],
-                            config=Config(read_timeout=20, retries={"total_max_attempts": 1}))
+                            config=Config(retries={"total_max_attempts": 1}))
+
+    def silence(at, agent):
+        """A proxy that hides itself must see no interim response until the client is about to time out."""
+        start = time.monotonic()
+        with send(admin, at, "PUT", f"/s3/{remote}/raw-{at.port}-{agent[:3]}", b"raw", agent) as sock, sock.makefile("rb") as response:
+            assert response.read(len(INTERIM)) == INTERIM
+            return time.monotonic() - start
 
     node, gateway, trusted = clients = [client(at) for at in (cluster.members[0], *cluster.gateways)]
     node.put_object(Bucket=bucket, Key="local", Body=b"local")
-    cloud.modes["spaces"] = [2] * 17
+    cloud.modes["spaces"] = [2] * 32
     parts = throttle(cloud, "PUT .*/large.*partNumber=2", FOREVER)
     small = [throttle(cloud, f"PUT .*/small{i}", FOREVER) for i in range(4)]
-    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+    throttle(cloud, "PUT .*/raw-", FOREVER)
+    with concurrent.futures.ThreadPoolExecutor(24) as pool:
         try:
+            silences = [(pool.submit(silence, at, agent), least) for at in (cluster.members[0], *cluster.gateways)
+                        for agent, least in (("Boto3/1", 50), ("ais/python/2", 10))]
             running = [pool.submit(trusted.put_object, Bucket=remote, Key="large", Body=LARGE),
                        pool.submit(gateway.put_object, Bucket=remote, Key="completed", Body=LARGE),
-                       pool.submit(admin.orlop, "--timeout", "20s", "cp", f"ais://{bucket}/local", f"s3://{remote}/small3")]
+                       pool.submit(admin.orlop, "cp", f"ais://{bucket}/local", f"s3://{remote}/small3")]
             running += [pool.submit(c.put_object, Bucket=remote, Key=f"small{i}", Body=b"small") for i, c in enumerate(clients)]
             until("throttled uploads", lambda: all(t.refused for t in (parts, *small)) and seen(cloud, "POST", "/completed?uploadId"))
             running += [pool.submit(trusted.delete_object, Bucket=remote, Key="small0"),
                         pool.submit(gateway.delete_object, Bucket=remote, Key="small1"),
                         pool.submit(trusted.delete_objects, Bucket=remote, Delete={"Objects": [{"Key": "small2"}]})]
-            assert not concurrent.futures.wait(running[3:], 33, concurrent.futures.FIRST_COMPLETED).done
+            assert not concurrent.futures.wait(running[3:], 63, concurrent.futures.FIRST_COMPLETED).done
+            for measured, least in silences:
+                assert measured.result() >= least
         finally:
             cloud.modes["throttles"], cloud.modes["spaces"] = [], []
         for done in running:
             done.result()
-    assert {name: blob.data for name, blob in cloud.buckets[remote].items()} == {"large": LARGE, "completed": LARGE, "small3": b"local"}
+    assert {name: blob.data for name, blob in list(cloud.buckets[remote].items()) if not name.startswith("raw-")} == {
+        "large": LARGE, "completed": LARGE, "small3": b"local"}
     assert len(seen(cloud, "PUT", "/large?partNumber=1")) == len(seen(cloud, "POST", "/completed?uploadId")) == 1
 
 
