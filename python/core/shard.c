@@ -33,16 +33,21 @@ static PyObject *list_of(const struct orlop_shard *s, PyObject *view, const char
         return list;
 }
 
-PyObject *core__members(PyObject *module, PyObject *view)
+PyObject *core__members(PyObject *module, PyObject *args)
 {
+        PyObject *view;
+        int refuse_links = 0;
         struct orlop_shard *s = NULL;
         struct orlop_error e;
         enum orlop_code code;
         Py_buffer bytes;
         (void)module;
-        if (PyObject_GetBuffer(view, &bytes, PyBUF_SIMPLE) != 0)
+        if (!PyArg_ParseTuple(args, "O|p", &view, &refuse_links) ||
+            PyObject_GetBuffer(view, &bytes, PyBUF_SIMPLE) != 0)
                 return NULL;
         WAITING(code = orlop_shard_open(bytes.buf, (size_t)bytes.len, &s, &e));
+        if (!code && refuse_links)
+                code = orlop_shard_check_links(s, &e);
         PyObject *list = code ? core__raise(&e) : list_of(s, view, bytes.buf);
         orlop_shard_free(s);
         PyBuffer_Release(&bytes);

@@ -1,5 +1,6 @@
 """WebDataset's samples out of archives."""
 
+import gzip
 import io
 import tarfile
 import zipfile
@@ -39,6 +40,17 @@ def test_members():
         list(shards.members(two[:2000]))
     with pytest.raises(tarfile.ReadError):
         list(shards.members(two[:2300]))
+
+
+def test_a_wrong_checksum_raises():
+    """The padding after the TAR's end marker crosses 64 KiB, so the last member is read before the checksum."""
+    zipped = io.BytesIO()
+    with zipfile.ZipFile(zipped, "w") as z:
+        z.writestr("a", b"sample" * 100)
+    for whole in gzip.compress(archive([("a", b"sample" * 10500)]), 0), zipped.getvalue():
+        assert [name for name, _ in shards.members(whole)] == ["a"]
+        with pytest.raises(tarfile.ReadError):
+            shards.members(whole.replace(b"sample", b"simple", 1))
 
 
 FILES = [("BZh.jpg", b"1" * 600), ("d/\udcff.cls", b""), ("d/ü.bin", bytes(range(256)) * 9000)]

@@ -73,10 +73,15 @@ MUST_CHECK struct err *archive_reader_new(enum archive_format f, const struct ar
 /* The same for a TAR whose source is memory: it is asked for what is needed, and nothing ahead. */
 MUST_CHECK struct err *archive_reader_in_memory(const struct archive_source *src,
                                                 struct archive_reader **ret);
-/* The next member; what was not read of the one before is skipped. *ret_end: there is none, and *ret is not set. */
+/* The next member; what was not read of the one before is skipped. *ret_end: there is none, and *ret is not set.
+ * The checksum of a compressed TAR is verified only at that end, so commit no result before it. */
 MUST_CHECK struct err *archive_reader_next(struct archive_reader *r, struct archive_member *ret, bool *ret_end);
 /* The next up to n bytes of the current member; *ret_n = 0 at its end. */
 MUST_CHECK struct err *archive_reader_read(struct archive_reader *r, void *p, size_t n, size_t *ret_n);
+/* Verifies the checksum of the current member of a ZIP, for a caller that takes a plain member from its offset. */
+MUST_CHECK struct err *archive_reader_verify(struct archive_reader *r);
+/* INVALID, with the remedy, if the reader has skipped a hard link. For callers whose result must have every file. */
+MUST_CHECK struct err *archive_reader_check_links(const struct archive_reader *r);
 /* Ends it. Null is fine. */
 void archive_reader_free(struct archive_reader *r);
 

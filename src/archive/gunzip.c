@@ -57,6 +57,7 @@ static struct err *next_member(struct archive__stream *s, struct gunzip *g)
         }
         TRY(more_in(s, g));
         if (g->kind == DEFLATE || g->z.avail_in == 0 || g->z.next_in[0] != 0x1f) {
+                s->has_garbage = g->z.avail_in > 0 && g->z.next_in[0] != 0;
                 g->ended = true;
                 return NULL;
         }

@@ -9,6 +9,7 @@
 
 #include "archive/test_tar.h"
 #include "archive/zip_head.h"
+#include "base/hash.h"
 
 static struct err *index_of(enum archive_format f, struct disk *d)
 {
@@ -176,8 +177,32 @@ static void test_links(void **state)
         buf_fini(&d.b);
 }
 
+/* Releases up to 0.7.0 left the flags at 0, and did not verify the checksum of a compressed TAR. */
+static void test_unverified_index(void **state)
+{
+        (void)state;
+        for (enum archive_format f = ARCHIVE_TAR; f <= ARCHIVE_ZIP; f++) {
+                AUTO_ARCHIVE_INDEX struct archive_index *ix = NULL, *old = NULL;
+                struct disk d = { 0 };
+
+                two_members(f, &d);
+                struct archive_source src = source_of(&d);
+                assert_ok(archive_index_build(f, &src, &ix));
+                assert_true(archive_index_is_current(ix));
+                size_t n = archive_index_bytes(ix).n;
+                char *p = str_dup(archive_index_bytes(ix));
+                memset(p + 28, 0, 4);
+                uint64_t sum = hash_xxh64(p, n - 8, 0);
+                memcpy(p + n - 8, &sum, 8);
+                assert_ok(archive_index_load(p, n, &old));
+                assert_int_equal(archive_index_is_current(old), f == ARCHIVE_TAR || f == ARCHIVE_ZIP);
+                buf_fini(&d.b);
+        }
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_zip), cmocka_unit_test(test_pax), cmocka_unit_test(test_sizes), cmocka_unit_test(test_links) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_zip), cmocka_unit_test(test_pax), cmocka_unit_test(test_sizes), cmocka_unit_test(test_links),
+                                            cmocka_unit_test(test_unverified_index) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,6 +23,11 @@ bool archive_index_peek(const char *p, uint32_t *ret)
         return memcmp(p, INDEX_MAGIC, 8) == 0;
 }
 
+bool archive_index_is_unverified(const char *p)
+{
+        return (p[8] == ARCHIVE_TGZ || p[8] == ARCHIVE_TLZ4) && !(p[INDEX_FLAGS_AT] & INDEX_VERIFIED);
+}
+
 static struct err *check(struct archive_index *ix)
 {
         const unsigned char *h = (const unsigned char *)ix->p;
@@ -200,7 +205,7 @@ bool archive_index_is_current(const struct archive_index *ix)
         for (uint32_t i = 0; i < ix->members && archive_index_format(ix) == ARCHIVE_ZIP; i++)
                 if (!str_is_utf8(name_at(ix, i)))
                         return false;
-        return true;
+        return !archive_index_is_unverified(ix->p);
 }
 
 bool archive__index_point(const struct archive_index *ix, uint64_t offset, struct archive__point *ret)

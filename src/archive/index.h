@@ -24,10 +24,12 @@ MUST_CHECK struct err *archive_index_build_local(enum archive_format f, const st
 /* Takes over bytes that archive_index_bytes() gave before, from malloc, also on error. CORRUPT: damaged, or of another version. */
 MUST_CHECK struct err *archive_index_load(char *p, size_t n, struct archive_index **ret);
 /* Whether it says what a new one would: those of older versions have names of old ZIPs as bytes,
- * not in UTF-8. */
+ * not in UTF-8, or are unverified. */
 bool archive_index_is_current(const struct archive_index *ix);
 /* How many members an index has, by its first ARCHIVE_INDEX_HEAD bytes alone. False: it is none, or of another version. */
 bool archive_index_peek(const char *p, uint32_t *ret);
+/* Whether the index with these first bytes is of a compressed TAR whose checksum an earlier release did not verify. */
+bool archive_index_is_unverified(const char *p);
 /* One more reference; returns ix. */
 struct archive_index *archive_index_ref(struct archive_index *ix);
 /* One less. Null is fine. */

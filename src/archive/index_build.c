@@ -164,7 +164,7 @@ static struct err *put_together(struct builder *b, enum archive_format f, struct
         buf_add_u32(&out, b->npoints);
         buf_add_u32(&out, (uint32_t)b->names.n);
         buf_add_u32(&out, (uint32_t)b->windows_n);
-        buf_add_u32(&out, 0);
+        buf_add_u32(&out, f == ARCHIVE_TGZ || f == ARCHIVE_TLZ4 ? INDEX_VERIFIED : 0);
         buf_adds(&out, buf_str(&b->members));
         TRY(add_order(b, n, &out));
         add_points(b, &out);

@@ -43,6 +43,7 @@ struct archive__stream {
         uint64_t taken, made;   /* since the start: for the limit of the ratio */
         unsigned char *buf;     /* bytes that are ready: [at, n) */
         size_t at, n, cap, ahead;
+        bool has_garbage;       /* the compressed data is followed by bytes that are not zero padding */
         struct err *(*fill)(struct archive__stream *s); /* makes the next bytes ready; none: the end. Null: the source as it is */
         void (*fini)(struct archive__stream *s);
         void *state;            /* of the unpacking */
@@ -65,6 +66,8 @@ struct err *archive__stream_read(struct archive__stream *s, void *p, size_t n, s
 struct err *archive__stream_read_full(struct archive__stream *s, void *p, size_t n) MUST_CHECK;
 /* Passes n bytes over, or CORRUPT. */
 struct err *archive__stream_skip(struct archive__stream *s, uint64_t n) MUST_CHECK;
+/* Decompresses the rest of a compressed stream, which verifies its checksums. A plain stream is not read. */
+struct err *archive__stream_verify(struct archive__stream *s) MUST_CHECK;
 /* For the fills: up to n bytes of the source; 0 at the end. */
 struct err *archive__stream_take(struct archive__stream *s, void *p, size_t n, size_t *ret_n) MUST_CHECK;
 
@@ -93,6 +96,8 @@ struct err *archive__tar_read(struct archive__tar *t, void *p, size_t n, size_t 
 void archive__tar_free(struct archive__tar *t);
 /* Where the next member's header would stand: after the last member's padding. Only after archive__tar_next() said the end. */
 uint64_t archive__tar_end(const struct archive__tar *t);
+/* The name of the first hard link that was skipped, or STR_NONE. */
+struct str archive__tar_hard_link(const struct archive__tar *t);
 
 struct archive__zip;
 struct err *archive__zip_new(const struct archive_source *src, struct archive__zip **ret) MUST_CHECK;

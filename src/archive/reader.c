@@ -103,6 +103,16 @@ struct err *archive_reader_next(struct archive_reader *r, struct archive_member 
         return *ret_end ? NULL : archive__reader_next(r, ret, &place, ret_end);
 }
 
+struct err *archive_reader_check_links(const struct archive_reader *r)
+{
+        struct str name = r->tar ? archive__tar_hard_link(r->tar) : STR_NONE;
+
+        if (!name.p)
+                return NULL;
+        return err_new(ERR_INVALID, "member \"%.*s\" is a hard link and would be lost; create the shard again with `tar --hard-dereference`",
+                       (int)MIN(name.n, 200), name.p);
+}
+
 static struct err *unknown_packing(void)
 {
         return err_new(ERR_UNSUPPORTED,
@@ -147,6 +157,15 @@ struct err *archive_reader_read(struct archive_reader *r, void *p, size_t n, siz
                         return err_new(ERR_CORRUPT, "zip: checksum of a member differs");
         }
         *ret_n = n;
+        return NULL;
+}
+
+struct err *archive_reader_verify(struct archive_reader *r)
+{
+        char piece[16384];
+
+        for (size_t n = r->format == ARCHIVE_ZIP; n > 0;)
+                TRY(archive_reader_read(r, piece, sizeof(piece), &n));
         return NULL;
 }
 

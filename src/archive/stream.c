@@ -106,3 +106,14 @@ struct err *archive__stream_skip(struct archive__stream *s, uint64_t n)
                         return err_new(ERR_CORRUPT, "archive is cut off");
         }
 }
+
+struct err *archive__stream_verify(struct archive__stream *s)
+{
+        if (!s->fill)
+                return NULL;
+        do {
+                s->out += s->n - s->at;
+                TRY(fill(s));
+        } while (s->n > s->at);
+        return NULL;
+}

@@ -12,6 +12,7 @@ struct archive__tar {
         uint64_t left, padding;      /* of the data of the current member, in the stream */
         uint64_t members, end;
         struct buf name, extended;   /* the current member's; the body of an extended header */
+        struct buf hard_link;        /* the name of the first hard link */
         bool has_name, has_size, has_mtime;
         bool name_is_real;           /* of a sparse file, whose other name is made up */
         uint64_t size;
@@ -38,6 +39,7 @@ void archive__tar_free(struct archive__tar *t)
                 return;
         buf_fini(&t->name);
         buf_fini(&t->extended);
+        buf_fini(&t->hard_link);
         archive__sparse_fini(&t->sparse);
         free(t);
 }
@@ -45,6 +47,11 @@ void archive__tar_free(struct archive__tar *t)
 uint64_t archive__tar_end(const struct archive__tar *t)
 {
         return t->end;
+}
+
+struct str archive__tar_hard_link(const struct archive__tar *t)
+{
+        return t->hard_link.n > 0 ? buf_str(&t->hard_link) : STR_NONE;
 }
 
 /* Goes past the rest of a member. Some writers leave out the padding of the last one. */
@@ -201,9 +208,11 @@ static struct err *next_entry(struct archive__tar *t, unsigned char *h, char *re
 
                 TRY(archive__stream_read(t->s, h, TAR_BLOCK, &n));
                 end = is_zero(h, n); /* the zeros may be missing, or be fewer than a block */
+                if (n == 0 && t->s->has_garbage) /* the header of the next gzip member or LZ4 frame is damaged */
+                        return err_new(ERR_CORRUPT, "compressed data is damaged before the end of the TAR");
                 if (end && extended == 0) {
                         *ret_end = true;
-                        return NULL;
+                        return archive__stream_verify(t->s);
                 }
                 if (end || n < TAR_BLOCK)
                         return err_new(ERR_CORRUPT, "archive is cut off");
@@ -272,6 +281,10 @@ struct err *archive__tar_next(struct archive__tar *t, struct archive_member *ret
                         name_of_header(t, h);
                 TRY(buf_err(&t->name));
                 TRY(begin_data(t, h, type, size));
+                if (type == '1' && t->hard_link.n == 0) {
+                        buf_adds(&t->hard_link, buf_str(&t->name));
+                        TRY(buf_err(&t->hard_link));
+                }
                 if (!is_file(t, type))
                         continue;
                 if (t->name.n > ARCHIVE_NAME_MAX)

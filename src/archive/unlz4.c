@@ -76,6 +76,7 @@ static struct err *begin_frame(struct archive__stream *s, struct unlz4 *u)
                 TRY(archive__stream_take(s, h, 4, &got));
                 if (got < 4 || (le32(h) != MAGIC && (le32(h) & ~15u) != MAGIC_SKIP)) {
                         u->ended = true; /* padding, as the lz4 command has it */
+                        s->has_garbage = got > 0 && h[0] != 0;
                         return got == 0 || s->made > 0 ? NULL : err_new(ERR_CORRUPT, "lz4: no frame");
                 }
                 if (le32(h) == MAGIC)

@@ -394,7 +394,8 @@ static int explain_unlisted(struct cli *c, const struct cli_uri *u, const char *
         const struct orlop_call call = { .method = "GET",
                                          .path = buf_cstr(&path),
                                          .query = buf_cstr(&t.query) };
-        if (call.path && call.query && archive_format_of_name(str_of(u->object)) != ARCHIVE_NONE)
+        bool asks = call.path && call.query && archive_format_of_name(str_of(u->object)) != ARCHIVE_NONE;
+        if (asks)
                 code = orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e);
         if (code == ORLOP_NOT_FOUND && strstr(e.message, "not found in archive"))
                 cli__error("%s has too many members to be listed: the index of a shard is limited "
@@ -404,6 +405,8 @@ static int explain_unlisted(struct cli *c, const struct cli_uri *u, const char *
                            uri, ARCHIVE_INDEX_MAX >> 20);
         else if (code != ORLOP_OK && code != ORLOP_INVALID)
                 return cli__fail(&e, "list the members of %s", uri);
+        else if (asks && code == ORLOP_INVALID)
+                cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive: %s", uri, e.message);
         else
                 cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive", uri);
         return CLI_FAILED;

@@ -358,11 +358,13 @@ const void *orlop_batch_item(const struct orlop_batch *x, size_t i, size_t *ret_
 void orlop_batch_free(struct orlop_batch *x);
 
 /* The files of a shard that is in memory: TAR, TGZ, TAR.LZ4 or ZIP. Directories and links are skipped. Compressed members are
- * unpacked into additional memory. Uncompressed members are not read, so their ZIP CRCs are not verified. */
+ * unpacked into additional memory. All checksums of the archive are verified. */
 struct orlop_shard;
 /* `archive` must outlive *ret. INVALID: it has an unknown format, or is damaged or truncated. */
 enum orlop_code orlop_shard_open(const void *archive, size_t size, struct orlop_shard **ret,
                                  struct orlop_error *ret_error);
+/* INVALID: the shard has a hard link, which was skipped although `tar x` would restore it as a file. */
+enum orlop_code orlop_shard_check_links(const struct orlop_shard *s, struct orlop_error *ret_error);
 size_t orlop_shard_count(const struct orlop_shard *s);
 struct orlop_member {
         const char *name; /* the bytes in the archive, followed by a NUL */

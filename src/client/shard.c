@@ -13,6 +13,7 @@ struct file {
 struct orlop_shard {
         const char *archive;
         struct buf files, names, unpacked;
+        struct err *links; /* why the files are incomplete, or null */
 };
 
 static struct err *read_archive(void *arg, uint64_t offset, void *p, size_t n)
@@ -58,8 +59,10 @@ static struct err *list(struct orlop_shard *s, size_t size)
                 struct archive_member m;
                 bool end;
                 TRY(archive_reader_next(r, &m, &end));
-                if (end)
+                if (end) {
+                        s->links = archive_reader_check_links(r);
                         return err_first(buf_err(&s->files), buf_err(&s->names));
+                }
                 if (m.plain && (m.offset > size || m.size > size - m.offset))
                         return err_new(ERR_CORRUPT, "archive is cut off in " STR_FMT,
                                        STR_ARG(m.name));
@@ -71,8 +74,7 @@ static struct err *list(struct orlop_shard *s, size_t size)
                 buf_add(&s->files, &f, sizeof(f));
                 buf_adds(&s->names, m.name);
                 buf_addc(&s->names, '\0');
-                if (!m.plain)
-                        TRY(unpack(r, m.size, &s->unpacked));
+                TRY(m.plain ? archive_reader_verify(r) : unpack(r, m.size, &s->unpacked));
         }
 }
 
@@ -92,6 +94,11 @@ enum orlop_code orlop_shard_open(const void *archive, size_t size, struct orlop_
         }
         *ret = s;
         return ORLOP_OK;
+}
+
+enum orlop_code orlop_shard_check_links(const struct orlop_shard *s, struct orlop_error *ret_error)
+{
+        return s->links ? client__error(ret_error, ORLOP_INVALID, "%s", s->links->msg) : ORLOP_OK;
 }
 
 size_t orlop_shard_count(const struct orlop_shard *s)
@@ -119,5 +126,6 @@ void orlop_shard_free(struct orlop_shard *s)
         buf_fini(&s->files);
         buf_fini(&s->names);
         buf_fini(&s->unpacked);
+        err_free(s->links);
         free(s);
 }

@@ -250,6 +250,7 @@ static struct err *each_sample(struct pass *p, struct sample *s, struct flow_spo
                 struct archive_member head;
                 size_t n;
                 TRY(archive_reader_next(r, &head, &end));
+                TRY(archive_reader_check_links(r));
                 const struct member *first = members_of(s, &n);
                 if (n > 0 && (end || !str_eq(key_of(head.name), key_of(first->head.name)))) {
                         TRY(finish_sample(p, s));

@@ -171,12 +171,13 @@ static struct err *read_kept(const struct flow_object *o, struct archive_index *
 }
 
 /* Its first bytes will do. */
-static struct err *count_kept(const struct flow_object *o, uint32_t *ret)
+static struct err *count_kept(const struct flow_object *o, uint32_t *ret, bool *ret_unverified)
 {
         char head[ARCHIVE_INDEX_HEAD];
         if (o->meta.size < sizeof(head))
                 return err_new(ERR_CORRUPT, "archive index: too short");
         TRY(flow_object_read(o, 0, head, sizeof(head)));
+        *ret_unverified = archive_index_is_unverified(head);
         return archive_index_peek(head, ret) ? NULL : err_new(ERR_CORRUPT, "archive index: unknown format");
 }
 
@@ -198,10 +199,11 @@ struct err *flow__shard_load(struct node *n, const struct bucket *b, struct str 
         struct str custom = o.meta.custom;
         *ret_state = str_eq(store_custom_get(custom, STR("name")), name) ? FLOW_INDEX_STALE : FLOW_INDEX_NONE;
         if (*ret_state == FLOW_INDEX_STALE && str_eq(store_custom_get(custom, STR("stamp")), flow__stamp_text(stamp, of))) {
+                bool unverified = false;
                 e = flow_object_decrypt(n, b, name, &o);
                 if (e == NULL)
-                        e = ret != NULL ? read_kept(&o, &ix) : count_kept(&o, ret_members);
-                *ret_state = e == NULL ? FLOW_INDEX_GOOD : FLOW_INDEX_DAMAGED;
+                        e = ret != NULL ? read_kept(&o, &ix) : count_kept(&o, ret_members, &unverified);
+                *ret_state = e != NULL ? FLOW_INDEX_DAMAGED : unverified ? FLOW_INDEX_STALE : FLOW_INDEX_GOOD;
                 if (e != NULL)
                         log_err(LOG_WARN, LOG_FOLDER, e, "index of shard " STR_FMT ": rebuilding it", STR_ARG(name));
         }

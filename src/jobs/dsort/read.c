@@ -238,8 +238,11 @@ static struct err *read_members(struct reading *r, enum archive_format f)
         TRY(archive_reader_new(f, &src, &r->reader));
         while (!end) {
                 TRY(archive_reader_next(r->reader, &m, &end));
-                if (!end)
-                        TRY(take_member(r, &m));
+                TRY(archive_reader_check_links(r->reader));
+                if (end)
+                        break;
+                TRY(take_member(r, &m));
+                TRY(archive_reader_verify(r->reader));
         }
         return NULL;
 }
