@@ -137,6 +137,16 @@ class Tab:
             expect(self.page.locator(".toast")).to_have_text(done)
         return command
 
+    def upload(self, *paths):
+        """Uploads files, or one folder."""
+        with self.page.expect_file_chooser() as chooser:
+            self.click("Upload folder" if paths[0].is_dir() else "Upload files")
+        chooser.value.set_files(paths)
+
+    def close_uploads(self):
+        for button in reversed(self.page.get_by_role("button", name="Close the upload").all()):
+            button.click()
+
     def download(self, click):
         with self.page.expect_download() as started:
             click()

@@ -1,4 +1,4 @@
-"""One browser and one cluster for all tests. A script error or a refusal by the content security policy fails a test."""
+"""One browser for all tests, and shared clusters. A script error or a refusal by the content security policy fails a test."""
 
 import shutil
 
@@ -6,7 +6,8 @@ import pytest
 from playwright.sync_api import expect, sync_playwright
 
 from bed import Bed, Tab
-from lib.orlop import PATIENCE
+from lib.fixtures import Account
+from lib.orlop import PATIENCE, Cluster
 
 FLAGS = ["--disable-gpu", "--disable-quic", "--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
 expect.set_options(timeout=PATIENCE * 1000)
@@ -60,3 +61,26 @@ def admin(admin_tab):
     yield admin_tab
     admin_tab.open("nowhere")  # nothing polls here
     assert not admin_tab.errors
+
+
+@pytest.fixture(scope="module")
+def root():
+    """The administrator of a default cluster of three with TLS, which the tests of one file share."""
+    with Cluster(proxies=0, targets=0, both=3, args=["--loops", 1], secure=True) as cluster:
+        yield Account(cluster.rebalanced(), "admin", cluster.access.token)
+
+
+@pytest.fixture(scope="module")
+def root_tab(browser, root):
+    opened = new_tab(browser, root.cluster.members[0].node.url).sign_in(root.token)
+    yield opened
+    opened.page.close()
+
+
+@pytest.fixture
+def tab(root_tab):
+    """The tab of `root`."""
+    root_tab.errors.clear()
+    yield root_tab
+    root_tab.open("nowhere").sees("no such page")
+    assert not root_tab.errors

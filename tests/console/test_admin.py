@@ -159,9 +159,13 @@ def test_users_roles_and_keys(admin, bed):
     assert role("writers") == {**role("same"), "name": "writers"}
     bed.orlop("role", "set", "same", "--bucket", "checkpoints=GET,PUT", "--bucket", "teams=su", "--all", "rw,CREATE-BUCKET", "--prefix", "landscapes/a=ro")
     admin.open("users").open("roles")
-    for name in ("vision", "same"):  # saving without a change loses nothing
+    for name in ("vision", "same"):  # saving the same description loses nothing
         before = role(name)
         admin.click(f"Edit {name}")
+        admin.submit("Save", "Nothing was changed")
+        admin.click(f"Edit {name}")
+        admin.fill({"Description": "other"})
+        admin.fill({"Description": before.get("desc", "")})
         admin.submit("Save", "Role saved")
         assert role(name) == before
     admin.check("roles")

@@ -101,7 +101,7 @@ def test_upload_download_share_delete(admin, bed, tmp_path):
     assert bed.s3("GET", "inbox", "set/a.txt") == b"a"
     admin.click("Replace 3 objects")
     admin.sees("Uploaded 3 of 3 files")
-    admin.click("Close the uploads")
+    admin.click("Close the upload")
 
     admin.click("set/", "link")
     assert admin.download(lambda: admin.click("Download a.txt")) == ("a.txt", b"new")
@@ -149,7 +149,7 @@ def test_cloud_bucket(tabs, tmp_path):
                 tab.click("Upload files")
             chooser.value.set_files(tmp_path / "b.txt")
             tab.sees("Uploaded 1 of 1 file")
-            tab.click("Close the uploads")
+            tab.click("Close the upload")
             assert cloud.wire().names("far") == ["docs/a.txt", "docs/b.txt"]
             tab.click("Delete b.txt")
             tab.sees("permanently, also in the cloud")

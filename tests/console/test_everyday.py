@@ -1,12 +1,10 @@
-"""Folders, order and search, the position in a view, and forms that change only what was edited."""
+"""Folders, order and search, and the position in a view."""
 
 import io
-import json
 import zipfile
 
 from playwright.sync_api import expect
 
-from bed import orlop
 from lib.orlop import Node
 
 
@@ -62,40 +60,6 @@ def test_order_search_and_place(tabs):
         expect(tab.main.get_by_role("searchbox")).to_have_value("needle")
         tab.click("Select all", "checkbox")
         tab.check("search")
-        tab.page.close()
-
-
-def test_forms_change_only_what_was_edited(tabs):
-    """Another administrator makes a change while each dialog is open."""
-    with Node(args=["--loops", 1]) as node:
-        tab, group = tabs(node.url), "CN=ml,OU=groups"
-
-        def run(line):
-            return orlop(node.url, *line.split(), stdin="x")
-
-        def edit(button, meanwhile, fields, done):
-            tab.click(button)
-            expect(tab.dialog).to_be_visible()
-            tab.fill(fields)
-            run(meanwhile)
-            tab.submit("Save", done)
-
-        for line in "mb data", "put - data/x", f"role add team --bucket data=ro --group {group}", "user add ann":
-            run(line)
-        tab.open("roles")
-        edit("Edit team", f"role set team --group {group}", {"Description": "ML"}, "Role saved")
-        role = next(r for r in map(json.loads, run("role ls --json").splitlines()) if r["name"] == "team")
-        assert (role["desc"], role["groups"]) == ("ML", [group]) and not role.get("buckets"), role
-        tab.open("users")
-        edit("Edit ann", "user set ann --role team", {"New password": "correct horse"}, "User saved")
-        assert "team" in run("user ls")
-        tab.open("settings", bucket="data")
-        edit("Change quota", "quota set ais://data --size 12345", {"Objects": "7"}, "Quota saved")
-        quota = json.loads(run("quota ls --json"))
-        assert (quota["bytes"], quota["objects"]) == (12345, 7)
-        tab.open("object", bucket="data", key="x")
-        edit("Edit tags", "tags set ais://data/x theirs=1", {"Key 1": "ours"}, "Tags saved")
-        assert all(key in run("tags show ais://data/x") for key in ("theirs", "ours"))
         tab.page.close()
 
 

@@ -68,7 +68,7 @@ def test_node_down(admin, bed, tmp_path):
         admin.click("Upload files")
     chooser.value.set_files(tmp_path / "late.txt")
     admin.sees("Uploaded 1 of 1 file")
-    admin.click("Close the uploads")
+    admin.click("Close the upload")
     assert admin.download(lambda: admin.click("Download late.txt"))[1] == b"late"
     admin.open("jobs").sees("rebalance")
 

@@ -1,4 +1,4 @@
-// The commands for versions, tags and the S3 settings of buckets.
+// The commands for uploads, versions, tags and the S3 settings of buckets.
 import { command } from './format.js';
 
 const uri = (bucket, key) => `${bucket.uri}/${key}`;
@@ -18,7 +18,18 @@ function ruleOf({ id, prefix, days, versions, uploads }) {
   };
 }
 
+// paths: of the files, relative to the prefix. "put -r" leaves the name of its directory out, so the destination has that name.
+function upload(bucket, prefix, paths) {
+  const files = paths.filter(path => !path.includes('/')).map(path => `./${path}`);
+  const folders = new Set(paths.filter(path => path.includes('/')).map(path => path.split('/')[0]));
+  return [
+    ...(files.length ? [command('orlop put', files, uri(bucket, prefix))] : []),
+    ...[...folders].map(folder => command('orlop put -r', `./${folder}`, uri(bucket, `${prefix}${folder}/`))),
+  ].join(' && ');
+}
+
 export const commands = {
+  upload,
   setTags: (bucket, key, tags) => command(`orlop tags ${tags.length ? 'set' : 'rm'}`, uri(bucket, key), tags.map(tag => tag.join('='))),
   restoreVersion: (bucket, key, id) => command('orlop versions restore', uri(bucket, key), id),
   deleteVersion: (bucket, key, id) => command('orlop versions rm', uri(bucket, key), id),

@@ -8,12 +8,13 @@ const PART_SIZE = 32 * 1024 * 1024;
 const PARTS_MAX = 10_000;
 const TRIES = 5;
 
-// Items are { bucket, prefix, key, file, sent, state, error }; the states are waiting, sending, done, exists, failed and cancelled.
+// An upload is one drop or one choice of files: { id, bucket, prefix, items, control }. The newest comes first.
+// Items are { bucket, key, file, sent, state, error }; the states are waiting, sending, done, exists, skipped, failed and cancelled.
 export const uploads = shared([]);
 export const isPending = item => item.state === 'waiting' || item.state === 'sending';
 export const uploading = shared(false);
 let active = 0;
-let control = new AbortController();
+let count = 0;
 let redraw;
 
 function changed() {
@@ -29,6 +30,7 @@ async function retrying(send) {
     try {
       return await send();
     } catch (error) {
+      if (tries > 1 && error.status === 412) throw new Error('It exists now. An attempt whose response was lost may have stored it.');
       if (tries === TRIES || (error.status !== 503 && error.status !== 0)) throw error;
       await sleep(500 * 2 ** tries);
     }
@@ -69,10 +71,18 @@ async function send(item, signal) {
   return 'done';
 }
 
+function nextWaiting() {
+  for (const { items, control } of uploads.value.toReversed()) {
+    const item = items.find(one => one.state === 'waiting');
+    if (item) return { item, signal: control.signal };
+  }
+  return undefined;
+}
+
 async function work() {
   active++;
-  for (let item; (item = uploads.value.find(one => one.state === 'waiting'));) {
-    const { signal } = control;
+  for (let next; (next = nextWaiting());) {
+    const { item, signal } = next;
     item.state = 'sending';
     item.state = await send(item, signal).catch(error => {
       item.error = error.message;
@@ -91,27 +101,35 @@ function start() {
   for (let i = active; i < AT_ONCE; i++) work();
 }
 
-// files: [{ path, file }], with paths relative to the prefix.
+// files: [{ path, file }], with paths relative to the prefix. Earlier uploads stay on the list until their files are done or skipped.
 export function upload(bucket, prefix, files) {
-  const kept = uploads.value.every(item => item.state === 'done') ? [] : uploads.value;
-  uploads.set([...kept, ...files.map(({ path, file }) => ({ bucket, prefix, key: prefix + path, file, sent: 0, state: 'waiting' }))]);
+  if (!files.length) return;
+  const kept = uploads.value.filter(({ items }) => items.some(item => item.state !== 'done' && item.state !== 'skipped'));
+  const items = files.map(({ path, file }) => ({ bucket, key: prefix + path, file, sent: 0, state: 'waiting' }));
+  uploads.set([{ id: ++count, bucket, prefix, items, control: new AbortController() }, ...kept]);
   start();
 }
 
-// Sends the items of one state again. Those that exist are replaced.
-export function resend(state) {
-  for (const item of uploads.value) {
-    if (item.state === state) Object.assign(item, { state: 'waiting', sent: 0, replace: item.replace || state === 'exists' });
-  }
+// Sends these items again. Those that exist are replaced.
+export function resend(items) {
+  for (const item of items) Object.assign(item, { state: 'waiting', sent: 0, replace: item.replace || item.state === 'exists' });
+  uploads.set(uploads.value);
   start();
 }
 
-export function cancelUploads() {
-  for (const item of uploads.value) if (item.state === 'waiting') item.state = 'cancelled';
-  control.abort();
-  control = new AbortController();
+export function skip(items) {
+  for (const item of items) item.state = 'skipped';
+  uploads.set(uploads.value);
+}
+
+export function cancel(one) {
+  for (const item of one.items) if (item.state === 'waiting') item.state = 'cancelled';
+  one.control.abort();
+  one.control = new AbortController();
   changed();
 }
+
+export const dismiss = one => uploads.set(uploads.value.filter(other => other !== one));
 
 async function filesBelow(entry) {
   if (entry.isFile) return [{ path: entry.fullPath.slice(1), file: await new Promise((ok, fail) => entry.file(ok, fail)) }];
@@ -129,4 +147,4 @@ export async function droppedFiles(transfer) {
   return (await Promise.all(items.map(([entry, file]) => (entry ? filesBelow(entry) : { path: file.name, file })))).flat();
 }
 
-addEventListener('beforeunload', event => uploads.value.some(isPending) && event.preventDefault());
+addEventListener('beforeunload', event => uploads.value.some(({ items }) => items.some(isPending)) && event.preventDefault());

@@ -18,7 +18,7 @@ addEventListener('hashchange', close);
 export function toast(text, tone = 'good') {
   clearTimeout(timer);
   message.set({ text, tone });
-  timer = setTimeout(() => message.set(null), tone === 'good' ? 4000 : 12_000);
+  timer = setTimeout(() => message.set(null), tone === 'bad' ? 12_000 : 4000);
 }
 
 export const toastError = error => toast(capital(error.message), 'bad');
@@ -42,11 +42,13 @@ export function Dialog({ title, children }) {
 }
 
 // A Form in a Dialog. Afterwards it shows the message `done`, or calls then(result).
+// If run() resolves with false, the message says that nothing was changed.
 export function Action({ title, done, then, ...form }) {
   const mine = useRef(opened);
   function onDone(result) {
     if (mine.current === opened) close();
-    if (done) toast(done);
+    if (result === false) toast('Nothing was changed', 'info');
+    else if (done) toast(done);
     then?.(result);
   }
   return html`<${Dialog} title=${title}><${Form} ...${form} onDone=${onDone} onCancel=${close} /><//>`;

@@ -29,7 +29,8 @@ function valuesOf(form) {
 // run(values, report, edited) does the work, and may report(text) its progress. `edited` is the Set of the fields that the
 // user has touched; run() must leave the other settings as they are. command(values) is the equivalent command.
 // children are fields, or a function from the values to fields. `confirm` is a word that the user must type first.
-export function Form({ submit, danger, confirm, command, run, onDone, onCancel, children }) {
+// check() runs first, and prevents run() by failing.
+export function Form({ submit, danger, confirm, command, check, run, onDone, onCancel, children }) {
   const form = useRef();
   const edited = useRef(new Set());
   const [values, setValues] = useState({});
@@ -51,7 +52,9 @@ export function Form({ submit, danger, confirm, command, run, onDone, onCancel, 
     if (status.busy) return;
     setStatus({ busy: true });
     try {
-      const result = await run(valuesOf(form.current), progress => setStatus({ busy: true, progress }), edited.current);
+      const submitted = valuesOf(form.current);
+      await check?.();
+      const result = await run(submitted, progress => setStatus({ busy: true, progress }), edited.current);
       setStatus({});
       onDone?.(result);
     } catch (error) {

@@ -85,12 +85,13 @@ export function Delete({ bucket, selection, then }) {
     const uris = selection.filter(entry => Boolean(entry.folder) === folders).map(entry => `${bucket.uri}/${entry.key}`);
     return folders ? uris.map(uri => command(start, uri)) : uris.length ? [command(start, uris)] : [];
   });
-  function run(_, report) {
+  async function run(_, report) {
     let deleted = 0;
-    return walk(bucket, selection, control.signal, async entries => {
+    await walk(bucket, selection, control.signal, async entries => {
       await deleteMany(bucket, entries.map(entry => entry.key), control.signal);
       report(`${count(deleted += entries.length)} deleted…`);
     });
+    return deleted > 0;
   }
   return html`
     <${Action} title=${selection.length > 1 ? `Delete ${selection.length} items` : selection[0].folder ? 'Delete folder' : 'Delete object'}

@@ -21,8 +21,8 @@ function save(bucket, { algorithm, key }, { bucketKey }) {
   return call('PUT', bucket, undefined, { query, xml: tag('ServerSideEncryptionConfiguration', [rule]) });
 }
 
-const Edit = ({ bucket, data }) => html`
-  <${Action} title="Change encryption" submit="Save" done="Encryption saved"
+const Edit = ({ bucket, data, check }) => html`
+  <${Action} title="Change encryption" submit="Save" done="Encryption saved" check=${check}
     run=${ifEdited(values => save(bucket, values, data))} command=${({ algorithm, key }) => commands.encryption(bucket, algorithm, key)}>
     ${({ algorithm }) => html`
       <${Field} label="Encrypt new objects" name="algorithm" options=${ALGORITHMS} value=${data.algorithm}
@@ -33,5 +33,6 @@ const Edit = ({ bucket, data }) => html`
 export function Encryption({ bucket }) {
   const show = ({ algorithm, key }) => (algorithm ? on('Enabled', key ? `With the key ${key}` : 'With the master key') : OFF);
   return html`
-    <${Setting} title="Encryption" about="Encrypts new objects on disk." bucket=${bucket} result=${useLoad(() => load(bucket), [])} show=${show} edit=${Edit} />`;
+    <${Setting} title="Encryption" about="Encrypts new objects on disk." bucket=${bucket} result=${useLoad(() => load(bucket), [])}
+      show=${show} load=${load} edit=${Edit} />`;
 }

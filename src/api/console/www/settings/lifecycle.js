@@ -5,7 +5,8 @@ import { bytes, plural } from '../lib/format.js';
 import { call, callXml, children, tag, text, unlessMissing } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Button, Card, Name, Notice, Table } from '../parts/basics.js';
-import { Action, open } from '../parts/dialog.js';
+import { Action } from '../parts/dialog.js';
+import { conflict, openEditor } from '../parts/editor.js';
 import { Field } from '../parts/form.js';
 import { Loaded } from '../parts/states.js';
 
@@ -40,10 +41,8 @@ const scopeOf = ({ prefix, filters }) => (prefix || filters.length ? [prefix, ..
 
 const load = async bucket => children(await callXml('GET', bucket, undefined, { query }).catch(unlessMissing), 'Rule').map(ruleOf);
 
-// change(rules) gets the rules as they are now, as XML, and returns the new ones.
-async function update(bucket, change) {
-  const rules = change((await load(bucket)).map(rule => rule.xml));
-  await call(rules.length ? 'PUT' : 'DELETE', bucket, undefined, { query, xml: rules.length ? tag('LifecycleConfiguration', rules) : undefined });
+function save(bucket, rules) {
+  return call(rules.length ? 'PUT' : 'DELETE', bucket, undefined, { query, xml: rules.length ? tag('LifecycleConfiguration', rules) : undefined });
 }
 
 function xmlOf({ id, prefix, days, versions, uploads }) {
@@ -57,9 +56,9 @@ function xmlOf({ id, prefix, days, versions, uploads }) {
   ]);
 }
 
-const Add = ({ bucket, first }) => html`
-  <${Action} title="Add a lifecycle rule" submit="Add rule" done="Rule added"
-    run=${values => update(bucket, rules => [...rules, xmlOf(values)])} command=${values => commands.addRule(bucket, values, first)}>
+const Add = ({ bucket, data, check }) => html`
+  <${Action} title="Add a lifecycle rule" submit="Add rule" done="Rule added" check=${check}
+    run=${values => save(bucket, [...data.map(rule => rule.xml), xmlOf(values)])} command=${values => commands.addRule(bucket, values, !data.length)}>
     ${({ prefix, days, versions }) => html`
       <div class="fields"><${Field} label="Name" name="id" required /><${Field} label="Prefix" name="prefix" placeholder="All objects" /></div>
       <${Field} label="Delete objects after days" name="days" type="number" min="1" />
@@ -71,11 +70,17 @@ const Add = ({ bucket, first }) => html`
         <//>`}`}
   <//>`;
 
-const Remove = ({ bucket, rule, last }) => html`
-  <${Action} title="Remove the lifecycle rule" submit="Remove" done="Rule removed"
-    run=${() => update(bucket, rules => rules.filter(xml => xml !== rule.xml))} command=${() => commands.removeRule(bucket, last)}>
-    <p>The rule <strong><${Name} text=${rule.id} /></strong> stops applying. No objects are deleted.</p>
-  <//>`;
+function Remove({ bucket, rule, data, check }) {
+  const rest = data.map(one => one.xml).filter(xml => xml !== rule.xml);
+  function run() {
+    if (rest.length === data.length) throw conflict();
+    return save(bucket, rest);
+  }
+  return html`
+    <${Action} title="Remove the lifecycle rule" submit="Remove" done="Rule removed" check=${check} run=${run} command=${() => commands.removeRule(bucket, !rest.length)}>
+      <p>The rule <strong><${Name} text=${rule.id} /></strong> stops applying. No objects are deleted.</p>
+    <//>`;
+}
 
 export function Lifecycle({ bucket }) {
   const result = useLoad(() => load(bucket), []);
@@ -86,10 +91,10 @@ export function Lifecycle({ bucket }) {
     {
       title: 'Actions',
       class: 'bare actions',
-      cell: rule => html`<${Button} kind="quiet" icon="trash" label="Remove the rule ${rule.id}" onClick=${() => open(Remove, { bucket, rule, last: result.data.length === 1 })} />`,
+      cell: rule => html`<${Button} kind="quiet" icon="trash" label="Remove the rule ${rule.id}" onClick=${() => openEditor(() => load(bucket), Remove, { bucket, rule })} />`,
     },
   ];
-  const add = html`<${Button} icon="plus" disabled=${!result.data} onClick=${() => open(Add, { bucket, first: result.data.length === 0 })}>Add a rule<//>`;
+  const add = html`<${Button} icon="plus" disabled=${!result.data} onClick=${() => openEditor(() => load(bucket), Add, { bucket })}>Add a rule<//>`;
   return html`
     <${Card} title="Lifecycle" about="Deletes objects and versions when they reach an age." flush actions=${add}>
       <${Loaded} result=${result}>

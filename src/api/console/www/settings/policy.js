@@ -24,8 +24,8 @@ function isPublic(text) {
 const load = bucket => call('GET', bucket, undefined, { query }).then(response => JSON.parse(response.responseText), unlessMissing);
 const save = (bucket, text) => (parsePolicy(text) ? call('PUT', bucket, undefined, { query, body: text }) : call('DELETE', bucket, undefined, { query }));
 
-const Edit = ({ bucket, data }) => html`
-  <${Action} title="Change the bucket policy" submit="Save" done="Policy saved"
+const Edit = ({ bucket, data, check }) => html`
+  <${Action} title="Change the bucket policy" submit="Save" done="Policy saved" check=${check}
     run=${ifEdited(({ policy }) => save(bucket, policy))} command=${({ policy }) => commands.policy(bucket, policy?.trim())}>
     ${({ policy }) => html`
       <${Field} label="Policy" name="policy" rows="12" value=${data ? JSON.stringify(data, null, 2) : ''}
@@ -39,5 +39,5 @@ export function Policy({ bucket }) {
     : html`<${Badge}>None<//>`);
   return html`
     <${Setting} title="Policy" about="Allows or denies access in addition to roles." bucket=${bucket} result=${useLoad(() => load(bucket), [])}
-      show=${show} edit=${Edit} />`;
+      show=${show} load=${load} edit=${Edit} />`;
 }

@@ -16,6 +16,8 @@ async function load({ name, provider }) {
   return (await get('orlop/quotas')).find(({ bucket }) => bucket?.name === name && bucket.provider === provider && !bucket.namespace.name) ?? {};
 }
 
+const loadLimits = async bucket => ({ ...await load(bucket), used: undefined });
+
 function commandOf(bucket, values) {
   const limits = limitsOf(values);
   const size = limits.bytes && limits.bytes % GIB === 0 ? `${limits.bytes / GIB}GiB` : String(limits.bytes);
@@ -28,8 +30,8 @@ const save = ({ name, provider }, limits, edited) => act('POST', 'orlop', 'set-q
   objects: edited.has('objects') ? limits.objects : undefined,
 });
 
-const Edit = ({ bucket, data }) => html`
-  <${Action} title="Change the quota" submit="Save" done="Quota saved" command=${values => commandOf(bucket, values)}
+const Edit = ({ bucket, data, check }) => html`
+  <${Action} title="Change the quota" submit="Save" done="Quota saved" check=${check} command=${values => commandOf(bucket, values)}
     run=${ifEdited((values, edited) => save(bucket, limitsOf(values), edited))}>
     <p class="muted">Writes beyond a limit are refused. An empty field means no limit.</p>
     <div class="fields">
@@ -46,4 +48,5 @@ function show({ bytes: size, objects, used }) {
 }
 
 export const Quota = ({ bucket }) => html`
-  <${Setting} title="Quota" about="Limits the size and the number of objects." bucket=${bucket} result=${useLoad(() => load(bucket), [])} show=${show} edit=${Edit} />`;
+  <${Setting} title="Quota" about="Limits the size and the number of objects." bucket=${bucket} result=${useLoad(() => load(bucket), [])}
+    show=${show} load=${loadLimits} edit=${Edit} />`;

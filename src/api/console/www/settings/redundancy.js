@@ -1,7 +1,7 @@
 // How many copies a bucket keeps, and what that costs.
 import { html } from '../vendor/preact.js';
 import { command } from '../lib/format.js';
-import { act, get } from '../lib/native.js';
+import { act, bucketProps, get } from '../lib/native.js';
 import { describeRedundancy, explainRedundancy, REDUNDANCIES, redundancyLabel } from '../lib/redundancy.js';
 import { useLoad } from '../lib/state.js';
 import { Notice } from '../parts/basics.js';
@@ -21,8 +21,10 @@ export function RedundancyField({ value, chosen = value }) {
   return html`<${Field} label="Redundancy" name="redundancy" options=${options} value=${value} hint=${explainRedundancy(chosen, useTargetCount())} />`;
 }
 
-const Edit = ({ bucket, data: { redundancy: now = '1' } }) => html`
-  <${Action} title="Change redundancy" submit="Save" done="Redundancy changed"
+const load = async bucket => (await bucketProps(bucket)).redundancy ?? '1';
+
+const Edit = ({ bucket, data: now, check }) => html`
+  <${Action} title="Change redundancy" submit="Save" done="Redundancy changed" check=${check}
     run=${ifEdited(({ redundancy }) => act('PATCH', bucket.path, 'set-bprops', { redundancy }))}
     command=${({ redundancy }) => command('orlop bucket props set', bucket.uri, `redundancy=${redundancy}`)}>
     ${({ redundancy = now }) => html`
@@ -38,5 +40,5 @@ export function Redundancy({ bucket, props }) {
   const about = bucket.provider === 'ais' ? 'How many failures the objects survive.' : 'How many failures the cached copies survive. The cloud keeps the objects.';
   const show = () => html`<strong>${redundancyLabel(props)}</strong>${plain && html`<small>${explainRedundancy(props.redundancy ?? '1', targets)}</small>`}`;
   return html`
-    <${Setting} title="Redundancy" about=${about} bucket=${bucket} result=${{ data: props }} show=${show} edit=${Edit} />`;
+    <${Setting} title="Redundancy" about=${about} bucket=${bucket} result=${{ data: props }} show=${show} load=${load} edit=${Edit} />`;
 }

@@ -2,6 +2,7 @@
 import { html } from '../vendor/preact.js';
 import { commands } from '../lib/commands.js';
 import { plural } from '../lib/format.js';
+import { bucketProps } from '../lib/native.js';
 import { call, callXml, tag, text, unlessMissing } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Notice } from '../parts/basics.js';
@@ -9,12 +10,14 @@ import { Action } from '../parts/dialog.js';
 import { Field } from '../parts/form.js';
 import { OFF, on, Setting } from './setting.js';
 
-function EditVersioning({ bucket, data }) {
+const loadVersioning = async bucket => (await bucketProps(bucket)).versions ?? '';
+
+function EditVersioning({ bucket, data, check }) {
   const status = data === 'enabled' ? 'Suspended' : 'Enabled';
   const verb = data === 'enabled' ? 'Suspend' : 'Enable';
   const xml = tag('VersioningConfiguration', [tag('Status', status)]);
   return html`
-    <${Action} title="${verb} versioning" submit=${verb} danger=${data === 'enabled'} done="Versioning ${status.toLowerCase()}"
+    <${Action} title="${verb} versioning" submit=${verb} danger=${data === 'enabled'} done="Versioning ${status.toLowerCase()}" check=${check}
       run=${() => call('PUT', bucket, undefined, { query: { versioning: '' }, xml })} command=${() => commands.versioning(bucket, status)}>
       ${data === 'enabled'
         ? html`<${Notice} tone="warn">Data that is written from now on is lost when it is overwritten or deleted. Existing versions remain.<//>`
@@ -26,7 +29,7 @@ export function Versioning({ bucket, props }) {
   const show = state => (state === 'enabled' ? on('Enabled') : state ? html`<${Badge} tone="warn">Suspended<//>` : OFF);
   return html`
     <${Setting} title="Versioning" about="Keeps overwritten and deleted objects." bucket=${bucket} result=${{ data: props.versions ?? '' }}
-      show=${show} edit=${EditVersioning} />`;
+      show=${show} load=${loadVersioning} edit=${EditVersioning} />`;
 }
 
 const MODES = [['', 'None'], ['GOVERNANCE', 'Governance'], ['COMPLIANCE', 'Compliance']];
@@ -42,8 +45,8 @@ function saveLock(bucket, { mode, days }, years) {
   return call('PUT', bucket, undefined, { query: QUERY, xml: tag('ObjectLockConfiguration', [tag('ObjectLockEnabled', 'Enabled'), rule]) });
 }
 
-const EditLock = ({ bucket, data }) => html`
-  <${Action} title=${data ? 'Change the default retention' : 'Enable Object Lock'} submit="Save" done="Object Lock saved"
+const EditLock = ({ bucket, data, check }) => html`
+  <${Action} title=${data ? 'Change the default retention' : 'Enable Object Lock'} submit="Save" done="Object Lock saved" check=${check}
     run=${(values, _, edited) => (!data || edited.size > 0) && saveLock(bucket, values, !edited.has('days') && data?.years)}
     command=${({ mode, days }) => commands.lock(bucket, mode, days)}>
     ${({ mode }) => html`
@@ -60,5 +63,5 @@ export function ObjectLock({ bucket }) {
   const show = lock => (lock ? on('Enabled', lock.mode ? `${plural(lock.days, 'day')} in ${lock.mode.toLowerCase()} mode` : 'No default retention') : OFF);
   return html`
     <${Setting} title="Object Lock" about="Protects versions from deletion for a time." bucket=${bucket} result=${useLoad(() => loadLock(bucket), [])}
-      show=${show} edit=${EditLock} />`;
+      show=${show} load=${loadLock} edit=${EditLock} />`;
 }

@@ -26,9 +26,15 @@ const Start = () => html`
       ${kind === 'lifecycle' && html`<${Notice} tone="warn">Objects and versions that have expired are deleted now.<//>`}`}
   <//>`;
 
+async function stop(id) {
+  await act('PUT', 'cluster', 'stop', { ID: id });
+  const { state } = (await loadJobs(false)).find(job => job.id === id) ?? {};
+  if (state === 'done' || state === 'failed') throw new Error(`The job was not stopped, because it had already ${state === 'done' ? 'finished' : 'failed'}.`);
+}
+
 const Stop = ({ job }) => html`
   <${Action} title="Stop the job" submit="Stop" danger done="Job stopped"
-    run=${() => act('PUT', 'cluster', 'stop', { ID: job.id })} command=${() => command('orlop job stop', job.id)}>
+    run=${() => stop(job.id)} command=${() => command('orlop job stop', job.id)}>
     <p>The ${job.kind} job stops on all targets. What it has done is not undone, and the rest remains undone until you start it again.</p>
   <//>`;
 

@@ -7,7 +7,8 @@ import { bucketOf, call, get, listBuckets } from '../lib/native.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Button, Card, Name, Notice, Page, Table } from '../parts/basics.js';
 import { Action, open } from '../parts/dialog.js';
-import { Field, parsePolicy } from '../parts/form.js';
+import { openEditor } from '../parts/editor.js';
+import { Field, ifEdited, parsePolicy } from '../parts/form.js';
 import { Loaded } from '../parts/states.js';
 
 const FIELDS = { desc: ['desc'], clusters: ['all'], buckets: ['buckets', 'perms'], groups: ['groups'], policy: ['policy'] };
@@ -21,31 +22,30 @@ async function load() {
 }
 
 // The form edits the rules for this cluster. Those for other clusters and for namespaces are kept.
-function EditRole({ role, uuid, buckets }) {
+function EditRole({ data: role, check, uuid, buckets }) {
   const isHere = ({ bck }) => bck.namespace.uuid === uuid && !bck.namespace.name;
   const present = role?.buckets?.filter(isHere) ?? [];
   const known = new Map([...buckets, ...present.map(rule => rule.bck)].map(({ name, provider }) => [uriOf({ name, provider }), { name, provider }]));
   const general = role?.clusters?.find(rule => rule.id === uuid)?.perm ?? '0';
   const [rows, setRows] = useState([...present, {}]);
 
-  // The request replaces the role, so it is read again for the parts that were not edited.
-  async function save(values, _, edited) {
-    const current = role && await get(`authn/roles/${encode(role.name)}`);
+  // The request replaces the role. The parts that were not edited are sent as they are stored.
+  function save(values, edited) {
     const body = {
       name: role?.name ?? values.name,
       own_buckets: null, // the cluster's default
       desc: values.desc,
-      clusters: [{ id: uuid, perm: String(BigInt(values.all) | VIEW_CLUSTER) }, ...current?.clusters?.filter(rule => rule.id !== uuid) ?? []],
+      clusters: [{ id: uuid, perm: String(BigInt(values.all) | VIEW_CLUSTER) }, ...role?.clusters?.filter(rule => rule.id !== uuid) ?? []],
       buckets: [
         ...rulesOf(values).map(({ uri, perm }) => ({ bck: { ...known.get(uri), namespace: { uuid, name: '' } }, perm })),
-        ...current?.buckets?.filter(rule => !isHere(rule)) ?? [],
+        ...role?.buckets?.filter(rule => !isHere(rule)) ?? [],
       ],
       groups: groupsOf(values.groups),
       policy: parsePolicy(values.policy) ?? null, // an edit without this member keeps the policy
       replace: role && true,
     };
     for (const [member, fields] of Object.entries(FIELDS)) {
-      if (role && !fields.some(name => edited.has(name))) body[member] = current[member];
+      if (role && !fields.some(name => edited.has(name))) body[member] = role[member];
     }
     return role ? call('PUT', `authn/roles/${encode(role.name)}`, { body }) : call('POST', 'authn/roles', { body });
   }
@@ -61,7 +61,7 @@ function EditRole({ role, uuid, buckets }) {
   const levels = [['0', 'No access'], ...accessOptions()];
   const level = levels.find(([perm]) => (BigInt(perm) | VIEW_CLUSTER) === (BigInt(general) | VIEW_CLUSTER));
   return html`
-    <${Action} title=${role ? `Edit ${role.name}` : 'Add a role'} submit="Save" done="Role saved" run=${save} command=${commandOf}>
+    <${Action} title=${role ? `Edit ${role.name}` : 'Add a role'} submit="Save" done="Role saved" check=${check} run=${ifEdited(save)} command=${commandOf}>
       <div class="fields">
         ${!role && html`<${Field} label="Name" name="name" required />`}
         <${Field} label="Description" name="desc" value=${role?.desc} />
@@ -110,7 +110,7 @@ export function Roles() {
       title: 'Actions',
       class: 'bare actions',
       cell: role => !role.admin && html`
-        <${Button} kind="quiet" label="Edit ${role.name}" onClick=${() => open(EditRole, { ...result.data, role })}>Edit<//>
+        <${Button} kind="quiet" label="Edit ${role.name}" onClick=${() => openEditor(() => get(`authn/roles/${encode(role.name)}`), EditRole, result.data)}>Edit<//>
         <${Button} kind="quiet" icon="trash" label="Delete ${role.name}" onClick=${() => open(DeleteRole, { role })} />`,
     },
   ];

@@ -4,27 +4,27 @@ import { commands } from '../lib/commands.js';
 import { getTags, putTags } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Facts, Name } from '../parts/basics.js';
-import { Action, open } from '../parts/dialog.js';
-import { Field } from '../parts/form.js';
+import { Action } from '../parts/dialog.js';
+import { openEditor } from '../parts/editor.js';
+import { Field, ifEdited } from '../parts/form.js';
 import { Loaded } from '../parts/states.js';
 
 const TAGS_MAX = 10;
 const tagsOf = ({ keys = [], values }) => keys.map((key, i) => [key, values[i]]).filter(([key]) => key);
 
-// Applies the differences between `before` and `after` to the present tags.
-async function save(bucket, name, before, after) {
-  const [old, wanted, tags] = [new Map(before), new Map(after), new Map(await getTags(bucket, name))];
-  if (wanted.size < after.length) throw new Error('Two tags have the same key.');
-  for (const key of old.keys()) if (!wanted.has(key)) tags.delete(key);
-  for (const [key, value] of wanted) if (old.get(key) !== value) tags.set(key, value);
-  await putTags(bucket, name, [...tags]);
+function save(bucket, name, values, before) {
+  const tags = tagsOf(values);
+  const keyless = values.values.find((value, i) => value && !values.keys[i] && value !== before[i]?.[1]);
+  if (keyless) throw new Error(`The value “${keyless}” has no key.`);
+  if (new Map(tags).size < tags.length) throw new Error('Two tags have the same key.');
+  return putTags(bucket, name, tags);
 }
 
-function EditTags({ bucket, name, tags }) {
+function EditTags({ bucket, name, data: tags, check }) {
   const [rows, setRows] = useState(tags.length < TAGS_MAX ? [...tags, []] : tags);
   return html`
-    <${Action} title="Edit tags" submit="Save" done="Tags saved"
-      run=${values => save(bucket, name, tags, tagsOf(values))} command=${values => commands.setTags(bucket, name, tagsOf(values))}>
+    <${Action} title="Edit tags" submit="Save" done="Tags saved" check=${check}
+      run=${ifEdited(values => save(bucket, name, values, tags))} command=${values => commands.setTags(bucket, name, tagsOf(values))}>
       <p class="muted">To remove a tag, clear its key.</p>
       ${rows.map(([key, value], i) => html`
         <div class="fields"><${Field} label="Key ${i + 1}" name="keys[]" value=${key} /><${Field} label="Value ${i + 1}" name="values[]" value=${value} /></div>`)}
@@ -33,8 +33,9 @@ function EditTags({ bucket, name, tags }) {
 }
 
 export function Tags({ bucket, name }) {
-  const tags = useLoad(() => getTags(bucket, name), []);
-  const edit = tags.data && html`<${Button} onClick=${() => open(EditTags, { bucket, name, tags: tags.data })}>Edit tags<//>`;
+  const load = () => getTags(bucket, name);
+  const tags = useLoad(load, []);
+  const edit = tags.data && html`<${Button} onClick=${() => openEditor(load, EditTags, { bucket, name })}>Edit tags<//>`;
   const facts = list => list.map(pair => pair.map(text => html`<${Name} text=${text} />`));
   return html`
     <${Card} title="Tags" actions=${edit}>

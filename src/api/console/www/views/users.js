@@ -8,9 +8,15 @@ import { session } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Button, Card, Name, Notice, Page, Table } from '../parts/basics.js';
 import { Action, open } from '../parts/dialog.js';
-import { Check, Field } from '../parts/form.js';
+import { openEditor } from '../parts/editor.js';
+import { Check, Field, ifEdited } from '../parts/form.js';
 import { Icon } from '../parts/icon.js';
 import { Empty, Loaded } from '../parts/states.js';
+
+async function loadUser(id) {
+  const { roles } = await get(`authn/users/${encode(id)}`);
+  return { id, roles: roles.map(role => role.name) };
+}
 
 function save(user, { name, password, roles = [] }, edited) {
   if (!user) return call('POST', 'authn/users', { body: { id: name, pass: password, roles } });
@@ -22,18 +28,19 @@ function commandOf(user, { name, password, roles = [] }) {
   return command(user ? 'orlop user set' : 'orlop user add', user?.id ?? (name || 'NAME'), options);
 }
 
-function EditUser({ user }) {
+function EditUser({ data: user, check }) {
   const roles = useLoad(() => get('authn/roles'), [], { once: true });
-  async function run(values, _, edited) {
+  function run(values, edited) {
     if (!roles.data) throw new Error('The roles have not been loaded.');
-    if (edited.size) await save(user, values, edited);
+    return save(user, values, edited);
   }
   const checks = all => all.map(role => html`
-    <${Check} name="roles[]" value=${role.name} checked=${user?.roles.some(held => held.name === role.name)}>
+    <${Check} name="roles[]" value=${role.name} checked=${user?.roles.includes(role.name)}>
       <${Name} text=${role.name} /><small><${Name} text=${role.desc} /></small>
     <//>`);
   return html`
-    <${Action} title=${user ? `Edit ${user.id}` : 'Add a user'} submit="Save" done="User saved" run=${run} command=${values => commandOf(user, values)}>
+    <${Action} title=${user ? `Edit ${user.id}` : 'Add a user'} submit="Save" done="User saved" check=${check} run=${ifEdited(run)}
+      command=${values => commandOf(user, values)}>
       ${!user && html`<${Field} label="User name" name="name" required />`}
       <${Field} label=${user ? 'New password' : 'Password'} name="password" type="password" autocomplete="new-password" required=${!user}
         hint=${user && 'Leave it empty to keep the password. A new password ends the user’s tokens and temporary keys.'} />
@@ -82,7 +89,7 @@ const COLUMNS = [
     class: 'bare actions',
     cell: user => html`
       <a class="button quiet optional" href=${href('can', { user: user.id })}>Permissions</a>
-      ${!user.login && html`<${Button} kind="quiet" label="Edit ${nameOf(user)}" onClick=${() => open(EditUser, { user })}>Edit<//>`}
+      ${!user.login && html`<${Button} kind="quiet" label="Edit ${nameOf(user)}" onClick=${() => openEditor(() => loadUser(user.id), EditUser)}>Edit<//>`}
       <${Button} kind="quiet" label="${verb(user)} ${nameOf(user)}" onClick=${() => open(SwitchUser, { user })}>${verb(user)}<//>
       <${Button} kind="quiet" icon="trash" label="Delete ${nameOf(user)}" onClick=${() => open(DeleteUser, { user })} />`,
   },
