@@ -35,3 +35,42 @@ void redact_urls(char *text, size_t n)
                         redact_one(p + 3, until(p, end, " \"\\\n"));
         }
 }
+
+/* A longer host at the end of a text is taken for a password whose '@' was cut off. */
+#define HOST_MOST 128
+
+static void cut(char *from, const char *to)
+{
+        memmove(from, to, strlen(to) + 1);
+}
+
+/* p is where the authority of a link begins. */
+static void cut_user(char *p)
+{
+        size_t n = strcspn(p, "/?# ");
+        const char *colon = p[0] != '[' ? memchr(p, ':', n) : NULL;
+        bool has_password = colon != NULL && colon + 1 + strspn(colon + 1, "0123456789") < p + n;
+        const char *at = memrchr(p, '@', n);
+        if (at == NULL && has_password) /* it has a character that should have been escaped */
+                at = strrchr(p, '@');
+        if (at != NULL)
+                cut(p, at + 1);
+        else if (p[n] == '\0' && n > HOST_MOST)
+                *p = '\0';
+}
+
+void redact_links(char *text)
+{
+        size_t host = strcspn(text, "/ ");
+        bool bare = text[host] == '/' && (host == 0 || text[host - 1] != ':');
+        char *link = bare ? text : strstr(text, "://");
+        if (link == NULL)
+                return;
+        if (bare)
+                cut_user(text);
+        for (char *p = link; (p = strstr(p, "://")) != NULL; p += 3)
+                cut_user(p + 3);
+        char *query = link + strcspn(link, "?#");
+        const char *rest = strstr(query, " -> ");
+        cut(query, rest != NULL ? rest : "");
+}

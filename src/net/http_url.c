@@ -73,7 +73,7 @@ struct err *http_url_split(struct arena *a, struct str url, struct http_endpoint
         }
         bool tls = str_eq_nocase(scheme, STR("https"));
         if (!tls && !str_eq_nocase(scheme, STR("http")))
-                return err_new(ERR_INVALID, "URL \"" STR_FMT "\": expecting http or https", STR_ARG(url));
+                return err_new(ERR_INVALID, "URL with the scheme \"" STR_FMT "\": expecting http or https", STR_ARG(scheme));
         size_t n = until(text, "/?#");
         origin = str_printf(a, "%s://" STR_FMT, tls ? "https" : "http", (int)MIN(n, (size_t)1024), text.p);
         target = str_skip(text, n);
@@ -82,7 +82,7 @@ struct err *http_url_split(struct arena *a, struct str url, struct http_endpoint
                 return err_static(ERR_NO_MEMORY);
         TRY(http_endpoint_parse(origin, ret));
         if (str_find(ret->host, '[') >= 0 || str_find(ret->host, ']') >= 0)
-                return err_new(ERR_INVALID, "URL \"" STR_FMT "\": bad host", STR_ARG(url));
+                return err_new(ERR_INVALID, "URL \"" STR_FMT "\": bad host", STR_ARG(origin));
 
         char *out = arena_alloc(a, 3 * target.n + 2);
         size_t k = 0;

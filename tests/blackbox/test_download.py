@@ -239,3 +239,18 @@ def test_redirects_that_lead_inside(open_node, web):
 def test_bad_requests(wire, body, code):
     check_error(wire.request("POST", "/v1/download", json=body), (code,))
     check_error(wire.request("POST", "/v1/download", data=b""), (400,))
+
+
+@pytest.mark.parametrize("link", ["http://{host}/a.bin?sig=SECRET", "HTTP://{host}/a.bin?SECRET", "{host}/a.bin?a=b c&sig=SECRET", "http://{host}/a.bin#SECRET",
+                                  "http://me:SECRET@{host}/a.bin", "me:SECRET@{host}/a.bin", "ftp://me:SECRET@{host}/a.bin",
+                                  "http://" + "SECRET" * 50 + "@{host}/a.bin"], ids=range(8))
+@pytest.mark.parametrize("described", [False, True])
+def test_no_report_has_the_credentials_of_a_link(open_node, web, link, described):
+    """`orlop fetch` sends the link as the description."""
+    host = web.url.removeprefix("http://")
+    link = link.format(host=host)
+    job = start(open_node, "signed", link=link, **({"description": link} if described else {}))
+    report = end(open_node, job)
+    assert f"{host}/a.bin" in report["description"] and "SECRET" not in str(report)
+    jobs = open_node.request("GET", "/v1/cluster?what=qryxstats", json={"kind": "download"})
+    assert job in jobs.text and "SECRET" not in jobs.text

@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "base/redact.h"
 #include "jobs/core/names.h"
 
 #define MESSAGE_MAX ((size_t)8 << 20) /* of the JSON part */
@@ -338,6 +339,8 @@ static struct err *read_into(struct job_plan *p, const struct raw *r)
         if (!str_copy(p->node, sizeof(p->node), r->node))
                 return err_new(ERR_INVALID, "not a node's id");
         str_copy(p->ctlmsg, sizeof(p->ctlmsg), r->ctlmsg);
+        if (str_eq(r->kind, STR("download"))) /* releases up to 0.7.0 stored the whole link */
+                redact_links(p->ctlmsg);
         str_copy(p->user, sizeof(p->user), r->user);
         p->narrowing = r->narrowing;
         TRY(job__bck_read(r->bck, &p->bck));

@@ -423,7 +423,7 @@ static void fetch(struct fetch *f)
         if (e && f->link->url.n > 0) {
                 if (err_code(e) == ERR_TIMEOUT)
                         e = err_wrap(e, "timeout after %u attempts", MAX(tries, 1u));
-                struct str rest = f->link->url, shown = str_cut(&rest, '?'); /* behind it may be a signature */
+                struct str shown = download__redact(&f->arena, f->link->url);
                 e = err_wrap(e, STR_FMT, STR_ARG(shown));
         }
         download__end(d->info, f->thread, e ? DOWNLOAD_FAILED : o, e);

@@ -37,6 +37,8 @@ struct download_spec {
 MUST_CHECK struct err *download_spec_read(const json_t *request, struct download_spec *ret);
 /* Frees. */
 void download_spec_fini(struct download_spec *s);
+/* A copy of a link or description without credentials (base/redact.h). p null: out of memory. */
+struct str download__redact(struct arena *a, struct str text);
 
 /* ---- info.c: what is told of a part: the job's result ---- */
 

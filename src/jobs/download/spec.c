@@ -1,6 +1,7 @@
 /* jobs/download/spec.c: requests for downloads, as the wire has them: one link, many, or a template of links. See download.h.
  *
  * An object is called as the request says, else as the last part of its link's path. Two links for one name are an error, since one would be lost. */
+#include "base/redact.h"
 #include "jobs/download/download.h"
 
 #include "base/text.h"
@@ -200,14 +201,24 @@ static struct err *read_timeout(const json_t *request, struct download_spec *s)
         return NULL;
 }
 
-/* Who gives no description gets the wire's: from where to where. What is behind a '?' may be a signature. */
+struct str download__redact(struct arena *a, struct str text)
+{
+        char *copy = arena_alloc(a, text.n + 1);
+        if (copy == NULL)
+                return STR_NONE;
+        str_copy(copy, text.n + 1, text);
+        redact_links(copy);
+        return str_of(copy);
+}
+
+/* The default is AIStore's: from where to where. Other users of the bucket see the description. */
 static struct err *describe(struct download_spec *s, const struct raw *r)
 {
-        struct str rest = r->link.n > 0 ? r->link : r->template_text, from = str_cut(&rest, '?');
+        struct str from = download__redact(&s->arena, r->link.n > 0 ? r->link : r->template_text);
         char to[192];
         bck_text(&s->bck, to);
         if (r->description.n > 0)
-                s->description = r->description;
+                s->description = download__redact(&s->arena, r->description);
         else if (r->link.n > 0 && s->n > 0)
                 s->description = str_printf(&s->arena, STR_FMT " -> %s/" STR_FMT, STR_ARG(from), to, STR_ARG(s->links[0].name));
         else if (from.n > 0)
