@@ -30,7 +30,7 @@ const struct cli_option cli__replication_set_options[] = {
           "send commit markers with such names, for example .metadata, only after all earlier "
           "writes; requires --no-deletes; may be repeated",
           CLI_NOTHING },
-        { 0, "bandwidth", "SIZE", "maximum bytes per second, for all nodes together", CLI_NOTHING },
+        { 0, "bandwidth", "SIZE", "maximum bytes per second, for all nodes together; 0 removes the limit", CLI_NOTHING },
         { 0, "max-backlog", "N",
           "changes that a target queues before it falls back to comparing the bucket (default "
           "500000)",
@@ -40,6 +40,7 @@ const struct cli_option cli__replication_set_options[] = {
         { 0, "users", NULL,
           "also replicate the cluster's users, roles and access keys, and the bucket's owner",
           CLI_NOTHING },
+        { 0, "reset", NULL, "drop the earlier options that this command does not repeat", CLI_NOTHING },
         { 0, "allow-loss", NULL,
           "start even if that destroys locked versions, writes after a promotion, or most of the "
           "destination",
@@ -109,6 +110,18 @@ static struct err *write_destination(const struct cli_args *a, struct json_w *w)
         return NULL;
 }
 
+static void write_list(const struct cli_args *a, const char *option, const char *member, struct json_w *w)
+{
+        const char *text;
+        if (!cli_has(a, option))
+                return;
+        jw_array(w, member);
+        for (unsigned i = 0; (text = cli_opt_nth(a, option, i)) != NULL; i++)
+                jw_cstr(w, NULL, text);
+        jw_array_end(w);
+}
+
+/* Writes only the options that are given. The server keeps the others. */
 static struct err *write_wish(const struct cli_args *a, struct json_w *w)
 {
         const char *text;
@@ -124,17 +137,10 @@ static struct err *write_wish(const struct cli_args *a, struct json_w *w)
                 jw_bool(w, "settings", false);
         if (cli_has(a, "users"))
                 jw_bool(w, "users", true);
-        jw_array(w, "prefixes");
-        for (unsigned i = 0; (text = cli_opt_nth(a, "prefix", i)) != NULL; i++)
-                jw_cstr(w, NULL, text);
-        jw_array_end(w);
-        if (cli_has(a, "last")) { /* earlier releases refuse the member */
-                jw_array(w, "last");
-                for (unsigned i = 0; (text = cli_opt_nth(a, "last", i)) != NULL; i++)
-                        jw_cstr(w, NULL, text);
-                jw_array_end(w);
-        }
-        jw_object(w, "tags");
+        write_list(a, "prefix", "prefixes", w);
+        write_list(a, "last", "last", w);
+        if (cli_has(a, "tag"))
+                jw_object(w, "tags");
         for (unsigned i = 0; (text = cli_opt_nth(a, "tag", i)) != NULL; i++) {
                 struct str value = str_of(text);
                 AUTO_FREE char *key = str_dup(str_cut(&value, '='));
@@ -142,10 +148,16 @@ static struct err *write_wish(const struct cli_args *a, struct json_w *w)
                         return err_new(ERR_INVALID, "--tag %s: expected KEY=VALUE", text);
                 jw_str(w, key, value);
         }
-        jw_object_end(w);
-        jw_bool(w, "deletes", !cli_has(a, "no-deletes"));
-        jw_bool(w, "existing", !cli_has(a, "no-existing"));
-        jw_uint(w, "bandwidth", bandwidth);
+        if (cli_has(a, "tag"))
+                jw_object_end(w);
+        if (cli_has(a, "no-deletes"))
+                jw_bool(w, "deletes", false);
+        if (cli_has(a, "no-existing"))
+                jw_bool(w, "existing", false);
+        if (cli_has(a, "bandwidth"))
+                jw_uint(w, "bandwidth", bandwidth);
+        /* It is always sent, because a node that would drop the other options refuses the member. */
+        jw_bool(w, "reset", cli_has(a, "reset"));
         if (backlog > 0)
                 jw_uint(w, "max_backlog", backlog);
         jw_object_end(w);

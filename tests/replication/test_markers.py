@@ -262,9 +262,8 @@ def test_rules_that_would_separate_markers_from_their_files_are_refused(admin, b
     for option in "--no-existing", "--tag=a=b":
         assert "cannot be combined" in refusal("--no-deletes", "--last=.metadata", option)
     replicate("--no-deletes", "--last=.metadata")
-    assert "repeat --no-deletes and --last" in refusal("--bandwidth=10MiB")
-    admin.orlop("replication", "rm", bucket)
-    replicate("--no-deletes")
+    assert "cannot be combined" in refusal("--no-existing")
+    replicate("--reset", "--no-existing")
 
 
 @pytest.mark.parametrize("pattern", ["", "ais://runs/.metadata", "step-[0-9]/done", "*.done"])

@@ -216,33 +216,87 @@ struct wish {
         struct str profile, bucket;
         struct site_store store;
         json_t *prefixes, *tags, *last, *state;
-        bool deletes, existing, settings, users, allow_loss;
+        bool deletes, existing, settings, users, allow_loss, reset;
+        bool has_deletes, has_existing;
         uint64_t bandwidth;
         int64_t max_backlog;
 };
 
-/* One rule for each prefix. */
-static struct err *rules_of(struct arena *a, const struct wish *wish, struct s3_replication *ret)
+static bool have_same_tags(const struct s3_tags *a, const struct s3_tags *b)
 {
-        size_t count = MAX(json_array_size(wish->prefixes), 1u);
-        struct s3_tags tags = { .tags = arena_alloc(a, (json_object_size(wish->tags) + 1) * sizeof(*tags.tags)) };
+        bool same = a->n == b->n;
+        for (unsigned i = 0; same && i < a->n; i++)
+                same = str_eq(a->tags[i].key, b->tags[i].key) && str_eq(a->tags[i].value, b->tags[i].value);
+        return same;
+}
+
+/* PutBucketReplication can store rules that the options of `set` cannot express. */
+static bool differ_only_in_prefix(const struct s3_replication *r)
+{
+        for (const struct s3_replication_rule *first = r->rules, *rule = first; rule < first + r->n; rule++)
+                if (!rule->enabled || rule->markers != first->markers || rule->deletes != first->deletes ||
+                    rule->existing != first->existing || !have_same_tags(&rule->tags, &first->tags))
+                        return false;
+        return true;
+}
+
+static struct err *tags_of(struct arena *a, json_t *object, struct s3_tags *ret)
+{
         const char *key;
         json_t *value;
-        *ret = (struct s3_replication){ wish->profile, wish->bucket, arena_alloc(a, count * sizeof(*ret->rules)), (unsigned)count };
-        if (tags.tags == NULL || ret->rules == NULL)
+        *ret = (struct s3_tags){ .tags = arena_alloc(a, (json_object_size(object) + 1) * sizeof(*ret->tags)) };
+        if (ret->tags == NULL)
                 return err_static(ERR_NO_MEMORY);
-        json_object_foreach (wish->tags, key, value) {
+        json_object_foreach (object, key, value) {
                 if (!json_is_string(value) || key[0] == '\0')
                         return err_new(ERR_INVALID, "tags: expected an object of strings, without an empty key");
-                tags.tags[tags.n++] = (struct s3_tag){ str_of(key), json_str(value) };
+                ret->tags[ret->n++] = (struct s3_tag){ str_of(key), json_str(value) };
         }
+        return NULL;
+}
+
+/* One rule for each prefix. What the wish does not name is taken from `old`, which may have no rules. */
+static struct err *rules_of(struct arena *a, const struct wish *wish, const struct s3_replication *old, struct s3_replication *ret)
+{
+        struct s3_replication_rule rule = { .enabled = true, .markers = true, .deletes = true, .existing = true };
+        if (!differ_only_in_prefix(old))
+                return err_new(ERR_INVALID, "the bucket's replication rules differ in more than their prefixes: change them with "
+                                            "PutBucketReplication, or replace them all with --reset");
+        if (old->n > 0)
+                rule = old->rules[0];
+        if (wish->tags != NULL)
+                TRY(tags_of(a, wish->tags, &rule.tags));
+        if (wish->has_deletes)
+                rule.markers = rule.deletes = wish->deletes;
+        if (wish->has_existing)
+                rule.existing = wish->existing;
+        size_t count = MAX(wish->prefixes != NULL ? json_array_size(wish->prefixes) : old->n, 1u);
+        *ret = (struct s3_replication){ wish->profile, wish->bucket, arena_alloc(a, count * sizeof(*ret->rules)), (unsigned)count };
+        if (ret->rules == NULL)
+                return err_static(ERR_NO_MEMORY);
         for (size_t i = 0; i < count; i++) {
                 const json_t *prefix = json_array_get(wish->prefixes, i);
                 if (prefix != NULL && !json_is_string(prefix))
                         return err_new(ERR_INVALID, "prefixes: expected an array of strings");
-                ret->rules[i] = (struct s3_replication_rule){ json_str(prefix), tags, i + 1, true, wish->deletes, wish->deletes, wish->existing };
+                rule.prefix = wish->prefixes == NULL && old->n > 0 ? old->rules[i].prefix : json_str(prefix);
+                rule.priority = i + 1;
+                ret->rules[i] = rule;
         }
         return NULL;
+}
+
+static struct err *change_rules(struct arena *a, const struct wish *wish, struct site_config *c)
+{
+        AUTO_BUF struct buf xml = BUF_INIT;
+        struct s3_replication rules;
+        struct s3_fault fault;
+        if (c->xml.p != NULL && wish->prefixes == NULL && wish->tags == NULL && !wish->has_deletes && !wish->has_existing)
+                return NULL;
+        TRY(rules_of(a, wish, &c->rules, &rules));
+        s3_replication_write(&rules, &xml);
+        TRY(buf_err(&xml));
+        c->xml = str_arena(a, buf_str(&xml));
+        return s3_replication_read(a, c->xml, &c->rules, &fault) == S3_OK ? NULL : err_new(ERR_INVALID, "%s", fault.text);
 }
 
 static struct err *done(struct api_req *r, const char *what)
@@ -252,7 +306,8 @@ static struct err *done(struct api_req *r, const char *what)
         return NULL;
 }
 
-static struct err *read_wish(struct api_req *r, struct wish *ret_wish, struct site_config *ret)
+/* Members that the request does not name get the values of `c`. */
+static struct err *decode_wish(struct api_req *r, const struct site_config *c, struct wish *ret)
 {
         static const struct json_field fields[] = {
                 JSON_FIELD(struct wish, "profile", JSON_F_STR, profile),
@@ -263,25 +318,37 @@ static struct err *read_wish(struct api_req *r, struct wish *ret_wish, struct si
                 JSON_FIELD(struct wish, "prefixes", JSON_F_ARRAY, prefixes),
                 JSON_FIELD(struct wish, "tags", JSON_F_OBJECT, tags),
                 JSON_FIELD(struct wish, "last", JSON_F_ARRAY, last),
-                JSON_FIELD(struct wish, "deletes", JSON_F_BOOL, deletes),
-                JSON_FIELD(struct wish, "existing", JSON_F_BOOL, existing),
+                JSON_FIELD_SEEN(struct wish, "deletes", JSON_F_BOOL, deletes, has_deletes),
+                JSON_FIELD_SEEN(struct wish, "existing", JSON_F_BOOL, existing, has_existing),
                 JSON_FIELD(struct wish, "bandwidth", JSON_F_SIZE, bandwidth),
                 JSON_FIELD(struct wish, "max_backlog", JSON_F_INT, max_backlog),
                 JSON_FIELD(struct wish, "settings", JSON_F_BOOL, settings),
                 JSON_FIELD(struct wish, "users", JSON_F_BOOL, users),
                 JSON_FIELD(struct wish, "allow_loss", JSON_F_BOOL, allow_loss),
+                JSON_FIELD(struct wish, "reset", JSON_F_BOOL, reset),
                 JSON_FIELD(struct wish, "state", JSON_F_OBJECT, state),
         };
-        struct wish wish = { .profile = STR("default"),
-                             .deletes = true,
-                             .existing = true,
-                             .settings = true,
-                             .max_backlog = SITE_BACKLOG_DEFAULT };
-        AUTO_BUF struct buf xml = BUF_INIT;
-        struct s3_replication rules;
-        struct s3_fault fault;
+        *ret = (struct wish){ .profile = c->xml.p != NULL ? c->rules.profile : STR("default"),
+                              .store = c->store,
+                              .settings = c->settings,
+                              .users = c->users,
+                              .bandwidth = c->bandwidth,
+                              .max_backlog = (int64_t)c->max_backlog };
+        return api_value(r, fields, ARRAY_LEN(fields), "set-replication", ret);
+}
+
+/* keeps: a request for the bucket's present destination changes only the options that it names. */
+static struct err *read_wish(struct api_req *r, bool keeps, struct wish *ret_wish, struct site_config *ret)
+{
+        struct site_config c;
+        struct wish wish;
         TRY(check_bucket(r));
-        TRY(api_value(r, fields, ARRAY_LEN(fields), "set-replication", &wish));
+        TRY(flow_site_config(r->node, r->bucket->bid, r->arena, &c));
+        TRY(decode_wish(r, &c, &wish));
+        if (!keeps || wish.reset || !str_eq(wish.bucket, c.rules.bucket) || !str_eq(wish.profile, c.rules.profile)) {
+                c = (struct site_config){ .max_backlog = SITE_BACKLOG_DEFAULT, .settings = true };
+                TRY(decode_wish(r, &c, &wish));
+        }
         if (wish.max_backlog < 1 || wish.bandwidth > INT64_MAX || (wish.bandwidth > 0 && wish.bandwidth < BANDWIDTH_MIN))
                 return err_new(ERR_INVALID, "the backlog limit must be at least 1, and the bandwidth 0 (unlimited) or at least 128KiB");
         if (str_find(wish.profile, '/') >= 0)
@@ -289,31 +356,27 @@ static struct err *read_wish(struct api_req *r, struct wish *ret_wish, struct si
         if (wish.users && !wish.settings)
                 return err_new(ERR_INVALID, "users cannot be replicated without the settings");
         TRY(flow_site_check_store(r->snap, &wish.store));
-        TRY(rules_of(r->arena, &wish, &rules));
-        s3_replication_write(&rules, &xml);
-        TRY(buf_err(&xml));
-        struct site_config c = { .xml = str_arena(r->arena, buf_str(&xml)),
-                                 .store = wish.store,
-                                 .settings = wish.settings,
-                                 .users = wish.users,
-                                 .bandwidth = wish.bandwidth,
-                                 .max_backlog = (uint64_t)wish.max_backlog };
-        if (s3_replication_read(r->arena, c.xml, &c.rules, &fault) != S3_OK)
-                return err_new(ERR_INVALID, "%s", fault.text);
-        TRY(flow_site_read_last(wish.last, r->arena, &c));
+        TRY(change_rules(r->arena, &wish, &c));
+        if (wish.last != NULL)
+                TRY(flow_site_read_last(wish.last, r->arena, &c));
+        c.store = wish.store;
+        c.settings = wish.settings;
+        c.users = wish.users;
+        c.bandwidth = wish.bandwidth;
+        c.max_backlog = (uint64_t)wish.max_backlog;
         *ret_wish = wish;
         *ret = c;
         return NULL;
 }
 
 /* One step of a long operation. The client sends the response back as `state`. */
-static struct err *take_step(struct api_req *r,
+static struct err *take_step(struct api_req *r, bool keeps,
                              struct err *(*step)(struct node *, const struct bucket *,
                                                  const struct site_config *, json_t *))
 {
         struct wish wish = { .state = NULL };
         struct site_config c;
-        TRY(read_wish(r, &wish, &c));
+        TRY(read_wish(r, keeps, &wish, &c));
         AUTO_JSON json_t *state = wish.state != NULL ? json_deep_copy(wish.state) : json_object();
         TRY(step(r->node, r->bucket, &c, state));
         if (str_eq(site_text(state, "step"), STR("done")) && !site_flag(state, "dry_run"))
@@ -323,12 +386,12 @@ static struct err *take_step(struct api_req *r,
 
 static struct err *survey(struct api_req *r)
 {
-        return take_step(r, flow_site_survey);
+        return take_step(r, true, flow_site_survey);
 }
 
 static struct err *failback(struct api_req *r)
 {
-        return take_step(r, flow_site_failback);
+        return take_step(r, false, flow_site_failback);
 }
 
 static struct err *confirm(struct api_req *r)
@@ -344,7 +407,7 @@ static struct err *set(struct api_req *r)
 {
         struct wish wish = { .state = NULL };
         struct site_config c;
-        TRY(read_wish(r, &wish, &c));
+        TRY(read_wish(r, true, &wish, &c));
         TRY(flow_site_set(r->node, r->bucket, &c, wish.allow_loss ? SITE_ALLOW_LOSS : SITE_CHECK));
         return done(r, "changed (replication set)");
 }

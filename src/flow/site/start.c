@@ -49,12 +49,8 @@ static struct err *probe(struct starting *s)
 }
 
 /* Refuses rules under which the destination could have a commit marker without its files. */
-static struct err *check_markers(const struct starting *s, const struct site_config *c)
+static struct err *check_markers(const struct site_config *c)
 {
-        if (s->same_destination && s->old.nlast > 0 && c->nlast == 0)
-                return err_new(ERR_INVALID,
-                               "the replication has commit markers: repeat --no-deletes and "
-                               "--last, or run orlop replication rm first to do without them");
         for (unsigned i = 0; i < c->nlast; i++) {
                 struct str file = flow__file_of(c->last[i]);
                 if (file.n == 0 || str_find(file, '*') >= 0 || str_find(file, '?') >= 0)
@@ -93,7 +89,7 @@ static struct err *begin(struct starting *s, struct node *n, const struct bucket
         s->same_destination = s->old.xml.p != NULL &&
                               str_eq(s->old.rules.bucket, c->rules.bucket) &&
                               str_eq(s->old.rules.profile, c->rules.profile);
-        TRY(check_markers(s, c));
+        TRY(check_markers(c));
         s->next = *c;
         s->next.since_ns = s->same_destination ? s->old.since_ns : cluster_time_ns(n->cluster);
         TRY(flow__link_init(&s->link, n, snap, b, &s->next, &s->flow));

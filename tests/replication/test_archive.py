@@ -1,0 +1,41 @@
+"""Neither a change of the options nor the source's own clean-up deletes what an archive has."""
+
+NAMES = [f"step-{i}" for i in range(4)]
+
+
+def write(s3, bucket, *names):
+    for name in names:
+        s3.put_object(Bucket=bucket, Key=name, Body=b"weights")
+
+
+def options(admin, bucket):
+    row = admin.json("replication", "show", bucket)
+    return {key: row.get(key) for key in ("profile", "rules", "last", "bandwidth", "max_backlog", "addressing_style", "encryption")}
+
+
+def test_set_keeps_the_options_that_it_does_not_name(admin, bucket, cloud, replicate):
+    write(s3 := admin.s3(), bucket, "private", *NAMES)
+    replicate("--no-deletes", "--prefix=step-", "--prefix=log-", "--last=done", "--max-backlog=900", "--addressing-style=path", "--encryption=AES256")
+    s3.delete_object(Bucket=bucket, Key=NAMES[0])
+    before = options(admin, bucket)
+    replicate("--bandwidth=50MiB")
+    assert options(admin, bucket) == {**before, "bandwidth": 50 << 20}
+    assert sorted(cloud.names(bucket)) == NAMES
+    replicate("--prefix=step-", "--bandwidth=0")
+    assert options(admin, bucket) == {**before, "rules": before["rules"][:1]}
+    replicate("--reset", "--tag=a=b")
+    rule = {"enabled": True, "prefix": "", "tags": ["a=b"], "deletes": True, "version_deletes": True, "existing": True}
+    assert options(admin, bucket) == {"profile": "default", "rules": [rule], "last": [], "bandwidth": 0, "max_backlog": 500_000,
+                                      "addressing_style": None, "encryption": None}
+    admin.orlop("replication", "set", bucket, f"s3://{bucket}-other")
+    assert options(admin, bucket)["rules"] == [{**rule, "tags": []}]
+
+
+def test_set_does_not_flatten_rules_from_s3(admin, bucket, replicate):
+    rules = [{"Status": "Enabled", "Priority": i, "Filter": {"Prefix": status}, "DeleteMarkerReplication": {"Status": status},
+              "Destination": {"Bucket": f"arn:aws:s3:::{bucket}"}} for i, status in enumerate(["Enabled", "Disabled"], 1)]
+    admin.s3().put_bucket_replication(Bucket=bucket, ReplicationConfiguration={"Role": "arn:aws:iam:::role/default", "Rules": rules})
+    before = options(admin, bucket)
+    replicate("--bandwidth=1MiB")
+    assert "--reset" in admin.orlop("replication", "set", bucket, f"s3://{bucket}", "--prefix=x", status=1).stderr
+    assert options(admin, bucket) == {**before, "bandwidth": 1 << 20}
