@@ -23,7 +23,7 @@ static const struct cli_option version_change_options[] = { VERSION_ID_OPTION, O
 static const struct cli_option retention_options[] = { VERSION_ID_OPTION, BYPASS_OPTION, OPT_DRY_RUN, { 0 } };
 static const struct cli_option versions_rm_options[] = { BYPASS_OPTION, OPT_DRY_RUN, { 0 } };
 static const struct cli_option versions_restore_options[] = {
-        OPT_RECURSIVE("restore all names that begin with the URI to the time of --at"),
+        OPT_RECURSIVE("restore a bucket or directory to the time of --at"),
         { 0, "at", "TIME", "such as 2h, 3d, \"2026-12-24 06:44\" or 2026-12-24T06:44:00+01:00; UTC if it has no zone", CLI_NOTHING },
         { 0, "delete", NULL, "add delete markers to the objects that did not exist at that time", CLI_NOTHING },
         OPT_DRY_RUN,
@@ -315,7 +315,8 @@ static const struct cli_command commands[] = {
         { .name = "get", .synopsis = "URI [FILE|DIR|-]", .summary = "download objects to files",
           .details = "The default destination is the current directory. With -r, the part of the URI up to its last \"/\" is\n"
                      "left out of the file names. A file gets its final name only after it is complete and its checksum\n"
-                     "matches. If no object has the exact name, *, **, ? and [a-z] are wildcards; quote them.",
+                     "matches. If no object has the exact name, *, **, ? and [a-z] are wildcards; quote them.\n"
+                     "-r takes the object and the directory of that name. If neither exists, it takes all names that begin so.",
           .examples = "  orlop get ais://data/models/model.bin\n"
                       "  orlop get 'ais://data/train/*.jpg' ./pictures\n"
                       "  orlop get -r ais://data/train/ ./train\n"
@@ -335,7 +336,8 @@ static const struct cli_command commands[] = {
         { .name = "rm", .synopsis = "URI...", .summary = "delete objects",
           .details = "With -r, \"ais://data/train/\" means a directory and \"ais://data\" every object in the bucket. On a\n"
                      "terminal, -r and --glob ask for confirmation. In a script, --glob requires --force; -r requires it\n"
-                     "only if ORLOP_CAREFUL is set. Without its last \"/\", the URI is a prefix: run1 also matches run10/.",
+                     "only if ORLOP_CAREFUL is set. \"ais://data/run1\" means the object run1 and the directory run1/, and\n"
+                     "never run10/. A name that only begins other names is an error, also with --force.",
           .examples = "  orlop rm ais://data/a ais://data/b\n"
                       "  orlop rm -r ais://data/train/\n"
                       "  orlop rm --glob 'ais://data/*.tmp'",
@@ -356,7 +358,9 @@ static const struct cli_command commands[] = {
           .details = "Works like cp, and deletes each source after its copy is stored and verified. Within one bucket,\n"
                      "objects are renamed, and keep their ACL. A source is not deleted if its copy lacks its tags or lock.\n"
                      "With \"-\" or a device as the destination, the object is deleted once it has been written there.\n"
-                     "If two sources have the same destination, the second stays where it is and the command fails.",
+                     "If two sources have the same destination, the second stays where it is and the command fails.\n"
+                     "Unlike cp, mv moves a source into an existing directory even if the destination lacks the final \"/\",\n"
+                     "and -r never takes a partial name.",
           .examples = "  orlop mv ais://data/a ais://data/b",
           .options = mv_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_mv },
         { .name = "sync", .synopsis = "SOURCE DESTINATION", .summary = "copy new and changed files between directories and buckets",
@@ -477,7 +481,7 @@ static const struct cli_command commands[] = {
         { .name = "versions cat", .synopsis = "OBJECT VERSION", .summary = "write one version of an object to stdout",
           .examples = "  orlop versions cat ais://models/config.json 18f2a4c09b3e7d00 > old.json",
           .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_versions_cat },
-        { .name = "versions restore", .synopsis = "OBJECT VERSION | -r --at TIME BUCKET[/PREFIX]",
+        { .name = "versions restore", .synopsis = "OBJECT VERSION | -r --at TIME BUCKET[/FOLDER]",
           .summary = "restore a version, or a folder to a point in time",
           .details = "A restore copies a version to a new current version, and destroys none.\n"
                      "The copy has the version's data, metadata and tags. It is private, and has only the bucket's default retention.\n"
@@ -870,7 +874,8 @@ static const struct cli_command commands[] = {
           .section = "Replication to another site",
           .details = "The destination's endpoint and keys are an AWS profile on every node. The destination is created if it\n"
                      "does not exist. In an Orlop cluster it must be empty or demoted, and becomes a read-only replica.\n"
-                     "This replaces the bucket's earlier rules and limits, and starts a comparison of the whole bucket.",
+                     "For the same destination, options that are not repeated stay, except --allow-loss; --reset drops them.\n"
+                     "Each run starts a comparison of the whole bucket.",
           .examples = "  orlop replication set ais://data s3://data --aws-profile site-b\n"
                       "  orlop replication set ais://data s3://archive --aws-profile aws --prefix logs/ --no-deletes --bandwidth 50MiB",
           .options = cli__replication_set_options, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_replication_set },

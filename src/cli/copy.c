@@ -38,6 +38,16 @@ static int count_removal(struct cli_work *w, int code)
         return CLI_PARTIAL;
 }
 
+/* A move to the name of a folder goes into that folder. Otherwise, each move would replace the previous one. */
+static int enter_folder(const struct cli *c, const struct transfer *t, struct cli_uri *to)
+{
+        bool folder = false;
+        int code = t->remove && !t->several ? cli__is_folder(c, to, &folder) : CLI_OK;
+        if (folder)
+                memcpy(to->object + strlen(to->object), "/", 2);
+        return code;
+}
+
 /* ---- uploads ---- */
 
 struct upload {
@@ -167,6 +177,8 @@ static int upload(struct cli *c, const struct cli_args *a, bool remove)
         int code = cli__uri(a->pos[n], &u->to);
         if (!code)
                 code = cli__check_dry_bucket(c, &u->to.bucket);
+        if (!code)
+                code = enter_folder(c, &u->t, &u->to);
         if (code)
                 return code;
         struct err *e = cli__put_how(a, &arena, &u->how);
@@ -200,7 +212,9 @@ struct download {
         char pattern[ORLOP_OBJECT_MAX + 1]; /* only names that fit it; "": all */
         size_t cut; /* bytes of a name that are not part of the local path */
         struct transfer t;
-        bool found, warned; /* the listing had a name; one outside the named directory */
+        bool found;  /* the listing had a name */
+        bool folder; /* -r takes only the object and the folder of this name */
+        struct cli_selection selection;
         json_t *squeezed; /* as keys, the local paths of names with empty elements; null: none yet */
         bool (*add)(struct download *d, const struct orlop_entry *e);
 };
@@ -265,11 +279,11 @@ static bool found_entry(void *arg, const struct orlop_entry *e)
         struct download *d = arg;
         if (e->dir || (d->pattern[0] && !pattern_match(str_of(d->pattern), str_of(e->name))))
                 return true;
+        if (d->folder && !cli__in_folder(d->from.object, e->name, &d->selection))
+                return !cli__interrupted();
         d->found = true;
         if (!cli_filter_selects(&d->cli->filter, cli_prefix_relative(d->from.object, e->name)))
                 return !cli__interrupted();
-        if (!d->pattern[0])
-                cli__warn_overreach(d->from.object, e->name, &d->warned);
         atomic_fetch_add(&d->work.progress.total, 1);
         atomic_fetch_add(&d->work.progress.bytes_total, e->size);
         return d->add(d, e);
@@ -402,16 +416,26 @@ static size_t cut_of(const char *prefix)
         return slash ? (size_t)(slash - prefix) + 1 : 0;
 }
 
+/* A copy takes its source as the beginning of names if nothing has the whole name. A move never does. */
+static int choose_scope(struct download *d)
+{
+        struct orlop_info info;
+        d->folder = d->t.remove;
+        if (d->folder || d->pattern[0] || !cli__basename(d->from.object)[0])
+                return CLI_OK;
+        d->folder = !orlop_head(d->cli->h, &d->from.bucket, d->from.object, &info, NULL);
+        return d->folder ? CLI_OK : cli__is_folder(d->cli, &d->from, &d->folder);
+}
+
 /* Lists and queues; returns an exit code for a list that failed. */
 static int list_into(struct download *d)
 {
         struct orlop_error e;
         char uri[ORLOP_OBJECT_MAX + 256];
-        int refused = d->t.remove && !cli_has(d->t.args, "force") ? cli__confirm_overreach(d->cli, &d->from, &d->warned) : CLI_OK;
-        if (refused)
-                return refused;
         enum orlop_code code = orlop_list(d->cli->h, &d->from.bucket, d->from.object, NULL, ORLOP_LIST_RECURSIVE, found_entry, d, &e);
         if (!code && !d->found) {
+                if (cli__check_partial_name(&d->from, &d->selection, "name their folder, and select them with --include '/NAME*'"))
+                        return CLI_NOT_FOUND;
                 if (d->pattern[0])
                         cli__error("%s: no object has this name", orlop_uri_text(&d->from.bucket, d->pattern, uri, sizeof(uri)));
                 else
@@ -508,7 +532,7 @@ static int download(struct cli *c, const struct transfer *t, const char *uri, co
                 e = err_new(ERR_INVALID, "-r cannot be combined with \"-\", --range or --archpath");
         if (e)
                 return cli__usage(a, e);
-        code = recursive ? CLI_OK : check_named(d);
+        code = recursive ? choose_scope(d) : check_named(d);
         if (code || (!recursive && !cli_filter_selects(&c->filter, cli__basename(d->from.object))))
                 return code;
         e = cli__work_start(&d->work, c, a, to_stdout || !recursive ? 1 : jobs, download_item, d);
@@ -691,7 +715,8 @@ static bool feeds_itself(const struct remote *r)
 {
         if (r->edits && strcmp(r->to.object, r->from.from.object) == 0 && !cli__basename(r->to.object)[0])
                 return false;
-        return cli__same_bucket(&r->from.from.bucket, &r->to.bucket) && str_starts(str_of(r->to.object), str_of(r->from.from.object));
+        return cli__same_bucket(&r->from.from.bucket, &r->to.bucket) && str_starts(str_of(r->to.object), str_of(r->from.from.object)) &&
+               !(r->from.folder && cli_prefix_overreaches(r->from.from.object, r->to.object));
 }
 
 /* The checks that protect the sources of a move compare names, so a bucket must have only one. */
@@ -722,6 +747,10 @@ static int remote(struct cli *c, const struct transfer *t, const char *from, con
                 code = cli__uri(to, &r->to);
         if (!code)
                 code = cli__check_dry_bucket(c, &r->to.bucket);
+        if (!code && recursive)
+                code = choose_scope(&r->from);
+        if (!code && !recursive)
+                code = enter_folder(c, t, &r->to);
         if (code)
                 return code;
         if (t->remove)
@@ -802,11 +831,9 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                         return cli__usage(a, err_new(ERR_INVALID, "sources must all be local, or all be remote"));
         if (!to_remote && !from_remote)
                 return cli__usage(a, err_new(ERR_INVALID, "%s: source or destination must be a URI with a scheme, like ais://bucket/object", c->command));
-        bool moves_one = remove && to_remote && a->npos == 2 && !cli_has(a, "recursive");
-        int refused = moves_one ? cli__confirm_object_name(c, to, !cli_has(a, "force")) : CLI_OK;
-        if (refused || !from_remote)
-                return refused ? refused : upload(c, a, remove);
-        refused = cli__check_paths(a, remove);
+        if (!from_remote)
+                return upload(c, a, remove);
+        int refused = cli__check_paths(a, remove);
         if (refused)
                 return refused;
         warn_if_given(a, "checksum", "except on uploads");

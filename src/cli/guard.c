@@ -27,60 +27,38 @@ bool cli__claim(struct cli_work *w, json_t *claims, const char *source, const ch
 
 bool cli__is_source(const struct cli_args *a, const struct orlop_bucket *b, const char *object)
 {
-        bool recursive = cli_has(a, "recursive");
+        bool recursive = cli_has(a, "recursive"), moves = strcmp(a->command->name, "mv") == 0;
         for (unsigned i = 0; i + 1 < a->npos; i++) {
                 struct cli_uri u;
                 if (!recursive && !str_ends(str_of(a->pos[i]), str_of(object)))
                         continue;
                 if (!orlop_uri_parse(a->pos[i], &u.bucket, u.object, NULL) &&
                     cli__same_bucket(&u.bucket, b) &&
-                    (recursive ? str_starts(str_of(object), str_of(u.object))
+                    (recursive ? str_starts(str_of(object), str_of(u.object)) &&
+                                         !(moves && cli_prefix_overreaches(u.object, object))
                                : strcmp(object, u.object) == 0))
                         return true;
         }
         return false;
 }
 
-void cli__warn_overreach(const char *prefix, const char *name, bool *warned)
+bool cli__in_folder(const char *prefix, const char *name, struct cli_selection *s)
 {
-        const char *slash = strrchr(prefix, '/'), *last = slash ? slash + 1 : prefix;
-        bool can_be_directory = strcmp(last, ".") != 0 && strcmp(last, "..") != 0;
-        if (*warned || !can_be_directory || !cli_prefix_overreaches(prefix, name))
-                return;
-        cli__error("warning: the prefix \"%s\" also matches names such as \"%s\"; write \"%s/\" "
-                   "for the directory only",
-                   prefix, name, prefix);
-        *warned = true;
+        bool inside = !cli_prefix_overreaches(prefix, name);
+        s->any = s->any || inside;
+        if (!inside && !s->neighbor[0])
+                str_copy(s->neighbor, sizeof(s->neighbor), str_of(name));
+        return inside;
 }
 
-struct search {
-        const struct cli *cli;
-        const char *prefix;
-        bool found;
-};
-
-static bool look(void *arg, const struct orlop_entry *e)
+int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection *s, const char *remedy)
 {
-        struct search *s = arg;
-        if (cli_filter_selects(&s->cli->filter, cli_prefix_relative(s->prefix, e->name)))
-                cli__warn_overreach(s->prefix, e->name, &s->found);
-        return !s->found && !cli__interrupted();
-}
-
-int cli__confirm_overreach(const struct cli *c, const struct cli_uri *u, bool *warned)
-{
-        struct search s = { c, u->object, false };
-        struct orlop_error e;
-        if (c->dry || !c->tty_err || !isatty(STDIN_FILENO) || !cli__basename(u->object)[0])
+        char uri[ORLOP_OBJECT_MAX + 256];
+        if (s->any || !s->neighbor[0])
                 return CLI_OK;
-        if (orlop_list(c->h, &u->bucket, u->object, NULL, ORLOP_LIST_RECURSIVE, look, &s, &e) &&
-            !s.found)
-                return cli__fail(&e, "list %s", u->object);
-        *warned = s.found;
-        if (!s.found || cli__confirm("Move those objects too?"))
-                return CLI_OK;
-        cli__error("%s: nothing was moved", u->object);
-        return CLI_FAILED;
+        cli__error("%s: no object or folder has this name, and -r does not take partial names; for names such as \"%s\", %s",
+                   orlop_uri_text(&u->bucket, u->object, uri, sizeof(uri)), s->neighbor, remedy);
+        return CLI_NOT_FOUND;
 }
 
 /* "ais:/b/x", "ais//b/x", "asi://b/x", and a profile as mc and rclone write it: "lab/b/x", "lab:b". */
@@ -102,26 +80,19 @@ static bool note_any(void *found, const struct orlop_entry *e)
         return false;
 }
 
-int cli__confirm_object_name(const struct cli *c, const char *uri, bool ask)
+int cli__is_folder(const struct cli *c, const struct cli_uri *u, bool *ret)
 {
-        struct cli_uri u;
-        bool found = false;
-        if (orlop_uri_parse(uri, &u.bucket, u.object, NULL) || !cli__basename(u.object)[0])
+        struct orlop_error e;
+        char prefix[ORLOP_OBJECT_MAX + 2], uri[ORLOP_OBJECT_MAX + 256];
+        const char *last = cli__basename(u->object);
+        *ret = false;
+        if (!last[0] || strcmp(last, ".") == 0 || strcmp(last, "..") == 0 || strlen(u->object) == ORLOP_OBJECT_MAX)
                 return CLI_OK;
-        AUTO_FREE char *directory = cli__join(u.object, "");
-        /* A user who may not list gets no warning. */
-        if (!directory ||
-            orlop_list(c->h, &u.bucket, directory, NULL, 0, note_any, &found, NULL) !=
-                    ORLOP_CANCELLED ||
-            !found)
+        snprintf(prefix, sizeof(prefix), "%s/", u->object);
+        enum orlop_code code = orlop_list(c->h, &u->bucket, prefix, NULL, 0, note_any, ret, &e);
+        if (!code || *ret || code == ORLOP_DENIED)
                 return CLI_OK;
-        cli__error("warning: %s names an object; write %s/ for the directory of that name", uri,
-                   uri);
-        if (!ask || c->dry || !c->tty_err || !isatty(STDIN_FILENO) ||
-            cli__confirm("Write the object?"))
-                return CLI_OK;
-        cli__error("%s: nothing was moved", uri);
-        return CLI_FAILED;
+        return cli__fail(&e, "list %s", orlop_uri_text(&u->bucket, u->object, uri, sizeof(uri)));
 }
 
 int cli__check_paths(const struct cli_args *a, bool removes_source)

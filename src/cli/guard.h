@@ -9,13 +9,17 @@
 bool cli__claim(struct cli_work *w, json_t *claims, const char *source, const char *destination);
 /* Whether an object is one of the sources of cp or mv. Their last argument is the destination. */
 bool cli__is_source(const struct cli_args *a, const struct orlop_bucket *b, const char *object);
-/* Warns once, by *warned, if a listed name is outside the directory that the prefix seems to name. */
-void cli__warn_overreach(const char *prefix, const char *name, bool *warned);
-/* On a terminal, asks before objects outside that directory are moved. Returns an exit code. */
-int cli__confirm_overreach(const struct cli *c, const struct cli_uri *u, bool *warned);
-/* Warns if the destination of one object is a directory without its final "/". With `ask`, a person at a terminal must
- * confirm it. Returns an exit code. */
-int cli__confirm_object_name(const struct cli *c, const char *uri, bool ask);
+/* What a listing for -r has found. All zero at first. */
+struct cli_selection {
+        bool any;                            /* the object of that name, or one in the folder */
+        char neighbor[ORLOP_OBJECT_MAX + 1]; /* the first name that only begins with the prefix */
+};
+/* Whether a listed name is the object or is in the folder that the prefix names. Notes the answer in `s`. */
+bool cli__in_folder(const char *prefix, const char *name, struct cli_selection *s);
+/* Fails if the listing had only neighbors. `remedy` tells how to select those. Returns an exit code. */
+int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection *s, const char *remedy);
+/* Whether a URI without a final "/" names a folder. For a user who may not list it, it does not. Returns an exit code. */
+int cli__is_folder(const struct cli *c, const struct cli_uri *u, bool *ret);
 /* Refuses an empty argument, and reports a local destination that looks like a mistyped URI. Returns an exit code. */
 int cli__check_paths(const struct cli_args *a, bool removes_source);
 /* In a dry run, fails if the destination bucket does not exist. Returns an exit code. */

@@ -57,7 +57,7 @@ static const struct cli_option get_batch_options[] = {
         { 0 },
 };
 static const struct cli_option rm_options[] = {
-        OPT_RECURSIVE("all objects whose names begin with the URI"),
+        OPT_RECURSIVE("all objects in a bucket or directory"),
         { 'g', "glob", NULL, "all objects whose names match the wildcards *, **, ? and [a-z]", CLI_NOTHING },
         { 'f', "force", NULL, "do not ask for confirmation; ignore missing objects", CLI_NOTHING },
         { 0, "older-than", "DURATION", "with -r or --glob, only objects written at least this long ago, such as 30d", CLI_NOTHING },
@@ -72,8 +72,8 @@ static const struct cli_option cp_options[] = {
         OPT_JOBS, OPT_UPLOAD, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
 };
 static const struct cli_option mv_options[] = {
-        OPT_RECURSIVE("include everything under a directory or prefix"), OPT_FILTER, OPT_DRY_RUN,
-        { 'f', "force", NULL, "do not ask for confirmation", CLI_NOTHING },
+        OPT_RECURSIVE("include everything under a directory"), OPT_FILTER, OPT_DRY_RUN,
+        { 'f', "force", NULL, "do not ask for confirmation (the default)", CLI_NOTHING },
         OPT_JOBS, OPT_UPLOAD, OPT_NO_VERIFY, OPT_PROGRESS,
         { 0 },
 };

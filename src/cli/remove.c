@@ -1,7 +1,7 @@
-/* cli/remove.c: rm: objects by name, all below a URI (-r), or by wildcards (--glob).
+/* cli/remove.c: rm: objects by name, a folder (-r), or by wildcards (--glob).
  *
- * Whoever sits at a terminal is asked before many objects go. Without one, -r goes ahead, since
- * scripts rely on it, unless ORLOP_CAREFUL is set; --glob wants --force there. A "*" may be part of a
+ * Whoever sits at a terminal is asked before many objects go. Without one, -r goes ahead, because it
+ * names exactly what it deletes, unless ORLOP_CAREFUL is set; --glob requires --force there. A "*" may be part of a
  * name: it is more than that with --glob alone, or when somebody can be asked. */
 #include <inttypes.h>
 #include <string.h>
@@ -19,7 +19,7 @@ struct removal {
         char prefix[ORLOP_OBJECT_MAX + 1]; /* of the listing */
         struct str pattern; /* of names; empty: all below the URI */
         bool force, person; /* somebody can be asked */
-        bool warned;        /* about names outside the directory */
+        struct cli_selection selection;
         bool by_age;        /* --older-than */
         bool undated;       /* an object could not be judged by its age */
         int64_t until_s;    /* with by_age, objects that were written later stay */
@@ -58,7 +58,7 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
 
 static bool is_meant(struct removal *r, const struct orlop_entry *e)
 {
-        if ((r->pattern.n && !pattern_match(r->pattern, str_of(e->name))) ||
+        if (!(r->pattern.n ? pattern_match(r->pattern, str_of(e->name)) : cli__in_folder(r->prefix, e->name, &r->selection)) ||
             !cli_filter_selects(&r->cli->filter, cli_prefix_relative(r->prefix, e->name)))
                 return false;
         if (r->by_age) {
@@ -67,8 +67,6 @@ static bool is_meant(struct removal *r, const struct orlop_entry *e)
                 if (written_s == 0 || written_s > r->until_s)
                         return false;
         }
-        if (!r->pattern.n)
-                cli__warn_overreach(r->prefix, e->name, &r->warned);
         return true;
 }
 
@@ -144,6 +142,8 @@ static int remove_many(struct removal *r, const char *text)
         int code = allowed(r, text);
         if (!code)
                 code = each_meant(r, remove_found, r);
+        if (!code)
+                code = cli__check_partial_name(&r->u, &r->selection, "replace -r with --glob, and append ** to the URI");
         if (!code && r->undated) {
                 cli__error("some objects were not deleted, because the listing has no modification time for them");
                 code = CLI_PARTIAL;
@@ -209,7 +209,7 @@ static bool report_directories(struct removal *r, const struct cli_args *a)
                 snprintf(prefix, sizeof(prefix), "%s%s", u.object, slash ? "" : "/");
                 (void)orlop_list(r->cli->h, &u.bucket, prefix, NULL, ORLOP_LIST_RECURSIVE, note_found, &found, NULL);
                 if (found)
-                        cli__error("%s is a directory: deleting its objects requires -r%s", a->pos[i], slash ? "" : " and a final \"/\"");
+                        cli__error("%s is a directory: deleting its objects requires -r", a->pos[i]);
                 any = any || found;
         }
         return any;

@@ -37,7 +37,8 @@ struct restore {
         struct cli_uri folder;
         struct cli_work work;
         int64_t at_ns;
-        bool deletes_newer, warned;
+        struct cli_selection selection;
+        bool deletes_newer;
         bool has_past;   /* some entry is older than at_ns */
         bool revives;    /* some deleted name returns, so the undo has to delete */
         int64_t undo_ns; /* just after the newest entry, by the cluster's clock */
@@ -199,7 +200,6 @@ static bool is_work(enum step step)
 
 static bool count_name(struct restore *r, const struct history *h)
 {
-        cli__warn_overreach(r->folder.object, cli__field(h->current, "name"), &r->warned);
         r->has_past = r->has_past || h->past != NULL;
         if (is_work(step_of(h, r->deletes_newer))) {
                 atomic_fetch_add(&r->work.progress.total, 1);
@@ -261,6 +261,8 @@ static int add_entry(struct restore *r, struct history *h, json_t *entry, name_f
 {
         const char *name = cli__field(entry, "name");
         int64_t modified_ns;
+        if (!cli__in_folder(r->folder.object, name, &r->selection))
+                return CLI_OK;
         if (!s3_when_iso(str_of(cli__field(entry, "modified")), &modified_ns))
                 return cli__fail_err(err_new(
                         ERR_MALFORMED, "the server lists a version of %s without a time", name));
@@ -406,6 +408,8 @@ int cli_restore_folder(struct cli *c, const struct cli_args *a)
                  cli_moment_text(r.at_ns, at));
         (void)fflush(stdout); /* a run that is killed has still printed its time */
         code = each_name(&r, count_name);
+        if (code == CLI_OK)
+                code = cli__check_partial_name(&r.folder, &r.selection, "restore each object or folder by its full name");
         if (code == CLI_OK)
                 code = check_time(&r, uri);
         bool began = code == CLI_OK;

@@ -231,7 +231,7 @@ def test_hidden_files_can_be_listed_and_deleted(admin, bucket):
             page = json.loads(w.expect(w.action("GET", f"/v1/buckets/{bucket}", "list", {"prefix": prefix}))[2])
             assert [e["name"] for e in page["entries"]] == [n for n in names if n.startswith(prefix)]
         assert ".DS_Store" in admin.orlop("ls", f"ais://{bucket}/d/.").stdout
-        assert "warning" not in admin.orlop("rm", "-r", "--dry-run", f"ais://{bucket}/d/.").stderr  # "d/./" is no directory
+        assert "--glob" in admin.orlop("rm", "-r", f"ais://{bucket}/d/.", status=3).stderr
         for pattern in "d/.*", ".*":
             admin.orlop("rm", "--force", "--glob", f"ais://{bucket}/{pattern}")
         assert w.names(bucket) == ["d/a.jpg"]

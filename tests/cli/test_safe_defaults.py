@@ -1,0 +1,58 @@
+"""In a script and with the default options, a command destroys only what it names."""
+
+import pytest
+
+RUN, NEIGHBORS = ["run1", "run1/a", "run1/d/b"], ["run1-final.pt", "run10/a"]
+
+
+def write(who, bucket, *names, data=None):
+    with who.wire() as w:
+        for name in names:
+            w.expect(w.put(bucket, name, data or name.encode()))
+
+
+def read(who, bucket):
+    with who.wire() as w:
+        return {name: w.expect(w.get(bucket, name))[2] for name in w.names(bucket)}
+
+
+@pytest.mark.parametrize(("verb", "to", "left"), [("rm", None, []), ("mv", "run10/", ["run10/" + n for n in RUN]),
+                                                  ("cp", "copy/", [*RUN, *("copy/" + n for n in RUN)])])
+def test_a_folder_does_not_include_its_neighbors(user, bucket, verb, to, left):
+    write(user, bucket, *RUN, *NEIGHBORS)
+    done = user.orlop(verb, "-r", f"ais://{bucket}/run1", *([f"ais://{bucket}/{to}"] if to else []))
+    assert sorted(read(user, bucket)) == sorted(left + NEIGHBORS) and not done.stderr
+
+
+def test_a_partial_name_fails_with_a_remedy(user, bucket, tmp_path):
+    write(user, bucket, *NEIGHBORS)
+    top = f"ais://{bucket}/"
+    assert "--glob" in user.orlop("rm", "-r", "--force", top + "run1", status=3).stderr
+    for to in top + "old/", tmp_path:
+        assert "--include" in user.orlop("mv", "-r", top + "run1", to, status=3).stderr
+    assert list(read(user, bucket)) == NEIGHBORS
+    user.orlop("cp", "-r", top + "run1", top + "d/")  # a copy still takes it
+    user.orlop("mv", "-r", top + "d/", top + "old/", "--include", "/run1*")
+    user.orlop("rm", "--glob", "--force", top + "run1**")
+    assert list(read(user, bucket)) == ["old/" + n for n in NEIGHBORS]
+
+
+def test_a_restore_leaves_the_neighbors_alone(admin, bucket):
+    admin.orlop("bucket", "settings", "set", f"ais://{bucket}", "versioning", "on")
+    write(admin, bucket, "run1/a", "run10/a", "z", data=b"old")
+    at = admin.json("versions", "ls", f"ais://{bucket}/z")["modified"]
+    write(admin, bucket, "run1/a", "run10/a", "run10/b", data=b"new")
+    restore = "versions", "restore", "-r", "--delete", "--at", at
+    assert "partial names" in admin.orlop(*restore, f"ais://{bucket}/run", status=3).stderr
+    admin.orlop(*restore, f"ais://{bucket}/run1")
+    assert read(admin, bucket) == {"run1/a": b"old", "run10/a": b"new", "run10/b": b"new", "z": b"old"}
+
+
+def test_a_move_to_a_folder_goes_into_it(user, bucket, tmp_path):
+    write(user, bucket, "inbox/first", "c", "d")
+    for name, options in ("a", []), ("b", ["-r"]):
+        (tmp_path / name).write_text(name)
+        user.orlop("mv", *options, tmp_path / name, f"ais://{bucket}/inbox")
+    user.orlop("mv", f"ais://{bucket}/c", f"ais://{bucket}/inbox")
+    user.orlop("mv", f"ais://{bucket}/d", f"ais://{bucket}/in")
+    assert read(user, bucket) == {"in": b"d", "inbox/a": b"a", "inbox/b": b"b", "inbox/c": b"c", "inbox/first": b"inbox/first"}
