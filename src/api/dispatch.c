@@ -304,8 +304,7 @@ struct err *api__dispatch(struct api_req *r)
         if (row->needs & NEED_OBJECT) {
                 TRY(check_object(r));
                 TRY(api__rate_check(r));
-                TRY(api__judge_for_old_owner(r));
-                if (r->relay == RELAY_NEVER)
+                        if (r->relay == RELAY_NEVER)
                         TRY(api__route_object(r, &done));
                 api__count_asked(r);
         }

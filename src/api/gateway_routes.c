@@ -40,10 +40,6 @@ static struct err *check_entry(const struct api_req *r)
         if (r->api->is_gateway)
                 return err_new(ERR_FORBIDDEN,
                                "this is a gateway: --endpoint must name the cluster's nodes");
-        if (r->snap->feature_level < FEATURE_LEVEL_10)
-                return err_new(ERR_UNSUPPORTED,
-                               "a gateway with --endpoint requires feature level 10: upgrade "
-                               "all nodes, then run \"orlop cluster upgrade finish\"");
         return api__is_ready(r) ? NULL : err_new(ERR_UNAVAILABLE, "this node is not ready");
 }
 
@@ -84,7 +80,7 @@ static struct err *send_report(void *api)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_BUF struct buf report = BUF_INIT;
         const struct cluster_member *m = cluster_gateway_proxy(s, 0);
-        if (m == NULL || s->feature_level < FEATURE_LEVEL_10)
+        if (m == NULL)
                 return TASK_SKIPPED;
         const struct rpc_peer peer = cluster_peer_of(m);
         gateway_report_own(n->host, NULL, &report);
@@ -196,9 +192,6 @@ static struct err *get_list(struct api_req *r)
         json_t *entry;
         TRY(api__identify(r));
         TRY(api_permit(r, NULL, ACCESS_SHOW_CLUSTER));
-        if (r->snap->feature_level < FEATURE_LEVEL_10)
-                return err_new(ERR_UNSUPPORTED,
-                               "gateways are listed after \"orlop cluster upgrade finish\"");
         gateway_list_json(r->api->gateways, &b);
         TRY(merge(newest, &b));
         TRY(merge_others(r, newest));

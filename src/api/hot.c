@@ -260,9 +260,6 @@ static bool api__hot_redirect(struct api *a, struct http_req *rq, struct http_re
         const struct bucket *b = hot_bucket(a, rq, bucket, object, query.provider, access);
         if (b == NULL || !hot_name(object) || has_refused_header(rq->head))
                 return false;
-        bool may_be_ignored = h->snap.s->feature_level < FEATURE_LEVEL_12 && (access == ACCESS_PUT || access == ACCESS_DELETE_OBJ);
-        if (may_be_ignored && api__is_conditional(rq->head))
-                return false;
         uint64_t digest = snapshot_digest(b, object);
         /* before the signature is looked at: that is for who answers */
         if (snapshot_owns(h->snap.s, digest))

@@ -195,7 +195,7 @@ static void write_node(struct json_w *w, const struct cluster_member *m, const j
         if (facts != NULL)
                 jw_json(w, "machine", facts);
         else if (e != NULL)
-                jw_cstr(w, "error", err_code(e) == ERR_NOT_IMPLEMENTED ? "it runs an earlier release" : err_text(e, text, sizeof(text)));
+                jw_cstr(w, "error", err_text(e, text, sizeof(text)));
         jw_object_end(w);
 }
 

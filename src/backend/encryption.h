@@ -10,8 +10,6 @@ struct http_header;
 /* Pairs of a cloud's object, with the values of x-amz-server-side-encryption and of its key ID. */
 #define BACKEND_PAIR_ENCRYPTION "s3:cloud-sse"
 #define BACKEND_PAIR_KMS_KEY "s3:cloud-key"
-/* Says whether objects get these pairs. Release 0.6.0 cannot copy an object that has them to a cloud. be may be null. */
-void backends_note_encryption(struct backends *be, bool on);
 /* Whether this kind of encryption gives an object an ETag that only resembles an MD5. */
 bool backend_encryption_hides_md5(struct str kind);
 

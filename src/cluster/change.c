@@ -49,44 +49,31 @@ static uint64_t next_id(struct cluster *c, struct state *s)
         return s->next_bid++;
 }
 
-static struct err *check_skip_md5(const struct state *s, const struct bucket *b, bool has_backend)
+static struct err *check_skip_md5(const struct bucket *b, bool has_backend)
 {
         if (has_backend)
                 return err_new(ERR_INVALID, "checksum.skip_md5 does not apply to cloud or remote buckets, or with backend_bck: their backend sets the ETags");
         if (b->props.checksum.type == CKSUM_MD5)
                 return err_new(ERR_INVALID, "checksum.skip_md5 cannot be combined with checksum.type=md5");
-        if (s->feature_level < FEATURE_LEVEL_9) /* the previous release could not read the bucket, or its parts */
-                return err_new(ERR_NOT_IMPLEMENTED, "checksum.skip_md5 requires a finished upgrade: run `orlop cluster upgrade finish`");
         return NULL;
 }
 
-/* The previous release could not read a bucket that has these properties. */
-static struct err *check_s3_props(const struct state *s, const struct bucket *b)
+static struct err *check_s3_props(const struct bucket *b)
 {
         const char *name = b->props.extra.aws_addressing[0]   ? "extra.aws.addressing_style"
                            : b->props.extra.aws_encryption[0] ? "extra.aws.encryption"
                                                               : NULL;
         if (name != NULL && b->bck.provider != PROVIDER_AWS)
                 return err_new(ERR_INVALID, "%s applies only to s3:// buckets", name);
-        if (name != NULL && s->feature_level < FEATURE_LEVEL_13)
-                return err_new(ERR_NOT_IMPLEMENTED, "%s requires a finished upgrade: run `orlop cluster upgrade finish`", name);
         return NULL;
 }
 
-static struct err *check_own_props(const struct state *s, const struct bucket *b)
+static struct err *check_own_props(const struct bucket *b)
 {
         bool is_remote = bck_is_remote(&b->bck);
-        TRY(check_s3_props(s, b));
+        TRY(check_s3_props(b));
         if (b->props.skip_md5)
-                TRY(check_skip_md5(s, b, is_remote || b->props.backend_bck.name[0]));
-        if (b->props.chunks.single_disk && s->feature_level < FEATURE_LEVEL_9) /* the previous release could not read the bucket */
-                return err_new(ERR_NOT_IMPLEMENTED, "chunks.single_disk requires a finished upgrade: run `orlop cluster upgrade finish`");
-        if (b->props.chunks.cold_readers != 0 && s->feature_level < FEATURE_LEVEL_11)
-                return err_new(ERR_NOT_IMPLEMENTED, "chunks.cold_readers requires a finished upgrade: run `orlop cluster upgrade finish`");
-        if (b->props.rate_limit.backend.on_demand && s->feature_level < FEATURE_LEVEL_10)
-                return err_new(ERR_NOT_IMPLEMENTED,
-                               "rate_limit.backend.on_demand requires a finished upgrade: run "
-                               "`orlop cluster upgrade finish`");
+                TRY(check_skip_md5(b, is_remote || b->props.backend_bck.name[0]));
         if (b->props.extra.cold_range[0] && !is_remote)
                 return err_new(ERR_INVALID, "extra.cold_range applies only to cloud buckets");
         if (b->props.extra.requester_pays && b->bck.provider != PROVIDER_AWS && b->bck.provider != PROVIDER_GCP)
@@ -98,7 +85,7 @@ static struct err *check_own_props(const struct state *s, const struct bucket *b
 
 static struct err *follow_props(struct state *s, struct bucket *b, const struct bucket_props *before)
 {
-        TRY(check_own_props(s, b));
+        TRY(check_own_props(b));
         return cluster__redundancy_follow(s, b, before);
 }
 
@@ -135,7 +122,7 @@ static struct err *bucket_create(struct cluster *c, const struct bck *bck, const
                 b.props = *props;
         else
                 bucket_props_default(s->in_force->c, bck->provider, &b.props);
-        TRY(check_own_props(s, &b));
+        TRY(check_own_props(&b));
         b.bid = bid ? bid : next_id(c, s);
         if (bck->provider == PROVIDER_AIS)
                 b.bid |= BID_AIS;
@@ -300,7 +287,7 @@ struct err *cluster_buckets_convert(struct cluster *c)
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(c, &ch));
         TRY(cluster__conversions_end(&ch.next));
-        TRY(cluster__conversions_begin(&ch.next, cluster__all_write_layouts(c, &ch.next)));
+        TRY(cluster__conversions_begin(&ch.next));
         return ch.next.bmd_version != ch.now.bmd_version ? cluster__change_commit(&ch) : NULL;
 }
 

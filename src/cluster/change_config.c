@@ -53,16 +53,6 @@ static struct err *config_replace(struct change *ch, struct shared_config *next)
 {
         struct state *s = &ch->next;
         TRY(cluster__state_config_take(s, next));
-        if (config_int_at(s->config->c, CONFIG_O_CHUNKS_COLD_READERS) != 0 &&
-            s->feature_level < FEATURE_LEVEL_11)
-                return err_new(ERR_NOT_IMPLEMENTED,
-                               "chunks.cold_readers requires a finished upgrade: run "
-                               "`orlop cluster upgrade finish`");
-        if (config_bool_at(s->config->c, CONFIG_O_RATE_LIMIT_BACKEND_ON_DEMAND) &&
-            s->feature_level < FEATURE_LEVEL_10)
-                return err_new(ERR_NOT_IMPLEMENTED,
-                               "rate_limit.backend.on_demand requires a finished upgrade: run "
-                               "`orlop cluster upgrade finish`");
         s->config_version++;
         TRY(cluster__state_config_stamp(s, date_now_ns()));
         return cluster__change_commit(ch);

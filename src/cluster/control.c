@@ -256,7 +256,7 @@ struct err *cluster_open(const struct cluster_opts *opts, struct cluster **ret)
         struct cluster *c = cluster_new();
         if (!c)
                 return err_static(ERR_NO_MEMORY);
-        c->feature_level = opts->old_level ? MAX(MIN(opts->feature_level, FEATURE_LEVEL), FEATURE_LEVEL_8) : FEATURE_LEVEL;
+        c->feature_level = opts->old_level ? MAX(MIN(opts->feature_level, FEATURE_LEVEL), FEATURE_LEVEL_OLDEST) : FEATURE_LEVEL;
         if (opts->old_level && opts->feature_level < c->feature_level)
                 log_warn("--feature-level %llu is older than this release supports, so level %llu is used: remove the option",
                          (unsigned long long)opts->feature_level, (unsigned long long)c->feature_level);

@@ -90,21 +90,14 @@ struct cluster_mountpath {
         bool enabled;
 };
 
-/* The lowest level at which a node serves (cluster/migration.h). */
-#define FEATURE_LEVEL_8 8
-/* The level of release 0.3.0. */
-#define FEATURE_LEVEL_9 9
-/* The level of release 0.4.0. */
-#define FEATURE_LEVEL_10 10
-/* The level of release 0.5.0. */
-#define FEATURE_LEVEL_11 11
-/* The level of release 0.6.0. */
-#define FEATURE_LEVEL_12 12
 /* The level of the previous release. */
 #define FEATURE_LEVEL_13 13
-/* The newest level. Formats and calls that the previous release does not know may be used only at this level. A new cluster
- * starts with it; an existing one reaches it when the operator finishes the upgrade. */
+/* The level of this release. Formats and calls that the previous release does not know may be used only at this level. A new
+ * cluster starts with it; an existing one reaches it when the operator finishes the upgrade. */
 #define FEATURE_LEVEL_14 14
+/* The lowest level at which a node serves (cluster/migration.h), and the highest. */
+#define FEATURE_LEVEL_OLDEST FEATURE_LEVEL_13
+#define FEATURE_LEVEL FEATURE_LEVEL_14
 
 /* One state of the cluster: immutable. Everything reachable from it lives as long as a reference to it is held. */
 struct cluster_key;
@@ -150,7 +143,7 @@ struct snapshot {
 struct cluster_key {
         char id[9];
         unsigned char secret[32];
-        const struct cluster_peppers *peppers; /* complete the secret (state/pepper.h); null below feature level 7 */
+        const struct cluster_peppers *peppers; /* complete the secret (state/pepper.h) */
         int64_t expires_ns;                    /* cluster time; 0: it has no successor */
         int64_t signature_life_ns;             /* 0: the default */
 };
@@ -190,7 +183,7 @@ struct cluster_opts {
         const char *state_dir;
         /* What clients are told; may differ from one start to the next. All three may be the same. */
         struct cluster_addr addr[CLUSTER_NETS];
-        char more_urls[CLUSTER_MORE_URLS_SIZE]; /* published from feature level 10 on */
+        char more_urls[CLUSTER_MORE_URLS_SIZE];
         /* Wishes for the first start (identifiers of 8 characters or more), null: chosen at random. Later they must
          * agree with the stored identity (ERR_FOREIGN). */
         const char *cluster_uuid, *proxy_id, *target_id;

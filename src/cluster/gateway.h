@@ -1,5 +1,5 @@
 /* cluster/gateway.h: gateways, which use a cluster from a client's host without being members of it
- * (docs/design/gateway.md). They require feature level 9.
+ * (docs/design/gateway.md).
  *
  * The cluster metadata does not list them. A gateway has a certificate, and a copy of that metadata in memory. */
 #ifndef ORLOP_CLUSTER_GATEWAY_H

@@ -40,7 +40,7 @@ static struct err *check_member(const struct cluster *c, const struct member *m)
 static struct err *check_gateways(struct cluster *c)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
-        if (s->feature_level >= FEATURE_LEVEL || s->feature_level < FEATURE_LEVEL_9)
+        if (s->feature_level >= FEATURE_LEVEL)
                 return NULL;
         for (unsigned i = 0; i < s->member_count; i++)
                 if (!s->members[i].up || cluster_member_level(c, &s->members[i]) < FEATURE_LEVEL)

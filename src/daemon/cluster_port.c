@@ -259,7 +259,7 @@ static struct err *await_migration(struct cluster *c)
                         return err_new(ERR_CANCELLED, "stopped before the migration");
                 if (clock_mono_ns() < said_ns + MIGRATION_LOG_NS)
                         continue;
-                log_warn("the data of an earlier release is migrated when a majority of the voters runs this release: start the other nodes");
+                log_warn("the cluster's feature level is below 13, and is raised when a majority of the voters runs this release: start the other nodes");
                 said_ns = clock_mono_ns();
         }
 }

@@ -15,7 +15,6 @@
 
 #include "api/api.h"
 #include "api/expired.h"
-#include "backend/encryption.h"
 #include "backend/helper.h"
 #include "base/log.h"
 #include "cluster/date.h"
@@ -139,7 +138,6 @@ static void on_change(void *arg, const struct snapshot *before, const struct sna
         if (v->node.store != NULL)
                 flow_follow(&v->node, before, after);
         backends_share(v->node.backends, after->target_count);
-        backends_note_encryption(v->node.backends, after->feature_level >= FEATURE_LEVEL_13);
         if (before->primary != NULL && after->primary != NULL && strcmp(before->primary->id, after->primary->id) != 0)
                 atomic_store(&v->node.stats.elected, after->smap_version);
         unused_settings_log(before, after);
@@ -485,7 +483,7 @@ static struct err *open_store(struct service *v)
                                    .write_buffers = v->shares.write_buffers,
                                    .page_cache = v->shares.page_cache,
                                    .cache_files = v->shares.cache_files, .render = api_render_object, .clock = { now_of, v->node.cluster } };
-        o.by_size = weighs_by_size(v->set) && snap->mountpath_count == 0 && !snapshot_needs_migration(snap);
+        o.by_size = weighs_by_size(v->set) && snap->mountpath_count == 0 && !snapshot_predates_0_2(snap);
         struct err *e = store_open(&o, &v->node.store);
         for (size_t i = 0; e == NULL && i < snap->mountpath_count; i++) {
                 bool changed;
@@ -779,8 +777,7 @@ static struct err *start(struct service *v, struct settings *s)
                 unused_settings_log(NULL, snap);
                 unused_settings_log_file(s->config.p, s->cluster, snap);
                 backends_share(v->node.backends, snap->target_count);
-                backends_note_encryption(v->node.backends, snap->feature_level >= FEATURE_LEVEL_13);
-                backends_follow(v->node.backends, config_str(snap->config, "backend"));
+                        backends_follow(v->node.backends, config_str(snap->config, "backend"));
                 if (snap->target != NULL) {
                         TRY(open_store(v));
                         flow_follow(&v->node, NULL, snap);

@@ -7,6 +7,7 @@
 #define LOG_FOLDER "flow"
 #include "base/log.h"
 #include "cluster/buckets.h"
+#include "cluster/migration.h"
 #include "cluster/unknown.h"
 #include "flow/bucket_changes.h"
 #include "flow/cloud/object.h"
@@ -618,7 +619,7 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
                 store_set_bucket_names(n->store, bucket_name, n);
         }
         store_set_epoch(n->store, after->placement.epoch);
-        if (after->feature_level >= FEATURE_LEVEL_12)
+        if (!snapshot_needs_migration(after)) /* until then, an earlier release may open these disks again */
                 store_note_homes(n->store);
         if (n->work != NULL && before != NULL && before->earlier_count > 0 &&
             after->earlier_count == 0)

@@ -75,19 +75,8 @@ struct err *rpc__error_read(struct str text, int status, const char *peer, json_
         return e;
 }
 
-/* Release 0.6.0 sends no code. A HEAD changes nothing, so the caller may take a 503 for NOT_OWNER and repeat the request. */
-static enum err_code code_of_status(int status)
-{
-        static const enum err_code usual[] = { ERR_NOT_OWNER, ERR_NOT_FOUND,      ERR_UNAUTHORIZED,      ERR_FORBIDDEN,       ERR_CONFLICT,
-                                               ERR_TOO_LARGE, ERR_URI_TOO_LONG, ERR_HEADERS_TOO_LARGE, ERR_NOT_IMPLEMENTED, ERR_INVALID };
-        for (size_t i = 0; i < ARRAY_LEN(usual); i++)
-                if (rpc__error_status(usual[i]) == status)
-                        return usual[i];
-        return ERR_INTERNAL;
-}
-
 struct err *rpc__error_of_head(struct str name, int status, const char *peer)
 {
         enum err_code code = name.n > 0 ? err_code_find(name.p, name.n) : ERR_NONE;
-        return err_new(code != ERR_NONE ? code : code_of_status(status), "%s: a HEAD request has failed with status %d", peer, status);
+        return err_new(code != ERR_NONE ? code : ERR_INTERNAL, "%s: a HEAD request has failed with status %d", peer, status);
 }

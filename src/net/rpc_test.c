@@ -71,15 +71,6 @@ static struct err *do_refuse(struct rpc_req *rq)
         return err_static(err_code_find(code.p, code.n));
 }
 
-/* Refuses a HEAD as release 0.6.0 does: with a status alone. */
-static struct err *do_refuse_by_status(struct rpc_req *rq)
-{
-        uint64_t status;
-        TRY(rpc_query_u64(rq, "status", 0, &status));
-        http_resp_status(rq->resp, (int)status);
-        return NULL;
-}
-
 static uint64_t sum_of(const char *p, size_t n, uint64_t sum)
 {
         for (size_t i = 0; i < n; i++)
@@ -215,7 +206,6 @@ static const struct rpc_route routes[] = {
         { .method = "POST", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
         { .method = "PATCH", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
         { .method = "DELETE", .path = "/v1/refuse", .cls = POOL_CONTROL, .handle = do_refuse },
-        { .method = "HEAD", .path = "/v1/status", .cls = POOL_CONTROL, .handle = do_refuse_by_status },
         { .method = "PUT", .path = "/v1/data", .cls = POOL_PEER, .handle = do_upload },
         { .method = "GET", .path = "/v1/data", .cls = POOL_PEER, .handle = do_download },
         { .method = "GET", .path = "/v1/parts", .cls = POOL_PEER, .handle = do_parts },
@@ -411,9 +401,6 @@ static void test_every_method_keeps_its_error(void **state)
                         snprintf(target, sizeof(target), "/v1/refuse?code=%s", err_code_name(codes[i]));
                         expect_refusal(&k, methods[m], target, codes[i]);
                 }
-        expect_refusal(&k, "HEAD", "/v1/status?status=503", ERR_NOT_OWNER);
-        expect_refusal(&k, "HEAD", "/v1/status?status=404", ERR_NOT_FOUND);
-        expect_refusal(&k, "HEAD", "/v1/status?status=500", ERR_INTERNAL);
         caller_fini(&k);
 }
 

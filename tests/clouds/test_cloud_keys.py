@@ -183,13 +183,3 @@ def test_invalid_properties_are_refused(clouds):
                            (["encryption=aws:kms", "kms_key_id=a b"], "without spaces"), (["addressing_style=auto"], "expecting path or virtual")):
         assert text in clouds.orlop("bucket", "props", "set", f"s3://{name}", *(f"extra.aws.{one}" for one in settings), status=None)
     assert "only to s3://" in clouds.orlop("bucket", "create", "ais://local", "-p", "extra.aws.encryption=AES256", status=None)
-
-
-def test_the_previous_feature_level_stores_nothing_new():
-    with profiled.running(1, "--feature-level", "12") as old:
-        name = old.added_bucket(KMS)
-        old.orlop("bucket", "create", "ais://source")
-        for setting in "addressing_style=virtual", "encryption=aws:kms":
-            assert "finished upgrade" in old.orlop("bucket", "props", "set", f"s3://{name}", f"extra.aws.{setting}", status=None)
-            assert "finished upgrade" in old.orlop("replication", "set", "ais://source", f"s3://{name}", "--" + setting.replace("_", "-"), status=None)
-        assert SSE not in ok(old.request("PUT", f"/s3/{name}/a", b"data"))  # 0.6.0 could not copy an object with that pair

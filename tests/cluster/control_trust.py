@@ -283,7 +283,7 @@ def garbage(seed):
 
 def mixed_versions(seed):
     """A node of the previous release neither joins nor starts in a cluster whose upgrade is finished."""
-    old = ["--feature-level", "8"]
+    old = ["--feature-level", "13"]
     with Cluster(3, 1, seed=seed) as c:
         x = c.add("target")
         c.members.remove(x)

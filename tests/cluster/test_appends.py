@@ -206,9 +206,8 @@ def test_a_job_appends_data_of_unknown_size(nodes: Cluster, seed: int) -> None:
             assert members_of(read_verified(w, "job", "o.tar")) == summary(members)
 
 
-@pytest.mark.parametrize("level", [10, 11])
-def test_holders_have_every_append(level: int, seed: int) -> None:
-    """One holder has lost its files, and the owner is killed. Below level 11, the holders receive whole objects."""
+def test_holders_have_every_append(seed: int) -> None:
+    """One holder has lost its files, and the owner is killed."""
     rng = random.Random(seed)
     members = {"first": rng.randbytes(MIB)}
 
@@ -218,7 +217,7 @@ def test_holders_have_every_append(level: int, seed: int) -> None:
             members[name] = rng.randbytes(50_000)
             add_member(w, "data", name, members[name])
 
-    with Cluster(0, 0, 3, mountpaths=1, args=["--feature-level", level]) as c:
+    with Cluster(0, 0, 3, mountpaths=1) as c:
         with c.rebalanced().wire(timeout=120) as w:
             create(w, "data")
             w.expect(w.request("PUT", "/s3/data/o.tar", tar_of(members)))
@@ -226,14 +225,14 @@ def test_holders_have_every_append(level: int, seed: int) -> None:
             damaged, intact = (m for m in c.targets if m is not owner)
             append(3)
             first, = until("the old files to go", lambda: len(large := [inode for inode, size in files_of(intact).items() if size > MIB]) == 1 and large)
-            until("the holder's files", lambda: len(files_of(intact)) == (1 if level == 10 else 3))
+            until("the holder's files", lambda: len(files_of(intact)) == 3)
             assert damaged.stop() == 0
             for path in damaged.dirs[0].glob("orlop/content/*/" + "?" * 32):
                 path.unlink()
             damaged.start()
         with c.settle().rebalanced().wire(timeout=120) as w:
             append(3)
-            assert level == 10 or first in until("the files", lambda: files_of(intact))
+            assert first in until("the files", lambda: files_of(intact))
         owner.kill()
         c.wait_map(lambda smap: len(smap["tmap"]) == 2, "the failover")
         for holder in damaged, intact:

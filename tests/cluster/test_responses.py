@@ -172,17 +172,6 @@ def test_a_repeated_completion(admin, wires, redundancy):
         assert field(w.request("POST", *request), "Code") == "NoSuchUpload"
 
 
-@pytest.mark.own_cluster(both=2, args=["--feature-level", "11"], faults=False)
-def test_before_the_upgrade_is_finished(cluster, admin, bucket):
-    for member in cluster.members:
-        with admin.wire(member) as w:
-            check_native_conditions(w, bucket, DATA)
-    with admin.wire() as w:
-        keep_versions(w, bucket)
-        completion = uploaded(w, f"/s3/{bucket}/o")
-        assert len({w.expect(w.request("POST", *completion))[1]["x-amz-version-id"] for _ in range(2)} - {None}) == 1
-
-
 def test_plus_in_a_copy_source(wires, bucket):
     w, to = wires[0], f"/s3/{bucket}/copy"
     keep_versions(w, bucket)

@@ -87,13 +87,3 @@ def test_its_id_is_no_upload(admin, bucket, redundancy):
         assert reader.orlop("uploads", "rm", "--appends", f"ais://{bucket}/log", status=None).returncode != 0
         w.expect(w.flush(bucket, "log", handle))
         assert w.expect(w.get(bucket, "log"))[2] == b"line"
-
-
-@pytest.mark.own_cluster(both=1, args=["--feature-level", "11"], faults=False)
-def test_before_the_upgrade_is_finished(admin, bucket):
-    with admin.wire() as w:
-        begin(w, bucket, "log", b"line")
-    assert "are not counted" in admin.orlop("du", "--all", f"ais://{bucket}").stderr
-    refused = admin.orlop("uploads", "ls", "--appends", f"ais://{bucket}", status=None)
-    assert refused.returncode != 0
-    assert "upgrade is finished" in refused.stderr

@@ -65,12 +65,6 @@ def test_drop_lcache_empties_every_cache(cluster, admin, user, bucket):
         assert w.expect(w.get(bucket, "o0"))[2] == b"data"
 
 
-@pytest.mark.own_cluster(both=2, mountpaths=1, args=["--feature-level", "12"], faults=False)
-def test_drop_lcache_waits_for_the_upgrade(admin):
-    with admin.wire() as w:
-        assert b"upgrade finish" in w.expect(w.action("PUT", "/v1/cluster", "clear-lcache"), 501)[2]
-
-
 @pytest.mark.parametrize("early", [False, True])
 def test_the_log_file_has_the_reason_for_a_failed_start(tmp_path, early):
     """Options are checked before the log is opened, and the port is bound afterwards."""

@@ -8,8 +8,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from lib.hosts import PORT, FileNode, Hosts
-from lib.node import BINARY, Node, StartFailed, until
-from lib.releases import released
+from lib.node import Node, StartFailed, until
 from lib.wire import Wire
 
 SIZE, COUNT = 100_000, 60
@@ -64,12 +63,13 @@ def test_three_networks_with_one_port(ipv6):
 def test_a_cluster_on_the_control_network_starts_and_can_move():
     ports = {"port_intra_control": str(PORT + 1), "port_intra_data": str(PORT + 2)}
     with Hosts(3, ["public", "control", "data"]) as hosts:
-        hosts.start([hosts.files(i, host_net(hosts, i, "public") | ports) for i in range(3)], released("b4fb2832"))  # 0.3.0
+        control = [["--cluster-listen", f"{hosts.address(i, 'control')}:{PORT + 1}"] for i in range(3)]  # as 0.3.0 chose
+        hosts.start([control[i] + hosts.files(i, host_net(hosts, i, "public") | ports) for i in range(3)])
         write(hosts)
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(Node.stop, hosts.nodes))
             for node in hosts.nodes:
-                node.binary = BINARY
+                del node.args[1:3]
             list(pool.map(Node.start, hosts.nodes))
         for i, node in enumerate(hosts.nodes):
             until("all targets", lambda: len(hosts.targets()) == 3)

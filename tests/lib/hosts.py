@@ -82,12 +82,12 @@ class Hosts(contextlib.ExitStack):
         home.with_suffix(".json").write_text(json.dumps(local))
         return [f"-local_config={home}.json"]
 
-    def start(self, options: Sequence[Sequence[str | pathlib.Path]], binary: str = BINARY) -> None:
+    def start(self, options: Sequence[Sequence[str | pathlib.Path]]) -> None:
         """Starts a cluster, with these options for each host."""
         for i, own in enumerate(options):
             first = ["--join", self.orlop("cluster", "token").split()[0]] if i else ["--init"]
             node = FileNode([], PORT, {"KUBERNETES_SERVICE_HOST": ""}, ["--insecure", *own, *first], self.address(i, self.networks[0]),
-                            ["ip", "netns", "exec", self.spaces[i]], binary=binary)
+                            ["ip", "netns", "exec", self.spaces[i]])
             self.nodes.append(self.enter_context(node))
         until("all targets", lambda: len(self.targets()) == len(options))
         self.orlop("cluster", "rebalance", "status", "--wait")

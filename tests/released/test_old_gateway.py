@@ -10,7 +10,7 @@ from lib.releases import PREVIOUS, released
 
 
 def test_a_gateway_that_turns_to_another_node_is_found():
-    with Cluster(0, 0, both=3, mountpaths=1, args=["--feature-level", "12"]) as c, concurrent.futures.ThreadPoolExecutor() as pool:
+    with Cluster(0, 0, both=3, mountpaths=1, args=["--feature-level", "13"]) as c, concurrent.futures.ThreadPoolExecutor() as pool:
         gateway = c.add_gateway()
         c.args, gateway.binary = [], released(PREVIOUS)
         for member in c.members:

@@ -152,15 +152,9 @@ def test_encrypted(edges, skipping):
 
 
 def test_refusals_and_a_restart():
-    with Node(args=["--feature-level", "8"]) as node:
+    with Node() as node:
         with node.wire() as w:
             w.expect(w.create_bucket("bucket"))
-            for refused in set_skip(w, "bucket", True), w.create_bucket("other", {"checksum": {"skip_md5": True}}):
-                assert refused[0] == 501 and b"upgrade finish" in refused[2], refused
-        assert node.stop() == 0
-        node.args = []
-        with node.start().wire() as w:
-            w.expect(w.action("POST", "/v1/orlop", "finish-upgrade"))
             w.expect(set_skip(w, "bucket", True))
             refused = w.action("PATCH", "/v1/buckets/bucket", "set-bprops", {"checksum": {"type": "md5"}})
             assert refused[0] == 400 and b"checksum.skip_md5" in refused[2], refused

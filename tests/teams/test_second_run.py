@@ -141,13 +141,6 @@ def test_results_of_earlier_releases_are_recognized(admin, user, bucket, run):
     assert not contents(user, bucket, "clean/")
 
 
-@pytest.mark.own_cluster(both=1, args=["--feature-level", "9"])
-def test_options_that_earlier_releases_would_ignore_wait_for_the_upgrade(admin):
-    run = "etl", "run", "any", "ais://raw", "ais://clean"
-    for words in (*run, "--delete"), (*run, "--exclude=a"), ("role", "add", "authors", "--etl"):
-        assert "upgrade to 0.4.0" in admin.orlop(*words, status=1).stderr
-
-
 def test_a_broken_transformer_deletes_nothing(user, bucket, run, define):
     etl = define("sh", "-c", "cat; exit $0", "{}")
     fill(user, bucket, {"raw/a": b"1"})

@@ -258,9 +258,6 @@ static struct err *clear_lcache(struct api_req *r)
                 return err_new(ERR_UNSUPPORTED,
                                "cannot clear the metadata cache of node \"" STR_FMT "\" - operation not supported",
                                STR_ARG(r->env.name));
-        if (r->snap->member_count > 1 && r->snap->feature_level < FEATURE_LEVEL_13)
-                return err_new(ERR_UNSUPPORTED, "clearing the nodes' caches requires feature level 13: "
-                                                "run \"orlop cluster upgrade finish\" after all nodes are upgraded");
         if (r->node->store != NULL)
                 store_drop_cache(r->node->store);
         TRY(tell_all(r));

@@ -59,7 +59,7 @@ static struct err *send_growth(void *load)
                 return TASK_SKIPPED;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(l->node->cluster);
         const struct cluster_member *m = receiver(s);
-        if (m == NULL || s->feature_level < FEATURE_LEVEL_13)
+        if (m == NULL)
                 return TASK_SKIPPED;
         const struct rpc_peer peer = cluster_peer_of(m);
         return rpc_call_json(cluster_rpc(l->node->cluster), &peer, "POST", GATEWAY_LOAD_CALL,

@@ -316,7 +316,7 @@ static void tell(struct api *a, const struct cluster_member *m, const struct lea
         err_free(e);
 }
 
-/* The parts of an upload stay on the target where it began. A node of an earlier release does not report them. */
+/* The parts of an upload stay on the target where it began. */
 static bool waits_for_uploads(struct api *a, const struct cluster_member *m, const struct leave_wish *w)
 {
         AUTO_JSON json_t *share = NULL;
@@ -324,7 +324,7 @@ static bool waits_for_uploads(struct api *a, const struct cluster_member *m, con
         if (w->kind != LEAVE_DECOMMISSION || w->at_once || w->ending || !m->up || m->target[0] == '\0')
                 return false;
         struct err *e = rpc_call_json(cluster_rpc(a->node->cluster), &peer, "GET", "/node/health", NULL, clock_mono_ns() + TELL_NS, &share);
-        bool waits = e != NULL ? err_code(e) != ERR_NOT_FOUND : json_integer_value(json_object_get(share, "uploads")) > 0;
+        bool waits = e != NULL || json_integer_value(json_object_get(share, "uploads")) > 0;
         err_free(e);
         return waits;
 }

@@ -221,8 +221,6 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (json_is_true(json_object_get(share, "lacks_key")))
                 say(r->problems, "node %s could not decrypt an object in the last minute: compare its --s3-seal-keys with those of the "
                                  "other nodes", m->id);
-        if (json_object_size(share) == 0)
-                say(r->notes, "node %s runs an earlier release, which does not report its disks and objects", m->id);
         r->targets_lost += json_array_size(disks) > 0;
         r->repairing = r->repairing || running;
         r->rate += json_number_value(json_object_get(rebalance, "rate"));
@@ -459,10 +457,7 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
 
 static void add_conversion(struct report *r, const struct bucket *b, const char *uri)
 {
-        if (bucket_is_coded(b))
-                say(r->problems, "%s has the erasure coding of earlier releases: upgraded nodes cannot serve it, and no rebalance "
-                                 "can end. Upgrade all nodes now, without --feature-level, and declare a node lost if it cannot return", uri);
-        else if (bucket_awaits_conversion(b))
+        if (bucket_awaits_conversion(b))
                 say(r->warnings, "%s has ec.enabled, but keeps one copy until all targets are up and the rebalance is complete", uri);
         else if (b->coding.id != 0)
                 say(r->notes, "%s is being converted from the erasure coding of earlier releases", uri);

@@ -30,8 +30,8 @@ struct report_options {
 MUST_CHECK struct err *report_share(struct api *a, const struct report_options *o, json_t **ret);
 /* GET /node/health of the cluster port: the same. */
 rpc_handler_fn report_share_serve;
-/* The shares of all members of `s`, in their order: null for a member that is down, false for one that does not respond, and
- * an empty object for one of an earlier release. The caller json_decref()s. */
+/* The shares of all members of `s`, in their order: null for a member that is down, and false for one that does not respond.
+ * The caller json_decref()s. */
 MUST_CHECK struct err *report_gather(struct api *a, const struct snapshot *s, const struct report_options *o, json_t **ret);
 /* {NODE: its share without counts} of the members that are down and still respond. The caller json_decref()s. */
 json_t *report_gather_down(struct api *a, const struct snapshot *s);

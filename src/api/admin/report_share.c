@@ -301,8 +301,6 @@ static json_t *take_share(struct rpc_fan *call)
         json_t *share = NULL;
         if (call->err == NULL)
                 call->err = json_parse(buf_str(&call->body), SHARE_MAX, &share);
-        else if (err_code(call->err) == ERR_NOT_IMPLEMENTED)
-                share = json_object();
         err_free(call->err);
         buf_fini(&call->body);
         return share != NULL ? share : json_false();

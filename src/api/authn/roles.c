@@ -121,9 +121,6 @@ static struct err *choose_etl(struct api_req *r, const json_t *old, json_t *role
         const json_t *wish = json_object_get(r->env.doc, "etl");
         if (wish != NULL && !json_is_boolean(wish))
                 return err_new(ERR_MALFORMED, "\"etl\": expecting true or false");
-        if (json_is_true(wish) && r->snap->feature_level < FEATURE_LEVEL_10)
-                return err_new(ERR_CONFLICT, "a role can have the right to define ETLs after "
-                                             "\"orlop cluster upgrade finish\"");
         json_object_del(role, "etl");
         if (json_is_true(wish != NULL ? wish : json_object_get(old, "etl")))
                 json_object_set(role, "etl", json_true());

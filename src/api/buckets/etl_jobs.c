@@ -138,8 +138,7 @@ struct err *api__etl_job_write(struct api_req *r, struct str job, struct json_w 
 {
         AUTO_JSON json_t *reports = NULL;
         struct bck source;
-        if (r->snap->feature_level >= FEATURE_LEVEL_9) /* earlier releases have no reports */
-                TRY(gather(r, job, &reports));
+        TRY(gather(r, job, &reports));
         const json_t *one = any_report(reports);
         *ret_known = one != NULL;
         if (one == NULL)

@@ -130,9 +130,6 @@ static struct err *transform_options(struct api_req *r, const struct copy_msg *m
                 return err_new(ERR_INVALID, "args, members, samples, incremental and relative require an ETL");
         if (m->relative && !str_ends(r->env.action, STR("-bck")))
                 return err_new(ERR_INVALID, "relative requires etl-bck, which has a prefix");
-        if (r->snap->feature_level < FEATURE_LEVEL_9)
-                return err_new(ERR_CONFLICT, "earlier releases would ignore the options of this ETL job: "
-                                             "upgrade all nodes, and run \"orlop cluster upgrade finish\"");
         *ret = (struct job_transform_options){ .args = m->args, .samples = m->samples, .incremental = m->incremental,
                                                .strip = slash ? slash - m->prefix.p + 1 : 0 };
         return join_members(r, m->members, &ret->members);
@@ -158,8 +155,7 @@ static struct err *check_patterns(const char *option, const json_t *patterns)
 }
 
 /* The options by which a destination follows its source. */
-static struct err *sync_options(struct api_req *r, const struct copy_msg *m,
-                                struct job_transform_options *o)
+static struct err *sync_options(const struct copy_msg *m, struct job_transform_options *o)
 {
         bool any = m->deletes || m->compares ||
                    json_array_size(m->include) + json_array_size(m->exclude) > 0;
@@ -169,13 +165,9 @@ static struct err *sync_options(struct api_req *r, const struct copy_msg *m,
                                             "relative, and cannot be combined with synchronize");
         if (m->compares && !m->dry_run)
                 return err_new(ERR_INVALID, "compare requires dry_run");
-        if (any && r->snap->feature_level < FEATURE_LEVEL_10)
-                return err_new(ERR_CONFLICT, "delete, compare, include and exclude are available "
-                                             "when the cluster's upgrade is finished");
         TRY(check_patterns("include", m->include));
         TRY(check_patterns("exclude", m->exclude));
-        o->finds_stale =
-                m->relative && !m->synchronize && r->snap->feature_level >= FEATURE_LEVEL_10;
+        o->finds_stale = m->relative && !m->synchronize;
         o->deletes_stale = m->deletes;
         o->compares = m->compares || (m->dry_run && m->deletes);
         o->include = m->include;
@@ -214,7 +206,7 @@ static struct err *copy_options(struct api_req *r, const struct copy_msg *m, str
         if (str_starts(r->env.action, STR("etl-")) && m->id.n == 0)
                 return err_new(ERR_INVALID, STR_FMT ": \"id\" names no ETL", STR_ARG(r->env.action));
         TRY(transform_options(r, m, &ret->transform));
-        TRY(sync_options(r, m, &ret->transform));
+        TRY(sync_options(m, &ret->transform));
         return m->id.n ? api__etl_names(r, m->id, m->pipeline, &ret->etl) : NULL;
 }
 

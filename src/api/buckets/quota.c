@@ -108,7 +108,7 @@ static struct err *used_everywhere(struct api_req *r, const json_t *docs, json_t
                 if (e == NULL)
                         add_used(sums, more);
         }
-        if (e != NULL) /* an older node knows no answer */
+        if (e != NULL)
                 json_object_clear(sums);
         err_free(e);
         *ret = json_incref(sums);

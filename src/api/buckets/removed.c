@@ -85,7 +85,7 @@ static struct err *sum_sizes(struct api_req *r, const struct cluster_removed *li
                 else
                         s.all = s.all && r->node->store == NULL;
         }
-        struct err *e = ask_sizes(r, &s); /* an older node knows no answer */
+        struct err *e = ask_sizes(r, &s);
         s.all = s.all && e == NULL;
         err_free(e);
         *ret = s;

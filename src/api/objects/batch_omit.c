@@ -9,8 +9,7 @@ enum batch_form api__batch_form(const struct api_req *r, struct batch_msg *m)
 {
         struct str wanted = http_req_header(r->rq, STR(GATEWAY_BATCH_HEADER));
         unsigned n = 0;
-        if (wanted.n == 0 || r->snap->feature_level < FEATURE_LEVEL_10 || m->etl.n > 0 ||
-            m->etl_pipeline.n > 0 ||
+        if (wanted.n == 0 || m->etl.n > 0 || m->etl_pipeline.n > 0 ||
             (m->mime.n > 0 && archive_format_of_mime(m->mime) != ARCHIVE_TAR))
                 return BATCH_ARCHIVE;
         if (str_eq(wanted, STR(GATEWAY_DESCRIBE)))

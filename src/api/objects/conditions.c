@@ -100,16 +100,6 @@ struct err *api__header_condition(struct api_req *r, struct obj_cond *ret)
         return NULL;
 }
 
-struct err *api__judge_for_old_owner(struct api_req *r)
-{
-        struct obj_cond unused;
-        if (r->snap->feature_level >= FEATURE_LEVEL_12 || r->snap->member_count < 2 ||
-            !api__is_conditional(r->rq->head) || !obeys(r))
-                return NULL;
-        return r->rq->method == HTTP_DELETE ? judge_current(r, &unused)
-                                            : api__header_condition(r, &unused);
-}
-
 static struct err *changed_meanwhile(struct api_req *r)
 {
         return err_new(ERR_CONFLICT,

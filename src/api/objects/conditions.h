@@ -8,8 +8,6 @@
 
 /* At each node on the request's way: refuses the conditions that this change would not obey. NOT_IMPLEMENTED, INVALID. */
 MUST_CHECK struct err *api__check_conditions(struct api_req *r);
-/* An owner of release 0.5.0 ignores the headers, so during an upgrade they are also judged before the request goes on. */
-MUST_CHECK struct err *api__judge_for_old_owner(struct api_req *r);
 /* What the headers require at the commit. *ret stays as it is without them. PRECONDITION. */
 MUST_CHECK struct err *api__header_condition(struct api_req *r, struct obj_cond *ret);
 /* Takes the result of that commit. It also fails after a change that keeps the ETag: that is CONFLICT, not PRECONDITION. */

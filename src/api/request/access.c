@@ -504,7 +504,7 @@ bool api_role_defines_etls(const struct api_req *r)
                 if (g->assumed.n == 0 || str_eq(g->assumed, g->roles[i]))
                         err_free(users_get(r->node->cluster, USERS_ROLE, g->roles[i], &role));
                 if (json_is_true(json_object_get(role, "etl")))
-                        return r->snap->feature_level >= FEATURE_LEVEL_10;
+                        return true;
         }
         return false;
 }

@@ -72,9 +72,9 @@ struct err *api__remote_body(struct api_req *r, const struct flow_object *o, uin
 void api__forwarded_ask(const struct api_req *r, struct buf *head)
 {
         if (host_cache_has_disk(r->node->host) && !r->bypasses_cache)
-                flow_forwarded_ask(r->snap, FORWARDED_NO_DATA, head);
+                flow_forwarded_ask(FORWARDED_NO_DATA, head);
         else if (tls_network_trusted())
-                flow_forwarded_ask(r->snap, FORWARDED_FRAMES, head);
+                flow_forwarded_ask(FORWARDED_FRAMES, head);
 }
 
 /* The holder will then send the data itself, or say why it cannot. Takes e. */

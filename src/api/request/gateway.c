@@ -97,7 +97,7 @@ void api__gateway_batch_job(const struct api_req *r, uint64_t objects, uint64_t 
         const struct cluster_member *m =
                 target >= 0 ? snapshot_member(s, str_of(s->placement.ids[target])) : NULL;
         char name[192];
-        if (m == NULL || s->feature_level < FEATURE_LEVEL_10)
+        if (m == NULL)
                 return;
         const struct rpc_peer peer = cluster_peer_of(m);
         AUTO_JSON json_t *response = NULL;

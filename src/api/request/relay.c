@@ -28,8 +28,7 @@ enum api_relay api__relay_wanted(const struct snapshot *s, const struct http_req
         if (snapshot_is_gateway(s) || cluster_id_is_gateway(rq->peer_id))
                 return RELAY_ALWAYS;
         struct str wish = http_req_header(rq, STR("Orlop-Relay"));
-        if (wish.n == 0 || s->proxy == NULL || s->feature_level < FEATURE_LEVEL_9 ||
-            api__query_has(rq->query, "u"))
+        if (wish.n == 0 || s->proxy == NULL || api__query_has(rq->query, "u"))
                 return RELAY_NEVER;
         return str_eq(wish, STR("try")) ? RELAY_IF_REACHED : RELAY_ALWAYS;
 }

@@ -53,7 +53,6 @@ static struct err *take_over(struct s3_req *q)
                 return err_new(ERR_MALFORMED, "unknown checksum");
         s3_body_init(&q->body, &body, read_plain, rq);
         TRY(s3_judge(q, s3_target_parse(&rules, rq->head, q->r->arena, &q->t, &q->fault)));
-        TRY(s3_check_write_headers(q)); /* an edge of release 0.5.0 has not */
         if (api__on_loop() && (!s3_cached_open(q) || q->opened->meta.size > SHORT))
                 return api__needs_worker();
         return q->for_cloud ? NULL : find_same_bucket(q);

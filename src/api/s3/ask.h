@@ -29,9 +29,9 @@ MUST_CHECK struct err *s3_ask_delete(struct s3_req *q, const struct cluster_memb
 /* What an upload's target tells who judges its steps. */
 struct s3_upload_told {
         struct str sealed; /* how our keys encrypt it (s3_sealed_by_us()) */
-        struct str by;     /* who began it; older nodes do not tell */
+        struct str by;     /* who began it */
         struct str
-                custom; /* the future object's metadata that conditions read; p null from older nodes */
+                custom; /* the future object's metadata that conditions read */
 };
 #define S3_UPLOAD_BY "Orlop-S3-By" /* the header that does */
 /* Adds `custom` to the response for the node that asks. */

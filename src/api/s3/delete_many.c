@@ -1,7 +1,7 @@
 /* api/s3/delete_many.c: DeleteObjects.
  *
  * The request's worker authorizes all keys, and sends each owner its share in one call. The owners delete their keys in
- * bulk (flow/own/bulk.h). Keys whose owner has changed meanwhile, and all keys below feature level 8, are forwarded one
+ * bulk (flow/own/bulk.h). Keys whose owner has changed meanwhile are forwarded one
  * by one. The entries of one key keep their order. */
 #include "api/request/ask.h"
 #include "api/request/reply.h"

@@ -110,8 +110,6 @@ static struct err *find_by_full_name(struct s3_req *q)
 {
         struct api_req *r = q->r;
         struct str name = q->t.bucket, provider = str_cut(&name, ':'), space = str_cut(&name, ':');
-        if (r->snap->feature_level < FEATURE_LEVEL_12) /* an earlier release would report that it has no uploads */
-                return s3_refuse(q, S3_NOT_IMPLEMENTED, "The uploads of this bucket can be listed once the cluster's upgrade is finished");
         TRY(bck_make(name, provider, space, &r->bck));
         backend_cluster_name(r->node->backends, &r->bck);
         r->object = q->t.key;

@@ -156,7 +156,7 @@ struct err *s3_native_do(struct s3_req *q, s3_native_fn *perform, void *arg, boo
         }
         if (err_code(e) != ERR_NOT_OWNER)
                 return e;
-        /* The first node repeats the request. One of an earlier release passes the 503 on. */
+        /* The first node repeats the request. */
         api_reply_err(r, err_recode(e, ERR_UNAVAILABLE, "the cluster is changing: try again"));
         http_resp_headerf(r->rs, "Orlop-Not-Owner", "yes");
         *ret_responded = true;

@@ -355,7 +355,7 @@ static struct err *read_wish(struct api_req *r, bool keeps, struct wish *ret_wis
                 return err_new(ERR_INVALID, "the name of the profile cannot contain a slash");
         if (wish.users && !wish.settings)
                 return err_new(ERR_INVALID, "users cannot be replicated without the settings");
-        TRY(flow_site_check_store(r->snap, &wish.store));
+        TRY(flow_site_check_store(&wish.store));
         TRY(change_rules(r->arena, &wish, &c));
         if (wish.last != NULL)
                 TRY(flow_site_read_last(wish.last, r->arena, &c));

@@ -434,7 +434,7 @@ static struct err *judge_promises(struct s3_req *q, const struct finished *f)
 /* Whether the object remembers the ID of its upload. */
 static bool stores_id(const struct s3_req *q)
 {
-        return q->r->snap->feature_level >= FEATURE_LEVEL_12 && !flow_commit_is_transfer(q->r->bucket);
+        return !flow_commit_is_transfer(q->r->bucket);
 }
 
 static struct err *finish(struct s3_req *q, const struct s3_complete *c, struct finished *f, char ret_etag[static S3_CKSUM_TEXT_MAX],

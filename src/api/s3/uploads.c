@@ -19,7 +19,7 @@
 #define UPLOADS_MAX 1000u
 #define OWNED_IN                                                                                   \
         "owned-in" /* between members: list the uploads that the target owns in this epoch */
-#define APPENDS "x-orlop-appends" /* list unflushed appends instead, from feature level 12 */
+#define APPENDS "x-orlop-appends" /* list unflushed appends instead */
 
 struct one {
         struct str key, id, by;
@@ -28,7 +28,7 @@ struct one {
 };
 struct all {
         struct s3_req *q;
-        const struct s3_list_head *page; /* null: all uploads are wanted */
+        const struct s3_list_head *page;
         bool appends;
         struct one *list;
         size_t n, cap;
@@ -61,7 +61,7 @@ static bool is_behind(const struct s3_list_head *h, const struct one *u)
 static void keep_page(struct all *l)
 {
         const struct s3_list_head *h = l->page;
-        if (h == NULL || l->n == 0)
+        if (l->n == 0)
                 return;
         struct s3_page p = { .prefix = h->prefix, .delimiter = h->delimiter, .max = h->max_keys };
         size_t kept = 0;
@@ -101,7 +101,7 @@ static char *copy_to(char *to, struct str *s)
 
 static struct err *add(struct all *l, struct one one)
 {
-        if (l->page != NULL && !(str_starts(one.key, l->page->prefix) && is_behind(l->page, &one)))
+        if (!str_starts(one.key, l->page->prefix) || !is_behind(l->page, &one))
                 return NULL;
         if (l->n == l->cap)
                 TRY(make_room(l));
@@ -140,7 +140,7 @@ static struct err *add_indexed(struct all *l, const struct s3_list_head *h, uint
         return flow_uploads_find(l->q->r->node, l->q->r->bucket, epoch, h->prefix, add_listed, l);
 }
 
-/* The local uploads of another member, or those of its index. An earlier release ignores the page, and sends all. */
+/* The local uploads of another member, or those of its index. */
 static struct err *add_from(struct all *l, const struct s3_list_head *h,
                             const struct cluster_member *m, bool indexed)
 {
@@ -299,16 +299,9 @@ static struct str own_param(const struct s3_req *q, const char *name)
         return STR_NONE;
 }
 
-/* A member that asks has checked the level, which this node may not have learned yet. */
-static bool wants_appends(const struct s3_req *q)
-{
-        return str_eq(own_param(q, APPENDS), STR("true")) &&
-               (q->passed_on || q->r->snap->feature_level >= FEATURE_LEVEL_12);
-}
-
 struct err *s3__list_uploads(struct s3_req *q)
 {
-        AUTO_ALL struct all l = { .q = q, .appends = wants_appends(q) };
+        AUTO_ALL struct all l = { .q = q, .appends = str_eq(own_param(q, APPENDS), STR("true")) };
         uint64_t epoch;
         AUTO_BUF struct buf b = BUF_INIT;
         struct str prefix = s3_param(q, S3_P_PREFIX), encoding = s3_param(q, S3_P_ENCODING_TYPE);
@@ -319,8 +312,7 @@ struct err *s3__list_uploads(struct s3_req *q)
         h.appends = l.appends;
         TRY(s3_judge(q, s3_target_count(&q->t, S3_P_MAX_UPLOADS, UPLOADS_MAX, UPLOADS_MAX,
                                         &h.max_keys, &q->fault)));
-        /* A node of an earlier release expects all uploads. */
-        l.page = q->passed_on && s3_param(q, S3_P_MAX_UPLOADS).p == NULL ? NULL : &h;
+        l.page = &h;
         if (q->passed_on) {
                 TRY(str_u64(own_param(q, OWNED_IN), &epoch) ? add_indexed(&l, &h, epoch)
                                                             : add_local(&l));

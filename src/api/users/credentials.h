@@ -35,7 +35,7 @@ json_t *credentials_of_key(struct str user, const json_t *key);
 bool users_key_unusable(const json_t *doc);
 /* UNAUTHORIZED if the user of this name is disabled. */
 MUST_CHECK struct err *credentials_check_enabled(struct cluster *c, struct str name);
-/* Adds the present rights as AIStore's claims, for other clusters and for nodes of earlier releases. They are left out if
+/* Adds the present rights as AIStore's claims, for other clusters. They are left out if
  * the credential would become too large for a header. */
 MUST_CHECK struct err *credentials_add_rights(struct cluster *c, json_t *description, size_t max);
 /* Adds the present roles of an issuer's user as orlop_roles, from which a session's role is chosen. */

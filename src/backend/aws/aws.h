@@ -55,7 +55,6 @@ struct aws {
         struct s3_sig_keys *keys;
         const char *addressing;            /* see backend_s3_set_addressing(); may be null */
         atomic_uint_fast64_t reached[256]; /* how buckets were reached (addressing.c) */
-        atomic_bool notes_encryption;      /* see backends_note_encryption() */
         struct mutex lock; /* RANK_LEAF; guards all below */
         struct identity *identity;
         struct learned {
@@ -170,7 +169,7 @@ const char *aws_addressing_hint(const struct cloud_call *c);
 #define AWS_SSE "x-amz-server-side-encryption"
 #define AWS_SSE_KEY AWS_SSE "-aws-kms-key-id"
 /* Adds the pairs that say how the cloud has encrypted the object of this response. */
-void aws_add_encryption(struct backends *be, const struct http_reply *r, struct pairs *p);
+void aws_add_encryption(const struct http_reply *r, struct pairs *p);
 
 /* ---- call.c ---- */
 
@@ -191,7 +190,7 @@ struct str aws_region(struct aws *aws, const char *bucket, struct arena *a);
 
 /* What an object is that was written with these headers (in lower case), by the cloud's answer; all
  * but its size and time. */
-MUST_CHECK struct err *aws_written(struct backends *be, const struct http_reply *r, struct str etag,
+MUST_CHECK struct err *aws_written(const struct http_reply *r, struct str etag,
                                    const struct http_header *headers, unsigned n, struct arena *a,
                                    struct backend_object *ret);
 

@@ -3,16 +3,8 @@
 
 #include "backend/aws/aws.h"
 
-void backends_note_encryption(struct backends *be, bool on)
+void aws_add_encryption(const struct http_reply *r, struct pairs *p)
 {
-        if (be != NULL)
-                atomic_store(&be->aws->notes_encryption, on);
-}
-
-void aws_add_encryption(struct backends *be, const struct http_reply *r, struct pairs *p)
-{
-        if (!atomic_load(&be->aws->notes_encryption))
-                return;
         pairs_add(p, STR(BACKEND_PAIR_ENCRYPTION), http_reply_header(r, STR(AWS_SSE)));
         pairs_add(p, STR(BACKEND_PAIR_KMS_KEY), http_reply_header(r, STR(AWS_SSE_KEY)));
 }

@@ -41,7 +41,7 @@ static struct err *add_own(struct pairs *p, const struct http_reply *r, struct s
 }
 
 /* All but the size. */
-static struct err *describe(struct backends *be, const struct http_reply *r, struct arena *a, struct backend_object *ret)
+static struct err *describe(const struct http_reply *r, struct arena *a, struct backend_object *ret)
 {
         struct pairs p = { .n = 0 };
         struct str name, value, date = http_reply_header(r, STR("Last-Modified"));
@@ -56,11 +56,11 @@ static struct err *describe(struct backends *be, const struct http_reply *r, str
         ret->restore = ret->archive_class != NULL
                                ? str_arena(a, http_reply_header(r, STR("x-amz-restore")))
                                : STR_NONE;
-        aws_add_encryption(be, r, &p);
+        aws_add_encryption(r, &p);
         return add_own(&p, r, http_reply_header(r, STR("ETag")), a, ret);
 }
 
-struct err *aws_written(struct backends *be, const struct http_reply *r, struct str etag, const struct http_header *headers, unsigned n, struct arena *a,
+struct err *aws_written(const struct http_reply *r, struct str etag, const struct http_header *headers, unsigned n, struct arena *a,
                                 struct backend_object *ret)
 {
         struct pairs p = { .n = 0 };
@@ -69,7 +69,7 @@ struct err *aws_written(struct backends *be, const struct http_reply *r, struct 
                         cloud_add_sent_tag_count(&p, headers[i].value, a);
                 else
                         add_header(&p, headers[i].name, headers[i].value);
-        aws_add_encryption(be, r, &p);
+        aws_add_encryption(r, &p);
         return add_own(&p, r, etag, a, ret);
 }
 
@@ -86,7 +86,7 @@ static struct err *open_object(struct cloud_call *c, struct arena *a, struct bac
                 c->accept_gzip = true;
                 TRY(aws_send(c, a, &r));
         }
-        return backend__opened(r, describe(c->be, r, a, ret), ret, ret_reply);
+        return backend__opened(r, describe(r, a, ret), ret, ret_reply);
 }
 
 struct err *aws_head(struct backends *be, const struct bucket *b, struct str name, struct arena *a, struct backend_object *ret)

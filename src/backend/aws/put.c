@@ -154,7 +154,7 @@ struct err *aws_complete(struct backend_put *p, struct arena *a, struct backend_
         struct str etag = xml_child_text(root, "ETag");
         if (etag.n == 0) /* Ceph 16 leaves it empty */
                 err_free(tag_of_parts(p, &p->arena, &etag));
-        return aws_written(p->be, r, etag, p->headers, p->nheaders, a, ret);
+        return aws_written(r, etag, p->headers, p->nheaders, a, ret);
 }
 
 struct err *aws_abort(struct backend_put *p)
@@ -180,5 +180,5 @@ struct err *aws_whole(struct backend_put *p, struct arena *a, struct backend_obj
         c.nheaders = p->nheaders + 1;
         TRY(cloud_add_condition(&c, &p->condition, "\"", &p->arena));
         TRY(aws_send(&c, &p->arena, &r));
-        return aws_written(p->be, r, http_reply_header(r, STR("ETag")), p->headers, p->nheaders, a, ret);
+        return aws_written(r, http_reply_header(r, STR("ETag")), p->headers, p->nheaders, a, ret);
 }

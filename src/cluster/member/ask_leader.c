@@ -56,7 +56,7 @@ static struct err *gather_report(struct many *m, const char *member, uint64_t ep
         return NULL;
 }
 
-/* A primary of an earlier release ignores "gather", and makes a change for this report alone. */
+/* A primary of release 0.7.0 requires "gather". */
 static struct err *send_report(struct cluster *c, uint64_t epoch)
 {
         struct rpc_peer p;
@@ -104,8 +104,7 @@ static struct err *handle_clean(struct rpc_req *rq)
         if (!x || !x->target[0])
                 return err_new(ERR_INVALID, "%s is not a target", rq->peer_id);
         uint64_t epoch = (uint64_t)json_integer_value(json_object_get(j, "epoch"));
-        /* A target of an earlier release takes the response to mean that its report is recorded. */
-        TRY(json_is_true(json_object_get(j, "gather")) ? gather_report(m, x->id, epoch) : clean(m->c, x->target, epoch));
+        TRY(gather_report(m, x->id, epoch));
         return rpc_reply_json(rq, json_object());
 }
 
@@ -337,7 +336,7 @@ static struct err *relay_change(struct cluster *c, const struct rpc_peer *leader
         return c->many->await != NULL ? c->many->await(c->many, index, deadline) : cluster__wait_index(c, index, deadline);
 }
 
-/* `old` null: unconditionally. A leader of an earlier release ignores the condition. */
+/* `old` null: unconditionally. */
 static struct err *relay_doc(struct cluster *c, const struct rpc_peer *leader, struct str key,
                              const struct str *old, struct str body)
 {
@@ -425,17 +424,10 @@ static struct err *add_batch(struct cluster *c, json_t *texts)
 
 struct err *cluster__doc_batch_add(struct cluster *c, json_t *texts)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         struct rpc_peer p;
-        const char *key;
-        json_t *text;
         if (!c->many || cluster__many_leads(c->many) || !cluster__leader_peer(c, &p))
                 return add_batch(c, texts);
-        if (s->feature_level >= FEATURE_LEVEL_10)
-                return relay_change(c, &p, "POST", texts);
-        json_object_foreach (texts, key, text)
-                TRY(unless_exists(cluster_doc_swap(c, str_of(key), STR_NONE, json_str(text))));
-        return NULL;
+        return relay_change(c, &p, "POST", texts);
 }
 
 static struct err *handle_doc_batch(struct rpc_req *rq)

@@ -35,8 +35,7 @@ static enum hash_verdict compare_at(struct many *m, uint64_t index)
         uint64_t generation, own, voters[RAFT_VOTERS_MAX], hashes[RAFT_VOTERS_MAX];
         char target[96];
         AUTO_ERR struct err *no_log = cluster__log_generation(m, &generation);
-        if (no_log || s->feature_level < FEATURE_LEVEL_11 ||
-            !engine_hash_at(m->engine, index, &own))
+        if (no_log || !engine_hash_at(m->engine, index, &own))
                 return HASHES_AGREE;
         snprintf(target, sizeof(target), "/cluster/hash?generation=%llu&index=%llu",
                  (unsigned long long)generation, (unsigned long long)index);

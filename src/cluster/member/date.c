@@ -161,8 +161,7 @@ static bool read_clock(struct cluster *c, uint64_t voter, int64_t *ret)
                                                NULL, sent + CALL_NS, &response);
         int64_t date = json_integer_value(json_object_get(response, "clock"));
         if (!is_date(date))
-                return err_code(e) ==
-                       ERR_NOT_IMPLEMENTED; /* an earlier release counts as agreeing */
+                return false;
         *ret = cluster__dates_sample(date, sent, clock_mono_ns(), *ret);
         return true;
 }
@@ -213,15 +212,11 @@ void cluster__date_hear(const json_t *response, int64_t sent_ns)
         const json_t *date = json_object_get(response, "date");
         int64_t now = json_integer_value(json_object_get(date, "now")),
                 trusted = json_integer_value(json_object_get(date, "trusted")), own = own_clock();
-        /* Under a primary of an earlier release, each node uses its own clock. */
-        struct date_view told = { .now = own, .trusted = own };
-        if (date != NULL) {
-                if (!is_date(now) || !is_date(trusted))
-                        return;
-                told.now = cluster__dates_sample(now, sent_ns, clock_mono_ns(), own);
-                told.trusted = told.now + (trusted - now);
-                told.unknown = json_is_true(json_object_get(date, "unknown"));
-        }
+        if (!is_date(now) || !is_date(trusted))
+                return;
+        struct date_view told = { .now = cluster__dates_sample(now, sent_ns, clock_mono_ns(), own),
+                                  .unknown = json_is_true(json_object_get(date, "unknown")) };
+        told.trusted = told.now + (trusted - now);
         LOCK_SCOPE(&keeper.lock);
         cluster__dates_follow(&keeper.dates, clock_mono_ns(), &told);
         publish_locked();

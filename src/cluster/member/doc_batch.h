@@ -5,8 +5,7 @@
 #include "base/json.h"
 #include "cluster/control.h"
 
-/* Stores the documents of {KEY: TEXT} that do not exist yet. They must fit into one Raft command.
- * Below feature level 10, a node other than the primary makes a change for each. */
+/* Stores the documents of {KEY: TEXT} that do not exist yet. They must fit into one Raft command. */
 MUST_CHECK struct err *cluster__doc_batch_add(struct cluster *c, json_t *texts);
 
 #endif

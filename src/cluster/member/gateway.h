@@ -62,7 +62,7 @@ bool cluster__gateway_certificate_is_old(struct gateway *g);
 
 /* gateway_level.c: remembers a poll if it comes from an earlier release. It does not block. */
 void cluster__gateway_note_level(struct many *m, const struct rpc_req *poll);
-/* CONFLICT names such a gateway. All members must be up, and support feature level 10. */
+/* CONFLICT names such a gateway. All members must be up. */
 MUST_CHECK struct err *cluster__gateways_check_level(struct cluster *c);
 /* The call of that check. */
 extern const struct rpc_route cluster__gateway_level_routes[];

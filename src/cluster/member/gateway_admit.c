@@ -34,25 +34,12 @@ static struct str token_id_of(struct str gateway)
         return str_cut(&rest, '-');
 }
 
-static struct err *check_level(const struct snapshot *s)
-{
-        if (s->feature_level >= FEATURE_LEVEL_9)
-                return NULL;
-        return err_new(ERR_UNSUPPORTED,
-                       "gateways require feature level 9, and the cluster has level %u: upgrade "
-                       "all nodes, then run "
-                       "\"orlop cluster upgrade finish\"",
-                       s->feature_level);
-}
-
 /* ---- tokens ---- */
 
 struct err *cluster_gateway_token_new(struct cluster *c, int64_t ttl_ns, struct buf *ret_text)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         char id[sizeof(TOKEN_OF_GATEWAYS) + GATEWAY_TOKEN_ID_CHARS] = TOKEN_OF_GATEWAYS;
         int64_t now = date_now_ns();
-        TRY(check_level(s));
         random_id(id + strlen(id), GATEWAY_TOKEN_ID_CHARS);
         return cluster__token_new(c, id,
                                   ttl_ns > 0 && ttl_ns < INT64_MAX - now ? now + ttl_ns : INT64_MAX,
@@ -222,7 +209,6 @@ static struct err *handle_join(struct rpc_req *rq)
         unsigned char key[TOKEN_KEY_BYTES];
         struct str token_id = rpc_query(rq, "token"), request, nonce;
         TRY(check_lease(m->c));
-        TRY(check_level(s));
         if (s->proxy == NULL)
                 return cluster__not_leader(m, rq);
         TRY(find_key(m, s, token_id, key));

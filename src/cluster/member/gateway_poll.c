@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "cluster/member/date.h"
+#include "cluster/state/migration.h"
 #include "cluster/state/publish.h"
 #include "os/clock.h"
 
@@ -208,6 +209,11 @@ static struct err *poll_member(struct gateway *g, const struct rpc_peer *peer)
         for (unsigned tries = 0; generation > g->generation || own_index(m->c) < index; tries++)
                 TRY(tries < 3 ? fetch(g, peer, generation)
                               : err_new(ERR_UNAVAILABLE, "the cluster metadata does not arrive"));
+        if (cluster__needs_migration(m->c))
+                return err_new(ERR_FORMAT,
+                               "this gateway requires feature level %d: upgrade the nodes first, "
+                               "and run \"orlop cluster upgrade finish\"",
+                               FEATURE_LEVEL_OLDEST);
         if (number_of(j, "open") > cluster_open_epoch(m->c)) {
                 cluster__gate_open(&m->c->gate, number_of(j, "open"));
                 cluster__news(m->c);

@@ -17,7 +17,6 @@
 #define INHERIT_WAIT_NS (5 * NS_PER_SEC)
 #define LOOK_NS (20 * NS_PER_MS)
 #define TRANSFER_NS (3 * NS_PER_SEC)
-#define OLDER_NS (2 * NS_PER_SEC)
 
 /* Of those that may be elected the one with the largest digest: clients of the wire expect that. */
 uint64_t cluster__heir_next(struct cluster *c)
@@ -87,12 +86,10 @@ static struct err *wait_without_vote(struct many *m, int64_t deadline)
                 struct rpc_peer peer;
                 struct err *e = cluster__leader_peer(m->c, &peer) ? rpc_call_json(m->client, &peer, "GET", target, NULL, deadline, &out) :
                                                                     err_static(ERR_UNAVAILABLE);
-                bool older = err_code(e) == ERR_NOT_IMPLEMENTED, done = older || json_is_false(json_object_get(out, "votes"));
+                bool done = json_is_false(json_object_get(out, "votes"));
                 if (!done && clock_mono_ns() > deadline)
                         return e ? e : err_new(ERR_UNAVAILABLE, "the previous voter still votes");
                 err_free(e);
-                if (older) /* an older program: it looks after its voters once a second, and can not be asked */
-                        clock_sleep_ns(OLDER_NS);
                 if (done)
                         return NULL;
         }

@@ -201,7 +201,7 @@ static struct err *token_use(struct many *m, struct state *s, struct str id, str
         else
                 TRY(cluster__docs_put(&s->docs, str_of(repeats ? receipt : key), STR_NONE, 0));
         snprintf(receipt, sizeof(receipt), "%s/%s", key, member);
-        return s->feature_level >= FEATURE_LEVEL_11 ? token_put(s, receipt, &d, 0) : NULL;
+        return token_put(s, receipt, &d, 0);
 }
 
 /* ---- nonces: the time, and our mark on it; no memory of them is needed ---- */
@@ -322,7 +322,7 @@ static struct err *join_decided(struct many *m, struct rpc_req *rq, const struct
 {
         struct cluster *c = m->c;
         char *cert = NULL;
-        uint64_t disks, size, weight; /* 0: an older program, or no target */
+        uint64_t disks, size, weight; /* 0: no target */
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(rpc_query_u64(rq, "disks", 0, &disks));
         TRY(rpc_query_u64(rq, "size", 0, &size));

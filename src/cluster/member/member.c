@@ -118,8 +118,7 @@ void cluster__many_self(const struct many *m, struct member *ret)
         LOCK_SCOPE(&m->c->pin);
         if (m->c->state.in_force && config_bool_at(m->c->state.in_force->c, CONFIG_O_PROXY_NON_ELECTABLE))
                 ret->m.voter = false;
-        if (m->c->state.feature_level >= FEATURE_LEVEL_10)
-                memcpy(ret->more_urls, m->more_urls, sizeof(ret->more_urls));
+        memcpy(ret->more_urls, m->more_urls, sizeof(ret->more_urls));
         ret->m.incarnation = atomic_load(&m->c->incarnation);
         ret->crash = atomic_load(&m->crash);
         memcpy(ret->m.label, m->label, sizeof(ret->m.label));
@@ -262,7 +261,7 @@ static struct err *handle_stream(struct rpc_req *rq)
         struct many *m = rq->ctx;
         uint64_t voter, to, ours, theirs;
         TRY(cluster__log_generation(m, &ours));
-        TRY(rpc_query_u64(rq, "generation", ours, &theirs)); /* earlier releases send none */
+        TRY(rpc_query_u64(rq, "generation", 0, &theirs));
         if (theirs != ours)
                 return err_new(ERR_UNAVAILABLE, "one of the two voters has not seen the last recovery");
         TRY(rpc_query_u64(rq, "voter", 0, &voter));

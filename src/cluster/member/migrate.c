@@ -12,10 +12,11 @@
 struct err *cluster__migration_refusal(const char *member)
 {
         return err_new(ERR_FORMAT,
-                       "node %s runs an earlier release, and the cluster's feature level is too "
-                       "old for a rolling upgrade: "
+                       "node %s runs an earlier release, and a rolling upgrade requires feature "
+                       "level %d; nothing was changed. Either run release 0.7.0 on all nodes, "
+                       "including this one, and run \"orlop cluster upgrade finish\" first, or "
                        "stop all nodes, install this release on each, and start them",
-                       member);
+                       member, FEATURE_LEVEL_OLDEST);
 }
 
 void cluster__migration_hear(struct many *m, const char *member)

@@ -3,7 +3,7 @@
  * A pod returns under its name at a new address, and DNS caches give the old address for a while. Its heartbeats would
  * arrive, so it would get keys that nobody can reach. It therefore asks each member to connect to its name first.
  *
- * Only a member that reports a failure delays the node. One that is down, or runs an earlier release, does not. */
+ * Only a member that reports a failure delays the node. One that is down does not. */
 #define LOG_FOLDER "cluster"
 
 #include <arpa/inet.h>

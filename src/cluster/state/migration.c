@@ -13,17 +13,6 @@
 
 /* ---- conversions ---- */
 
-bool cluster__all_write_layouts(const struct cluster *c, const struct state *s)
-{
-        for (const struct member *m = s->members; m < s->members + s->member_count; m++) {
-                uint64_t level =
-                        strcmp(m->m.id, c->id.member) == 0 ? c->feature_level : m->feature_level;
-                if (MAX(level, s->feature_level) < FEATURE_LEVEL_9)
-                        return false;
-        }
-        return true;
-}
-
 /* No rebalance ends while a bucket has the old erasure coding, so its conversion cannot wait for one. */
 static struct err *begin_epoch(struct state *s, bool forced)
 {
@@ -32,15 +21,14 @@ static struct err *begin_epoch(struct state *s, bool forced)
         return NULL;
 }
 
-struct err *cluster__conversions_begin(struct state *s, bool with_old)
+struct err *cluster__conversions_begin(struct state *s)
 {
         AUTO_BUCKETS struct bucket_set before = cluster__buckets_clone(&s->buckets);
         bool alone = s->epochs.earlier_count == 0 && s->epochs.current.n <= 1, begun = false;
         const struct bucket *old;
         for (size_t i = 0; (old = cluster__buckets_coded(&before, i)) != NULL; i++) {
-                bool may_begin = bucket_is_coded(old)
-                                         ? with_old
-                                         : !cluster__redundancy_is_rebalancing(&s->epochs, old);
+                bool may_begin =
+                        bucket_is_coded(old) || !cluster__redundancy_is_rebalancing(&s->epochs, old);
                 if (!bucket_awaits_conversion(old) || !may_begin)
                         continue;
                 struct bucket b = *old;
@@ -81,11 +69,6 @@ struct err *cluster__conversions_end(struct state *s)
 
 /* ---- the feature level ---- */
 
-bool snapshot_needs_migration(const struct snapshot *s)
-{
-        return s->feature_level < FEATURE_LEVEL_8;
-}
-
 bool cluster__needs_migration(struct cluster *c)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
@@ -97,13 +80,13 @@ struct err *cluster__migrate(struct cluster *c, struct state *s)
         AUTO_JSON json_t *docs = NULL;
         const char *key;
         json_t *body;
-        ASSERT(s->feature_level < FEATURE_LEVEL_8 && c->feature_level >= FEATURE_LEVEL_8);
-        log_info("migrating the cluster from feature level %llu to %llu",
-                 (unsigned long long)s->feature_level, (unsigned long long)c->feature_level);
+        ASSERT(s->feature_level < FEATURE_LEVEL_OLDEST);
+        log_info("migrating the cluster from feature level %llu to %d",
+                 (unsigned long long)s->feature_level, FEATURE_LEVEL_OLDEST);
         if (c->migrate != NULL)
                 TRY(c->migrate(c, &docs));
         json_object_foreach (docs, key, body)
                 TRY(cluster__docs_put(&s->docs, str_of(key), json_str(body), 0));
-        s->feature_level = c->feature_level;
-        return cluster__conversions_begin(s, true);
+        s->feature_level = FEATURE_LEVEL_OLDEST;
+        return cluster__conversions_begin(s);
 }

@@ -12,14 +12,13 @@
 
 /* Whether the state is below the oldest level at which this release serves. Any thread. */
 bool cluster__needs_migration(struct cluster *c);
-/* Raises the state to this node's level, adds the documents of cluster_opts.migrate, and begins the conversions. */
+/* Raises the state to the previous release's level, so that a rollback to that release stays possible. It also adds the
+ * documents of cluster_opts.migrate, and begins the conversions. */
 MUST_CHECK struct err *cluster__migrate(struct cluster *c, struct state *s);
 
-/* Whether no member may run release 0.2.0, which still writes the old erasure coding. */
-bool cluster__all_write_layouts(const struct cluster *c, const struct state *s);
 /* Gives the waiting buckets their redundancy, in one epoch. A bucket with one copy waits for its rebalance. One
- * with old slices is converted in any state of the cluster, but only if `with_old`. */
-MUST_CHECK struct err *cluster__conversions_begin(struct state *s, bool with_old);
+ * with old slices is converted in any state of the cluster. */
+MUST_CHECK struct err *cluster__conversions_begin(struct state *s);
 /* In a settled cluster, drops the old slices of converted buckets. */
 MUST_CHECK struct err *cluster__conversions_end(struct state *s);
 

@@ -101,10 +101,6 @@ struct err *cluster__redundancy_check_config(const struct state *s, const struct
         if (str_eq(default_slices(before), default_slices(after)) ||
             !bucket_slices_parse(default_slices(after), &b.props))
                 return NULL;
-        if (s->feature_level <
-            FEATURE_LEVEL_10) /* a primary of the previous release would ignore it */
-                return err_new(ERR_NOT_IMPLEMENTED, "redundancy.erasure_coding requires a finished "
-                                                    "upgrade: run `orlop cluster upgrade finish`");
         return check_width(s, &b);
 }
 
@@ -143,8 +139,8 @@ struct err *cluster__redundancy_follow(struct state *s, struct bucket *b, const 
 {
         char text[192];
         if (b->coding.id != 0 && before->redundancy <= 1)
-                return err_new(ERR_UNAVAILABLE, "%s has the erasure coding of earlier releases: change its properties when all nodes "
-                                                "are upgraded", bck_text(&b->bck, text));
+                return err_new(ERR_UNAVAILABLE, "the conversion of %s from the erasure coding of earlier releases has not begun: "
+                               "try again", bck_text(&b->bck, text));
         if (!cluster__redundancy_is_rebalancing(&s->epochs, b)) /* its conversion, if any, is complete */
                 b->coding = (struct bucket_coding){ .id = 0 };
         follow_ec(s, b, before);

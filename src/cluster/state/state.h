@@ -7,9 +7,6 @@
 #include "cluster/state/bucket_set.h"
 #include "cluster/state/docs.h"
 
-/* What this program can do with the state: raised with each kind of document that an older one would not understand. */
-#define FEATURE_LEVEL FEATURE_LEVEL_14
-
 /* A configuration that several snapshots share. */
 struct shared_config {
         atomic_uint refs;

@@ -1,6 +1,7 @@
 /* flow/accounts/holders.c: see holders.h. */
 #include "flow/accounts/holders.h"
 
+#include "cluster/migration.h"
 #include <stdio.h>
 
 #include "cluster/document.h"
@@ -303,7 +304,7 @@ struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_JSON json_t *docs = json_object(), *names = NULL;
-        if (s->feature_level < FEATURE_LEVEL_8) {
+        if (snapshot_predates_0_2(s)) {
                 TRY(flow_names_of(c, true, &names));
                 TRY(add_record(docs, HOLDER_DOC HELD_EARLIER, json_true()));
                 TRY(begin_search(s, docs));

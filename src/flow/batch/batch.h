@@ -29,7 +29,7 @@ struct flow_batch_options {
         unsigned again;    /* how often a target that breaks off is asked again */
         bool here;         /* what this target owns alone: items of others are NOT_OWNER */
         bool quick;        /* with here: what would have to wait for other targets is BUSY */
-        bool describe;     /* no bytes will be taken, only flow_batch_place(); feature level 10 */
+        bool describe;     /* no bytes will be taken, only flow_batch_place() */
         bool copies;       /* the response cannot use sendfile(), as under TLS */
         uint64_t omit_from; /* not 0: see flow_batch_omitted() */
         const uint8_t *offers; /* with here: an enum batch_offer for each item, or null */

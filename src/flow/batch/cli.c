@@ -145,7 +145,7 @@ static struct err *call_all(struct beside *x, struct rpc_client *c, struct round
 {
         AUTO_BUF struct buf quick_target = BUF_INIT, unsettled_target = BUF_INIT;
         unsigned n = 0;
-        const struct batch_args q = { r->offers, r->snap->feature_level >= FEATURE_LEVEL_10, flow_cause().address };
+        const struct batch_args q = { r->offers, true, flow_cause().address };
         const struct batch_args unsettled_q = { .client = q.client };
         struct rpc_request quick = { .contents = true, .idle_timeout_ns = x->b->o.wait_ns }, unsettled = quick;
         TRY(rpc_prepare(RPC_ARGS(&flow__batch_spec, &q), &quick_target, &quick));

@@ -16,7 +16,7 @@ enum batch_offer {
 struct batch_place {
         uint64_t object_size; /* 0: the owner sends the data */
         uint64_t offset, layout;
-        uint64_t data_id; /* see flow_data_id(); 0 in calls with nodes of earlier releases */
+        uint64_t data_id; /* see flow_data_id() */
 };
 /* In place of a layout: the size and the offset are those of the plaintext, and the reader must ask for the key. */
 #define BATCH_PLACE_ENCRYPTED UINT64_MAX

@@ -59,9 +59,6 @@ static bool accept_encrypted(struct flow_batch *b, unsigned i, const struct flow
         if (b->o.offers[i] != BATCH_OFFER_COPY || stored->content == NULL ||
             x->size <= store_small_max(b->node->store))
                 return false;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(b->node->cluster);
-        if (s->feature_level < FEATURE_LEVEL_12)
-                return false;
         content_touch(stored->content);
         x->place = (struct batch_place){ o->meta.size, x->offset + (x->unpacked ? x->member_at : 0),
                                          BATCH_PLACE_ENCRYPTED, flow_data_id(&stored->meta) };

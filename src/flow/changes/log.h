@@ -29,7 +29,7 @@ struct change_subscriber {
 };
 /* Sets the node's subscriber, before any change is made. It is borrowed until flow_stop(). */
 void flow_changes_subscribe(struct node *n, const struct change_subscriber *s);
-/* Creates the log, unless it exists, the feature level is below 6, or this node is not the primary. */
+/* Creates the log, unless it exists or this node is not the primary. */
 MUST_CHECK struct err *flow_change_log_create(struct node *n);
 /* How many entries this target owns, in all queues. Cheap. */
 uint64_t flow_change_log_size(struct node *n);

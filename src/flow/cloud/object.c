@@ -383,20 +383,13 @@ static struct err *commit_both(struct node *n, struct backend_change *c,
         return NULL;
 }
 
-/* Older nodes would show the checksum in the cloud's metadata as a user's, and copy it to other data. */
-static bool has_level_13(struct node *n)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return s->feature_level >= FEATURE_LEVEL_13;
-}
-
 struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name,
                                struct flow_write *w, struct arena *a)
 {
         struct put *put = w->put;
         struct put_attrs *attrs = &w->attrs;
         struct backend_about about = { attrs->custom, attrs->cksum_type, attrs->cksum,
-                                       .notes_cksum = has_level_13(n) };
+                                       .notes_cksum = true };
         struct backend_change c = { n->backends, b, name, .size = store_put_size(put), .arena = a };
         int64_t begun = clock_mono_ns();
         struct flow_claim claim;

@@ -288,7 +288,7 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
                 p->part.dirs = false;
                 p->part.prefix = up_to_version(o->prefix);
         }
-        bool filters = s->feature_level >= FEATURE_LEVEL_12 && !p->part.dirs;
+        bool filters = !p->part.dirs;
         l->owned_in = filters && l->owned_epoch != 0 && l->owned_epoch == s->placement.epoch && s->target ? s : NULL;
         l->bucket = b;
         p->part.owner = l->owned_in ? s->target->digest : 0;

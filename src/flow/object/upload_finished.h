@@ -6,7 +6,7 @@
 #include "flow/object/upload_records.h"
 #include "net/rpc.h"
 
-/* As flow__upload_remove(), but also if the owner has changed since the commit. That requires feature level 8. */
+/* As flow__upload_remove(), but also if the owner has changed since the commit. */
 MUST_CHECK struct err *flow__upload_finished(const struct upload_record *u);
 
 extern const struct rpc_route flow__upload_finished_routes[];

@@ -155,7 +155,7 @@ bool flow_uploads_can_be_found(const struct snapshot *s)
         for (size_t at = 0; (uploads = flow_next_uploads_bucket(s, &at)) != NULL;)
                 if (!snapshot_bucket_is_settled(s, uploads->bid))
                         return false;
-        return s->feature_level >= FEATURE_LEVEL_11;
+        return true;
 }
 
 static struct err *check_unchanged(const struct search *s)

@@ -62,7 +62,7 @@ MUST_CHECK struct err *flow__peer_send(struct node *n, const struct cluster_memb
 MUST_CHECK struct err *flow__peer_shard_index(struct node *n, const struct cluster_member *m,
                                               const struct bucket *b, struct str name, size_t max,
                                               struct buf *answer);
-/* As flow__peer_stat() for a stored name, but the owner treats it as a read and retains the data. Feature level 7. */
+/* As flow__peer_stat() for a stored name, but the owner treats it as a read and retains the data. */
 MUST_CHECK struct err *flow__peer_current(struct node *n, const struct cluster_member *m, const struct bucket *b,
                                           struct str name, struct arena *a, struct obj_meta *ret);
 /* Whether the peer has been declared down, so that a call would probably wait for its timeout. */

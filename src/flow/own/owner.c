@@ -76,8 +76,8 @@ struct err *flow__check_usable(const struct bucket *b)
 {
         if (LIKELY(!bucket_is_coded(b)))
                 return NULL;
-        return err_new(ERR_UNAVAILABLE, "bucket %s has the erasure coding of earlier releases, and is converted when all nodes "
-                                        "are upgraded", b->bck.name);
+        return err_new(ERR_UNAVAILABLE, "the conversion of bucket %s from the erasure coding of earlier releases has not begun: "
+                       "try again", b->bck.name);
 }
 
 /* CONFLICT: the world has changed meanwhile, look again. */

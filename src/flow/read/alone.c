@@ -12,10 +12,9 @@
 #include "flow/work.h"
 #include "meta/evictable.h"
 
-/* Owners of the previous release do not wait for a holder that leaves. */
 bool flow_holders_answer(const struct snapshot *s, const struct bucket *b)
 {
-        return s->feature_level >= FEATURE_LEVEL_9 && flow__is_replicated(s, b) &&
+        return flow__is_replicated(s, b) &&
                !bucket_tracks_reads(b) && !bck_is_hub(&b->bck) && !bck_is_system(&b->bck) &&
                b->coding.id == 0;
 }

@@ -147,8 +147,7 @@ struct err *flow__read_cached(struct node *n, const struct bucket *b, struct str
         };
         c->stored.no_store = n->store == NULL && flow_is_no_store(&o->meta);
         c->stored.key = host_key_of(s->uuid, b->bid, object_name_of(name), data_id, o->meta.size);
-        if (flow_is_encrypted(&o->meta) && o->meta.layout == 0 &&
-            s->feature_level >= FEATURE_LEVEL_10) {
+        if (flow_is_encrypted(&o->meta) && o->meta.layout == 0) {
                 c->plain = c->stored;
                 c->plain.size = flow_plain_meta(&o->meta).size;
                 c->plain.key =

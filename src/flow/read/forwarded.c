@@ -84,9 +84,9 @@ bool flow_forwarded_omit(struct node *n, struct http_req *rq, struct http_resp *
 
 /* ---- at the first node ---- */
 
-void flow_forwarded_ask(const struct snapshot *s, enum forwarded_wish wish, struct buf *head)
+void flow_forwarded_ask(enum forwarded_wish wish, struct buf *head)
 {
-        if (wish != FORWARDED_PLAIN && s->feature_level >= FEATURE_LEVEL_10)
+        if (wish != FORWARDED_PLAIN)
                 buf_printf(head, WISH_HEADER ": %s\r\n",
                            wish == FORWARDED_NO_DATA ? "cache" : "frames");
 }

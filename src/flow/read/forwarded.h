@@ -29,7 +29,7 @@ bool flow_forwarded_omit(struct node *n, struct http_req *rq, struct http_resp *
 /* ---- at the first node ---- */
 
 /* Adds the header with its wish. */
-void flow_forwarded_ask(const struct snapshot *s, enum forwarded_wish wish, struct buf *head);
+void flow_forwarded_ask(enum forwarded_wish wish, struct buf *head);
 
 struct forwarded {
         struct parcel version;   /* its strings are in the arena */

@@ -32,7 +32,7 @@
         (UINT64_C(256) << 20) /* the room is a sample, and can be gone when a repair needs it */
 
 /* A full node may be unable to repair a file in the middle of a response, so it verifies the file while the read
- * can still go to another copy. The store can fetch ranges from other holders only at feature level 8. */
+ * can still go to another copy. */
 static struct err *verify_if_full(struct node *n, struct content *c)
 {
         const struct obj_meta *m = content_meta(c);

@@ -18,7 +18,7 @@ MUST_CHECK struct err *flow__read_at_holders(struct node *n, const struct bucket
 /* For the rest of a stream that has broken. flow_object_select() looks for another source. */
 MUST_CHECK struct err *flow__read_elsewhere(const struct read_stream *broken,
                                             const struct bucket *b, struct flow_object *o);
-/* Has a holder decrypt n bytes of the copy that flow__read_at_holders() has opened. Feature level 10. */
+/* Has a holder decrypt n bytes of the copy that flow__read_at_holders() has opened. */
 MUST_CHECK struct err *flow__read_plaintext(const struct flow_object *o, uint64_t offset, char *p,
                                             size_t n);
 

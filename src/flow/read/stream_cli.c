@@ -12,14 +12,11 @@
 #define CLOUD_SILENCE_NS (120 * NS_PER_SEC)
 #define CHECK_WAIT_NS NS_PER_SEC /* the holder's repair continues afterwards */
 
-/* Holders of earlier releases ignore `born` and `id`. */
 static struct err *send_request(const struct read_stream *s, const struct rpc_peer *peer,
                                 uint64_t length, struct rpc_request rq, struct http_reply **ret)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(s->node->cluster);
         AUTO_BUF struct buf target = BUF_INIT;
         const struct obj_meta *m = &s->row.meta;
-        ASSERT(!s->plaintext || snap->feature_level >= FEATURE_LEVEL_10);
         const struct object_args q = {
                 .key = { s->row.bid, s->row.name },
                 .stamp = m->stamp,
@@ -29,8 +26,7 @@ static struct err *send_request(const struct read_stream *s, const struct rpc_pe
                 .data_id = s->data_id,
                 .retain = s->retains,
                 .plain = s->plaintext,
-                .frames = !s->plaintext && tls_network_trusted() &&
-                          snap->feature_level >= FEATURE_LEVEL_10 && !s->was_damaged,
+                .frames = !s->plaintext && tls_network_trusted() && !s->was_damaged,
         };
         TRY(flow__prepare(s->node, RPC_ARGS(&flow__object_spec, &q), &target, &rq));
         rq.contents = !s->plaintext;

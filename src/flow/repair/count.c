@@ -67,12 +67,12 @@ static uint64_t usual_rows(const struct replica_report *reports, unsigned n)
 }
 
 /* Of two targets with the same revision, whether `a` counts the name rather than `b`. The owner comes first, because it
- * also counts the name as unchecked if its time runs out. Earlier releases go only by the ID. */
+ * also counts the name as unchecked if its time runs out. */
 static bool counts_first(const struct counting *c, struct str name, const char *a, const char *b)
 {
         const struct placement *p = &c->snap->placement;
         int order = strcmp(a, b);
-        if (order == 0 || p->n == 0 || c->snap->feature_level < FEATURE_LEVEL_10)
+        if (order == 0 || p->n == 0)
                 return order < 0;
         const char *owner = p->ids[placement_owner(p, snapshot_digest(c->bucket, name))];
         return strcmp(a, owner) == 0 || (strcmp(b, owner) != 0 && order < 0);

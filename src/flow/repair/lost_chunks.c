@@ -68,17 +68,14 @@ struct err *flow_release_lost_chunks(struct node *n, uint64_t *ret_files, uint64
         return store_release_chunks(n->store, covered, ret_files, ret_bytes);
 }
 
-/* During the repair, the chunks would still help if the disk returned and other targets failed. After a rollback, the
- * previous release would not notice that they are gone. */
+/* During the repair, the chunks would still help if the disk returned and other targets failed. */
 bool flow__lost_chunks_are_in_the_way(struct node *n)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         struct store_usage u;
         store_usage(n->store, &u);
         bool short_of_space = store_refuses_moves(n->store) ||
                               u.state >= (flow__is_doubtful(n) ? SPACE_HIGH : SPACE_LOW);
-        return short_of_space && s->feature_level >= FEATURE_LEVEL_9 &&
-               store_has_homeless_chunks(n->store);
+        return short_of_space && store_has_homeless_chunks(n->store);
 }
 
 /* A chunk of an unknown bucket could be of any bucket. */

@@ -366,7 +366,7 @@ static void start(unsigned targets, unsigned zones, unsigned objects)
                                     .target = &w.self,
                                     .member_id = w.self.id,
                                     .bucket_count = BUCKETS,
-                                    .feature_level = FEATURE_LEVEL_12,
+                                    .feature_level = FEATURE_LEVEL,
                                     .earlier = &w.before };
         for (unsigned i = 0; i < targets; i++) {
                 struct cluster_member *m = &w.members[i];

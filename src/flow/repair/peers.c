@@ -40,7 +40,7 @@ static struct peer_state ask(const struct repair_step *step, const struct cluste
         AUTO_BUF struct buf body = BUF_INIT;
         const struct peer_state unknown = { .last_copies_epoch = UINT64_MAX };
         struct peer_state state;
-        if (m == NULL || !m->up || step->snap->feature_level < FEATURE_LEVEL_12)
+        if (m == NULL || !m->up)
                 return unknown;
         struct rpc_peer peer = cluster_peer_of(m);
         AUTO_ERR struct err *e =

@@ -1,7 +1,7 @@
 /* flow/repair/peers.h (inside flow): what a pass asks the other targets about their own state (docs/format/replica.md).
  *
- * The responses decide only when something is repaired. A target that does not respond holds nothing up, and below
- * feature level 12 none is asked. Threads: workers. */
+ * The responses decide only when something is repaired. A target that does not respond holds nothing up.
+ * Threads: workers. */
 #ifndef ORLOP_FLOW_REPAIR_PEERS_H
 #define ORLOP_FLOW_REPAIR_PEERS_H
 

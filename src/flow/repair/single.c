@@ -248,7 +248,7 @@ static struct err *send_batch(struct node *n, const struct snapshot *s, const st
                         log_err(LOG_ERROR, LOG_FOLDER, e, STR_FMT " cannot be moved", STR_ARG(b->keys[i].name));
                         sum->left++;
                 } else if (any) {
-                        list[count].parcel.no_content = flow__moves_shared(n, s, &list[count].parcel);
+                        list[count].parcel.no_content = flow__moves_shared(n, &list[count].parcel);
                         count++;
                 }
         }

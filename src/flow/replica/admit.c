@@ -106,8 +106,6 @@ struct err *flow__admit_repair(struct node *n, const struct snapshot *s, const s
 {
         const struct cluster_member *holders[BUCKET_COPIES_MAX];
         const struct admit_args q = { { b->bid, key }, size, true };
-        if (s->feature_level < FEATURE_LEVEL_13)
-                return NULL;
         unsigned count = flow__other_holders(s, b, snapshot_digest(b, key), holders);
         for (unsigned i = 0; i < count; i++) {
                 const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + WAIT_NS };

@@ -47,8 +47,7 @@ void flow__baseline_renew(struct node *n)
         if (n->store == NULL || !cluster_has_lease(n->cluster, clock_mono_ns()))
                 return;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        if (s->earlier_count == 0 && s->feature_level >= FEATURE_LEVEL_10 &&
-            s->placement.epoch > n->work->baseline.epoch)
+        if (s->earlier_count == 0 && s->placement.epoch > n->work->baseline.epoch)
                 set_baseline(n, s->placement.epoch);
 }
 

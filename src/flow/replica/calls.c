@@ -240,7 +240,7 @@ struct err *flow__send_state(struct node *n, const struct snapshot *s, const str
                              struct data_policy data, const struct cluster_member *const *to, unsigned count)
 {
         const struct update_args q = { s->placement.epoch, str_of(own_id(s)), cluster_time_ns(n->cluster), data.complete, data.may_defer,
-                                       data.for_client && s->feature_level >= FEATURE_LEVEL_13 };
+                                       data.for_client };
         const struct rpc_spec *spec = data.fetch ? &flow__copy_spec : &flow__update_spec;
         return send_to_holders(n, RPC_ARGS(spec, &q), state, data.fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
 }
@@ -277,7 +277,7 @@ struct err *flow__offer(struct node *n, const struct snapshot *s, const struct c
         struct buf_reader in = buf_reader_of(buf_str(&body));
         TRY(flow__report_decode(&in, &result));
         *ret = result.revision;
-        if (ret_copied != NULL) /* an owner of the previous release does not say */
-                *ret_copied = result.object || s->feature_level < FEATURE_LEVEL_9;
+        if (ret_copied != NULL)
+                *ret_copied = result.object;
         return NULL;
 }

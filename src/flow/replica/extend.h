@@ -1,5 +1,5 @@
 /* flow/replica/extend.h (inside flow): a holder stages an append from its own copy and the added bytes
- * (docs/format/replica.md#large-objects). It requires feature level 11. Threads: workers. */
+ * (docs/format/replica.md#large-objects). Threads: workers. */
 #ifndef ORLOP_FLOW_REPLICA_EXTEND_H
 #define ORLOP_FLOW_REPLICA_EXTEND_H
 

@@ -32,7 +32,7 @@ struct err *flow_last_read_at_holders(struct node *n, const struct bucket *b, st
         const struct obj_key key = { b->bid, name };
         const struct cluster_member *holders[BUCKET_COPIES_MAX];
         /* Not flow_holders_answer(): they may have answered until lru.enabled was set. */
-        if (s->feature_level < FEATURE_LEVEL_9 || !flow__is_replicated(s, b))
+        if (!flow__is_replicated(s, b))
                 return NULL;
         unsigned count = flow__other_holders(s, b, snapshot_digest(b, name), holders);
         for (unsigned i = 0; i < count; i++)

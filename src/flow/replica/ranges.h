@@ -28,7 +28,7 @@ struct staged_data {
         struct node *node;
         struct staging staging;
 };
-/* The source that reads it from any of them. It borrows `d`, and requires feature level 8. */
+/* The source that reads it from any of them. It borrows `d`. */
 struct flow_source flow__staged_source(struct staged_data *d, uint64_t size);
 
 extern const struct rpc_route flow__range_routes[];

@@ -60,8 +60,6 @@ static struct err *do_survey(struct rpc_req *rq)
         TRY(flow__await_epoch(rq->ctx, q.epoch));
         TRY(check_crash_is_known(rq->ctx, q.epoch));
         TRY(http_req_read_all(rq->http, (size_t)SURVEY_NAMES_MAX * (OBJECT_NAME_MAX + 2), &body));
-        const struct node *n = rq->ctx;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         for (struct buf_reader in = buf_reader_of(body); in.p != in.end;) {
                 AUTO_ARENA struct arena a;
                 struct replica_report report;
@@ -70,7 +68,6 @@ static struct err *do_survey(struct rpc_req *rq)
                 if (in.bad)
                         return err_new(ERR_MALFORMED, "a list of names is cut off");
                 TRY(flow__local_report(rq->ctx, q.bid, name, q.deep, &a, &report, NULL));
-                report.lost &= s->feature_level >= FEATURE_LEVEL_10;
                 flow__report_encode(&report, &out);
         }
         TRY(buf_err(&out));

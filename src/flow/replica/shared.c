@@ -10,14 +10,9 @@
 
 #define LIST_WAIT_NS (10 * NS_PER_SEC)
 
-static bool may_be_shared(const struct snapshot *s, const struct parcel *p)
+bool flow__moves_shared(struct node *n, const struct parcel *p)
 {
-        return p->meta.size >= STORE_SHARED_MIN && s->feature_level >= FEATURE_LEVEL_9;
-}
-
-bool flow__moves_shared(struct node *n, const struct snapshot *s, const struct parcel *p)
-{
-        return may_be_shared(s, p) &&
+        return p->meta.size >= STORE_SHARED_MIN &&
                store_is_shared(n->store, &(struct obj_key){ p->bid, p->name });
 }
 
@@ -57,9 +52,8 @@ static struct err *read_range(void *reading, uint64_t offset, void *p, size_t n)
 
 struct err *flow__fetch_shared(struct node *n, const struct shared_fetch *f, struct put **ret)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_BUF struct buf files = BUF_INIT;
-        if (!may_be_shared(s, f->row))
+        if (f->row->meta.size < STORE_SHARED_MIN)
                 return err_static(ERR_UNSUPPORTED);
         TRY(list_files(n, f, &files));
         const struct shared_source source = { buf_str(&files), read_range,

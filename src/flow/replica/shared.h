@@ -19,7 +19,7 @@ struct shared_fetch {
 MUST_CHECK struct err *flow__fetch_shared(struct node *n, const struct shared_fetch *f,
                                           struct put **ret);
 /* Whether the new owner of an object with one copy should fetch it in this way. */
-bool flow__moves_shared(struct node *n, const struct snapshot *s, const struct parcel *p);
+bool flow__moves_shared(struct node *n, const struct parcel *p);
 
 extern const struct rpc_route flow__shared_routes[];
 

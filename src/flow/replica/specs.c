@@ -9,7 +9,6 @@ const struct rpc_spec flow__check_spec = {
 };
 const struct rpc_spec flow__last_read_spec = {
         RPC_SPEC("GET", "/data/replica/last-read", struct obj_key, flow__key_fields),
-        .level = FEATURE_LEVEL_9,
 };
 const struct rpc_spec flow__placeholder_spec = {
         RPC_SPEC("PUT", "/data/replica/placeholder", struct epoch_key, flow__epoch_key_fields),
@@ -108,7 +107,6 @@ static const struct rpc_field extend_fields[] = {
 };
 const struct rpc_spec flow__extend_spec = {
         RPC_SPEC("POST", "/data/replica/extend", struct extend_args, extend_fields),
-        .level = FEATURE_LEVEL_11,
 };
 
 static const struct rpc_field unstage_fields[] = {

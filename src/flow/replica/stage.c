@@ -157,7 +157,7 @@ struct err *flow__stage(struct node *n, const struct snapshot *s, const struct b
         unsigned count = 0, nholders = flow__other_holders(s, b, snapshot_digest(b, name), holders);
         while (nholders > 0 && staging->ticket == 0)
                 staging->ticket = random_u64();
-        if (source->addition != NULL && s->feature_level >= FEATURE_LEVEL_11)
+        if (source->addition != NULL)
                 return stage_addition(n, source, holders, nholders, staging);
         for (unsigned i = 0; i < nholders; i++)
                 if (!has_it(staging, holders[i]->target) && !joins(n, holders[i], key, source, staging))

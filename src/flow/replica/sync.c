@@ -173,7 +173,7 @@ static struct err *adopt(struct syncing *y, const struct sync_request *rq, struc
  * It lacks at most the name's first write, so its copy does not take long. */
 static bool must_get_writes(const struct syncing *y, const struct replica_report *r)
 {
-        return y->snap->feature_level >= FEATURE_LEVEL_9 && !r->doubtful && !r->placeholder &&
+        return !r->doubtful && !r->placeholder &&
                flow__held_intact_in(y->snap, y->bucket, y->digest, y->verdict.best->revision.epoch, r->target);
 }
 

@@ -1072,7 +1072,6 @@ int main(int argc, char **argv)
                 cmocka_unit_test(test_bucket_is_reduced_to_one_copy),
                 cmocka_unit_test(test_holder_loses_a_write),
                 cmocka_unit_test(test_late_copy_at_a_holder),
-                cmocka_unit_test(test_holders_wait_for_the_upgrade),
                 cmocka_unit_test(test_disk_fails_after_the_record),
                 cmocka_unit_test(test_three_targets_lose_a_disk),
                 cmocka_unit_test(test_mixed_store_loses_a_disk),

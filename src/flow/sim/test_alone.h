@@ -223,15 +223,4 @@ static void test_late_copy_at_a_holder(void **state)
         end();
 }
 
-static void test_holders_wait_for_the_upgrade(void **state)
-{
-        (void)state;
-        start(3, 2, 0, false);
-        w.is_upgrading = true;
-        world_inform_all();
-        must_write(PUT_SMALL);
-        require(!request(ALONE, B, histories), "a holder answers beside the previous release");
-        end();
-}
-
 #endif

@@ -587,8 +587,6 @@ static void test_list_at_the_last_target(void **state)
 {
         (void)state;
         start(3, 3, 0, false);
-        w.is_upgrading = true; /* afterwards, C would get a copy instead of a placeholder */
-        world_inform_all();
         sim.all_large = true;
         write_without(C, PUT_SMALL);
         down(B);

@@ -25,10 +25,14 @@
 #include "flow/own/pins.h"
 #include "flow/own/test_docs.h"
 #include "flow/repair/pass.h"
+#include "flow/repair/peers.h"
 #include "flow/replica/chain.h"
+#include "flow/replica/extend.h"
 #include "flow/replica/ranges.h"
 #include "flow/replica/routes.h"
+#include "flow/replica/shared.h"
 #include "flow/replica/stage.h"
+#include "flow/single/corrupt.h"
 #include "flow/write/calls.h"
 #include "meta/placement.h"
 #include "meta/upload_key.h"
@@ -39,7 +43,7 @@
 #include "store/names.h"
 #include "store/slices.h"
 
-enum { TARGETS = 5, STORES = TARGETS + 2, SMALL_MAX = 64, LATE_MAX = 8, ROUTES_MAX = 48 };
+enum { TARGETS = 5, STORES = TARGETS + 2, SMALL_MAX = 64, LATE_MAX = 8, ROUTES_MAX = 64 };
 
 struct view {
         struct snapshot pub; /* first */
@@ -94,7 +98,7 @@ static struct {
         struct bucket bucket;
         struct bucket uploads; /* the system bucket for its uploads; bid 0: there is none */
         struct config *config;
-        bool is_upgrading;
+        unsigned level; /* the cluster's feature level */
         _Atomic int64_t elapsed; /* virtual */
         struct cluster *caller;
         struct cluster *sick;   /* null: none */
@@ -171,8 +175,7 @@ static struct view *view_of(const struct cluster *self)
                                 .config = w.config,
                                 .nodes = v->nodes,
                                 .members = v->members,
-                                .feature_level =
-                                        w.is_upgrading ? FEATURE_LEVEL_8 : FEATURE_LEVEL_10,
+                                .feature_level = w.level,
                                 .bucket_count = w.uploads.bid != 0 ? 2 : 1,
                                 .member_id = is_gateway(self) ? GATEWAY_ID_PREFIX "1" : self->id,
                                 .earlier = v->earlier,
@@ -769,7 +772,8 @@ static void open_target(struct cluster *c)
                 flow__peer_routes,   flow__replica_routes,        flow__stage_routes,
                 flow__layout_routes, flow__list_routes,           flow__coded_routes,
                 flow__join_routes,   flow__chain_routes,          flow__write_id_routes,
-                flow__range_routes,  flow__upload_finished_routes
+                flow__range_routes,  flow__upload_finished_routes, flow__repair_routes,
+                flow__extend_routes, flow__shared_routes,         flow__corrupt_routes
         };
         char address[64];
         struct str host;
@@ -863,7 +867,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
                  str_of(versions ? "enabled" : ""));
         atomic_store(&w.ids, seed << 32);
         w.loss_pct = 0;
-        w.is_upgrading = false;
+        w.level = seed % 4 == 0 ? FEATURE_LEVEL_OLDEST : FEATURE_LEVEL;
         old_slices_are_outdated = false;
         w.stores_used = TARGETS;
         for (unsigned i = 0; i < STORES; i++)

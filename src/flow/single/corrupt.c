@@ -24,7 +24,6 @@ static const struct rpc_field fields[] = {
 };
 static const struct rpc_spec proof_spec = {
         RPC_SPEC("GET", "/data/corrupt", struct proof, fields),
-        .level = FEATURE_LEVEL_13,
 };
 
 /* Only a success is a proof, so no timeout and no failure of the call can be taken for one. */
@@ -63,7 +62,7 @@ struct err *flow__take_over_corrupt(struct node *n, const struct snapshot *s,
         struct put_attrs attrs;
         struct gate_pass pass;
         ASSERT(failure != NULL && !p->meta.tombstone && !p->meta.marker && !p->meta.moved);
-        if (s->feature_level < FEATURE_LEVEL_13 || !is_proven(n, from, p))
+        if (!is_proven(n, from, p))
                 return failure;
         err_free(failure);
         flow__given_attrs(p, 0, &attrs); /* unconfirmed, so the next request asks again */

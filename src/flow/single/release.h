@@ -10,7 +10,7 @@
 #include "net/rpc.h"
 
 /* Has the member mark its object as moved, unless that is newer than `stamp`. The caller owns the key in `epoch` and has
- * durably stored the record with this stamp. NOT_FOUND: the member runs an earlier release. */
+ * durably stored the record with this stamp. */
 MUST_CHECK struct err *flow__release(struct node *n, const struct cluster_member *m, const struct obj_key *key, struct stamp stamp,
                                      uint64_t epoch, int64_t deadline_mono_ns);
 

@@ -24,7 +24,6 @@ static struct err *evict_here(struct node *n, const struct bucket *b, struct str
 
 const struct rpc_spec flow__site_evict_spec = {
         RPC_SPEC("POST", "/data/replication/evict", struct obj_key, flow__key_fields),
-        .level = FEATURE_LEVEL_11,
 };
 
 struct err *flow__evict_serve(struct rpc_req *rq)
@@ -46,8 +45,6 @@ static struct err *evict(struct node *n, const struct snapshot *s, const struct 
         const struct cluster_member *owner;
         if (snapshot_owns(s, snapshot_digest(b, name)))
                 return evict_here(n, b, name);
-        if (s->feature_level < FEATURE_LEVEL_11)
-                return NULL;
         TRY(flow__owner_of(s, b, name, &owner));
         const struct rpc_request rq = { .deadline_ns = clock_mono_ns() + 2 * FETCH_WAIT_NS,
                                         .max = 64 };

@@ -9,7 +9,7 @@
 /* Evicts a name from each S3 bucket of this cluster that has the destination's name. Call it after
  * the destination has changed, and before the name leaves the backlog. */
 MUST_CHECK struct err *flow__site_evict(const struct site_link *l, struct str name);
-/* POST /data/replication/evict, at the name's owner. Feature level 11. */
+/* POST /data/replication/evict, at the name's owner. */
 MUST_CHECK struct err *flow__evict_serve(struct rpc_req *rq);
 extern const struct rpc_spec flow__site_evict_spec;
 

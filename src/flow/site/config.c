@@ -143,14 +143,10 @@ struct err *flow__site_config_parse(const json_t *doc, struct arena *a, struct s
         return flow_site_read_last(json_object_get(doc, "last"), a, ret);
 }
 
-struct err *flow_site_check_store(const struct snapshot *s, const struct site_store *store)
+struct err *flow_site_check_store(const struct site_store *store)
 {
         TRY(s3_store_check_addressing("--addressing-style", store->addressing));
-        TRY(s3_store_check_encryption("--encryption", store->encryption, "--kms-key-id", store->kms_key));
-        if ((store->addressing.n > 0 || store->encryption.n > 0) && s->feature_level < FEATURE_LEVEL_13) /* older senders would ignore them */
-                return err_new(ERR_INVALID, "%s requires a finished upgrade: run `orlop cluster upgrade finish`",
-                               store->addressing.n > 0 ? "--addressing-style" : "--encryption");
-        return NULL;
+        return s3_store_check_encryption("--encryption", store->encryption, "--kms-key-id", store->kms_key);
 }
 
 void flow__site_write_store(struct json_w *w, const struct site_store *store)

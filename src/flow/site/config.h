@@ -26,8 +26,8 @@
 struct site_store {
         struct str addressing, encryption, kms_key;
 };
-/* Checks the values, and that the cluster's feature level allows them. INVALID. */
-MUST_CHECK struct err *flow_site_check_store(const struct snapshot *s, const struct site_store *store);
+/* Checks the values. INVALID. */
+MUST_CHECK struct err *flow_site_check_store(const struct site_store *store);
 /* Writes the members that are not empty. */
 void flow__site_write_store(struct json_w *w, const struct site_store *store);
 

@@ -7,7 +7,6 @@
 #include "flow/site/followed.h"
 #include "os/clock.h"
 
-#define LEVEL_UNREPORTED 6 /* of a destination that sends SITE_TIME without SITE_LEVEL */
 #define PACE_STEP_NS (100 * NS_PER_MS)
 
 struct err *flow__link_init(struct site_link *l, struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -20,7 +19,7 @@ struct err *flow__link_init(struct site_link *l, struct node *n, const struct sn
         if (!str_copy(l->remote.props.extra.aws_profile, sizeof(l->remote.props.extra.aws_profile), profile))
                 return err_new(ERR_INVALID, "the name of a profile has at most %zu bytes", sizeof(l->remote.props.extra.aws_profile) - 1);
         /* A failback gets the configuration from the other site. */
-        TRY(flow_site_check_store(s, &c->store));
+        TRY(flow_site_check_store(&c->store));
         (void)str_copy(l->remote.props.extra.aws_addressing, sizeof(l->remote.props.extra.aws_addressing), c->store.addressing);
         (void)str_copy(l->remote.props.extra.aws_encryption, sizeof(l->remote.props.extra.aws_encryption), c->store.encryption);
         (void)str_copy(l->remote.props.extra.aws_kms_key, sizeof(l->remote.props.extra.aws_kms_key), c->store.kms_key);
@@ -87,21 +86,20 @@ static struct err *read_level(const struct site_link *l, bool once, unsigned *re
         arena_init(&a, 4096, 0);
         TRY(backend_s3_call(l->node->backends, &l->remote, &rq, &a, &reply));
         if (!str_u64(http_reply_header(reply, STR(SITE_LEVEL)), &level))
-                level = http_reply_header(reply, STR(SITE_TIME)).n > 0 ? LEVEL_UNREPORTED : 0;
+                level = 0;
         *ret = (unsigned)level;
         http_reply_close(reply);
         return NULL;
 }
 
-/* An older site would give the replicated rights to whoever has their names there. */
 static struct err *check_level(unsigned level)
 {
-        if (level >= FEATURE_LEVEL_8)
+        if (level >= FEATURE_LEVEL_OLDEST)
                 return NULL;
         return err_new(ERR_INVALID,
                        "the destination has feature level %u, and replication requires %d: upgrade "
                        "that site, and run `orlop cluster upgrade finish` there",
-                       level, FEATURE_LEVEL_8);
+                       level, FEATURE_LEVEL_OLDEST);
 }
 
 struct err *flow__link_probe(const struct site_link *l, bool *ret_orlop)

@@ -178,9 +178,7 @@ static struct err *on_state(struct receiving *r)
         TRY(flow_replica_state(r->node, r->bucket->bid, &replica));
         if (is_source(r))
                 TRY(flow__sites_progress(r->node, r->bucket->bid, true, &sent));
-        /* A node of an earlier release would delete the marks that a heartbeat omits. */
-        if (site_flag(r->message, "marks") && r->by->admin &&
-            r->snapshot->feature_level >= FEATURE_LEVEL_10)
+        if (site_flag(r->message, "marks") && r->by->admin)
                 TRY(flow__marks_digests(r->node->cluster, &marks));
         AUTO_JSON json_t *more =
                 json_pack("{s:s, s:O*, s:O*, s:b, s:b, s:O*}", "id",

@@ -259,15 +259,10 @@ struct err *flow__site_deletions(struct node *n, uint64_t bid, json_t *deleting,
 
 static struct err *check_replicated(struct node *n, const struct bucket *b, struct str prefix)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_ARENA struct arena a;
         struct site_config c;
         char text[192];
         arena_init(&a, 4096, 0);
-        if (s->feature_level < FEATURE_LEVEL_10)
-                return err_new(ERR_NOT_IMPLEMENTED,
-                               "waiting for earlier writes requires a finished upgrade: run `orlop "
-                               "cluster upgrade finish`");
         TRY(flow_site_config(n, b->bid, &a, &c));
         for (unsigned i = 0; i < c.rules.n; i++) {
                 const struct s3_replication_rule *rule = &c.rules.rules[i];

@@ -67,9 +67,6 @@ struct err *flow__send_further_removals(const struct site_link *l, const char *k
         json_object_del(further, "base");
         if (json_object_set(further, "continued", json_true()) != 0)
                 return err_static(ERR_NO_MEMORY);
-        /* Earlier releases require the member. */
-        if (strcmp(kind, "merge") == 0 && json_object_set_new(further, "items", json_object()) != 0)
-                return err_static(ERR_NO_MEMORY);
         return flow__send_with_removals(l, kind, further, NULL, ret_more);
 }
 

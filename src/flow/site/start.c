@@ -81,11 +81,6 @@ static struct err *begin(struct starting *s, struct node *n, const struct bucket
         if (s->old.xml.p == NULL && snapshot_replicated_bucket(snap, SITE_BUCKETS_MAX - 1) != 0)
                 return err_new(ERR_INVALID, "a cluster can replicate at most %u buckets",
                                SITE_BUCKETS_MAX);
-        if (c->nlast > 0 &&
-            snap->feature_level < FEATURE_LEVEL_10) /* older senders would ignore it */
-                return err_new(
-                        ERR_INVALID,
-                        "--last requires a finished upgrade: run `orlop cluster upgrade finish`");
         s->same_destination = s->old.xml.p != NULL &&
                               str_eq(s->old.rules.bucket, c->rules.bucket) &&
                               str_eq(s->old.rules.profile, c->rules.profile);

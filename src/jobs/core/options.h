@@ -32,7 +32,7 @@ struct job_limits {
 struct job_extension {
         struct str from, to; /* without the dot */
 };
-/* What a copy through ETLs takes besides. All but may_delete require feature level 9. */
+/* What a copy through ETLs takes besides. */
 struct job_transform_options {
         struct str args;    /* for the first ETL */
         struct str members; /* in shards, the members with these extensions are transformed; separated by commas */
@@ -40,7 +40,6 @@ struct job_transform_options {
         bool incremental;   /* objects whose results are up to date are skipped */
         bool may_delete;    /* the earlier result of an object that is dropped now */
         int64_t strip;      /* bytes at the start of a source's name that its result's name lacks */
-        /* These require feature level 10. */
         bool finds_stale; /* results whose source is gone, or has another result now, are counted */
         bool deletes_stale; /* they are also deleted */
         bool compares; /* a dry run looks at the destination, unless its ID is 0, and lists what it would do */

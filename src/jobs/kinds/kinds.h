@@ -64,8 +64,7 @@ MUST_CHECK struct err *job_start_copy(struct jobs *js, bool list, const struct b
 
 /* Has an ETL run on all targets (etl/etl.h), as the job that its record names. */
 MUST_CHECK struct err *job_start_etl(struct jobs *js, const struct etl_record *r);
-/* What each target tells of an ETL: an object of etl_tell()'s members. In the arena. UNAVAILABLE;
- * UNSUPPORTED: a target of an older version. */
+/* What each target tells of an ETL: an object of etl_tell()'s members. In the arena. UNAVAILABLE. */
 MUST_CHECK struct err *job_etl_reports(struct jobs *js, struct str name, const char *job, bool log,
                                        struct arena *a, struct job_report **ret, unsigned *ret_n);
 

@@ -202,10 +202,6 @@ static struct err *delete_at_owner(struct job *j, const struct snapshot *snap, s
         const struct job_ask ask = { DELETE_PATH, write_deletion, is_owner, d, DELETE_NS };
         struct job_answer *answers;
         unsigned n;
-        if (snap->feature_level < FEATURE_LEVEL_10)
-                return err_new(
-                        ERR_INVALID,
-                        "the cluster's upgrade is not finished; run the job again after that");
         TRY(jobs__ask(job__jobs(j), snap, &ask, &answers, &n));
         ASSERT(n <= 1);
         struct err *e = n == 1 ? answers[0].err : err_new(ERR_UNAVAILABLE, "its target is down");

@@ -79,14 +79,10 @@ bool transform_excludes(const struct job_plan *p, struct str name)
 /* The value of transform.etl. */
 static struct err *digest_of_names(struct job *j, struct str names, uint64_t *ret)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
         AUTO_ARENA struct arena a;
         struct digest d;
         uint64_t owned = 0;
         arena_init(&a, 1024, 0);
-        *ret = 0;
-        if (snap->feature_level < FEATURE_LEVEL_10)
-                return NULL;
         digest_init(&d, DIGEST_SHA256);
         while (names.n > 0) {
                 struct etl_record r;
