@@ -211,7 +211,8 @@ class Corpus:
         `pack()`. `engine` is that of `orlop.freeze()`, and defaults to all cores. A call that was interrupted resumes.
 
         `previous` is the result of an earlier call, and defaults to the one that `replace` overwrites. Its files are reused
-        where their documents are unchanged, so keep them. Windows span the files."""
+        where their documents are unchanged, so keep them. If an object that `tokenize` refers to, such as a library's tokenizer,
+        has changed or cannot be pickled, all documents are tokenized again, and equal files are kept. Windows span the files."""
         _engines.check(engine)
         progress = progress or _engines.log_progress(f"tokenize: %d of {len(self)} documents")
         return Tokenizer(self._documents("tokenize"), tokenize, eos).write(to, dtype, replace, previous, engine, progress)

@@ -298,6 +298,45 @@ def test_a_changed_vocabulary_is_not_reused(bucket):
         assert next(iter(load(tokens, window=9))).tolist() == [token] * 9
 
 
+@pytest.mark.parametrize("unit", ["lines", "objects"])
+def test_a_token_that_was_added_to_a_library_s_tokenizer_appears(bucket, small_tasks, monkeypatch, caplog, unit):
+    from tokenizers import Tokenizer, models, pre_tokenizers
+
+    monkeypatch.setattr(orlop._corpora._blocks, "_OBJECTS_PER_BLOCK", 2)
+    tokenizer = Tokenizer(models.WordLevel({"?": 0, "some": 1, "words": 2}, unk_token="?"))
+    tokenizer.pre_tokenizer = pre_tokenizers.Whitespace()
+    texts = {"b": "some words", "c": "words", "d": "some", "e": "<|tool|> words", "f": "words some", "g": "some some", "a": "words words"}
+
+    def encode(sample):
+        return tokenizer.encode((sample if unit == "lines" else json.loads(bytes(sample)))["text"]).ids
+
+    def tokenize(names=""):
+        caplog.clear()
+        corpus = load(frozen(bucket, unit, {name: jsonl([{"text": texts[name]}]) for name in names}))
+        return corpus.tokenize(f"{bucket.uri}/t.frozen", encode, replace=True, engine=1)
+
+    tokenize("bcdefg")
+    grown = tokenize("a")
+    assert "tokenized again" not in caplog.text
+    tokenizer.add_special_tokens(["<|unused|>"])
+    same = tokenize()
+    assert "tokenized again" in caplog.text and load(same, window=1)._order.digest == load(grown, window=1)._order.digest
+    tokenizer.add_special_tokens(["<|tool|>"])
+    changed = tokenize()
+    assert [int(n) for (n,) in load(changed, window=1)] == [n for text in texts.values() for n in tokenizer.encode(text).ids]
+    assert sum(a["name"] != b["name"] for a, b in zip(same._files, changed._files, strict=True)) == 1
+    assert tokenize().digest == changed.digest and "tokenized again" not in caplog.text
+
+
+def test_an_unknown_state_is_never_reused(bucket, small_tasks):
+    corpus = load(frozen(bucket, "lines", {n: jsonl(rows(n, n + 1)) for n in range(3)}))
+    vocabulary = memoryview(bytearray(b"abc"))  # which cannot be pickled
+    for last in b"cd":
+        vocabulary[2] = last
+        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: [vocabulary[row["n"]]], replace=True, engine=2)
+        assert load(tokens, window=3)[0].tolist() == list(vocabulary)
+
+
 def test_the_settings_of_a_tokenizer_are_found_wherever_they_are(monkeypatch):
     def functions(least, day):
         args = argparse.Namespace(least=least, day=day, data=types.SimpleNamespace(shortest=least))

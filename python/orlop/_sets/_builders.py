@@ -100,6 +100,7 @@ class BlockBuilder:
         self._files: list[_formats.File] = []
         self._blocks, self._memory, self._samples = array("q"), array("q"), 0
         self.pins: _pins.Encoded | None = None
+        self.tokenizer_state: str | None = None
         self.floats, self._floats_of_files = _floats.Found(), list[str]()
         self.history: History = {}
 
@@ -126,6 +127,8 @@ class BlockBuilder:
         outside: dict[str, object] = {key: values for key, values in lists.items() if any(values)}
         if _floats.are_recorded(self._unit, self._files):
             outside["floats"] = {"fields": list(self.floats.fields), "files": self._floats_of_files}
+        if self.tokenizer_state:
+            outside["tokenizer_state"] = self.tokenizer_state
         if not outside:
             return start, rest
         del rest  # The keys can take 400 MB.

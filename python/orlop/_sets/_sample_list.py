@@ -116,6 +116,7 @@ class SampleList(Sequence[Name]):
             raise ValueError(f"its method {self._method} requires a newer version of orlop")
         self._told: dict[str, Any] = header.get("table", {})
         self._tokenizer: int | None = header.get("tokenizer")
+        self._tokenizer_state: str = header.get("tokenizer_state", "")
         self._moved: dict[str, str] = header.get("moved", {})
         self._identity: int = header.get("identity", self.digest)  # of the samples, whatever their signatures and floats
         self._signatures = memoryview(self._map)[at : at + 8 * header.get("signatures", 0)].cast("Q")

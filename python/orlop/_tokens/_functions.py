@@ -2,18 +2,29 @@
 
 from __future__ import annotations
 
+import hashlib
 import inspect
+import io
+import os
+import pickle
 import re
 import sysconfig
+import types
+from argparse import Namespace
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from functools import partial
+from functools import cached_property, partial
 from types import CodeType, FunctionType, MemberDescriptorType, MethodType
 from typing import Any
 
 _PLAIN = (bool, int, float, str, bytes, type(None))
 _LIBRARIES = re.compile(rf"<frozen |{re.escape(sysconfig.get_path('stdlib'))}/|.*/(site|dist)-packages/")
 _DEEPEST_ATTRIBUTE = 6
+# These have no state, or only the attributes that the code names count.
+_NOT_SERIALIZED = (
+    *(type, types.ModuleType, Namespace, types.SimpleNamespace, type(os.environ), cached_property),
+    *(types.GetSetDescriptorType, types.MethodDescriptorType, types.ClassMethodDescriptorType, types.WrapperDescriptorType),
+)
 
 
 def code_of(value: Any) -> Any:
@@ -61,11 +72,38 @@ def _variables(function: FunctionType) -> list[Any]:
     return values + [function.__globals__.get(name) for name in _names(function.__code__)]
 
 
-def settings_of(function: Any) -> Any:
+class _Pickler(pickle.Pickler):
+    def persistent_id(self, value: Any) -> str | None:
+        """A set of strings has another order in each process."""
+        is_plain_set = type(value) in (set, frozenset) and all(isinstance(each, _PLAIN) for each in value)
+        return repr(sorted(map(repr, value))) if is_plain_set else None
+
+
+def state_of(function: Any) -> str | None:
+    """A digest of the objects that settings_of() cannot look into, such as a library's tokenizer.
+
+    It is empty if there are none, and None if one of them cannot be serialized."""
+    opaque: list[Any] = []
+    settings_of(function, opaque)
+    try:
+        _Pickler(file := io.BytesIO(), protocol=4).dump(opaque)
+    except Exception:  # Each library raises its own error.
+        return None
+    return hashlib.sha256(file.getbuffer()).hexdigest()[:32] if opaque else ""
+
+
+def _is_opaque(value: Any, own_modules: set[str]) -> bool:
+    if isinstance(value, FunctionType):
+        return "<locals>" in value.__qualname__  # A library has made this closure for the program.
+    return not isinstance(value, _NOT_SERIALIZED) and any(kind.__module__ not in own_modules for kind in type(value).__mro__[:-1])
+
+
+def settings_of(function: Any, opaque: list[Any] | None = None) -> Any:
     """Its code, and the plain values and the program's functions that it refers to, such as a threshold.
 
     Other objects, such as parsed arguments or a library's tokenizer, count with their type and with the attributes that
-    this code names."""
+    this code names. Those that may have further state are appended to `opaque`."""
+    opaque = [] if opaque is None else opaque
     seen: dict[int, Any] = {}
     words = {"__wrapped__"}
     objects: list[tuple[Any, set[str]]] = []  # each with the words that were looked up
@@ -76,6 +114,8 @@ def settings_of(function: Any) -> Any:
         if id(value) in seen:
             return None
         seen[id(value)] = value  # which keeps its ID from being used again
+        if isinstance(value, (set, frozenset, dict)) and not all(isinstance(each, _PLAIN) for each in value):
+            opaque.append(value)  # such as the merges of a BPE, whose keys are pairs
         if isinstance(value, (set, frozenset)):
             return sorted(repr(each) for each in value if isinstance(each, _PLAIN))
         if isinstance(value, dict):  # A vocabulary can have another order in each process.
@@ -95,6 +135,8 @@ def settings_of(function: Any) -> Any:
         if isinstance(value, FunctionType) and not _LIBRARIES.match(value.__code__.co_filename):
             return describe_code(value)
         objects.append((value, set()))
+        if _is_opaque(value, modules):
+            opaque.append(value)
         if is_called or type(value).__module__ in modules:
             call = vars(type(value)).get("__call__")
             return type(value).__name__, describe(call, is_called), describe(getattr(value, "__dict__", None))

@@ -24,7 +24,7 @@ from .._sets._source import Bad, name_of
 from .._tables import _formats
 from ..bucket import Bucket
 from ..errors import Invalid, NotFound, _add_note
-from ._functions import code_of, settings_of
+from ._functions import code_of, settings_of, state_of
 
 TASK_BYTES = 4 << 20
 _LARGEST_TASK_BYTES = 256 << 20
@@ -33,6 +33,8 @@ _PROBED_DOCUMENTS = 4
 _MOST_PROBES, _ARRAYS_PER_PROBE = 8, 64
 
 Task = tuple[int, int]  # a range of blocks
+
+_log = logging.getLogger("orlop")
 
 
 def strands_of(chunk: Chunk, strands: int) -> Any:
@@ -125,7 +127,8 @@ class Tokenizer:
                 blocks += result[key]
         return counts
 
-    def _write(self, bucket: Bucket, folder: str, dtype: Any, found: Reporter, task: Task) -> dict[str, Any]:
+    def _write(self, bucket: Bucket, folder: str, dtype: Any, found: Reporter, task: Task, earlier: str = "") -> dict[str, Any]:
+        """The result has no file if the array with the name `earlier` has the same tokens."""
         limits, count, digest, probe = numpy.iinfo(dtype), 0, 0, None
         with tempfile.TemporaryFile() as file:
 
@@ -143,6 +146,8 @@ class Tokenizer:
                     raise Invalid(f"the token {wrong[0]} does not fit the type {dtype}: choose another dtype")
                 file.write(data := tokens.astype(dtype).tobytes())
                 count, digest = count + len(tokens), digest_of(digest, _core.xxh64(data))
+            if earlier.endswith(f"-{digest:016x}.npy"):
+                return {}
             padded = write_header()
             assert padded == start, "NumPy pads the header to 128 bytes"
             file.seek(0)
@@ -156,6 +161,15 @@ class Tokenizer:
         block = _formats.Block(0, start, entry["size"], count, 1)
         return {"file": entry, "blocks": [(block, entry["size"])], "digest": digest}
 
+    def _folder(self, name: str) -> str:
+        return f"{name.removesuffix(frozen.SUFFIX)}.tokens/{self.documents.identity:016x}"
+
+    def _write_again(self, bucket: Bucket, name: str, dtype: Any, array: tuple[str, list[int]]) -> dict[str, Any]:
+        """`array` is the name of an earlier array, and its units."""
+        own = replace(self, documents=self.documents.of_units(numpy.array(array[1], "int64")))
+        blocks = numpy.flatnonzero(own.documents.sizes).tolist()
+        return own._write(bucket, own._folder(name), dtype, Reporter(), (blocks[0], blocks[-1] + 1), array[0])
+
     def _probe(self, units: Any) -> int:
         """The digest of the first chunk of these units, as _write() has stored it."""
         documents = self.documents.of_units(units)
@@ -163,7 +177,7 @@ class Tokenizer:
         with Pool(1) as pool:
             return _digest(map(self.tokens, next(documents.fetch(iter([first]), Reader(0, None, pool, {}, {})))))
 
-    def _reusable(self, earlier: frozen.Frozen, key: int, signatures: Any, bucket: Bucket) -> list[tuple[int, Any]]:
+    def _reusable(self, earlier: frozen.Frozen, key: int, signatures: Any, bucket: Bucket, is_stale: bool) -> list[tuple[int, Any]]:
         """The arrays whose documents are all still there, each with the numbers of its signatures."""
         kept, order, at = [], signatures.argsort(), 0
         for i, file in enumerate(earlier._files if earlier._tokenizer == key else ()):
@@ -171,14 +185,19 @@ class Tokenizer:
             units = order[signatures.searchsorted(own, sorter=order) % len(signatures)]
             if own.all() and (signatures[units] == own).all() and _is_stored(bucket, file):
                 kept.append((i, units))
-        probes = kept[:: max(_ARRAYS_PER_PROBE, -(-len(kept) // _MOST_PROBES))]
+        probes = [] if is_stale else kept[:: max(_ARRAYS_PER_PROBE, -(-len(kept) // _MOST_PROBES))]
         if earlier._tokenizer != key or any(self._probe(numpy.sort(u)) != earlier._files[i]["probe"] for i, u in probes):
             why = "has another tokenizer, eos or dtype, or was not written by this release's tokenize()"
         elif not signatures.any():
             why = "can be reused only for a frozen data set of documents"
         else:
+            if is_stale and kept:
+                _log.warning(
+                    "an object that the function refers to has changed since %s, or its state is unknown, so all documents are "
+                    "tokenized again. Arrays with the same tokens are kept", earlier.uri
+                )
             return kept
-        logging.getLogger("orlop").warning("%s %s, so all documents are tokenized again", earlier.uri, why)
+        _log.warning("%s %s, so all documents are tokenized again", earlier.uri, why)
         return []
 
     def write(
@@ -190,29 +209,45 @@ class Tokenizer:
         bucket, name = frozen._destination(to, overwrite, self.documents.options)
         key, signatures = digest_of(settings_of(self.function), self.eos, str(dtype)), self.documents.signatures()
         builder = _builders.BlockBuilder(bucket, "tokens", frozen._new_method("tokens"), tokenizer=key)
-        is_new = numpy.ones(len(signatures), bool)
+        state = builder.tokenizer_state = state_of(self.function)
+        is_new, journals = numpy.ones(len(signatures), bool), list[_engines.Journal]()
+
+        def journal_of(tokenizer: Tokenizer, *job: Any) -> _engines.Journal:
+            """An interrupted call may have had another vocabulary, so its results require the same state."""
+            journals.append(_engines.NoJournal() if state is None else tokenizer.journal(bucket.uri, key, state, *job))
+            return journals[-1]
+
+        def is_valid(result: dict[str, Any]) -> bool:
+            return not result or _is_stored(bucket, result["file"])
+
         if (earlier := frozen._previous(previous, bucket, name, "tokens", "choose another name")) is not None:
-            for i, units in self._reusable(earlier, key, signatures, bucket):
-                builder.add(earlier._files[i], _reuse.blocks_of(earlier, i))
-                builder.signatures.frombytes(signatures[units].tobytes())
+            is_stale = state != earlier._tokenizer_state
+            kept, again = self._reusable(earlier, key, signatures, bucket, is_stale), partial(self._write_again, bucket, name, numpy.dtype(dtype))
+            arrays = [(earlier._files[i]["name"], sorted(units.tolist())) for i, units in kept if is_stale]
+            results = journal_of(self, name).run(again, arrays, engine, is_valid) if is_stale else iter([{}] * len(kept))
+            done, sizes = 0, self.documents.units()
+            for (i, units), result in zip(kept, results, strict=True):
+                if result:
+                    builder.add({**result["file"], "signatures": len(units)}, result["blocks"])
+                else:
+                    builder.add(earlier._files[i], _reuse.blocks_of(earlier, i))
+                builder.signatures.frombytes(signatures[numpy.sort(units) if result else units].tobytes())
                 is_new[units] = False
-        journal: _engines.Journal = _engines.NoJournal()
+                if is_stale:
+                    progress(done := done + int(sizes[units].sum()))
         if is_new.any():
             rest = self if is_new.all() else replace(self, documents=self.documents.of_units(numpy.flatnonzero(is_new)))
-            folder = f"{name.removesuffix(frozen.SUFFIX)}.tokens/{rest.documents.identity:016x}"
-            journal, reused = rest.journal(bucket.uri, folder, key), self.documents.size - rest.documents.size
+            folder, reused = rest._folder(name), self.documents.size - rest.documents.size
             work = partial(rest._write, bucket, folder, numpy.dtype(dtype))
-            results = rest._run(
-                work, journal, engine, lambda n: progress(reused + n), is_valid=lambda r: _is_stored(bucket, r["file"])
-            )
+            results = rest._run(work, journal_of(rest, folder), engine, lambda n: progress(reused + n), is_valid=is_valid)
             for result, own in zip(results, rest._by_task(signatures[is_new]), strict=True):
                 builder.add({**result["file"], "signatures": len(own)}, result["blocks"])
                 builder.signatures.frombytes(own.tobytes())
-        if len(builder) == 0:
+        stored = frozen._store(builder, bucket, name, earlier) if len(builder) else None
+        for journal in journals:
             journal.remove()
+        if stored is None:
             raise Invalid(f"tokenize returned no tokens for any of the {self.documents.size} documents")
-        stored = frozen._store(builder, bucket, name, earlier)
-        journal.remove()
         return stored
 
     def _by_task(self, signatures: Any) -> list[Any]:
