@@ -122,9 +122,10 @@ class Corpus:
         """Divides the samples at random into parts of about these relative sizes. A sample keeps its side as the data changes.
 
         By default, the side follows from a row's values, an object's or member's name, or the columns from which a manifest
-        names its first object. Equal rows thus stay together, and an edited row is a new sample. For Parquet, this call reads
+        names its first object. Equal rows thus stay together. For Parquet, this call reads
         the table. Above 4 GiB of Parquet or 100 million other rows, the default is `run=1`, with a warning.
-        If each version is frozen with `previous`, moved objects keep their sides, and a warning says if others may not.
+        If each version is frozen with `previous`, moved objects keep their sides, and so do edited rows that a unique column
+        identifies. After such an edit of Parquet, this call raises Invalid. A warning says if other samples may have moved.
 
         Samples with the same `by` stay together. It is a column such as "id" or "speaker", a list of columns, or a function
         of the row, the object's name, or a member's (shard, name). This call then reads the table; columns are read once per

@@ -101,7 +101,11 @@ def _store(
     builder: Builder | BlockBuilder, home: Bucket, name: str, earlier: Frozen | None, forms: Mapping[str, _templates.Form] | None = None
 ) -> Frozen:
     if earlier is not None and earlier._method > 2:
-        builder.moved, builder.history = _succession.since(earlier, SampleList._unstored(home, name, *builder.encode()), forms or {})
+        new = SampleList._unstored(home, name, *builder.encode())
+        builder.moved, builder.history = _succession.since(earlier, new, forms or {})
+        if isinstance(builder, BlockBuilder):
+            builder.replace_keys(new._keys)
+        del new  # The keys can take 400 MB.
     pieces = builder.encode()
     _streams.upload(home, name, lambda file: [file.write(p) for p in pieces])
     return Frozen(f"{home.uri}/{name}", bucket=builder.bucket.uri, **home._options)
@@ -192,6 +196,8 @@ def freeze(
     files; the "lines" of JSON Lines files; the lines of plain "text";
     or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
     `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jpg".
+    A folder of shards, tables or tokens is refused if it has both training and test files, or a file beside its compressed copy.
+    A pattern such as "ais://data/qa/*" overrides that.
     Of Parquet and tokens, only footers and headers are read, except for Parquet files that replace those of `previous`.
     The data is not copied, so a warning says if its bucket keeps no versions.
 
@@ -205,7 +211,8 @@ def freeze(
 
     Files that are unchanged since the data set `previous` are not read again, and its method of shuffling and splitting is
     kept. So are its `objects` and its arguments for CSV, unless they are given; `objects=False` freezes only the table.
-    An object that has moved since then keeps its side in a split, if no other object has the same data.
+    An object that has moved since then keeps its side in a split, if no other object has the same data. So does an edited row of
+    JSON Lines or CSV, if a column is unique and the earlier file is still readable.
     With `replace`, `previous` defaults to the data set that is replaced.
 
     `engine` is a number of local processes, "local" for all cores, "ray", "dask" or a Dask Client. By default, files are

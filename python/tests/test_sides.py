@@ -11,6 +11,7 @@ from corpora import SEED, frozen, jsonl, keep_versions, parquet, rows, tar
 
 import orlop
 from orlop._changes import _succession
+from orlop._changes._differences import Comparison
 from orlop._sets import _renames, _versions
 from orlop.corpus import load
 
@@ -117,10 +118,12 @@ def test_every_sample_keeps_its_side_or_the_user_is_told(node, bucket, caplog, k
     harmless = {"add", "delete"} | ({"move", "renumber"} if "unpinned" not in kind else set())
     if not project.write or "manifest" in kind:
         harmless |= {"edit", "edit_all", "add_column"}
+    if kind in ("jsonl", "csv"):
+        harmless |= {"edit", "edit_all", "move_and_edit"}
     for day in days:
         if version is None:
             before = project.sides(version := project.freeze(None))
-        revisions = {n: sample["revision"] for n, sample in project.samples.items()}
+            revisions = {n: sample["revision"] for n, sample in project.samples.items()}
         for change in day:
             getattr(project, change)()
         version = project.freeze(version)
@@ -130,13 +133,14 @@ def test_every_sample_keeps_its_side_or_the_user_is_told(node, bucket, caplog, k
         except orlop.Invalid as refusal:
             told = str(refusal)
             keeping, _, redrawing = told.partition("For a new model only")
-            assert ("pass by=" in keeping) == ("add_column" in day and kind != "txt"), told
+            is_edit = kind == "parquet" and "rows were edited" in told
+            assert ("pass by=" in keeping) == (is_edit or ("add_column" in day and kind != "txt")), told
             for columns in re.findall(r"by=(\[.*?\])", keeping):
                 after = project.sides(version, by=ast.literal_eval(columns))
                 assert all(after[n] == before[n] for n in after if project.samples[n]["revision"] == revisions.get(n)), day
             caplog.clear()
             project.sides(version, by=re.search(r'by="(\w+)"', redrawing)[1])
-            assert all("draws all sides again, so earlier models" in text for text in (redrawing, caplog.text))
+            assert all("draws all sides again, so earlier models" in text for text in [redrawing, *([] if is_edit else [caplog.text])])
         if told:
             assert "sides" in told and not (has_versions and len(day) == 1 and day[0] in harmless), (day, told)
             version = None
@@ -193,6 +197,48 @@ def test_the_advice_to_undo_a_change(bucket):
     with pytest.raises(orlop.Invalid, match="undo that change"):
         load(frozen(bucket, "lines", {"a": jsonl({"n": n} for n in range(40))})).split([1, 1])
     assert list(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 40))}, previous=first)).split([1, 1])[1]) == expected
+
+
+def labelled(ids, corrected=()):
+    return [{"id": n, "text": f"t{n}", "label": 9 if n in corrected else n % 3} for n in ids]
+
+
+def held_out_ids(version, **how):
+    return set(load(version).split([1, 1], **how)[1].column("id"))
+
+
+@pytest.mark.parametrize("kind", ["jsonl", "csv"])
+def test_corrected_rows_keep_their_sides_on_all_later_days(bucket, with_versions, caplog, kind):
+    unit, write = TABLES[kind]
+    first = frozen(bucket, unit, {f"a.{kind}": write(labelled(range(-50, 0))), f"b.{kind}": write(labelled(range(200)))})
+    expected, wrong = held_out_ids(first), range(0, 200, 5)
+    days = [
+        {"b": labelled(range(200), wrong)},
+        {"c": labelled(range(300, 320))},
+        {"b": labelled(range(220), wrong)},
+        {"b": labelled(range(100), range(0, 100, 2)), "d": labelled(range(100, 220), wrong)[::-1]},
+    ]
+    versions = [frozen(bucket, unit, {f"{name}.{kind}": write(table) for name, table in day.items()}) for day in days]
+    assert all({n for n in held_out_ids(version) if n < 200} == expected for version in versions) and "sides" not in caplog.text
+    assert sum(change[:2] == ("added", "row") for change in Comparison(first, versions[0]).changes()) == len(wrong)
+
+
+def test_corrected_rows_of_parquet_are_refused_unlike_deleted_and_added_ones(bucket, with_versions):
+    expected = held_out_ids(frozen(bucket, "rows", {"a": parquet(labelled(range(100)))}))
+    assert held_out_ids(frozen(bucket, "rows", {"a": parquet(labelled(range(10, 110)))})) & set(range(100)) == expected - set(range(10))
+    frozen(bucket, "rows", {"a": parquet(labelled(range(10, 110), [50]))})
+    later = frozen(bucket, "rows", {"b": parquet(labelled([200]))})
+    with pytest.raises(orlop.Invalid, match=r"1 rows were edited.*by=\['id', 'label', 'text'\]"):
+        held_out_ids(later)
+    assert held_out_ids(later, by=["id", "label", "text"]) & set(range(100)) | {50} == expected - set(range(10)) | {50}
+
+
+def test_a_column_that_numbers_the_rows_does_not_identify_them(bucket, with_versions):
+    texts = [f"t{n}" for n in range(100)] + ["twice"] * 2
+    for first in 0, 1:
+        version = frozen(bucket, "lines", {"a": jsonl({"id": n, "text": text} for n, text in enumerate(texts[first:]))})
+    with pytest.raises(orlop.Invalid, match="most rows"):
+        held_out_ids(version)
 
 
 @pytest.mark.parametrize("kind,why", [("jsonl", "1 rows are gone and 1 are new"), ("parquet", "could not be compared")])

@@ -221,13 +221,21 @@ def test_a_folder_of_spark(bucket, unit, write, caplog):
         "year=2023/lang=a%2Fb/train-0": write([{"n": 1, "title": "t"}]),
         "year=2024/lang=__HIVE_DEFAULT_PARTITION__/test-0": write([{"n": 2}]),
     }
-    table = frozen(bucket, unit, files)
+    with pytest.raises(orlop.Invalid, match=f"evaluation data would be trained on.*freeze {bucket.uri}/f/\\*$"):
+        frozen(bucket, unit, files)
+    table = orlop.freeze(f"{bucket.uri}/f/*", f"{bucket.uri}/f.frozen", unit=unit, **bucket._options)
     assert "evaluation data would be trained on" in caplog.text
     assert list(load(table, columns=["title", "year"])) == [{"title": "t", "year": 2023}, {"title": None, "year": 2024}]
     assert [(row["n"], row["lang"]) for row in load(table, partitions=True)] == [(1, "a/b"), (2, None)]
     assert next(iter(load(table))) == {"n": 1, "title": "t"}
     with pytest.raises(orlop.Invalid, match="no column 'titel'"):
         load(table, columns=["titel"])
+
+
+def test_a_file_beside_its_compressed_copy_is_refused(bucket):
+    with pytest.raises(orlop.Invalid, match="'f/a.jsonl' also in compressed form"):
+        frozen(bucket, "lines", {"a.jsonl": jsonl(TABLE), "a.jsonl.gz": gzip.compress(jsonl(TABLE))})
+    assert list(load(orlop.freeze(f"{bucket.uri}/f/*.gz", f"{bucket.uri}/f.frozen", unit="lines", **bucket._options))) == TABLE
 
 
 def test_parquet_types_equal_those_of_pyarrow(bucket):

@@ -117,15 +117,16 @@ def _samples(frozen: SampleList) -> Iterator[Entry]:
 
 
 def _row_keys(frozen: SampleList, files: Container[str]) -> Iterator[tuple[str, Iterable[int]]]:
-    """For each block of these files, the file's name and the keys of the rows. Without stored keys, the block is read."""
-    if not frozen._keys:
+    """For each block of these files, the file's name and the keys of the rows. Without stored keys of the values, the block is read."""
+    has_keys = frozen._keys and "rows" not in frozen._moved  # Edited rows have kept their earlier keys.
+    if not has_keys:
         from .._corpora._blocks import Blocks  # which requires NumPy
 
         table = Blocks(frozen, columns_of(frozen._files) or None, None, None, False, 0)
     first = 0
     for block, (file, rows) in enumerate(zip(frozen._blocks[::_WIDTH], frozen._blocks[3::_WIDTH])):
         if (name := frozen._files[file]["name"]) in files:
-            if frozen._keys:
+            if has_keys:
                 yield name, map(frozen._keys.__getitem__, chain.from_iterable(frozen._pages(range(first, first + rows))))
             else:
                 yield name, map(key_of, map(data_of, chain.from_iterable(table.whole(range(block, block + 1)))))

@@ -18,10 +18,15 @@ from .._sets._templates import Form
 from ..errors import Changed, Denied, Invalid, NotFound
 
 
+def _of_files(frozen: SampleList, table: Blocks, names: Container[str]) -> Any:
+    """For each block, whether it belongs to one of these files."""
+    return numpy.array([file["name"] in names for file in frozen._files])[table._table[:, 0]]
+
+
 def _row_keys(frozen: SampleList, names: Container[str]) -> Any:
     """Of the rows of these files. Parquet is read, unless a split has cached its keys."""
     table = Blocks(frozen, None, None, None, False, 0)
-    chosen = numpy.array([file["name"] in names for file in frozen._files])[table._table[:, 0]]
+    chosen = _of_files(frozen, table, names)
     if frozen._keys:
         return numpy.frombuffer(frozen._keys, "uint32")[chosen.repeat(table.sizes)]
     return table.of_units(numpy.flatnonzero(chosen)).keys(None) if chosen.any() else numpy.empty(0, "uint32")
@@ -34,6 +39,18 @@ def of_rows(earlier: SampleList, table: SampleList, old: Container[str], new: Co
     same = numpy.minimum(had[i], has[k]).sum()
     gone, come = had.sum() - same, has.sum() - same
     return f"{gone} rows are gone and {come} are new, and an edited row counts as new" if gone and come else ""
+
+
+def follow(earlier: SampleList, table: SampleList, old: Container[str], new: Container[str], origins: Any) -> int:
+    """Gives each row of the files `new` the key of its origin, if the unstored `table` has keys. Returns how many differed."""
+    rows = numpy.flatnonzero(origins >= 0)
+    wanted = _row_keys(earlier, old)[origins[rows]]
+    differing = int((wanted != _row_keys(table, new)[rows]).sum())
+    if table._keys:
+        blocks = Blocks(table, None, None, None, False, 0)
+        numbers = numpy.flatnonzero(_of_files(table, blocks, new).repeat(blocks.sizes))
+        numpy.frombuffer(table._keys, "uint32")[numbers[rows]] = wanted
+    return differing
 
 
 def _pinned(frozen: SampleList) -> Iterator[tuple[str, int]]:

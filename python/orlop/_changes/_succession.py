@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from itertools import pairwise
+from typing import Any
 
 from .. import shards
 from .._client._streams import Version
@@ -25,6 +26,9 @@ from ..bucket import Bucket
 from ..errors import Changed, Denied, Invalid, NotFound
 
 _COMPARED_KEYS = 100_000
+_NOT_COMPARABLE = Changed, Denied, ImportError, Invalid, NotFound, UnicodeError
+
+Compare = Callable[[frozenset[str], frozenset[str]], Any]  # reads the old and the new files
 
 
 def _named(frozen: SampleList) -> Iterator[tuple[str, int]]:
@@ -98,14 +102,14 @@ def of_arrays(earlier: SampleList, files: list[File]) -> dict[str, str]:
     return {} if before == now[: len(before)] else {"identity": why, "place": why}
 
 
-def _differing(own: SampleList, other: SampleList) -> set[str]:
+def _differing(own: SampleList, other: SampleList) -> frozenset[str]:
     """The files that `other` lacks, or reads in another way. A fingerprint would miss one corrected label."""
 
     def described(frozen: SampleList, file: File) -> str:
         return repr((_formats.signature(frozen.bucket, file) or file, frozen._told))
 
     same = {described(other, file) for file in other._files}
-    return {file["name"] for file in own._files if described(own, file) not in same}
+    return frozenset(file["name"] for file in own._files if described(own, file) not in same)
 
 
 def _of_rows(earlier: SampleList, table: SampleList) -> str | None:
@@ -129,20 +133,47 @@ def _are_retyped(earlier: SampleList, table: SampleList) -> bool:
     return any(after.get(column, kind) != kind for column, kind in before.items())
 
 
-def _of_columns(earlier: SampleList, table: SampleList, edits: str | None, is_rewritten: bool) -> set[str] | None:
+def _compared(earlier: SampleList, table: SampleList, old: frozenset[str], new: frozenset[str]) -> Any:
+    from ._edited_columns import Compared  # which requires NumPy
+
+    return Compared(earlier, table, old, new)
+
+
+def _follow_edits(earlier: SampleList, table: SampleList, compare: Compare) -> int:
+    """Gives edited rows their earlier keys if `table` stores keys, and returns the number of these rows."""
+    if is_split_by_values(earlier) and is_split_by_values(table) and columns_of(earlier._files) == columns_of(table._files):
+        with suppress(*_NOT_COMPARABLE):
+            from . import _edits  # which requires NumPy
+
+            old, new = _differing(earlier, table), _differing(table, earlier)
+            return _edits.follow(earlier, table, old, new, compare(old, new).origins())
+    return 0
+
+
+def _of_default_split(earlier: SampleList, table: SampleList, edits: str | None, followed: int) -> dict[str, str]:
+    """What the edits mean for a split by all columns, after _follow_edits()."""
+    if followed and not table._keys:
+        return {"refused": f"{followed} rows were edited since {earlier.uri}, and a table without stored keys, such as Parquet, cannot follow them"}
+    if not (followed or "rows" in earlier._moved):
+        return {}
+    if not table._keys and earlier._keys:
+        return {"refused": f"edited rows have kept their sides in {earlier.uri} by stored keys, which this table lacks"}
+    rest = _of_rows(earlier, table) if followed else edits
+    return {"rows": f"since {earlier.uri}, {rest}" if rest else _sides.unfollowed_edits(earlier) or ""}
+
+
+def _of_columns(earlier: SampleList, table: SampleList, edits: str | None, is_rewritten: bool, compare: Compare) -> set[str] | None:
     """The columns that may have been edited since any earlier data set, or None if that is unknown."""
     if (inherited := _sides.edited_columns(earlier)) is None:
         return None
     if _are_retyped(earlier, table):
-        old, new = ({file["name"] for file in each._files} for each in (earlier, table))
+        old, new = (frozenset(file["name"] for file in each._files) for each in (earlier, table))
     elif edits or is_rewritten:
         old, new = _differing(earlier, table), _differing(table, earlier)
     else:
         return inherited
-    with suppress(Changed, Denied, ImportError, Invalid, NotFound, UnicodeError):
-        from . import _edited_columns  # which requires NumPy
-
-        return inherited | _edited_columns.find(earlier, table, old, new)
+    with suppress(*_NOT_COMPARABLE):
+        return inherited | set(compare(old, new).edited_columns())
     return None if edits else inherited
 
 
@@ -155,25 +186,29 @@ def _remedy(earlier: SampleList, table: SampleList) -> dict[str, str]:
 
 
 def since(earlier: SampleList, new: SampleList, forms: Mapping[str, Form]) -> tuple[dict[str, str], _renames.History]:
-    """The reasons and the earlier names that `new` stores. They are inherited, because any earlier data set may have a model."""
-    moves, found, edits, columns = _renames.Moves({}, ""), {}, None, None
+    """The reasons and the earlier names that `new` stores. They are inherited, because any earlier data set may have a model.
+
+    Edited rows get their earlier keys in the unstored `new`."""
+    moves, found, edits, columns, sides = _renames.Moves({}, ""), {}, None, None, {}
     if not new._has_blocks:
         moves = _renames.find(partial(_named, earlier), partial(_named, new))
     elif new._tokenizer is not None:
         found = of_arrays(earlier, new._files)
-    else:
+    elif new.unit == "tokens":
         found = {**of_size(earlier, new), **of_files(earlier, new)}
-        if new.unit != "tokens":
-            edits = _of_rows(earlier, new)
-            columns = _of_columns(earlier, new, edits, "place" in found)
-            found |= _remedy(earlier, new) if "identity" in found and "identity" not in earlier._moved else {}
+    else:
+        edits, compare = _of_rows(earlier, new), cache(partial(_compared, earlier, new))
+        sides = _of_default_split(earlier, new, edits, _follow_edits(earlier, new, compare) if edits else 0)
+        found = {**of_size(earlier, new), **of_files(earlier, new)}
+        columns = _of_columns(earlier, new, edits, "place" in found, compare)
+        found |= _remedy(earlier, new) if "identity" in found and "identity" not in earlier._moved else {}
     if earlier._pins and new._pins:
         from . import _edits  # which requires NumPy
 
         moves = _edits.of_manifests(earlier, new, forms)
     elif new._pins:
         moves = _renames.Moves({}, edits or _sides.edits(earlier) or "")
-    found |= earlier._moved
+    found |= earlier._moved | sides
     if edits is not None:
         found["edits"] = f"since {earlier.uri}, {edits}" if edits else _sides.edits(earlier) or ""
     if moves.doubt:

@@ -432,7 +432,7 @@ class Blocks(Selection):
             return self.split_by_place(weights, seed, self._format.run)
         _sides.refuse_moved(frozen, 'by="text"' if frozen.unit == "text" else 'a column of IDs, as in by="id"')
         if _sides.is_split_by_values(frozen):
-            _sides.warn_of_edits(frozen)
+            _sides.check_edits(frozen)
             if not frozen._keys:
                 return self.split_by(None, weights, seed)
             return self._by_sides(_splitting.sides_by_key(frozen, self._table, weights, digest_of(seed, self.splits)), weights)

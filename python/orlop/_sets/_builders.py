@@ -121,6 +121,9 @@ class BlockBuilder:
         if len(self._keys) != self._samples or self._samples > _MOST_KEYS:  # All rows have keys, or none.
             del self._keys[:]
 
+    def replace_keys(self, keys: memoryview) -> None:
+        memoryview(self._keys)[:] = keys
+
     def encode(self) -> tuple[bytes, bytes]:
         start, rest = self._encode({})
         lists = {key: [file.get(key) for file in self._files] for key in FILE_KEYS_OUTSIDE_IDENTITY}

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from .._tables._identity import columns_of
 from ..errors import Invalid
 from ._sample_list import SampleList
 
@@ -30,7 +31,7 @@ def refuse_moved(frozen: SampleList, redrawing: str = "", basis: str = "identity
     else:
         argument = frozen._moved.get("remedy")
         keeping = f"pass {argument}" if argument else "undo that change, and freeze with `previous` set to a data set from before it"
-        advice = f"To keep the sides of unedited samples, {keeping}. For a new model only, pass {redrawing}: that {REDRAWS}"
+        advice = f"To keep the sides of the samples that were never edited, {keeping}. For a new model only, pass {redrawing}: that {REDRAWS}"
     raise Invalid(f"split() would give samples of {frozen.uri} other sides than in an earlier data set, because {why}. {advice}")
 
 
@@ -47,9 +48,21 @@ def edits(frozen: SampleList) -> str | None:
     return frozen._moved.get("edits", frozen._moved.get("place"))
 
 
-def warn_of_edits(frozen: SampleList) -> None:
+def unfollowed_edits(frozen: SampleList) -> str | None:
+    """Like edits(), but without the rows that have kept their keys."""
+    return frozen._moved.get("rows", edits(frozen))
+
+
+def check_edits(frozen: SampleList) -> None:
+    """For a split by all columns. It raises if rows were edited for certain, and warns if they may have been."""
+    if why := frozen._moved.get("refused"):
+        raise Invalid(
+            f"split() would give rows of {frozen.uri} other sides than in an earlier data set, because {why}. To keep the sides of "
+            f"the unedited rows, and accept that edited rows can move between the parts, pass by={columns_of(frozen._files)!r}. "
+            f'For a new model only, pass a column of IDs, as in by="id", which survives edits: that {REDRAWS}'
+        )
     advice = f'A split by an ID, as in by="id", survives edits, but changing to it {REDRAWS}'
-    warn(frozen, edits(frozen), "" if frozen.unit == "text" else advice)
+    warn(frozen, unfollowed_edits(frozen), "" if frozen.unit == "text" else advice)
 
 
 def edited_columns(frozen: SampleList) -> set[str] | None:

@@ -48,14 +48,21 @@ def partitions(names: list[str]) -> list[dict[str, Any]]:
     return result
 
 
-def _warn_of_splits(where: str, names: list[str]) -> None:
+def _check_mixture(bucket: str, prefix: str, names: list[str]) -> None:
+    """Refuses evaluation data beside training data, and a file beside its compressed copy. A pattern gets only a warning."""
+    where, problems = f"{bucket}/{prefix}", []
     shared = commonprefix(names).rfind("/") + 1
     examples = {words[-1]: name for name in reversed(names) if (words := _SPLIT.findall(name[shared:].lower()))}
     if (train := examples.pop("train", None)) and examples:
-        _log.warning(
-            "%s has both %r and %r, so evaluation data would be trained on: choose one split with a pattern such as train*",
-            where, train, min(examples.values()),
-        )
+        why = f"has both {train!r} and {min(examples.values())!r}, so evaluation data would be trained on"
+        problems.append(f"{where} {why}: choose one split with a pattern such as train*")
+    if twice := {stem for stem, kind in map(splitext, names) if kind in (".gz", ".zst", ".zstd")} & set(names):
+        problems.append(f"{where} has {min(twice)!r} also in compressed form, so its samples would be read twice: choose one form with a pattern")
+    for problem in problems:
+        if "*" not in prefix:
+            slash = "/" if names[0].startswith(f"{prefix}/") else ""
+            raise Invalid(f"{problem}. To take all files, freeze {where}{slash}*")
+        _log.warning("%s", problem)
 
 
 def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: Container[str], is_delimited: bool) -> list[str]:
@@ -75,9 +82,7 @@ def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: C
     if others:
         _log.warning("%s: left out %d objects that are not shards, such as %r", where, len(others), min(others))
     names = [name for name in names if name not in others]
-    _warn_of_splits(where, names)
-    if twice := {stem for stem, kind in map(splitext, names) if kind in (".gz", ".zst", ".zstd")} & set(names):
-        _log.warning("%s has %r also in compressed form, and both files are read", where, min(twice))
+    _check_mixture(bucket, prefix, names)
     if unit == "tokens":  # any file would pass for a raw array
         kinds = {kind for _, kind in map(splitext, names) if kind[1:2].isalpha()}
         if len(kinds) > 1 and kinds - _ARRAYS and "*" not in prefix.rstrip("*"):
