@@ -11,11 +11,10 @@ import shutil
 import subprocess
 from collections.abc import Iterator
 
-from old_coding import FIRST_PORT, WORK, set_rebalance
-from redundant import VERSIONING, kill, settled, state
-
 from lib.orlop import BINARY, Cluster, until
 from lib.releases import released
+from old_coding import FIRST_PORT, WORK, set_rebalance
+from redundant import VERSIONING, kill, settled, state
 
 ARCHIVE = pathlib.Path(__file__).with_name("unsettled.tar.xz")
 RELEASES = {8: "faf25c53", 12: "d874a0df"}

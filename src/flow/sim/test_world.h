@@ -42,6 +42,7 @@
 #include "os/thread.h"
 #include "store/names.h"
 #include "store/slices.h"
+#include "store/space.h"
 
 enum { TARGETS = 5, STORES = TARGETS + 2, SMALL_MAX = 64, LATE_MAX = 8, ROUTES_MAX = 64 };
 
@@ -504,6 +505,15 @@ WRAPPED(struct err *, store_put_begin,
 {
         return !receiving && target_with(s)->full ? no_space()
                                                   : __real_store_put_begin(s, key, size, purpose, ret);
+}
+
+/* Clients still get a grant, as if the disk had filled just afterwards, so that their writes meet a full holder. */
+WRAPPED(struct err *, store_admit,
+        (struct store * s, const struct obj_key *key, uint64_t size, enum space_purpose purpose))
+{
+        return purpose == SPACE_FOR_REPAIR && target_with(s)->full
+                       ? no_space()
+                       : __real_store_admit(s, key, size, purpose);
 }
 
 /* This write is not synced, so a crash may undo it. */
