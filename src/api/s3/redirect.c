@@ -34,8 +34,7 @@ static struct str version_of(const struct s3_req *q, const struct obj_meta *m,
 static bool may_redirect(struct s3_req *q, const struct cluster_node *target)
 {
         struct api_req *r = q->r;
-        if (target == NULL || r->snap->key_count == 0 ||
-            cluster_time_ns(r->node->cluster) == 0 ||
+        if (target == NULL || r->snap->key_count == 0 || cluster_time_ns(r->node->cluster) == 0 ||
             api__relay_wanted(r->snap, r->rq) == RELAY_ALWAYS)
                 return false;
         if (r->rq->secure &&

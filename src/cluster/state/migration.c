@@ -27,8 +27,8 @@ struct err *cluster__conversions_begin(struct state *s)
         bool alone = s->epochs.earlier_count == 0 && s->epochs.current.n <= 1, begun = false;
         const struct bucket *old;
         for (size_t i = 0; (old = cluster__buckets_coded(&before, i)) != NULL; i++) {
-                bool may_begin =
-                        bucket_is_coded(old) || !cluster__redundancy_is_rebalancing(&s->epochs, old);
+                bool may_begin = bucket_is_coded(old) ||
+                                 !cluster__redundancy_is_rebalancing(&s->epochs, old);
                 if (!bucket_awaits_conversion(old) || !may_begin)
                         continue;
                 struct bucket b = *old;

@@ -14,9 +14,8 @@
 
 bool flow_holders_answer(const struct snapshot *s, const struct bucket *b)
 {
-        return flow__is_replicated(s, b) &&
-               !bucket_tracks_reads(b) && !bck_is_hub(&b->bck) && !bck_is_system(&b->bck) &&
-               b->coding.id == 0;
+        return flow__is_replicated(s, b) && !bucket_tracks_reads(b) && !bck_is_hub(&b->bck) &&
+               !bck_is_system(&b->bck) && b->coding.id == 0;
 }
 
 bool flow__has_all_changes(struct node *n, const struct snapshot *s, const struct bucket *b,

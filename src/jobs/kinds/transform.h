@@ -13,7 +13,7 @@ struct transform {
         const struct job_plan *plan;
         struct etl_pace pace;
         uint64_t identity; /* of all that decides what a result is */
-        uint64_t etl; /* etl_origin.etl of its results */
+        uint64_t etl;      /* etl_origin.etl of its results */
         struct transform_report *report;
 };
 /* Whether the job writes to its destination, or is a dry run that looks at it. */
