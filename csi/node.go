@@ -99,7 +99,7 @@ func (n *node) publish(ctx context.Context, volumeID, target string, v volume) e
 		}
 		works = true
 	}
-	if p == nil { // also for the mounts of release 0.3.0
+	if p == nil {
 		p = &publication{VolumeID: volumeID, Attributes: v.given, Mount: fileSystemAt(target)}
 	}
 	p.Lost = slices.DeleteFunc(p.Lost, fileSystem.isReleased)
@@ -129,7 +129,6 @@ func (n *node) mountAgain(ctx context.Context, target string, v volume, p *publi
 		return err
 	}
 	if err := n.mount(ctx, target, v); err != nil {
-		_ = cover(target) // orlop-mount has removed the dead mount, and release 0.3.0 put no cover below it
 		return err
 	}
 	p.Mount = fileSystemAt(target)

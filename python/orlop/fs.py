@@ -546,7 +546,7 @@ class OrlopFileSystem(AbstractFileSystem):
             if name in b or new not in b:
                 b.rename(name, new)
         except Error as e:
-            if e.status not in (400, 403):  # no right to rename, or an older server
+            if e.status != 403:  # no right to rename
                 raise
             return False
         return True

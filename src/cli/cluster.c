@@ -73,7 +73,7 @@ static void uptime_text(int64_t ns, char buf[static 32])
         str_duration_text(ns / NS_PER_SEC * NS_PER_SEC, buf);
 }
 
-/* Orlop's own version; a node of an earlier release, or of AIStore, reports only that of the API. */
+/* Orlop's own version, or that of the API if the health report lacks the node. */
 static void version_text(const struct status *s, const char *role, const char *id, char buf[static 64])
 {
         const json_t *nodes = json_object_get(s->health, "nodes");

@@ -103,13 +103,8 @@ static void print_total(struct usage *u, const struct cli_uri *at)
 /* Few buckets have any, so the others get no line. */
 static int append_usage(struct usage *u, const struct cli_uri *at)
 {
-        bool listed;
         u->kind = "unflushed appends";
-        int code = cli_s3_each_append(u->cli, at, NULL, add, u, &listed);
-        if (!listed)
-                cli__error("warning: unflushed appends to %s are not counted: that requires a "
-                           "cluster of release 0.6.0 or later whose upgrade is finished",
-                           at->bucket.name);
+        int code = cli_s3_each_append(u->cli, at, NULL, add, u);
         if (!code && u->objects > 0)
                 print_total(u, at);
         return code;

@@ -1,7 +1,6 @@
 /* cli/etl_run.c: applies an ETL to a bucket, and reports what became of its objects. */
 #include "cli/data_jobs.h"
 #include "cli/settings.h"
-#include "cli/whoami.h"
 
 #define FAILURES_SHOWN 10u
 #define REASON_SHOWN 300
@@ -242,10 +241,9 @@ static void write_filter(const struct cli_filter *f, struct json_w *w)
         jw_array_end(w);
 }
 
-/* compares: it is a dry run, and the cluster can compare it with the destination. */
 static struct err *write_message(const struct cli *c, const struct cli_args *a,
                                  const struct cli_uri *from, const struct cli_uri *to,
-                                 bool compares, struct buf *out)
+                                 struct buf *out)
 {
         struct str names = str_of(a->pos[0]), directory = str_of(to->object);
         struct json_w w;
@@ -263,8 +261,8 @@ static struct err *write_message(const struct cli *c, const struct cli_args *a,
         jw_cstr(&w, "args", cli_opt(a, "args"));
         write_list(&w, "members", str_of(cli_opt(a, "members")));
         jw_bool(&w, "samples", cli_has(a, "samples"));
-        jw_bool(&w, "incremental", !cli_has(a, "all") && (!c->dry || compares));
-        jw_bool(&w, "compare", compares);
+        jw_bool(&w, "incremental", !cli_has(a, "all"));
+        jw_bool(&w, "compare", c->dry);
         jw_bool(&w, "delete", cli_has(a, "delete"));
         write_filter(&c->filter, &w);
         jw_bool(&w, "dry_run", cli_has(a, "dry-run"));
@@ -306,31 +304,20 @@ static int check_source(struct cli *c, const struct cli_args *a, const struct cl
         return CLI_FAILED;
 }
 
-static int check_cluster(struct cli *c, const struct cli_args *a, bool *ret_upgraded)
-{
-        const char *option = c->filter.includes + c->filter.excludes > 0 ? "a filter" : NULL;
-        if (cli_has(a, "delete"))
-                option = "--delete";
-        return option != NULL || c->dry ? cli_check_upgraded(c, option, ret_upgraded) : CLI_OK;
-}
-
 int cli__run_etl_run(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf message = BUF_INIT, destination = BUF_INIT;
         AUTO_TARGET struct cli_target t = { .path = "" };
         AUTO_FREE char *job = NULL;
         struct cli_uri from, to;
-        bool upgraded = false;
         int code = cli__uri(a->pos[1], &from);
         if (!code)
                 code = cli__uri(a->pos[2], &to);
         if (!code)
-                code = check_cluster(c, a, &upgraded);
-        if (!code)
                 code = check_source(c, a, &from);
         if (code)
                 return code;
-        struct err *e = write_message(c, a, &from, &to, c->dry && upgraded, &message);
+        struct err *e = write_message(c, a, &from, &to, &message);
         if (e)
                 return cli__usage(a, e);
         buf_printf(&destination, "%s/%s/%s/", to.bucket.provider,

@@ -7,7 +7,6 @@
 #include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/suggest.h"
-#include "cli/whoami.h"
 
 static bool profile_in_use;
 
@@ -206,8 +205,8 @@ static bool may_create_buckets(const struct cli *c)
 {
         AUTO_JSON json_t *me = NULL;
         struct orlop_reply *reply;
-        if (orlop_call(c->h, &(struct orlop_call){ .method = "GET", .path = WHOAMI_PATH }, &reply,
-                       NULL))
+        if (orlop_call(c->h, &(struct orlop_call){ .method = "GET", .path = "/v1/authn/whoami" },
+                       &reply, NULL))
                 return true;
         err_free(json_parse(str_of(orlop_reply_body(reply, NULL)), SIZE_MAX, &me));
         orlop_reply_free(reply);

@@ -80,7 +80,7 @@ static bool is_kind(const struct cli_args *a, const char *kind)
         return strcmp(a->pos[0], kind) == 0;
 }
 
-/* A limit that a kind does not have is refused where objects would be deleted or replaced. Earlier servers ignore it. */
+/* A limit that a kind does not have is refused where objects would be deleted or replaced. */
 static struct err *check_limits(const struct cli_args *a)
 {
         bool destroys = is_kind(a, "lifecycle") || is_kind(a, "lru") || is_kind(a, "lru-eviction") || is_kind(a, "encrypt");

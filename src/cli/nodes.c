@@ -58,7 +58,6 @@ static void view_fini(struct view *v)
         json_decref(v->state);
 }
 
-/* Nodes of older versions do not say it. */
 static bool is_cut_off(const struct view *v)
 {
         return json_is_false(json_object_get(v->state, "leased"));

@@ -242,10 +242,7 @@ static int check_versioning(const struct restore *r, const json_t *page)
         orlop_uri_text(&r->folder.bucket, NULL, uri, sizeof(uri));
         if (strcmp(state, "enabled") == 0)
                 return CLI_OK;
-        if (state[0] == '\0')
-                cli__error("restoring a folder requires a node of release 0.7.0 or later: upgrade "
-                           "the cluster, or restore single versions");
-        else if (strcmp(state, "suspended") == 0)
+        if (strcmp(state, "suspended") == 0)
                 cli__error("versioning of %s is suspended, so a restore could destroy versions: "
                            "run \"orlop bucket settings set %s versioning on\" first",
                            uri, uri);

@@ -176,7 +176,7 @@ static int add_parts(const struct cli *c, struct str root, const struct xml_node
 static int each_unfinished(const struct cli *c, const struct cli_uri *u,
                            bool (*selects)(void *arg, const struct orlop_entry *e),
                            bool (*fn)(void *arg, const struct orlop_entry *e), void *arg,
-                           bool *appends_listed)
+                           bool appends)
 {
         AUTO_ARENA struct arena a;
         const struct xml_node *page = NULL;
@@ -187,7 +187,7 @@ static int each_unfinished(const struct cli *c, const struct cli_uri *u,
                 AUTO_BUF struct buf query = BUF_INIT;
                 buf_adds(&query, STR("uploads="));
                 add_parameter(&query, "prefix", str_of(u->object));
-                if (appends_listed)
+                if (appends)
                         add_parameter(&query, "x-orlop-appends", STR("true"));
                 if (page) {
                         add_parameter(&query, "key-marker", xml_child_text(page, "NextKeyMarker"));
@@ -197,14 +197,10 @@ static int each_unfinished(const struct cli *c, const struct cli_uri *u,
                 int code = get(c, &a, root, &query, &page, NULL);
                 if (code == CLI_NOT_FOUND)
                         cli__error("the uploads of %s cannot be listed: the cluster has no such "
-                                   "bucket, or is too old to list a namespace's uploads",
+                                   "bucket",
                                    u->bucket.name);
                 if (code)
                         return code;
-                if (appends_listed && !xml_child(page, "OrlopAppends")) {
-                        *appends_listed = false;
-                        return CLI_OK;
-                }
                 for (const struct xml_node *upload = xml_child(page, "Upload"); upload;
                      upload = xml_same(upload)) {
                         struct orlop_entry e = {
@@ -221,8 +217,7 @@ static int each_unfinished(const struct cli *c, const struct cli_uri *u,
                         if (denied && !warned)
                                 cli__error("warning: the sizes of %s, such as that to %s, count as "
                                            "0: reading them requires permission to write",
-                                           appends_listed ? "unflushed appends"
-                                                          : "unfinished uploads",
+                                           appends ? "unflushed appends" : "unfinished uploads",
                                            e.name);
                         warned |= denied;
                         code = denied ? CLI_OK : code;
@@ -239,16 +234,14 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                        bool (*selects)(void *arg, const struct orlop_entry *e),
                        bool (*fn)(void *arg, const struct orlop_entry *e), void *arg)
 {
-        return each_unfinished(c, u, selects, fn, arg, NULL);
+        return each_unfinished(c, u, selects, fn, arg, false);
 }
 
 int cli_s3_each_append(const struct cli *c, const struct cli_uri *u,
                        bool (*selects)(void *arg, const struct orlop_entry *e),
-                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg,
-                       bool *ret_listed)
+                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg)
 {
-        *ret_listed = true;
-        return each_unfinished(c, u, selects, fn, arg, ret_listed);
+        return each_unfinished(c, u, selects, fn, arg, true);
 }
 
 int cli_s3_abort_upload(const struct cli *c, const struct orlop_bucket *b,

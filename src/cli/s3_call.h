@@ -29,11 +29,10 @@ int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *c
 int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                        bool (*selects)(void *arg, const struct orlop_entry *e),
                        bool (*fn)(void *arg, const struct orlop_entry *e), void *arg);
-/* The same for unflushed appends. *ret_listed is false if the cluster is too old to list them. */
+/* The same for unflushed appends. */
 int cli_s3_each_append(const struct cli *c, const struct cli_uri *u,
                        bool (*selects)(void *arg, const struct orlop_entry *e),
-                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg,
-                       bool *ret_listed);
+                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg);
 /* Aborts one of these uploads or appends. CLI_NOT_FOUND is not printed. */
 int cli_s3_abort_upload(const struct cli *c, const struct orlop_bucket *b,
                         const struct orlop_entry *upload);

@@ -1,8 +1,23 @@
 /* cli/upgrade.c: cluster upgrade status, cluster upgrade finish. */
+#include "cli/upgrade.h"
+
 #include <inttypes.h>
 
 #include "cli/hosts.h"
 #include "cli/priv.h"
+
+#define LEVEL_OLDEST 13u /* that of release 0.7.0 */
+
+struct err *cli_upgrade_check(const json_t *status)
+{
+        uint64_t level = cli__number(status, "feature_level");
+        if (level >= LEVEL_OLDEST)
+                return NULL;
+        return err_new(ERR_UNSUPPORTED,
+                       "the cluster is at feature level %" PRIu64 ", but this command requires %u: "
+                       "upgrade the cluster to 0.7.0 or later, and run \"orlop cluster upgrade finish\"",
+                       level, LEVEL_OLDEST);
+}
 
 /* A node of an earlier release compares only with its own level. */
 static void correct_status(json_t *status)
@@ -56,7 +71,7 @@ int cli__run_upgrade_status(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *status = NULL;
         (void)a;
-        int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
+        int code = cli__get_json(c, CLI_UPGRADE_PATH, NULL, NULL, NULL, &status);
         if (code == CLI_OK)
                 print_status(c, status);
         return code;
@@ -68,7 +83,7 @@ int cli__run_upgrade_finish(struct cli *c, const struct cli_args *a)
         AUTO_FREE char *text = NULL;
         int code = cli__act(c, "POST", "/v1/orlop", NULL, NULL, "finish-upgrade", "", NULL, &text);
         (void)a;
-        if (code == CLI_FAILED || code == CLI_USAGE) /* a primary of an earlier release does not know the request */
+        if (code == CLI_FAILED)
                 cli__error("\"orlop cluster upgrade status\" shows which nodes are down or not upgraded");
         if (code != CLI_OK)
                 return code;

@@ -71,14 +71,9 @@ static int run(struct selection *s, const struct cli_args *a)
                 return cli__usage(a, e);
         s->until_ns = age_ns > 0 ? clock_wall_ns() - age_ns : INT64_MAX;
         int code = cli__uri(a->pos[0], &s->at);
-        bool listed = true;
         if (!code &&
             (cli_has(a, "appends") || (s->id && str_starts(str_of(s->id), STR("append-")))))
-                code = cli_s3_each_append(s->cli, &s->at, is_selected, take, s, &listed);
-        if (!listed)
-                return cli__fail_err(err_new(ERR_UNSUPPORTED,
-                                             "--appends requires a cluster of release 0.6.0 or "
-                                             "later whose upgrade is finished"));
+                code = cli_s3_each_append(s->cli, &s->at, is_selected, take, s);
         return code ? code : cli_s3_each_upload(s->cli, &s->at, is_selected, take, s);
 }
 

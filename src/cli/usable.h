@@ -4,8 +4,8 @@
 
 #include "cli/priv.h"
 
-/* Asks for a bucket's row. It prints nothing, and returns null if the request fails, as it does at
- * a node of an earlier release. The caller json_decref()s. */
+/* Asks for a bucket's row. It prints nothing, and returns null if the request fails.
+ * The caller json_decref()s. */
 json_t *cli_usable_of(const struct cli *c, const struct orlop_bucket *b);
 /* Prints the figures of a row, which may be null, and ends the line. */
 void cli_usable_print(const json_t *row);

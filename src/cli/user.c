@@ -8,7 +8,6 @@
 #include "cli/people.h"
 #include "cli/policy.h"
 #include "cli/profile.h"
-#include "cli/whoami.h"
 #include "meta/bucket.h"
 #include "os/backoff.h"
 #include "os/clock.h"
@@ -463,10 +462,6 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
         for (unsigned i = 0; i < a->npos && !code; i++) {
                 AUTO_FREE char *text = NULL;
                 code = cli__authn_call(c, "PUT", USERS, a->pos[i], &body, &text);
-                if (!code && str_of(text).n == 0) /* earlier releases ignore the member */
-                        code = cli__fail_err(
-                                err_new(ERR_UNSUPPORTED,
-                                        "the primary's release cannot disable users: upgrade it"));
                 bool unseen = !code && str_find_str(str_of(text), STR("\"unseen\"")) >= 0;
                 if (unseen && !cli_has(a, "unseen")) {
                         cli__error("nobody called %s has signed in: see \"orlop user ls\"%s",
@@ -530,10 +525,7 @@ static int send_role(struct cli *c, const struct cli_args *a, const char *method
         const char *sees = cli_opt(a, "sees");
         if (sees != NULL && strcmp(sees, "own") != 0 && strcmp(sees, "all") != 0)
                 return cli__usage(a, err_new(ERR_INVALID, "--sees %s: expected own or all", sees));
-        bool upgraded;
         int code = cli__find_cluster(c, a, cluster);
-        if (!code && cli_has(a, "etl"))
-                code = cli_check_upgraded(c, "--etl", &upgraded);
         if (code)
                 return code;
         jw_init(&w, &body, false);

@@ -19,16 +19,6 @@ static void native_request(struct client_request *rq, const char *method, const 
         client__query_bucket(rq, t->bucket);
 }
 
-/* An older cluster takes the condition for a malformed request. */
-static enum orlop_code explain(const struct target *t, enum orlop_code code)
-{
-        if (code != ORLOP_INVALID || client_edit_probe(t->h, t->bucket) != ORLOP_UNSUPPORTED)
-                return code;
-        return client__error(t->error, ORLOP_UNSUPPORTED,
-                             "%s: this cluster cannot check for another client's write: upgrade it",
-                             t->object);
-}
-
 static enum orlop_code put(const struct target *t, const struct orlop_source *body,
                            const char *const *custom, struct orlop_info *ret)
 {
@@ -55,7 +45,7 @@ enum orlop_code orlop_put_if(struct orlop *h, const struct orlop_bucket *b, cons
         struct orlop_error e;
         struct orlop_info own, *info = ret_info ? ret_info : &own;
         struct target t = { h, b, object, etag, ret_error ? ret_error : &e };
-        enum orlop_code code = explain(&t, put(&t, body, custom, info));
+        enum orlop_code code = put(&t, body, custom, info);
         if (!code)
                 info->size = body->length > 0 ? (uint64_t)body->length : 0;
         return code;
@@ -74,5 +64,5 @@ enum orlop_code orlop_remove_if(struct orlop *h, const struct orlop_bucket *b, c
         client__envelope(&body, "delete-if", etag, NULL);
         rq.body = buf_str(&body);
         rq.idempotent = rq.deletes = true;
-        return explain(&t, client__do(h, &rq, NULL, NULL, t.error));
+        return client__do(h, &rq, NULL, NULL, t.error);
 }

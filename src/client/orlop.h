@@ -300,7 +300,7 @@ enum orlop_code orlop_rename(struct orlop *h, const struct orlop_bucket *b, cons
 /* Copies inside the cluster. */
 enum orlop_code orlop_copy(struct orlop *h, const struct orlop_bucket *from, const char *from_object, const struct orlop_bucket *to,
                            const char *to_object, struct orlop_error *ret_error);
-/* The outcome of orlop_copy_what_fits(). An older server leaves it zero. */
+/* The outcome of orlop_copy_what_fits(). */
 struct orlop_copied {
         uint64_t bytes;
         bool lost_tags; /* the source has tags, and the copy has none */

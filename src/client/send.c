@@ -558,10 +558,7 @@ void client__info(const struct http_reply *r, struct orlop_info *ret)
         client__copy_header(r, "Ais-Checksum-Type", ret->cksum_type, sizeof(ret->cksum_type));
         client__copy_header(r, "Ais-Checksum-Value", ret->cksum_value, sizeof(ret->cksum_value));
         client__copy_header(r, "Ais-Version", ret->version, sizeof(ret->version));
-        /* Only a GET of an object without a checksum has this ID. Nodes of 0.6.0 send no ETag with it. */
-        client__copy_header(r, "Orlop-Data-Id", ret->etag, sizeof(ret->etag));
-        if (!ret->etag[0])
-                client__copy_header(r, "Etag", ret->etag, sizeof(ret->etag));
+        client__copy_header(r, "Etag", ret->etag, sizeof(ret->etag));
         client__copy_header(r, "Last-Modified", ret->last_modified, sizeof(ret->last_modified));
         client__copy_header(r, "Ais-Location", ret->location, sizeof(ret->location));
         uint64_t copies = 1;

@@ -59,12 +59,11 @@ static struct err *read_response(struct http_reply *reply, struct buf *ret)
         if (may_pass && status != 501)
                 return err_new(ERR_UNAVAILABLE, "HTTP status %d", status);
         return err_new(ERR_FOREIGN,
-                       "HTTP status %d: --endpoint must be the native API (not the S3 port) of a "
-                       "cluster that runs release 0.4.0 or later",
+                       "HTTP status %d: --endpoint must be the native API (not the S3 port) of an "
+                       "Orlop cluster",
                        status);
 }
 
-/* Nodes of 0.4.0 record it as a report, so it has the true numbers. */
 struct err *gateway__identify(struct http_client *client, const struct node_url *url,
                               struct host_cache *cache, struct cluster_facts *ret)
 {

@@ -192,7 +192,6 @@ static int answer_put(struct http_req *rq, struct str name)
 static void describe(struct http_resp *rs, const struct object *o)
 {
         http_resp_headerf(rs, "Ais-Version", "%u", o->version);
-        http_resp_headerf(rs, "Orlop-Data-Id", "%u", o->id);
         http_resp_headerf(rs, "ETag", "%u", o->id);
 }
 

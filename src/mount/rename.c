@@ -78,7 +78,7 @@ struct renaming {
         bool keep;                   /* `to` must be absent */
         const struct name *replaced; /* `to`, if a program may have locked it */
         bool followed;
-        uint64_t etag; /* of the result, if it is followed; 0: the cluster is too old to tell */
+        uint64_t etag; /* of the result, if it is followed */
 };
 
 /* *ret: the condition on the object to replace, which may point into `info`. */
@@ -132,15 +132,6 @@ static int rename_once(struct renaming *x, struct backoff *away)
         return error ? error : x->keep && now.kind != KIND_ABSENT ? EEXIST : EAGAIN;
 }
 
-/* Whether the object is the result of the rename. An older cluster does not say, so its data must have left a mark. */
-static bool is_renamed(const struct renaming *x, const struct facts *now)
-{
-        if (x->etag)
-                return x->etag == now->etag;
-        return (now->tag && now->tag == x->facts->tag) ||
-               (now->exact_time && now->mtime_ns == x->facts->mtime_ns);
-}
-
 static int rename_object(struct renaming *x)
 {
         struct mount *m = x->m;
@@ -160,7 +151,7 @@ static int rename_object(struct renaming *x)
         if (!x->facts->exact_time && (!x->followed || !mount__is_cloud(m)) &&
             mount__store_time(m, x->to, x->facts->mtime_ns) != 0)
                 mount__say(m, "%s was renamed, but its modification time could not be kept", x->to);
-        if (x->followed && mount__head(m, x->to, &now, NULL) == 0 && is_renamed(x, &now))
+        if (x->followed && mount__head(m, x->to, &now, NULL) == 0 && now.etag == x->etag)
                 note_renamed(m, x->from, &now);
         return 0;
 }

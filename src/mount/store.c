@@ -15,7 +15,6 @@
 #define APPENDS_TEXT 1000
 #define AS_HEADER "x-amz-meta-" /* before APPENDS, where S3 has to carry it */
 #define CONFLICTS_NS (60 * NS_PER_SEC)
-#define STEP ((size_t)1 << 20)
 
 struct storing {
         struct file *file;
@@ -50,57 +49,8 @@ static int put(struct storing *s, int fd, uint64_t size)
         return error;
 }
 
-/* Stores the whole result of an edit, on the edit's condition. */
-static int put_if(struct storing *s, int fd, const struct client_edit *edit)
-{
-        struct mount *m = s->file->m;
-        struct body body = { .fd = fd, .ranges = &(struct byte_range){ 0, edit->size }, .n = 1 };
-        char appends[sizeof(AS_HEADER) + APPENDS_TEXT];
-        const char *custom[] = { s->custom[0], s->custom[1], NULL };
-        const char *etag = strcmp(edit->condition, EDIT_ABSENT) != 0 ? edit->condition : NULL;
-        struct orlop_info info;
-        snprintf(appends, sizeof(appends), AS_HEADER "%s", s->appends);
-        if (custom[1] == s->appends)
-                custom[1] = appends;
-        int error = mount__body_prepare(&body);
-        if (!error)
-                error = mount__errno(orlop_put_if(m->h, &m->o.bucket, s->path, etag, &body.source,
-                                                  custom, &info, &s->why));
-        if (error)
-                return error;
-        s->result = mount__facts_at(&info, s->path);
-        s->result.unmatched = !info.etag[0] && !info.cksum_value[0];
-        return 0;
-}
-
-/* Applies an edit here, for a server that cannot. */
-static int rewrite(struct storing *s, const struct facts *old, const struct client_edit *edit,
-                   const struct body *changes)
-{
-        AUTO_FD int fd = -1;
-        AUTO_FREE char *p = malloc(STEP);
-        if (edit->keep == 0 && changes->shift == 0)
-                return put_if(s, changes->fd, edit);
-        int error = p ? mount__download(s->file->m, s->path, old, edit->keep, NULL, &fd) : ENOMEM;
-        for (size_t i = 0; i < changes->n; i++)
-                for (uint64_t at = changes->ranges[i].start; !error && at < changes->ranges[i].end;
-                     at += STEP) {
-                        size_t n = MIN(STEP, changes->ranges[i].end - at);
-                        error = mount__scratch_read(changes->fd, p, n, at);
-                        if (!error)
-                                error = mount__scratch_write(
-                                        fd, p, n, (uint64_t)((int64_t)at + changes->shift));
-                }
-        if (!error)
-                error = put_if(s, fd, edit);
-        if (fd >= 0)
-                mount__quota_return(s->file->m->quota, edit->keep);
-        return error == ESTALE ? EAGAIN : error;
-}
-
-/* EAGAIN: the object is no longer `old`. */
-static int send_edit(struct storing *s, const struct facts *old, const struct client_edit *edit,
-                     struct body *changes)
+/* EAGAIN: the edit's condition does not hold. */
+static int send_edit(struct storing *s, const struct client_edit *edit, struct body *changes)
 {
         struct mount *m = s->file->m;
         struct orlop_info info;
@@ -111,9 +61,7 @@ static int send_edit(struct storing *s, const struct facts *old, const struct cl
         if (!error)
                 error = mount__errno(client_edit(m->h, &m->o.bucket, s->path, edit,
                                                  &changes->source, &info, &s->why));
-        if (error == ENOTSUP && !m->can_edit)
-                error = rewrite(s, old, edit, changes);
-        else if (!error)
+        if (!error)
                 s->result = mount__facts_at(&info, s->path);
         return error == EBUSY && s->why.status == 412 ? EAGAIN : error;
 }
@@ -160,12 +108,8 @@ static int edit_once(struct storing *s)
         struct draft *d = &f->draft;
         struct orlop_info info;
         struct facts now;
-        /* A server that accepts edits compares the condition with the cloud's object. */
-        int error = f->m->latest ? mount__require_edits(f->m) : 0;
-        if (!error)
-                error = mount__head(f->m, s->path, &now, &info);
-        else if (error == ENOTSUP)
-                error = mount__head_latest(f->m, s->path, &now, &info);
+        /* The server compares the condition with the cloud's object, so a stale copy does no harm. */
+        int error = mount__head(f->m, s->path, &now, &info);
         if (error)
                 return error;
         bool exists = now.kind != KIND_ABSENT;
@@ -179,7 +123,7 @@ static int edit_once(struct storing *s)
                 /* An edit can be repeated on its own result. An empty lock file may have been deleted. */
                 if (same || mount__is_result(&now, &d->sent) ||
                     (d->intent == DRAFT_EDITS && f->inode->size == 0 && !exists))
-                        return send_edit(s, &now, &edit, &changes);
+                        return send_edit(s, &edit, &changes);
                 return refuse_conflict(s);
         }
         const struct byte_range tail = { record_append(s, exists ? appends_of(&info) : ""),
@@ -191,7 +135,7 @@ static int edit_once(struct storing *s)
         edit.size = now.size + tail.end - tail.start;
         s->result = now;
         if (changes.n > 0 || !exists)
-                error = send_edit(s, &now, &edit, &changes);
+                error = send_edit(s, &edit, &changes);
         s->result.unmatched |= !same && (now.size > 0 || tail.start > 0);
         return error;
 }
@@ -297,9 +241,6 @@ static int store(struct file *f, const char *path, bool replaces)
         int error = send_draft(&s);
         f->m->sending--;
         if (!error) {
-                bool lacks_etag = !s.result.etag && mount__is_ambiguous(f->m, &s.result);
-                if (lacks_etag && !s.result.unmatched) /* earlier releases do not send it */
-                        s.result.unmatched = mount__identify(f, path, &s.result) != 0;
                 stored(f, &s.result);
                 mount__draft_reset(f);
                 return 0;

@@ -86,14 +86,7 @@ def replace_if(bucket: Bucket, name: str, etag: str | None, file: Any) -> None:
     etag = None if etag is None else quoted(etag)
     edit = {"append_type": "edit", "edit-if": etag or "absent", "edit-keep": "0", "edit-size": str(size)}
     try:
-        try:
-            bucket._core.send(*_address(bucket, name, edit), read, rewind, len(header.getvalue()) + size)
-        except Error as e:
-            if e.status not in (400, 501):  # below feature level 8
-                raise
-            header = io.BytesIO()
-            rewind()
-            bucket._core.put_if(_raw(name), etag, read, rewind, size)
+        bucket._core.send(*_address(bucket, name, edit), read, rewind, len(header.getvalue()) + size)
     except Error as e:
         if e.status == 412:
             raise Changed(f"{bucket.uri}/{name} was not stored: another client has written or deleted it") from None

@@ -88,8 +88,8 @@ struct err *call_check_data(struct orlop *h, const struct orlop_bucket *b, struc
         enum orlop_code code = send(h, &call, value, NULL, &error);
         if (code && strcmp(error.tcode, "ErrCorrupted") == 0)
                 return err_static(ERR_CORRUPT);
-        /* Not found: a cloud has it, or it was deleted since. A release that lacks the action spreads no data. */
-        if (!code || code == ORLOP_NOT_FOUND || strstr(error.message, "invalid action"))
+        /* Not found: a cloud has it, or it was deleted since. */
+        if (!code || code == ORLOP_NOT_FOUND)
                 return NULL;
         return err_new(ERR_UNAVAILABLE, "its data in the cluster cannot be checked: %s",
                        error.message);

@@ -6,9 +6,7 @@
 
 #include "cli/backup/calls.h"
 #include "cli/backup/state.h"
-
-#define LEVEL_LARGE_PAGES 10
-#define LEVEL_MIN 8 /* the lowest feature level at which nodes serve */
+#include "cli/upgrade.h"
 
 /* ---- which backup ---- */
 
@@ -262,7 +260,7 @@ static int send_removals(struct restoring *r, json_t *removals, void *at, json_t
                 AUTO_JSON json_t *response = NULL;
                 code = cli__interrupted()
                                ? CLI_INTERRUPTED
-                               : send_state(r, value, removals, r->page_size, &at, &response);
+                               : send_state(r, value, removals, STATE_PAGE_LARGE, &at, &response);
                 json_array_extend(deleted, json_object_get(response, "deleted"));
         }
         return code;
@@ -342,26 +340,19 @@ static void add_issuers(const struct manifest *m)
                                             json_pack("{s:O}", "issuers", issuers));
 }
 
-/* An older cluster would give the saved rights to whoever has their names there. */
-static int check_level(struct cli *c, struct restoring *r)
+static int check_level(struct cli *c)
 {
         AUTO_JSON json_t *status = NULL;
-        int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
-        r->page_size = cli__number(status, "feature_level") >= LEVEL_LARGE_PAGES ? STATE_PAGE_LARGE
-                                                                                 : STATE_PAGE_SMALL;
-        if (code || cli__number(status, "feature_level") >= LEVEL_MIN)
-                return code;
-        return cli__fail_err(err_new(ERR_UNSUPPORTED,
-                                     "a restore requires feature level %d: upgrade the cluster, "
-                                     "and run `orlop cluster upgrade finish`",
-                                     LEVEL_MIN));
+        int code = cli__get_json(c, CLI_UPGRADE_PATH, NULL, NULL, NULL, &status);
+        struct err *e = code ? NULL : cli_upgrade_check(status);
+        return e ? cli__fail_err(e) : code;
 }
 
 static int restore_backup(struct cli *c, struct restoring *r, const struct manifest *m,
                           const struct pair *pairs, const struct restore_wanted *w,
                           struct restore_result *ret)
 {
-        int code = check_level(c, r);
+        int code = check_level(c);
         if (!code && w->state)
                 code = restore_state(r, m, false, ret);
         if (code)

@@ -19,7 +19,6 @@ struct restoring {
         uint64_t differences; /* reported by the main thread */
         struct str prefix; /* only names that begin so */
         unsigned threads;
-        size_t page_size; /* of the removals after the first page */
 
         /* the bucket that is being restored */
         const struct manifest_bucket *from;

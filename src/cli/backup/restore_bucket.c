@@ -75,7 +75,7 @@ static int create(struct restoring *r, const char *name)
         if (!r->exact && r->to_versions) /* undated versions need that */
                 json_object_set_new(json_object_get(about, "props"), "versions",
                                     json_string("enabled"));
-        json_object_del(about, "names"); /* earlier releases refuse the member */
+        json_object_del(about, "names"); /* creating a bucket does not need them */
         r->adds_quota = r->exact && json_object_del(about, "quota") == 0;
         if (r->dry_run ||
             !call_bucket(r->cli->h, "POST", &r->to, "backup-create", about, NULL, &error))
@@ -158,8 +158,8 @@ int restore__open(struct restoring *r, const char *name)
         r->exact = json_is_true(json_object_get(compared, "exact"));
         if (!r->exact) {
                 cli__error(
-                        "%s gets new dates and version IDs: an exact restore requires a finished "
-                        "upgrade, and a bucket without a cloud or the earlier erasure coding",
+                        "%s gets new dates and version IDs: an exact restore requires a bucket "
+                        "without a cloud or the earlier erasure coding",
                         name);
                 r->differences += r->from->versions;
         } else if (json_object_get(json_object_get(r->from->about, "s3"), "lifecycle") != NULL) {

@@ -8,7 +8,7 @@
 #include "base/json.h"
 
 /* The server reads all accounts for each page. */
-#define STATE_PAGE_SMALL 10000u /* 240 kB: beside the accounts, and below feature level 10 */
+#define STATE_PAGE_SMALL 10000u /* 240 kB: the first page, beside the accounts */
 #define STATE_PAGE_LARGE 100000u
 
 /* Returns the page of `removals` at the iterator, and advances it. The caller json_decref()s. */

@@ -8,7 +8,6 @@
 
 #define LOG_TAIL ((size_t)4 << 20)
 #define LOG_READS 8u /* of up to 16 MiB each; a log file has at most 64 MiB */
-#define GATEWAYS_LEVEL 10 /* a cluster below this feature level lists no gateways */
 
 struct bundle {
         struct cli *cli;
@@ -109,7 +108,6 @@ static struct err *fetch_log(struct bundle *b, const char *name, const char *nod
         return tail.n > 0 ? add_text(b, name, tail) : NULL;
 }
 
-/* Releases that report no build ID have none of these. */
 static struct err *fetch_diagnostics(struct bundle *b, const char *folder, const char *id,
                                      const json_t *machine)
 {
@@ -118,8 +116,6 @@ static struct err *fetch_diagnostics(struct bundle *b, const char *folder, const
         struct str crash = json_str(json_object_get(machine, "crash"));
         struct orlop_call call = { .path = "/v1/reverse/daemon", .node_id = id };
         char name[128];
-        if (machine != NULL && json_object_get(machine, "build_id") == NULL)
-                return NULL;
         for (size_t i = 0; i < ARRAY_LEN(files); i++) {
                 (void)snprintf(name, sizeof(name), "%.100s/%s", folder, files[i][0]);
                 call.query = files[i][1];
@@ -181,8 +177,7 @@ static struct err *fill(struct bundle *b, json_t *documents)
                 (void)snprintf(name, sizeof(name), "%s.json", key);
                 TRY(add_json(b, name, document));
         }
-        if (cli__number(json_object_get(documents, "upgrade"), "feature_level") >= GATEWAYS_LEVEL)
-                TRY(fetch(b, "gateways.json", &(struct orlop_call){ .path = "/v1/gateways" }));
+        TRY(fetch(b, "gateways.json", &(struct orlop_call){ .path = "/v1/gateways" }));
         if (machines != NULL)
                 TRY(fetch_cluster(b, json_object_get(machines, "nodes")));
         if (b->nmissing > 0)

@@ -417,7 +417,7 @@ static void check_health(struct doctor *d, const json_t *health)
         const json_t *warnings = json_object_get(health, "warnings");
         for (size_t i = 0; i < json_array_size(warnings); i++) {
                 struct str warning = json_str(json_array_get(warnings, i));
-                /* check_certificate_name() reports a missing name, also for nodes of earlier releases. */
+                /* check_certificate_name() reports a missing name. */
                 if (!str_starts(warning, STR("the certificate of node ")))
                         doctor_say(d, DOCTOR_WARNING, "upkeep",
                                    "`orlop health --json` has the figures for each node.", STR_FMT,

@@ -1,11 +1,10 @@
 /* cli/import/command.c: `orlop import`: its arguments, and the order of its steps. */
 #include "cli/import/import.h"
 #include "cli/import/range.h"
+#include "cli/upgrade.h"
 #include "meta/s3_store.h"
 #include "net/http_client.h"
 #include "os/clock.h"
-
-#define LEVEL_REQUIRED 8u /* that of the previous release */
 
 /* ---- which buckets ---- */
 
@@ -85,10 +84,8 @@ static struct err *check_source(struct import *m, struct buf *chosen)
 static struct err *check_cluster(struct import *m)
 {
         AUTO_JSON json_t *status = NULL;
-        TRY(import_call(m, (struct orlop_call){ .method = "GET", .path = "/v1/orlop/upgrade" }, NULL, &status));
-        if (cli__number(status, "feature_level") < LEVEL_REQUIRED)
-                return err_new(ERR_UNSUPPORTED, "the cluster must be at feature level %u: run \"orlop cluster upgrade finish\"", LEVEL_REQUIRED);
-        return NULL;
+        TRY(import_call(m, (struct orlop_call){ .method = "GET", .path = CLI_UPGRADE_PATH }, NULL, &status));
+        return cli_upgrade_check(status);
 }
 
 static void import_bucket(struct import *m, const struct choice *c)
