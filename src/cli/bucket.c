@@ -442,7 +442,7 @@ static int list_provider(struct cli *c, const char *provider)
         char query[64];
         size_t i;
         json_t *one;
-        snprintf(query, sizeof(query), "provider=%s", provider);
+        snprintf(query, sizeof(query), "provider=%s&attached=true", provider);
         int code = cli__get_json(c, "/v1/buckets", query, NULL, "{\"action\":\"list\"}", &list);
         json_array_foreach(list, i, one) {
                 const json_t *ns = json_object_get(one, "namespace");

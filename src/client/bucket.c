@@ -194,6 +194,7 @@ enum orlop_code orlop_bucket_list(struct orlop *h, const char *provider, bool (*
         AUTO_JSON json_t *j = NULL;
         client__request_init(&rq, "GET", "/v1/buckets");
         client__query_add(&rq, "presence", "2");
+        client__query_add(&rq, "attached", "true");
         if (provider)
                 client__query_add(&rq, "provider", provider);
         client__envelope(&body, "list", "", NULL);

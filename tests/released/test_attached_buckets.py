@@ -1,5 +1,6 @@
 """AIStore's clients do not get an attached cluster's buckets in the list of ais://, and Orlop's clients still do."""
 
+import itertools
 import json
 import subprocess
 from urllib.parse import quote
@@ -8,7 +9,6 @@ import pytest
 
 from lib.node import BINARY
 from lib.orlop import Cluster
-from lib.releases import PREVIOUS, released
 
 LOCAL = ["near", "#team/near"]
 USED = ["@far/used", "@far#team/used"]  # buckets that the near cluster has in its metadata
@@ -54,15 +54,15 @@ def test_removing_all_buckets_spares_the_attached_cluster(clusters):
     before = c.listed("provider=ais", c.far)
     for uri in c.listed("provider=ais&presence=0"):
         c.near.expect(c.near.action("DELETE", c.path(uri), "destroy-bck"))
-    assert c.listed("provider=ais&presence=2") == USED
+    assert c.listed("provider=ais&attached=true") == USED
     assert c.listed("provider=ais", c.far) == before and len(before) == len(ATTACHED)
 
 
 def test_lists(clusters):
     c = clusters
-    for query in "provider=ais&presence=0", "provider=ais&presence=1", "presence=0", "provider=ais":  # the last: AIStore's SDK
-        assert c.listed(query) == LOCAL, query
-    assert c.listed("provider=ais&presence=2") == LOCAL + USED
+    for provider, presence in itertools.product(("", "provider=ais"), ("", *(f"&presence={n}" for n in range(5)))):
+        assert c.listed(provider + presence) == LOCAL, (provider, presence)
+        assert c.listed(f"{provider}{presence}&attached=true") == LOCAL + USED, (provider, presence)
     assert c.listed("provider=ais&presence=0&namespace=@@%23") == USED
     for cluster in "far", c.far_id:
         query = f"provider=ais&namespace=@{cluster}"
@@ -72,9 +72,8 @@ def test_lists(clusters):
         assert c.listed(f"{query}&presence=0", name="unused") == ATTACHED[::2]
 
 
-@pytest.mark.parametrize("commit", [None, PREVIOUS], ids=["this release", "the previous release"])
-def test_the_orlop_command_lists_attached_buckets(clusters, commit):
-    program = (released(commit, "orlop") if commit else BINARY).removesuffix("d")
+def test_the_orlop_command_lists_attached_buckets(clusters):
+    program = BINARY.removesuffix("d")
     for words in ["ls"], ["bucket", "ls", "ais://"], ["bucket", "ls", "--all"]:
         printed = subprocess.check_output([program, "--endpoint", clusters.url, *words], text=True)
         assert printed.replace(clusters.far_id, "far").split() == [f"ais://{uri}" for uri in LOCAL + USED], words

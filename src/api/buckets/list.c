@@ -60,16 +60,6 @@ static bool is_wanted(const struct api_req *r, const struct wanted *w, const str
         return w->system || !bck_is_system(b);
 }
 
-/* As in AIStore, a list without a namespace omits attached clusters: `ais rmb --all` destroys every bucket in that list.
- * Orlop's released clients expect those buckets. They send presence=2, except that `orlop bucket ls --all` sends none.
- * A request with neither a provider nor a presence is not one of AIStore's clients, and keeps its list too. */
-static bool lists_attached_clusters(const struct api_req *r)
-{
-        if (api_param(r, "presence").n > 0)
-                return api__asks_presence(r);
-        return api_param(r, "provider").n == 0 || str_starts(http_req_header(r->rq, STR("User-Agent")), STR("orlop/"));
-}
-
 static struct err *decode_wanted(struct api_req *r, struct wanted *w)
 {
         struct str provider = api_param(r, "provider"), space = api_param(r, "namespace"),
@@ -80,7 +70,11 @@ static struct err *decode_wanted(struct api_req *r, struct wanted *w)
         /* wire: whatever remote cluster, any namespace of it */
         w->any_remote = str_eq(space, STR("@@#"));
         w->any_namespace = space.n == 0 || str_eq(space, STR("@")) || w->any_remote;
-        w->local_only = space.n == 0 && !lists_attached_clusters(r);
+        /* As in AIStore, a list without a namespace omits attached clusters: `ais rmb --all` destroys
+         * every bucket in that list. Orlop's clients ask for them. */
+        bool attached;
+        TRY(api_param_bool(r, "attached", &attached));
+        w->local_only = space.n == 0 && !attached;
         w->unknown = str_eq(presence, STR("5"));
         TRY(api_param_bool(r, "sys", &w->system));
         if (provider.n)
