@@ -189,17 +189,16 @@ static struct err *check_tracing(json_t *section)
         return e;
 }
 
-/* Earlier releases ignored this section, so a mistake in it must not keep a node from starting. */
 static struct err *take_tracing(struct settings *s, json_t *j)
 {
         json_t *section = json_object_get(j, "tracing");
-        struct err *e = json_is_object(section) ? check_tracing(section) : NULL;
-        if (e == NULL && json_is_object(section))
-                return set_text(s, &s->tracing_token_file,
-                                json_object_get(section, "exporter_auth"), "token_file");
-        log_err(LOG_WARN, LOG_FOLDER, e, "%s: the section \"tracing\" is ignored", s->config.p);
-        json_object_del(j, "tracing");
-        return NULL;
+        if (section == NULL || json_is_null(section)) {
+                json_object_del(j, "tracing");
+                return NULL;
+        }
+        TRY(check_tracing(section));
+        return set_text(s, &s->tracing_token_file, json_object_get(section, "exporter_auth"),
+                        "token_file");
 }
 
 static struct err *take_cluster(struct settings *s, json_t *j)

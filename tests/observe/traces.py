@@ -9,6 +9,7 @@ import pathlib
 import re
 import shutil
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -22,7 +23,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span, Status
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS), str(TESTS / "clouds")]
 from lib.cases import require
-from lib.orlop import Cluster, Node, free_port, make_cert, scratch, until
+from lib.orlop import BINARY, Cluster, Node, free_port, make_cert, scratch, until
 from lib.signer import Request
 from place import Place, of_machine
 
@@ -229,8 +230,8 @@ def aistore_files():
     with Node(args=args) as node, node.wire() as w:
         assert receiver.trace(ask(w))[0].resource["service.name"] == "aistore" and receiver.calls[0][1]["x-token"] == "t0ken"
     (folder / "ais.json").write_text(json.dumps({"tracing": {**section, "sampler_probability": "often"}}))
-    with Node(args=args) as node:
-        assert re.search('"tracing" is ignored.*sampler_probability', node.log()), node.log()
+    refused = subprocess.run([BINARY, "--check", *args, folder], capture_output=True, text=True)
+    assert refused.returncode != 0 and re.search("ais.json.*sampler_probability", refused.stderr), refused
     shutil.rmtree(folder)
 
 

@@ -67,6 +67,12 @@ def test_session(users):
         assert r.read() == b"by a temporary key"
 
 
+@pytest.mark.parametrize("name", ["two words", "a/b", "jörg", 65 * "n"])
+def test_a_session_name_must_fit_an_arn(users, name):
+    role = "arn:aws:iam::123456789012:role/readers"
+    assert refusal(users.sts().assume_role, RoleArn=role, RoleSessionName=name) == ("ValidationError", 400)
+
+
 def test_role(users):
     s3 = users.s3(users.sts().assume_role(RoleArn="arn:aws:iam::123456789012:role/readers", RoleSessionName="test"))
     s3.list_objects_v2(Bucket="data")

@@ -50,13 +50,19 @@ static struct err *read_life(struct s3_req *q, struct str text, int64_t *ret)
         return s3_refuse(q, S3_INVALID_ARGUMENT, "DurationSeconds must be %d to %d", SESSION_LEAST_S, SESSION_MOST_S);
 }
 
-/* Earlier releases accepted any name. One that cannot be part of an ARN is replaced by the user's. */
-static struct str session_name(struct str text)
+/* The name becomes part of an ARN. */
+static struct err *read_session_name(struct s3_req *q, struct str text, struct str *ret)
 {
-        for (size_t i = 0; i < text.n; i++)
-                if (text.p[i] <= ' ' || text.p[i] > '~' || text.p[i] == '/')
-                        return STR_NONE;
-        return text.n <= SESSION_NAME_MAX ? text : STR_NONE;
+        bool valid = text.n <= SESSION_NAME_MAX;
+        for (size_t i = 0; valid && i < text.n; i++)
+                valid = text.p[i] > ' ' && text.p[i] <= '~' && text.p[i] != '/';
+        if (!valid)
+                return s3_refuse(q, S3_INVALID_ARGUMENT,
+                                 "RoleSessionName must have at most %d printable ASCII characters, "
+                                 "and no space or slash",
+                                 SESSION_NAME_MAX);
+        *ret = text;
+        return NULL;
 }
 
 static struct err *read_parameters(struct s3_req *q, struct str rest, struct s3_sts *ret)
@@ -71,7 +77,7 @@ static struct err *read_parameters(struct s3_req *q, struct str rest, struct s3_
                 else if (str_eq(key, STR("RoleArn")))
                         ret->role = role_name(value);
                 else if (str_eq(key, STR("RoleSessionName")))
-                        ret->session = session_name(value);
+                        TRY(read_session_name(q, value, &ret->session));
                 else if (str_eq(key, STR("TokenCode")))
                         return s3_refuse(q, S3_NOT_IMPLEMENTED, "Orlop cannot verify MFA codes: send the request without SerialNumber and TokenCode");
                 else if (str_eq(key, STR("WebIdentityToken")))
