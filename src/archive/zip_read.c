@@ -2,6 +2,7 @@
  *
  * Each member has a second header before its data. What it says must agree with the directory in name and method, and none may reach into the directory: else one tool
  * would see another archive than the next. All members together may not be longer than the file, so that bytes which many of them share do not multiply. */
+#include <time.h>
 #include <zlib.h>
 
 #include "archive/priv.h"
@@ -232,15 +233,13 @@ static struct err *extra_fields(const unsigned char *p, size_t n, struct sizes *
         return NULL;
 }
 
-/* Seconds since 1970 of MS-DOS's date and time, taken as UTC. Days by Hinnant's civil-from-days formula, for years 1980 to 2107. */
+/* Seconds since 1970 of MS-DOS's date and time, taken as UTC. */
 static int64_t dos_time(uint16_t date, uint16_t time)
 {
-        int64_t y = 1980 + (date >> 9), m = (date >> 5) & 15, d = date & 31, days;
+        struct tm tm = { .tm_year = 80 + (date >> 9), .tm_mon = ((date >> 5) & 15) - 1, .tm_mday = date & 31,
+                         .tm_hour = time >> 11, .tm_min = (time >> 5) & 63, .tm_sec = (time & 31) * 2 };
 
-        y -= m <= 2;
-        m = (m + 9) % 12;
-        days = y * 365 + y / 4 - y / 100 + y / 400 + (m * 153 + 2) / 5 + d - 1 - 719468;
-        return ((days * 24 + (time >> 11)) * 60 + ((time >> 5) & 63)) * 60 + (time & 31) * 2;
+        return timegm(&tm);
 }
 
 /* The header before the data: tells where they begin. */

@@ -32,7 +32,8 @@ static void test_numbers(void **state)
         assert_string_equal(cli__when(0, b), "-");
         assert_string_equal(cli__when(1795416227495734645, b), "2026-11-23T06:43:47Z");
         assert_int_equal(cli__when_s(b), 1795416227);
-        assert_int_equal(cli__when_s("Mon, 23 Nov 2026 06:43:47 GMT"), 1795416227);
+        assert_int_equal(cli__when_s("2026-11-23T07:43:47.5+01:00"), 1795416227);
+        assert_int_equal(cli__when_s("0001-01-01T00:00:00Z"), 0);
         assert_int_equal(cli__when_s("yesterday"), 0);
 }
 

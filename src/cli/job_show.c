@@ -1,7 +1,6 @@
 /* cli/job_show.c: what jobs do: list, show, wait. Parts that several nodes have of a job are one row; its line says how far
  * it is, and about how long the rest will take if it goes on as it did so far. */
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cli/hosts.h"
@@ -69,12 +68,6 @@ int cli__job_missing(struct cli *c, const char *id)
 
 /* ---- rows ---- */
 
-static int64_t seconds_of(const char *rfc3339)
-{
-        struct tm tm = { .tm_sec = 0 };
-        return strncmp(rfc3339, "0001-", 5) != 0 && strptime(rfc3339, "%Y-%m-%dT%H:%M:%S", &tm) ? (int64_t)timegm(&tm) : 0;
-}
-
 static void bucket_of(const json_t *snap, char *buf, size_t size)
 {
         static const char *const keys[] = { "src-bck", "dst-bck", "bck" };
@@ -90,7 +83,7 @@ static void bucket_of(const json_t *snap, char *buf, size_t size)
 static void add_part(struct cli_job *j, const json_t *snap)
 {
         const json_t *stats = json_object_get(snap, "stats");
-        int64_t start = seconds_of(cli__field(snap, "start-time")), end = seconds_of(cli__field(snap, "end-time"));
+        int64_t start = cli__when_s(cli__field(snap, "start-time")), end = cli__when_s(cli__field(snap, "end-time"));
         const char *err = cli__field(snap, "abort-err")[0] ? cli__field(snap, "abort-err") : cli__field(snap, "err");
         if (j->parts++ == 0) {
                 snprintf(j->id, sizeof(j->id), "%s", cli__field(snap, "id"));

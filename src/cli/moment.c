@@ -1,6 +1,7 @@
-/* cli/moment.c: see moment.h. A date is rewritten to the strict form that s3_when_iso() reads. */
+/* cli/moment.c: see moment.h. s3_when_iso() reads a date with its clock time, and strptime() reads the zone. */
 #include "cli/moment.h"
 
+#include <stdlib.h>
 #include <time.h>
 
 #include "cli/priv.h"
@@ -42,19 +43,19 @@ static bool parse_age(struct str text, int64_t now_ns, int64_t *ret_ns)
         return true;
 }
 
-/* Writes a zone as "Z" or "+01:00". The digits are checked later. */
-static bool strict_zone(struct str zone, char ret[static 8])
+/* Reads the offset from UTC in seconds. No zone means UTC. */
+static bool parse_zone(struct str zone, long *ret_s)
 {
+        char text[8];
+        struct tm tm = { .tm_gmtoff = 0 };
+        *ret_s = 0;
         if (zone.n == 0 || str_eq_nocase(zone, STR("Z")) || str_eq_nocase(zone, STR("UTC")) ||
-            str_eq_nocase(zone, STR("GMT"))) {
-                str_copy(ret, 8, STR("Z"));
+            str_eq_nocase(zone, STR("GMT")))
                 return true;
-        }
-        bool has_minutes = zone.n == 5 || (zone.n == 6 && zone.p[3] == ':');
-        if ((zone.p[0] != '+' && zone.p[0] != '-') || (zone.n != 3 && !has_minutes))
+        if (!str_copy(text, sizeof(text), zone) || strptime(text, "%z", &tm) != text + zone.n)
                 return false;
-        snprintf(ret, 8, "%.3s:%.2s", zone.p, has_minutes ? zone.p + zone.n - 2 : "00");
-        return true;
+        *ret_s = tm.tm_gmtoff;
+        return labs(tm.tm_gmtoff) < S3_DAY_S;
 }
 
 static struct err *not_a_time(struct str text)
@@ -68,7 +69,8 @@ static struct err *not_a_time(struct str text)
 
 static struct err *parse_date(struct str text, struct cli_moment *ret)
 {
-        char zone[8], strict[DATE_LENGTH + 1 + CLOCK_LENGTH + sizeof(zone)];
+        char strict[DATE_LENGTH + 1 + CLOCK_LENGTH + 1];
+        long east_s;
         struct str rest = str_skip(text, DATE_LENGTH);
         struct str clock = STR("00:00");
         if (rest.n > 1 && (rest.p[0] == 'T' || rest.p[0] == ' ') && rest.p[1] >= '0' &&
@@ -77,16 +79,17 @@ static struct err *parse_date(struct str text, struct cli_moment *ret)
                 clock = take(&rest, "0123456789:.");
         }
         rest = str_trim(rest);
-        bool known_zone = strict_zone(rest, zone);
-        snprintf(strict, sizeof(strict), "%.10sT%.*s%s", text.p,
-                 (int)MIN(clock.n, (size_t)CLOCK_LENGTH), clock.p, known_zone ? zone : "Z");
+        snprintf(strict, sizeof(strict), "%.10sT%.*s", text.p,
+                 (int)MIN(clock.n, (size_t)CLOCK_LENGTH), clock.p);
         if (!s3_when_iso(str_of(strict), &ret->ns))
                 return not_a_time(text);
-        if (!known_zone)
+        if (!parse_zone(rest, &east_s))
                 return err_new(ERR_INVALID,
                                "\"" STR_FMT "\" is not a zone that orlop accepts: write UTC, or an "
                                "offset from UTC such as +01:00 or -0800",
                                STR_ARG(rest));
+        if (__builtin_sub_overflow(ret->ns, east_s * NS_PER_SEC, &ret->ns))
+                ret->ns = INT64_MAX;
         ret->lacks_zone = rest.n == 0;
         return NULL;
 }

@@ -50,7 +50,7 @@ static void test_refused(void **state)
                 { "1d-2h", "expected a time" },
                 { "2026-02-30", "expected a time" },
                 { "2026-12-24 25:00 CET", "expected a time" },
-                { "2026-12-24T06:44+25:00", "expected a time" },
+                { "2026-12-24T06:44+25:00", "is not a zone" },
                 { "2026-12-24 06:44 CET", "\"CET\" is not a zone" },
                 { "2026-12-24 06:44 Europe/Berlin", "such as +01:00" },
                 { "1970-01-01", "later than 1970" },

@@ -4,6 +4,7 @@
 
 #include "cli/priv.h"
 #include "os/clock.h"
+#include "s3/when.h"
 
 /* ---- ls ---- */
 
@@ -187,7 +188,9 @@ static void head_text(const char *uri, const struct orlop_info *i, const char *c
         printf("checksum       %s %s\n", i->cksum_type[0] ? i->cksum_type : "none", i->cksum_value);
         printf("version        %s\n", i->version[0] ? i->version : "-");
         printf("accessed       %s\n", cli__when(i->atime_ns, when));
-        printf("written        %s\n", cli__when(cli__when_s(i->last_modified) * NS_PER_SEC, written));
+        int64_t written_s = 0;
+        (void)s3_when_http(str_of(i->last_modified), &written_s);
+        printf("written        %s\n", cli__when(written_s * NS_PER_SEC, written));
         printf("etag           %s\n", i->etag[0] ? i->etag : "-");
         bool spread = redundancy[0] && strcmp(redundancy, "1") != 0;
         printf("copies         %u\n", i->copies);

@@ -11,6 +11,8 @@
 #include "cli/keys.h"
 #include "cli/priv.h"
 #include "meta/bucket.h"
+#include "os/clock.h"
+#include "s3/when.h"
 
 void cli__error(const char *fmt, ...)
 {
@@ -292,14 +294,8 @@ const char *cli__when(int64_t wall_ns, char buf[static 32])
 
 int64_t cli__when_s(const char *text)
 {
-        static const char *const forms[] = { "%Y-%m-%dT%H:%M:%SZ", "%a, %d %b %Y %H:%M:%S GMT" };
-        for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
-                struct tm tm = { .tm_isdst = 0 };
-                const char *end = strptime(text, forms[i], &tm);
-                if (end && !*end)
-                        return timegm(&tm);
-        }
-        return 0;
+        int64_t ns;
+        return s3_when_iso(str_of(text), &ns) ? ns / NS_PER_SEC : 0;
 }
 
 bool cli__confirm(const char *question)

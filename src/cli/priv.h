@@ -80,7 +80,7 @@ const char *cli__field(const json_t *j, const char *key);
 uint64_t cli__number(const json_t *j, const char *key);
 /* The one form of dates, "2026-11-23T06:00:54Z"; "-" for 0. buf of 32; returns buf. */
 const char *cli__when(int64_t wall_ns, char buf[static 32]);
-/* A date of that form, or of HTTP's, in seconds; 0 if it is none. */
+/* A date of that form in seconds; 0 if it is none. */
 int64_t cli__when_s(const char *text);
 /* Asks a yes/no question on the terminal; false when stdin is none. */
 bool cli__confirm(const char *question);

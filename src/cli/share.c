@@ -6,6 +6,7 @@
 #include "cli/s3_call.h"
 #include "os/clock.h"
 #include "s3/sig.h"
+#include "s3/when.h"
 
 #define TEMPORARY_MIN_S ((int64_t)900)
 #define TEMPORARY_MAX_S ((int64_t)12 * 3600)
@@ -39,11 +40,9 @@ static int temporary_key(const struct cli *c, struct arena *a, struct str token,
         *ret = (struct cli_s3_key){ xml_child_text(key, "AccessKeyId"),
                                     xml_child_text(key, "SecretAccessKey"),
                                     xml_child_text(key, "SessionToken") };
-        char date[32];
-        struct str expiration = xml_child_text(key, "Expiration");
-        snprintf(date, sizeof(date), "%.*sZ", (int)MIN(expiration.n, (size_t)19),
-                 expiration.p); /* whole seconds */
-        int64_t left_s = cli__when_s(date) - now_s;
+        int64_t expires_ns = 0;
+        (void)s3_when_iso(xml_child_text(key, "Expiration"), &expires_ns);
+        int64_t left_s = expires_ns / NS_PER_SEC - now_s;
         if (left_s + 60 < *life_s)
                 cli__error("warning: the link expires early, together with your login");
         *life_s = MAX(MIN(*life_s, left_s), (int64_t)1);

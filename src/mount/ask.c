@@ -2,11 +2,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/hash.h"
 #include "mount/priv.h"
 #include "os/clock.h"
+#include "s3/when.h"
 
 #define LOG_INTERVAL_NS (60 * NS_PER_SEC)
 
@@ -71,12 +71,6 @@ void mount__time_text(int64_t mtime_ns, char ret[static TIME_TEXT])
         snprintf(ret, TIME_TEXT, FILE_MTIME "=%lld.%09lld", (long long)(mtime_ns / NS_PER_SEC), (long long)(mtime_ns % NS_PER_SEC));
 }
 
-static int64_t when(const char *text, const char *format)
-{
-        struct tm tm = { 0 };
-        return strptime(text, format, &tm) ? (int64_t)timegm(&tm) * NS_PER_SEC : 0;
-}
-
 const char *mount__custom(const struct orlop_info *info, const char *key)
 {
         const char *pair = info->custom;
@@ -106,8 +100,11 @@ struct facts mount__facts(const struct orlop_info *info)
         f.tag = tag_digest(mount__custom(info, "ETag"));
         if (!info->present) /* the cloud's checksum ends when the object is cached */
                 f.cksum = 0;
+        int64_t seconds;
         if (!f.exact_time)
-                f.mtime_ns = when(info->last_modified, "%a, %d %b %Y %T GMT");
+                f.mtime_ns = s3_when_http(str_of(info->last_modified), &seconds)
+                                     ? MIN(seconds, INT64_MAX / NS_PER_SEC) * NS_PER_SEC
+                                     : 0;
         return f;
 }
 
@@ -129,8 +126,8 @@ struct facts mount__facts_listed(const struct orlop_entry *e)
                 tag = strstr(e->custom, " ETag:");
         f.tag = tag ? tag_digest(tag + strlen(" ETag:")) : 0;
         f.brief = f.tag && !f.exact_time && !strstr(e->custom, "LastModified:");
-        if (!f.exact_time)
-                f.mtime_ns = when(e->modified, "%Y-%m-%dT%TZ");
+        if (!f.exact_time && !s3_when_iso(str_of(e->modified), &f.mtime_ns))
+                f.mtime_ns = 0;
         return f;
 }
 

@@ -1,5 +1,4 @@
-/* Time. Dates are computed here rather than by gmtime_r, which takes a process-wide lock in glibc; the civil
- * calendar arithmetic is the usual one of 400-year eras that begin in March. Nothing here can fail. */
+/* Time. Nothing here can fail. */
 #include "os/clock.h"
 
 #include <errno.h>
@@ -9,6 +8,7 @@
 #include <time.h>
 
 #include "base/macros.h"
+#include "os/calendar.h"
 #include "os/standstill.h"
 
 static _Atomic int64_t wall_offset_ns;
@@ -53,41 +53,9 @@ void clock_set_offset_ns(int64_t offset)
         atomic_store_explicit(&wall_offset_ns, offset, memory_order_relaxed);
 }
 
-struct civil {
-        int64_t year;
-        unsigned month, day, hour, minute, second, weekday; /* month 1.., weekday 0 = Sunday */
-        unsigned ns;
-};
-
 static struct civil civil_of(int64_t wall_ns)
 {
-        int64_t sec = wall_ns / NS_PER_SEC, ns = wall_ns % NS_PER_SEC, days, era;
-        unsigned rest, doe, yoe, doy, mp;
-        struct civil c;
-
-        if (ns < 0) {
-                ns += NS_PER_SEC;
-                sec--;
-        }
-        days = sec / 86400;
-        if (sec % 86400 < 0)
-                days--;
-        rest = (unsigned)(sec - days * 86400);
-        c.weekday = (unsigned)(((days % 7) + 7 + 4) % 7); /* 1970-01-01 was a Thursday */
-        days += 719468;                                   /* days from 0000-03-01 */
-        era = (days >= 0 ? days : days - 146096) / 146097;
-        doe = (unsigned)(days - era * 146097);
-        yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-        doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
-        mp = (5 * doy + 2) / 153;
-        c.day = doy - (153 * mp + 2) / 5 + 1;
-        c.month = mp < 10 ? mp + 3 : mp - 9;
-        c.year = (int64_t)yoe + era * 400 + (c.month <= 2);
-        c.hour = rest / 3600;
-        c.minute = rest / 60 % 60;
-        c.second = rest % 60;
-        c.ns = (unsigned)ns;
-        return c;
+        return calendar_of(wall_ns / NS_PER_SEC - (wall_ns % NS_PER_SEC < 0));
 }
 
 static void two_digits(char *to, unsigned n)
@@ -108,8 +76,8 @@ const char *clock_http_date(int64_t wall_ns, char buf[static 32])
         memcpy(buf, days[c.weekday], 3);
         two_digits(buf + 5, c.day);
         memcpy(buf + 8, months[c.month - 1], 3);
-        two_digits(buf + 12, (unsigned)(c.year % 10000) / 100);
-        two_digits(buf + 14, (unsigned)(c.year % 10000));
+        two_digits(buf + 12, c.year / 100);
+        two_digits(buf + 14, c.year);
         two_digits(buf + 17, c.hour);
         two_digits(buf + 20, c.minute);
         two_digits(buf + 23, c.second);
@@ -119,16 +87,17 @@ const char *clock_http_date(int64_t wall_ns, char buf[static 32])
 const char *clock_rfc3339(int64_t wall_ns, char buf[static 40])
 {
         struct civil c = civil_of(wall_ns);
+        unsigned ns = (unsigned)((wall_ns % NS_PER_SEC + NS_PER_SEC) % NS_PER_SEC);
         int n;
 
         if (wall_ns == 0) {
                 (void)snprintf(buf, 40, "0001-01-01T00:00:00Z");
                 return buf;
         }
-        n = snprintf(buf, 40, "%04u-%02u-%02uT%02u:%02u:%02u", (unsigned)(c.year % 10000), c.month, c.day, c.hour,
+        n = snprintf(buf, 40, "%04u-%02u-%02uT%02u:%02u:%02u", c.year % 10000, c.month, c.day, c.hour,
                      c.minute, c.second);
-        if (c.ns) {
-                n += snprintf(buf + n, (size_t)(40 - n), ".%09u", c.ns);
+        if (ns) {
+                n += snprintf(buf + n, (size_t)(40 - n), ".%09u", ns);
                 while (buf[n - 1] == '0')
                         n--;
         }

@@ -3,51 +3,21 @@
 #include "s3/when.h"
 
 #include <stdio.h>
+#include <time.h>
+
+#include "os/calendar.h"
 
 #define NS INT64_C(1000000000)
 
-struct civil {
-        unsigned year, month, day, hour, minute, second;
-};
-
-/* Days since 1970-01-01 of the proleptic Gregorian calendar; years counted from March, so that the leap day comes last.
- */
-static int64_t days_of(unsigned year, unsigned month, unsigned day)
-{
-        int64_t y = (int64_t)year - (month <= 2), era = y / 400, yoe = y - era * 400;
-        int64_t doy = (153 * ((int64_t)month + (month > 2 ? -3 : 9)) + 2) / 5 + (int64_t)day - 1;
-        return era * 146097 + yoe * 365 + yoe / 4 - yoe / 100 + doy - 719468;
-}
-
-static struct civil civil_of(int64_t s)
-{
-        int64_t days = s / S3_DAY_S, rest = s % S3_DAY_S;
-        if (rest < 0) {
-                rest += S3_DAY_S;
-                days--;
-        }
-        int64_t z = days + 719468, era = z / 146097, doe = z - era * 146097;
-        int64_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-        int64_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100), mp = (5 * doy + 2) / 153;
-        unsigned month = (unsigned)(mp < 10 ? mp + 3 : mp - 9);
-        return (struct civil){ (unsigned)(yoe + era * 400 + (month <= 2)),
-                               month,
-                               (unsigned)(doy - (153 * mp + 2) / 5 + 1),
-                               (unsigned)(rest / 3600),
-                               (unsigned)(rest / 60 % 60),
-                               (unsigned)(rest % 60) };
-}
-
 static bool seconds_of(const struct civil *c, int64_t *ret)
 {
-        static const unsigned char days[] = { 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31 };
-        if (c->year < 1970 || c->year > 9999 || c->month < 1 || c->month > 12 || c->day < 1 || c->hour > 23 ||
-            c->minute > 59 || c->second > 60)
+        if (c->year < 1970 || c->hour > 23 || c->minute > 59 || c->second > 60)
                 return false;
-        bool leap = c->year % 4 == 0 && (c->year % 100 != 0 || c->year % 400 == 0);
-        if (c->day > days[c->month - 1] + (unsigned)(leap && c->month == 2))
+        struct tm tm = { .tm_year = (int)c->year - 1900, .tm_mon = (int)c->month - 1, .tm_mday = (int)c->day };
+        int64_t midnight = timegm(&tm);
+        if (tm.tm_mon != (int)c->month - 1) /* timegm() has carried a day or month that does not exist */
                 return false;
-        *ret = days_of(c->year, c->month, c->day) * S3_DAY_S + c->hour * 3600 + c->minute * 60 + c->second;
+        *ret = midnight + c->hour * 3600 + c->minute * 60 + c->second;
         return true;
 }
 
@@ -85,7 +55,7 @@ bool s3_when_basic(struct str s, int64_t *ret_s)
 
 const char *s3_when_basic_text(int64_t s, char buf[static 17])
 {
-        struct civil c = civil_of(s);
+        struct civil c = calendar_of(s);
         snprintf(buf, 17, "%04u%02u%02uT%02u%02u%02uZ", c.year % 10000, c.month % 100, c.day % 100, c.hour % 100,
                  c.minute % 100, c.second % 100);
         return buf;
@@ -146,7 +116,7 @@ const char *s3_when_iso_text(int64_t ns, char buf[static 25])
                 rest += NS;
                 s--;
         }
-        struct civil c = civil_of(s);
+        struct civil c = calendar_of(s);
         snprintf(buf, 25, "%04u-%02u-%02uT%02u:%02u:%02u.%03uZ", c.year % 10000, c.month % 100, c.day % 100,
                  c.hour % 100, c.minute % 100, c.second % 100, (unsigned)(rest / 1000000) % 1000);
         return buf;

@@ -30,7 +30,7 @@ MAY = {
     "backend": {"base", "os", "net", "meta", "s3"}, "cluster": {"base", "os", "net", "meta"},
     "flow": below("flow"), "etl": below("etl"), "jobs": below("jobs"), "api": below("api"), "daemon": below("daemon"),
     "client": {"base", "os", "net", "meta", "archive"}, "cli": {"base", "os", "net", "meta", "archive", "auth", "s3", "backend", "client"},
-    "mount": {"base", "os", "meta", "client"},
+    "mount": {"base", "os", "meta", "s3", "client"},
 }
 
 # The rooms of a folder, lowest first; "." is the folder itself. A room may use those before it. Rooms in one
