@@ -4,6 +4,7 @@
  * A disk says whose it was, and its records have the numbers of their buckets. So a new cluster of one is made under the
  * old ids, with a bucket for each number; their names and properties are lost. */
 #include <errno.h>
+#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,19 +91,26 @@ static void usage(FILE *f)
 
 int adopt_command(int argc, char **argv)
 {
+        static const struct option options[] = { { "extract", no_argument, NULL, 'x' },
+                                                 { "help", no_argument, NULL, 'h' },
+                                                 { NULL, 0, NULL, 0 } };
         struct adoption a = { .n = 0 };
         struct err *e = NULL;
-        if (argc > 1 && strcmp(argv[1], "--help") == 0) {
-                usage(stdout);
-                return 0;
+        bool extract = false;
+        for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
+                if (option != 'x') {
+                        usage(option == 'h' ? stdout : stderr);
+                        return option == 'h' ? 0 : 2;
+                }
+                extract = true;
         }
-        if (argc > 1 && strcmp(argv[1], "--extract") == 0)
-                return extract_command(argc - 1, argv + 1);
-        if (argc < 2 || argc > SETTINGS_DIRS_MAX || argv[1][0] == '-') {
+        if (extract)
+                return extract_command(argc - optind, argv + optind);
+        if (optind == argc || argc - optind >= SETTINGS_DIRS_MAX) {
                 usage(stderr);
                 return 2;
         }
-        for (int i = 1; i < argc && e == NULL; i++) {
+        for (int i = optind; i < argc && e == NULL; i++) {
                 a.paths[a.n] = realpath(argv[i], NULL);
                 if (a.paths[a.n] == NULL)
                         e = err_sys(errno, "%s", argv[i]);

@@ -1,5 +1,6 @@
 /* daemon/control_command.c: `orlopd control`, which `orlop control` runs: looks at the ordered state of a stopped voter,
  * prints it, or makes the voter the only one. */
+#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -142,43 +143,34 @@ static struct err *run(const struct options *o)
         return NULL;
 }
 
-/* False: wrong, and said so. */
-static bool parse(int argc, char **argv, struct options *o, bool *ret_help)
+static bool is_verb(const char *word)
 {
-        for (int i = 1; i < argc; i++) {
-                if (strcmp(argv[i], "--help") == 0) {
-                        *ret_help = true;
-                        return true;
-                }
-                if (strcmp(argv[i], "--json") == 0)
-                        o->json = true;
-                else if (strcmp(argv[i], "--yes") == 0)
-                        o->yes = true;
-                else if (argv[i][0] != '-' && !o->verb)
-                        o->verb = argv[i];
-                else if (argv[i][0] != '-' && !o->dir)
-                        o->dir = argv[i];
-                else {
-                        fprintf(stderr, "orlopd control: unexpected argument %s (see --help)\n", argv[i]);
-                        return false;
-                }
-        }
-        if (o->dir && (strcmp(o->verb, "inspect") == 0 || strcmp(o->verb, "export") == 0 || strcmp(o->verb, "recover") == 0))
-                return true;
-        usage(stderr);
-        return false;
+        return strcmp(word, "inspect") == 0 || strcmp(word, "export") == 0 || strcmp(word, "recover") == 0;
 }
 
 int control_command(int argc, char **argv)
 {
+        static const struct option options[] = { { "json", no_argument, NULL, 'j' },
+                                                 { "yes", no_argument, NULL, 'y' },
+                                                 { "help", no_argument, NULL, 'h' },
+                                                 { NULL, 0, NULL, 0 } };
         struct options o = { .verb = NULL };
-        bool help = false;
-        if (!parse(argc, argv, &o, &help))
-                return 2;
-        if (help) {
-                usage(stdout);
-                return 0;
+        for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
+                if (option == 'j') {
+                        o.json = true;
+                } else if (option == 'y') {
+                        o.yes = true;
+                } else {
+                        usage(option == 'h' ? stdout : stderr);
+                        return option == 'h' ? 0 : 2;
+                }
         }
+        if (argc - optind != 2 || !is_verb(argv[optind])) {
+                usage(stderr);
+                return 2;
+        }
+        o.verb = argv[optind];
+        o.dir = argv[optind + 1];
         struct err *e = owner_become(&o.dir, 1);
         if (e == NULL)
                 e = run(&o);

@@ -148,15 +148,14 @@ static struct err *extract(const char *dir, char *others)
         return e != NULL ? e : tell(&end, sizeof(end));
 }
 
-int extract_command(int argc, char **argv)
+int extract_command(int count, char **operands)
 {
-        bool valid = (argc == 2 || argc == 3) && argv[1][0] != '-';
-        char text[2048], *dir = valid ? realpath(argv[1], NULL) : NULL;
-        if (!valid) {
-                fputs("usage: orlopd adopt --extract DIR [DIR,...] (used by \"orlop mountpath recover\")\n", argc == 2 && strcmp(argv[1], "--help") == 0 ? stdout : stderr);
-                return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
+        if (count != 1 && count != 2) {
+                fputs("usage: orlopd adopt --extract DIR [DIR,...] (used by \"orlop mountpath recover\")\n", stderr);
+                return 2;
         }
-        struct err *e = dir != NULL ? extract(dir, argv[2]) : err_sys(errno, "%s", argv[1]);
+        char text[2048], *dir = realpath(operands[0], NULL);
+        struct err *e = dir != NULL ? extract(dir, operands[1]) : err_sys(errno, "%s", operands[0]);
         free(dir);
         if (e == NULL)
                 return fflush(stdout) == 0 ? 0 : 1;

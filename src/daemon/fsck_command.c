@@ -1,5 +1,6 @@
 /* daemon/fsck_command.c: `orlopd fsck`, which `orlop fsck` runs: checks directories that no daemon holds. */
 #include <errno.h>
+#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,31 +63,29 @@ static void print_report(const struct output *o, const struct fsck_report *r)
 
 int fsck_command(int argc, char **argv)
 {
-        const char *dirs[SETTINGS_DIRS_MAX];
-        unsigned n = 0;
+        static const struct option options[] = {
+                { "repair", no_argument, NULL, 'r' },      { "rebuild", no_argument, NULL, 'b' },
+                { "accept-loss", no_argument, NULL, 'a' }, { "json", no_argument, NULL, 'j' },
+                { "help", no_argument, NULL, 'h' },        { NULL, 0, NULL, 0 }
+        };
         enum fsck_mode mode = FSCK_CHECK;
         bool accept_loss = false;
         struct output out = { false, isatty(STDERR_FILENO) };
-        for (int i = 1; i < argc; i++) {
-                if (strcmp(argv[i], "--repair") == 0) {
-                        mode = FSCK_REPAIR;
-                } else if (strcmp(argv[i], "--rebuild") == 0) {
-                        mode = FSCK_REBUILD;
-                } else if (strcmp(argv[i], "--accept-loss") == 0) {
+        for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
+                if (option == 'r' || option == 'b') {
+                        mode = option == 'r' ? FSCK_REPAIR : FSCK_REBUILD;
+                } else if (option == 'a') {
                         accept_loss = true;
-                } else if (strcmp(argv[i], "--json") == 0) {
+                } else if (option == 'j') {
                         out.json = true;
-                } else if (strcmp(argv[i], "--help") == 0) {
-                        usage(stdout);
-                        return 0;
-                } else if (argv[i][0] == '-' || n == SETTINGS_DIRS_MAX) {
-                        fprintf(stderr, "orlopd fsck: unexpected argument %s (see --help)\n", argv[i]);
-                        return 2;
                 } else {
-                        dirs[n++] = argv[i];
+                        usage(option == 'h' ? stdout : stderr);
+                        return option == 'h' ? 0 : 2;
                 }
         }
-        if (n == 0) {
+        char **dirs = argv + optind;
+        unsigned n = (unsigned)(argc - optind);
+        if (n == 0 || n > SETTINGS_DIRS_MAX) {
                 usage(stderr);
                 return 2;
         }

@@ -13,7 +13,7 @@ int fsck_command(int argc, char **argv);
 /* `orlopd adopt`: disks whose node's state is lost. Returns the exit code: 0 done, 1 not possible, 2 usage. */
 int adopt_command(int argc, char **argv);
 /* `orlopd adopt --extract`: see extract_command.c. */
-int extract_command(int argc, char **argv);
+int extract_command(int count, char **operands);
 /* `orlopd control`: a stopped voter's ordered state. Returns the exit code: 0 done, 1 damaged or in use, 2 usage. */
 int control_command(int argc, char **argv);
 
