@@ -1,11 +1,10 @@
 /* backend/aws/profile.c: the files that AWS's tools read, ~/.aws/credentials and ~/.aws/config.
  *
- * botocore reads them with Python's configparser, and this follows its rules: "key = value" or "key: value", keys in any
- * case, and a line that is indented further than the setting before it belongs to that setting. In the config file a
- * profile's section is called "profile NAME", except for "default". Sections "services NAME" and "sso-session NAME" are
- * stored like profiles, under their whole title. */
+ * Keys can be in any case. In the config file a profile's section is called "profile NAME", except for "default".
+ * Sections "services NAME" and "sso-session NAME" are stored like profiles, under their whole title. */
 #include "backend/aws/aws.h"
 
+#include "backend/common/ini.h"
 #include "os/file.h"
 
 #define FILE_MAX ((size_t)1 << 20)
@@ -73,29 +72,14 @@ static struct err *add_profile(struct profiles *p, struct str name, struct profi
         return NULL;
 }
 
-static struct err *section(struct profiles *p, struct str line, unsigned number, struct profile **ret)
+static struct err *section(struct profiles *p, struct str name, unsigned number, struct profile **ret)
 {
-        ptrdiff_t end = str_find(line, ']');
-        if (end < 0)
-                return err_new(ERR_MALFORMED, "line %u: a section without its ']'", number);
-        struct str name = str_trim((struct str){ line.p + 1, (size_t)end - 1 });
         if (str_starts(name, STR("profile ")))
                 name = backend__unquote(str_skip(name, 8));
         *ret = (struct profile *)profiles_find(p, name);
         if (*ret == NULL && p->n == PROFILES_MAX)
                 return err_new(ERR_INVALID, "line %u: more than %u profiles", number, PROFILES_MAX);
         return *ret != NULL ? NULL : add_profile(p, name, ret);
-}
-
-/* False: the line has neither '=' nor ':'. */
-static bool split(struct str line, struct str *ret_key, struct str *ret_value)
-{
-        size_t i = 0;
-        while (i < line.n && line.p[i] != '=' && line.p[i] != ':')
-                i++;
-        *ret_key = str_trim((struct str){ line.p, i });
-        *ret_value = str_trim(str_skip(line, i + 1));
-        return i < line.n;
 }
 
 static struct err *set(struct profiles *p, struct profile *at, struct str parent, struct str key, struct str value)
@@ -110,31 +94,21 @@ static struct err *set(struct profiles *p, struct profile *at, struct str parent
         return NULL;
 }
 
+struct reading {
+        struct profiles *profiles;
+        struct profile *at;
+};
+
+static struct err *take_line(void *arg, const struct ini_line *line)
+{
+        struct reading *r = arg;
+        return line->is_header ? section(r->profiles, line->section, line->number, &r->at)
+                               : set(r->profiles, r->at, line->parent, line->key, line->value);
+}
+
 struct err *profiles_read(struct profiles *p, struct str text)
 {
-        struct profile *at = NULL;
-        struct str parent = STR(""), key, value; /* the section's last setting, */
-        ptrdiff_t parent_indent = 0;             /* and how far it is indented */
-        for (unsigned number = 1; text.n > 0; number++) {
-                struct str raw = str_cut(&text, '\n'), line = str_trim(raw);
-                if (line.n == 0 || line.p[0] == '#' || line.p[0] == ';')
-                        continue;
-                if (parent.n > 0 && line.p - raw.p > parent_indent) {
-                        if (split(line, &key, &value))
-                                TRY(set(p, at, parent, key, value));
-                } else if (line.p[0] == '[') {
-                        TRY(section(p, line, number, &at));
-                        parent = STR("");
-                } else if (at == NULL) {
-                        return err_new(ERR_MALFORMED, "line %u: a setting before the first section", number);
-                } else if (split(line, &parent, &value)) {
-                        parent_indent = line.p - raw.p;
-                        TRY(set(p, at, STR(""), parent, value));
-                } else {
-                        return err_new(ERR_MALFORMED, "line %u: expecting \"key = value\"", number);
-                }
-        }
-        return NULL;
+        return ini_read(text, take_line, &(struct reading){ .profiles = p });
 }
 
 static struct err *read_profiles(struct profiles *p, struct str path)

@@ -2,29 +2,43 @@
  * which stand before it; or a principal (principal.c). */
 #include "backend/oci/oci.h"
 
+#include "backend/common/ini.h"
 #include "os/file.h"
 #include "os/signing_key.h"
 
 #define FILE_MAX ((size_t)256 * 1024)
 #define REREAD_S 3600
 
-struct str oci_setting(struct str file, struct str section, const char *key)
+struct reading {
+        struct str section;
+        struct arena *arena;
+        struct oci_settings *settings;
+};
+
+static struct err *take_line(void *arg, const struct ini_line *line)
 {
-        struct str found = STR(""), usual = STR(""), at = STR("");
-        while (file.n > 0) {
-                struct str value = str_trim(str_cut(&file, '\n'));
-                if (value.n > 1 && value.p[0] == '[' && value.p[value.n - 1] == ']') {
-                        at = (struct str){ value.p + 1, value.n - 2 };
-                        continue;
+        const struct reading *r = arg;
+        struct oci_settings *s = r->settings;
+        const struct {
+                const char *key;
+                struct str *value;
+        } keys[] = { { "user", &s->user },     { "tenancy", &s->tenancy },   { "fingerprint", &s->fingerprint },
+                     { "region", &s->region }, { "key_file", &s->key_file } };
+        if (line->value.n == 0 || line->parent.n > 0 || !str_eq(line->section, r->section))
+                return NULL;
+        for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+                if (str_eq_nocase(line->key, str_of(keys[i].key))) {
+                        *keys[i].value = str_arena(r->arena, line->value);
+                        return keys[i].value->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
                 }
-                if (!str_eq(str_trim(str_cut(&value, '=')), str_of(key)))
-                        continue;
-                if (str_eq(at, section))
-                        found = str_trim(value);
-                else if (str_eq(at, STR("DEFAULT")))
-                        usual = str_trim(value);
-        }
-        return backend__first(found, usual);
+        return NULL;
+}
+
+struct err *oci_settings_read(struct str file, struct str section, struct arena *a, struct oci_settings *ret)
+{
+        *ret = (struct oci_settings){ STR(""), STR(""), STR(""), STR(""), STR("") };
+        TRY(ini_read(file, take_line, &(struct reading){ STR("DEFAULT"), a, ret }));
+        return ini_read(file, take_line, &(struct reading){ section, a, ret });
 }
 
 /* People write "~/…" there. */
@@ -117,15 +131,18 @@ static struct err *read_user(const struct backend_oci *o, struct buf *ret)
                         return err_wrap(e, "%s", o->config.p);
                 err_free(e);
         }
-        struct str file = buf_str(&text);
-        struct str user = backend__first(o->user, oci_setting(file, section, "user"));
-        struct str tenancy = backend__first(o->tenancy, oci_setting(file, section, "tenancy"));
-        struct str print = backend__first(o->fingerprint, oci_setting(file, section, "fingerprint"));
+        AUTO_ARENA struct arena a;
+        struct oci_settings file;
+        arena_init(&a, 1024, 0);
+        TRY_WRAP(oci_settings_read(buf_str(&text), section, &a, &file), "%s", o->config.p);
+        struct str user = backend__first(o->user, file.user);
+        struct str tenancy = backend__first(o->tenancy, file.tenancy);
+        struct str print = backend__first(o->fingerprint, file.fingerprint);
         if (user.n == 0 || tenancy.n == 0 || print.n == 0)
                 return err_new(ERR_INVALID, "%s is not set", user.n == 0 ? "user" : tenancy.n == 0 ? "tenancy" : "fingerprint");
         buf_printf(ret, STR_FMT "/" STR_FMT "/" STR_FMT "\n" STR_FMT "\n" STR_FMT "\n", STR_ARG(tenancy), STR_ARG(user), STR_ARG(print),
-                   STR_ARG(tenancy), STR_ARG(backend__first(o->region, oci_setting(file, section, "region"))));
-        return add_key(o, oci_setting(file, section, "key_file"), ret);
+                   STR_ARG(tenancy), STR_ARG(backend__first(o->region, file.region)));
+        return add_key(o, file.key_file, ret);
 }
 
 /* A user's key is treated as a token, so that the files are read again when OCI refuses it. */

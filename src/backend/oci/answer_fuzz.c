@@ -25,7 +25,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 read_page(text);
                 return 0;
         }
-        struct str value = oci_setting(text, STR("OTHER"), "user");
-        ASSERT(value.n == 0 || (value.p >= text.p && value.p + value.n <= text.p + text.n));
+        AUTO_ARENA struct arena a;
+        struct oci_settings settings;
+        arena_init(&a, 1024, 0);
+        AUTO_ERR struct err *e = oci_settings_read(text, STR("OTHER"), &a, &settings);
+        ASSERT(e == NULL || err_code(e) == ERR_MALFORMED);
+        ASSERT(str_find(settings.user, '\n') < 0);
         return 0;
 }

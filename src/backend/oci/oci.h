@@ -36,8 +36,12 @@ struct oci {
 MUST_CHECK struct err *oci_new(const struct backend_oci *o, struct oci **ret);
 /* Null is fine. */
 void oci_free(struct oci *oci);
-/* The value of a key in a section of such a file, else in its section DEFAULT; "": there is none. Borrowed. */
-struct str oci_setting(struct str file, struct str section, const char *key);
+/* A user's settings in the file of Oracle's tools. Those that are not set are empty. */
+struct oci_settings {
+        struct str user, tenancy, fingerprint, region, key_file;
+};
+/* Reads a section into the arena. The section DEFAULT supplies what it lacks. MALFORMED. */
+MUST_CHECK struct err *oci_settings_read(struct str file, struct str section, struct arena *a, struct oci_settings *ret);
 /* Returns the current signing identity, in the arena. oci_send() passes *ret_token to token_refused() if OCI rejects it. */
 MUST_CHECK struct err *oci_who(struct backends *be, struct arena *a, struct oci_who *ret, struct str *ret_token);
 
