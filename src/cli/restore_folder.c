@@ -406,7 +406,8 @@ int cli_restore_folder(struct cli *c, const struct cli_args *a)
         (void)fflush(stdout); /* a run that is killed has still printed its time */
         code = each_name(&r, count_name);
         if (code == CLI_OK)
-                code = cli__check_partial_name(&r.folder, &r.selection, "restore each object or folder by its full name");
+                code = cli__check_partial_name(&r.folder, &r.selection,
+                                               "restore each object or folder by its full name");
         if (code == CLI_OK)
                 code = check_time(&r, uri);
         bool began = code == CLI_OK;

@@ -28,8 +28,9 @@ void cli_usable_print(const json_t *row)
         uint64_t bytes = cli__number(row, "bytes"), high = cli__number(row, "bytes_below_highwm");
         bool by_quota = json_is_true(json_object_get(row, "limited_by_quota"));
         if (!json_is_integer(json_object_get(row, "bytes"))) {
-                printf("unknown: %s\n", row ? "a target is unavailable, and does not report its space"
-                                            : "the endpoint gave no estimate");
+                printf("unknown: %s\n",
+                       row ? "a target is unavailable, and does not report its space"
+                           : "the endpoint gave no estimate");
                 return;
         }
         printf("about %s more%s", cli__bytes(bytes, all), by_quota ? " within the quota" : "");

@@ -157,10 +157,9 @@ int restore__open(struct restoring *r, const char *name)
                 return code;
         r->exact = json_is_true(json_object_get(compared, "exact"));
         if (!r->exact) {
-                cli__error(
-                        "%s gets new dates and version IDs: an exact restore requires a bucket "
-                        "without a cloud or the earlier erasure coding",
-                        name);
+                cli__error("%s gets new dates and version IDs: an exact restore requires a bucket "
+                           "without a cloud or the earlier erasure coding",
+                           name);
                 r->differences += r->from->versions;
         } else if (json_object_get(json_object_get(r->from->about, "s3"), "lifecycle") != NULL) {
                 cli__error("%s: restored objects retain their dates, so lifecycle rules may expire "
