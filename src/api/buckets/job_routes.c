@@ -9,6 +9,7 @@
 #include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "jobs/core/history.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 
@@ -204,6 +205,7 @@ static void keep_visible(struct api_req *r, const struct job_query *q, struct jo
 static struct err *query_all(struct api_req *r, const struct job_query *q, struct job_target_snaps **ret, unsigned *ret_n)
 {
         TRY(jobs_query_all(r->api->jobs, q, r->arena, ret, ret_n));
+        TRY(jobs_add_history(r->api->jobs, q, r->arena, ret, ret_n));
         for (unsigned i = 0; i < *ret_n; i++)
                 keep_visible(r, q, (*ret)[i].snaps, &(*ret)[i].n);
         return NULL;

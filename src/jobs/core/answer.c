@@ -80,6 +80,7 @@ static struct err *done(struct jobs *js, struct str message, struct buf *out)
                 struct str id, target, err;
                 uint64_t epoch;
                 bool failed;
+                json_t *counts;
         } r = { .id = STR_NONE };
         static const struct json_field fields[] = {
                 JSON_FIELD(struct raw, "id", JSON_F_STR, id),
@@ -87,6 +88,7 @@ static struct err *done(struct jobs *js, struct str message, struct buf *out)
                 JSON_FIELD(struct raw, "epoch", JSON_F_U64S, epoch),
                 JSON_FIELD(struct raw, "failed", JSON_F_BOOL, failed),
                 JSON_FIELD(struct raw, "err", JSON_F_STR, err),
+                JSON_FIELD(struct raw, "counts", JSON_F_OBJECT, counts),
         };
         AUTO_JSON json_t *doc = NULL;
         struct job_part_end end;
@@ -102,6 +104,7 @@ static struct err *done(struct jobs *js, struct str message, struct buf *out)
         if (!str_copy(end.target, sizeof(end.target), r.target))
                 return err_new(ERR_INVALID, "not a node's id");
         str_copy(end.err, sizeof(end.err), r.err);
+        TRY(job__counts_read(r.counts, &end.counts));
         return jobs__keep_end(js->peers, r.id, &end);
 }
 

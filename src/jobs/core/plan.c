@@ -480,6 +480,8 @@ void job__doc_fini(struct job_doc *d)
 {
         job__plan_free(d->plan);
         d->plan = NULL;
+        json_decref(d->counts);
+        d->counts = NULL;
 }
 
 struct err *job__doc_write(const struct job_doc *d, struct buf *b)
@@ -495,6 +497,8 @@ struct err *job__doc_write(const struct job_doc *d, struct buf *b)
         jw_i64s(&w, "changed", d->changed_ns);
         jw_cstr(&w, "err", d->err);
         jw_cstr(&w, "abort_err", d->abort_err);
+        if (d->counts != NULL)
+                jw_json(&w, "counts", d->counts);
         job__plan_write(&w, "plan", &plan,
                         d->state != JOB_DOC_ENDED && job__names_bytes(d->plan->names) <= JOB_NAMES_IN_DOCUMENT);
         jw_object_end(&w);
@@ -511,7 +515,7 @@ struct err *job__doc_read(const struct job_table *t, struct str text, struct job
         struct raw_doc {
                 struct str state, err, abort_err;
                 int64_t changed_ns;
-                json_t *plan;
+                json_t *plan, *counts;
         } r = { .state = STR_NONE };
         static const struct json_field fields[] = {
                 JSON_FIELD(struct raw_doc, "state", JSON_F_STR, state),
@@ -519,6 +523,7 @@ struct err *job__doc_read(const struct job_table *t, struct str text, struct job
                 JSON_FIELD(struct raw_doc, "abort_err", JSON_F_STR, abort_err),
                 JSON_FIELD(struct raw_doc, "changed", JSON_F_I64S, changed_ns),
                 JSON_FIELD(struct raw_doc, "plan", JSON_F_OBJECT, plan),
+                JSON_FIELD(struct raw_doc, "counts", JSON_F_OBJECT, counts),
         };
         AUTO_JSON json_t *doc = NULL;
         struct job_doc d = { .changed_ns = 0 };
@@ -537,6 +542,7 @@ struct err *job__doc_read(const struct job_table *t, struct str text, struct job
         str_copy(d.err, sizeof(d.err), r.err);
         str_copy(d.abort_err, sizeof(d.abort_err), r.abort_err);
         TRY(job__plan_read(t, r.plan, &d.plan));
+        d.counts = json_incref(r.counts);
         *ret = d;
         return NULL;
 }

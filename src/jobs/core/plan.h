@@ -90,8 +90,9 @@ struct job_doc {
         struct job_plan *plan;
         int64_t changed_ns; /* wall clock: of the stop, or of the end */
         char err[256], abort_err[256];
+        json_t *counts;     /* of a finished job: {TARGET: counts.h}; null: none */
 };
-/* Frees the plan. */
+/* Frees the plan and the counts. */
 void job__doc_fini(struct job_doc *d);
 #define AUTO_JOB_DOC __attribute__((cleanup(job__doc_fini)))
 /* The document's text. One that has ended does not keep names. */

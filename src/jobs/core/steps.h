@@ -7,6 +7,7 @@
 #ifndef ORLOP_JOBS_CORE_STEPS_H
 #define ORLOP_JOBS_CORE_STEPS_H
 
+#include "jobs/core/counts.h"
 #include "jobs/core/plan.h"
 
 enum job_part { JOB_PART_NONE, JOB_PART_RUNS, JOB_PART_ENDED };
@@ -38,6 +39,7 @@ struct job_part_end {
         uint64_t epoch;
         bool failed;
         char err[256];
+        struct job_counts counts;
 };
 /* Whether two ends of the same part say the same. */
 bool job__same_end(const struct job_part_end *a, const struct job_part_end *b);

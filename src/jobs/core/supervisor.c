@@ -50,7 +50,7 @@ static enum job_part part_state(struct jobs *js, const char *id, struct job_snap
 
 static struct err *tell(struct look *l, const struct job_doc *d, const struct job_snap *part, bool lost)
 {
-        struct job_part_end end = { .epoch = part->epoch, .failed = part->aborted };
+        struct job_part_end end = { .epoch = part->epoch, .failed = part->aborted, .counts = job__counts_of_snap(part) };
 
         if (end.failed && cluster_is_ending(l->js->node->cluster))
                 return NULL; /* it goes on when this node is back */
@@ -268,6 +268,22 @@ static void set_ended(struct job_doc *d, const struct job_part_end *ends, unsign
                         snprintf(d->err, sizeof(d->err), "%s", ends[i].err);
 }
 
+/* For history.h. A target that has left the map is skipped, because the others have repeated its part. */
+static struct err *keep_counts(struct job_doc *d, const struct job_whole_view *v)
+{
+        for (unsigned i = 0; i < v->ntargets; i++) {
+                const struct job_part_end *end = job__end_of(v, v->targets[i]);
+
+                if (!end || memcmp(&end->counts, &(struct job_counts){ 0 }, sizeof(end->counts)) == 0)
+                        continue;
+                if (!d->counts)
+                        d->counts = json_object();
+                if (json_object_set_new(d->counts, end->target, job__counts_json(&end->counts)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
 /* For kinds in which no other target takes over the part of one that goes down. */
 static void note_missing_part(const struct snapshot *s, struct job_doc *d, const struct job_whole_view *v)
 {
@@ -317,6 +333,8 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
                         note_missing_part(l->snap, d, &v);
                 if (d->state == JOB_DOC_RUNNING && v.stranded)
                         snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target is down", p->kind->name, p->id);
+                if (l->snap->feature_level >= FEATURE_LEVEL_14)
+                        TRY(keep_counts(d, &v));
                 set_ended(d, ends, v.nends);
                 break;
         }

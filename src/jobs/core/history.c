@@ -1,0 +1,116 @@
+/* jobs/core/history.c: see history.h. */
+#include "jobs/core/history.h"
+
+#include <stdlib.h>
+
+#include "jobs/core/core.h"
+#include "jobs/core/counts.h"
+#include "jobs/core/docs.h"
+
+struct history {
+        const struct job_query *q;
+        const struct job_kind *kind;
+        struct arena *arena;
+        struct job_target_snaps *all;
+        unsigned n;
+        struct buf missing; /* of struct missing_part */
+};
+
+struct missing_part {
+        unsigned target; /* an index into history.all */
+        struct job_snap snap;
+};
+
+static struct err *find_or_add_target(struct history *h, const char *target, unsigned *ret)
+{
+        for (*ret = 0; *ret < h->n; ++*ret)
+                if (strcmp(h->all[*ret].target, target) == 0)
+                        return NULL;
+        struct job_target_snaps *more = arena_zalloc(h->arena, (h->n + 1) * sizeof(*more));
+        if (more == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (h->n > 0)
+                memcpy(more, h->all, h->n * sizeof(*more));
+        str_copy(more[h->n++].target, sizeof(more->target), str_of(target));
+        h->all = more;
+        return NULL;
+}
+
+static bool reports(const struct job_target_snaps *t, const char *id)
+{
+        for (unsigned i = 0; i < t->n; i++)
+                if (strcmp(t->snaps[i].id, id) == 0)
+                        return true;
+        return false;
+}
+
+static struct err *find_missing(void *arg, struct job_doc *d)
+{
+        struct history *h = arg;
+        struct missing_part part;
+        const char *target;
+        json_t *stored;
+
+        job__doc_snap(d, &part.snap);
+        if (!jobs__matches(&part.snap, h->q, h->kind))
+                return NULL;
+        json_object_foreach (d->counts, target, stored) {
+                struct job_counts counts;
+
+                TRY(find_or_add_target(h, target, &part.target));
+                if (reports(&h->all[part.target], part.snap.id))
+                        continue;
+                TRY(job__counts_read(stored, &counts));
+                job__counts_to_snap(&counts, &part.snap);
+                buf_add(&h->missing, &part, sizeof(part));
+        }
+        return buf_err(&h->missing);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+        const struct job_snap *x = a, *y = b;
+
+        return (x->start_ns < y->start_ns) - (x->start_ns > y->start_ns);
+}
+
+/* The forgotten parts are older than those that the target reports, so they come last. */
+static struct err *append_missing(struct history *h, unsigned target)
+{
+        const struct missing_part *parts = (const void *)h->missing.p;
+        size_t count = h->missing.n / sizeof(*parts), own = 0;
+        struct job_target_snaps *t = &h->all[target];
+
+        for (size_t i = 0; i < count; i++)
+                own += parts[i].target == target;
+        if (own == 0)
+                return NULL;
+        struct job_snap *snaps = arena_alloc(h->arena, (t->n + own) * sizeof(*snaps));
+        if (snaps == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (t->n > 0)
+                memcpy(snaps, t->snaps, t->n * sizeof(*snaps));
+        t->snaps = snaps;
+        for (size_t i = 0; i < count; i++)
+                if (parts[i].target == target)
+                        snaps[t->n++] = parts[i].snap;
+        qsort(snaps + t->n - own, own, sizeof(*snaps), newest_first);
+        return NULL;
+}
+
+struct err *jobs_add_history(struct jobs *js, const struct job_query *q, struct arena *a,
+                             struct job_target_snaps **all, unsigned *n)
+{
+        if (js->peers == NULL || (q->only_running && q->id.n == 0))
+                return NULL;
+        struct history h = { q, job_kind_find(js->kinds, q->kind), a, *all, *n, BUF_INIT };
+        struct str id = str_find(q->id, ',') < 0 ? str_trim(q->id) : STR("");
+        struct err *e = jobs__doc_each_with(js, id, true, find_missing, &h);
+
+        for (unsigned i = 0; e == NULL && i < h.n; i++)
+                e = append_missing(&h, i);
+        buf_fini(&h.missing);
+        *all = h.all;
+        *n = h.n;
+        return e;
+}
