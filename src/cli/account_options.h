@@ -44,6 +44,7 @@ static const struct cli_option user_set_options[] = {
         { 0, "role", "NAME", "give the user this role; may be repeated", CLI_NOTHING },
         { 0, "admin", NULL, "make the user an administrator", CLI_NOTHING },
         OPT_POLICY,
+        { 0, "no-roles", NULL, "remove all of the user's roles", CLI_NOTHING },
         { 0, "no-policy", NULL, "remove the user's policy", CLI_NOTHING },
         { 0 },
 };

@@ -969,7 +969,7 @@ static const struct cli_command commands[] = {
                       "  orlop user add alice --role readers --role writers",
           .options = user_options, .min_args = 1, .max_args = 1, .run = cli__run_user_add },
         { .name = "user set", .synopsis = "NAME", .summary = "change a user's password, roles or policy",
-          .details = "--role and --admin replace all of the user's roles. Without them the roles are unchanged.\n"
+          .details = "--role, --admin and --no-roles replace all of the user's roles. Without them the roles are unchanged.\n"
                      "A new password invalidates the user's tokens and temporary keys.",
           .examples = "  orlop user set alice --role readers\n"
                       "  orlop user set alice --password-file ./password",

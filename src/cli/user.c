@@ -390,6 +390,9 @@ int cli__run_user_set(struct cli *c, const struct cli_args *a)
         AUTO_BUF struct buf password = BUF_INIT, body = BUF_INIT;
         struct json_w w;
         bool roles = cli_has(a, "role") || cli_has(a, "admin");
+        if (roles && cli_has(a, "no-roles"))
+                return cli__usage(a, err_new(ERR_INVALID, "--no-roles excludes --role and --admin"));
+        roles = roles || cli_has(a, "no-roles");
         bool policy = cli_has(a, "policy") || cli_has(a, "prefix"), none = cli_has(a, "no-policy");
         int code = policy && none ? cli__usage(a, err_new(ERR_INVALID, "--no-policy excludes --policy and --prefix")) : check_roles(c, a);
         if (!code && (cli_has(a, "password-file") || !(roles || policy || none)))
