@@ -128,7 +128,6 @@ class Tab:
             env = {"PATH": f"{BIN}:{os.environ['PATH']}", "ORLOP_ENDPOINT": self.url, "LC_ALL": "C.UTF-8"}
             with tempfile.TemporaryDirectory() as folder:
                 pathlib.Path(folder, "policy.json").write_text('{"Statement": []}')
-                pathlib.Path(folder, "lifecycle.json").write_text('{"Rules": []}')
                 tried = subprocess.run(["bash", "-c", command], env=env, cwd=folder, input=PASSWORD, capture_output=True, text=True, timeout=60)
             assert tried.returncode not in (0, USAGE, 127) or "--force" in tried.stderr, f"{command}: {tried.stderr}"
         self.click(button)

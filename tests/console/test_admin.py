@@ -239,8 +239,10 @@ def test_jobs(admin, bed):
     expect(admin.row("scrub").get_by_role("progressbar")).to_have_attribute("aria-valuenow", "25")
     admin.check("jobs")
     admin.click("Stop…")
-    admin.submit("Stop", "Job stopped")
+    expect(admin.dialog).to_be_visible()
     admin.page.unroute_all(behavior="wait")
+    admin.submit("Stop")
+    expect(admin.dialog.get_by_role("alert")).to_contain_text("had already ended")
 
 
 def test_restricted_user(tabs, bed, tmp_path):

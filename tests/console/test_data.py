@@ -1,5 +1,6 @@
 """Browsing, uploading, downloading, sharing, deleting, tags, versions and previews."""
 
+import contextlib
 import gzip
 import json
 import os
@@ -13,8 +14,9 @@ import pytest
 from playwright.sync_api import expect
 
 import samples
-from bed import BIN, orlop
-from lib.orlop import Node
+from bed import BIN
+from lib.fixtures import Account
+from lib.orlop import Cluster, Node
 
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 
@@ -132,16 +134,19 @@ def test_upload_download_share_delete(admin, bed, tmp_path):
 
 def test_cloud_bucket(tabs, tmp_path):
     """Another node is the cloud. `front` is a bucket of the cluster that serves the cloud's bucket."""
-    keys = {"ORLOP_ACCESS_KEY": "cloud", "ORLOP_SECRET_KEY": "cloud secret"}
-    with Node(env=keys) as cloud, Node(env={"AWS_ENDPOINT_URL": f"{cloud.url}/s3", "AWS_ACCESS_KEY_ID": "cloud", "AWS_SECRET_ACCESS_KEY": "cloud secret",
-                                            "AWS_REGION": "us-east-1", "HOME": str(tmp_path)}) as node:
+    with Node(env={"ORLOP_ACCESS_KEY": "cloud", "ORLOP_SECRET_KEY": "cloud secret"}) as cloud, contextlib.ExitStack() as stack:
+        cluster = Cluster(proxies=0, targets=0, both=3, args=["--loops", 1], secure=True, faults=False)
+        for member in cluster.members:
+            member.env = {"AWS_ENDPOINT_URL": f"{cloud.url}/s3", "AWS_ACCESS_KEY_ID": "cloud", "AWS_SECRET_ACCESS_KEY": "cloud secret",
+                          "AWS_REGION": "us-east-1", "HOME": str(tmp_path)}
+        root = Account(stack.enter_context(cluster).rebalanced(), "admin", cluster.access.token)
         cloud.wire().create_bucket("far")
         cloud.wire().put("far", "docs/a.txt", b"from afar")
-        orlop(node.url, "config", "set", 'backend={"aws": {}}')
-        orlop(node.url, "ls", "s3://far")
-        orlop(node.url, "bucket", "create", "ais://front", "-p", "backend_bck=s3://far")
+        root.orlop("config", "set", 'backend={"aws": {}}')
+        root.orlop("ls", "s3://far")
+        root.orlop("bucket", "create", "ais://front", "-p", "backend_bck=s3://far")
         (tmp_path / "b.txt").write_text("b")
-        tab = tabs(node.url)
+        tab = tabs(cluster.members[0].node.url).sign_in(root.token)
         for name in ("s3://far", "front"):
             tab.open("buckets").click(name, "link")
             tab.click("docs/", "link")
@@ -157,6 +162,7 @@ def test_cloud_bucket(tabs, tmp_path):
             assert cloud.wire().names("far") == ["docs/a.txt"]
             tab.click("a.txt", "link")
             tab.sees("from afar")
+            assert tab.download(lambda: tab.click("Download")) == ("a.txt", b"from afar")
         tab.open("buckets").click("s3://far", "link")
         tab.click("Settings", "link")
         tab.click("Change redundancy")

@@ -45,7 +45,7 @@ def lines(rows):
 
 FILES = {
     "excel.csv": delimited(ROWS).encode("utf-8-sig"),
-    "excel-german.csv": delimited(ROWS[:9], delimiter=";").encode("cp1252"),
+    "excel-german.csv": delimited(ROWS[:9], delimiter=";").encode(),
     "excel-unicode.tsv": delimited(ROWS[:9], delimiter="\t").encode("utf-16"),
     "excel-mac.csv": delimited(ROWS[:9], lineterminator="\r", quoting=csv.QUOTE_ALL).encode(),
     "declared.csv": ("sep=:\r\n" + delimited(ROWS[:9], delimiter=":")).encode(),

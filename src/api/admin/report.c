@@ -279,6 +279,7 @@ static void add_only_witness(struct report *r)
 static void add_nodes(struct report *r)
 {
         const struct bucket *needs = api__leave_needs_slices(r->snap);
+        const json_t *voters = report_voters(r->shares);
         for (unsigned i = 0; i < r->snap->member_count; i++) {
                 const struct cluster_member *m = &r->snap->members[i];
                 const json_t *share = json_array_get(r->shares, i);
@@ -289,6 +290,7 @@ static void add_nodes(struct report *r)
                                                           "rebalance_due", json_is_true(json_object_get(share, "rebalance_due")),
                                                           "slices", add_slice_blocker(r, m, needs)));
                 json_object_set_new(json_array_get(r->nodes, i), "can_vote", json_boolean(report_can_vote(r->snap, r->shares, i)));
+                json_object_set_new(json_array_get(r->nodes, i), "voter", json_boolean(report_is_voter(r->api->node->cluster, voters, m)));
                 if (json_object_get(share, "load") != NULL)
                         json_object_set(json_array_get(r->nodes, i), "load",
                                         json_object_get(share, "load"));

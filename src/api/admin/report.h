@@ -39,6 +39,8 @@ json_t *report_gather_down(struct api *a, const struct snapshot *s);
 MUST_CHECK struct err *report_read_without(struct api_req *r, struct str list, struct report_options *o);
 /* Whether a majority of the voters can vote without the lost members, as JSON. Null at a node that does not know the voters. */
 json_t *report_majority(struct cluster *c, const struct snapshot *s, const json_t *shares, const bool *lost);
+/* Whether the member is one of the present voters. `listed` is the result of report_voters(). */
+bool report_is_voter(struct cluster *c, const json_t *listed, const struct cluster_member *m);
 /* Whether a proxy is missing or a voter cannot vote, and the loss of one more voter would stop the cluster. */
 bool report_majority_is_bare(struct cluster *c, const struct snapshot *s, const json_t *shares);
 /* Whether the lost members may stop now, from a report that was built without them. */

@@ -44,14 +44,18 @@ struct err *report_read_without(struct api_req *r, struct str list, struct repor
 }
 
 /* The primary's list comes first, because a voter that was removed still has its old one. */
+bool report_is_voter(struct cluster *c, const json_t *listed, const struct cluster_member *m)
+{
+        return listed != NULL ? json_object_get(listed, m->id) != NULL : cluster_member_votes(c, m);
+}
+
 static unsigned count_votes(struct cluster *c, const struct snapshot *s, const json_t *shares,
                             const bool *lost, unsigned *ret_voters)
 {
         const json_t *listed = report_voters(shares);
         unsigned voters = 0, left = 0;
         for (unsigned i = 0; i < s->member_count; i++)
-                if (listed != NULL ? json_object_get(listed, s->members[i].id) != NULL
-                                   : cluster_member_votes(c, &s->members[i])) {
+                if (report_is_voter(c, listed, &s->members[i])) {
                         voters++;
                         left += !(lost != NULL && lost[i]) && report_can_vote(s, shares, i);
                 }

@@ -3,6 +3,7 @@
  *   GET /v1/orlop/can?user=NAME&access=GET&bucket=NAME[&provider=…][&object=NAME][&from=ADDRESS][&tls=BOOL]
  *   {"user", "bucket", "object", "access", "native": ANSWER, "s3": ANSWER, "unknown": [CONDITION KEY…], "denied_effects": [ACTION…]}
  *   ANSWER: {"allowed", "reason"}, and if a policy decided also {"policy", "statement", "sid"}
+ *           If the rule of a role decided, a question about one user also gets "rule", a sentence that names the role.
  *
  * With user=* the response is {"allowed": [{"kind", "name", "native", "s3"}…], "unknown"}.
  * Only administrators ask about others. Without an object the question is about all objects; for a listing the object is
@@ -19,6 +20,7 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/s3/authorize.h"
+#include "api/s3/can_rule.h"
 #include "api/s3/keys.h"
 #include "api/users/credentials.h"
 #include "api/users/people.h"
@@ -123,11 +125,13 @@ static void write_unknown(struct json_w *w, uint64_t unknown)
         jw_array_end(w);
 }
 
-static void write_answer(struct json_w *w, const char *api, const struct auth_decision *d)
+static void write_answer(struct json_w *w, const char *api, const struct auth_decision *d, struct str rule)
 {
         jw_object(w, api);
         jw_bool(w, "allowed", auth_is_yes(d->reason));
         jw_cstr(w, "reason", auth_reason_text(d->reason));
+        if (rule.n > 0)
+                jw_str(w, "rule", rule);
         if (d->source != NULL) {
                 jw_cstr(w, "policy", d->source);
                 jw_uint(w, "statement", d->statement.number);
@@ -235,6 +239,10 @@ static struct err *answer(struct api_req *r, struct str user, const struct auth_
         char name[192];
         TRY(decide_native(r, q, about->bits, &native));
         TRY(decide_s3(r, q, about, &s3));
+        uint64_t s3_rights = about->op != S3_OP_NONE ? s3_action_of(about->op, about->of_version).rights : about->bits;
+        struct str native_rule, s3_rule;
+        TRY(can_name_rule(r, grant, q.bck, about->bits, native.reason, &native_rule));
+        TRY(can_name_rule(r, grant, q.bck, s3_rights, s3.reason, &s3_rule));
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_str(&w, "user", user);
@@ -243,8 +251,8 @@ static struct err *answer(struct api_req *r, struct str user, const struct auth_
                 jw_str(&w, "object", object);
         jw_str(&w, "access", api_param(r, "access"));
         if (about->bits != 0)
-                write_answer(&w, "native", &native);
-        write_answer(&w, "s3", &s3);
+                write_answer(&w, "native", &native, native_rule);
+        write_answer(&w, "s3", &s3, s3_rule);
         if (auth_is_yes(s3.reason) && s3.reason != AUTH_VOUCHED)
                 TRY(write_denied_effects(r, q, about, &w));
         write_unknown(&w, about->unknown);
@@ -349,8 +357,8 @@ static struct err *add_if_allowed(struct survey *s, const char *kind, struct str
                 jw_cstr(&s->w, "kind", kind);
                 jw_cstr(&s->w, "name",
                         name.n > 0 ? people_name(r->node->cluster, r->arena, name) : "*");
-                write_answer(&s->w, "native", &native);
-                write_answer(&s->w, "s3", &s3);
+                write_answer(&s->w, "native", &native, STR_NONE);
+                write_answer(&s->w, "s3", &s3, STR_NONE);
                 jw_object_end(&s->w);
         }
         auth_grant_unref(g);

@@ -88,6 +88,7 @@ function Shell({ me }) {
   useEffect(() => {
     if (first.current !== place) main.current.focus({ preventScroll: true });
     first.current = undefined;
+    document.querySelector('.sidebar [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'nearest' }); // on a phone
     return restoreScroll();
   }, [place]);
   return html`

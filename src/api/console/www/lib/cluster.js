@@ -2,26 +2,24 @@
 import { sum } from './format.js';
 import { now } from './http.js';
 import { askJson, bucketOf, get } from './native.js';
+import { absenceOf, targetsInService } from './redundancy.js';
 import { isAdmin } from './session.js';
 
-const MAINTENANCE = 4;
-const DECOMMISSION = 8;
 const STATS_WAIT_MS = 8000;
 
-const withoutObjects = ({ healthy, serving, problems, notes, nodes, majority_at_risk }) => ({ healthy, serving, problems, notes, nodes, majority_at_risk });
+const withoutObjects = ({ objects, buckets, repair, replication, ...rest }) => rest;
+
+// The report counts a node in maintenance as up. This gives such nodes their own state, and adds the number of `targets` in service.
+function withMembers(report, members) {
+  const stateOf = node => absenceOf(members.find(member => member.id === node.id)) ?? node.state;
+  return { ...report, nodes: report.nodes.map(node => ({ ...node, state: stateOf(node) })), targets: targetsInService(members) };
+}
 
 // Only administrators get the states of objects. In an outage they would mislead, because no object can be read.
 export async function loadHealth({ scanTime = '1s', without, signal } = {}) {
-  if (!isAdmin()) return withoutObjects(await get('orlop/health', { objects: false }, { signal }));
-  const report = await get('orlop/health', { scan_time: scanTime, without }, { signal, slow: scanTime !== '1s' });
-  return report.serving === false && !without ? withoutObjects(report) : report;
-}
-
-function stateOf(member, reported) {
-  const flags = member.proxy_flags | member.target_flags;
-  if (flags & DECOMMISSION) return 'leaving';
-  if (flags & MAINTENANCE) return 'maintenance';
-  return reported?.state ?? (member.up ? 'up' : 'down');
+  const query = isAdmin() ? { scan_time: scanTime, without } : { objects: false };
+  const [report, { members }] = await Promise.all([get('orlop/health', query, { signal, slow: scanTime !== '1s' }), get('orlop/cluster', {}, { signal })]);
+  return withMembers(!isAdmin() || (report.serving === false && !without) ? withoutObjects(report) : report, members);
 }
 
 // Later entries of a path override earlier ones.
@@ -51,7 +49,8 @@ export async function loadNodes(signal) {
     const used = Number(target?.capacity.total_used ?? 0);
     return {
       ...member,
-      state: stateOf(member, reported),
+      state: absenceOf(member) ?? reported?.state ?? (member.up ? 'up' : 'down'),
+      votes: reported?.voter, // a `voter` of the members is only eligible
       version: reported?.version,
       address: reported?.address ?? member.host,
       primary: member.primary && cluster.leased,
@@ -63,7 +62,7 @@ export async function loadNodes(signal) {
     };
   }).sort((a, b) => a.joined - b.joined);
   recordRates(nodes);
-  return { nodes, report: withoutObjects(health), statsError, usable: health.usable, leased: cluster.leased, rates: [...rates] };
+  return { nodes, report: withMembers(withoutObjects(health), cluster.members), statsError, leased: cluster.leased, rates: [...rates] };
 }
 
 const RATES_KEPT = 90;
@@ -100,7 +99,7 @@ function recordRates(nodes) {
 
 // parts: what each target reports about one job.
 function jobOf(parts) {
-  const { id, kind, bck, ctlmsg } = parts[0];
+  const { id, kind, bck, ctlmsg, 'src-bck': from, 'dst-bck': to } = parts[0];
   const times = name => parts.map(part => Date.parse(part[name]));
   const running = parts.some(part => part['end-time'].startsWith('0001'));
   const started = Math.min(...times('start-time').filter(time => time > 0), now());
@@ -112,10 +111,11 @@ function jobOf(parts) {
   const aborted = parts.some(part => part.aborted);
   return {
     id, kind, running, started, seconds, objects, total,
-    state: running ? 'running' : aborted ? 'stopped' : error ? 'failed' : 'done',
-    note: error ?? parts.map(part => part['abort-err']).find(Boolean) ?? ctlmsg,
+    state: running ? 'running' : error ? 'failed' : aborted ? 'stopped' : 'done',
+    note: ctlmsg,
+    cause: error ?? parts.map(part => part['abort-err']).find(Boolean),
     user: parts.map(part => part.user).find(Boolean),
-    bucket: bck.name && bucketOf(bck.name, bck.provider).uri,
+    bucket: (from.name && to.name ? [from, to] : [bck]).filter(one => one.name).map(one => bucketOf(one.name, one.provider).uri).join(' → '),
     bytes: sum(parts, part => done(part, 'bytes')),
     secondsLeft: running && objects > 0 && total > objects ? (seconds * (total - objects)) / objects : undefined,
   };

@@ -28,6 +28,8 @@ function upload(bucket, prefix, paths) {
   ].join(' && ');
 }
 
+const lifecycle = (bucket, rules) => setting(bucket, 'lifecycle', rules.length > 0 && JSON.stringify({ Rules: rules }));
+
 export const commands = {
   upload,
   setTags: (bucket, key, tags) => command(`orlop tags ${tags.length ? 'set' : 'rm'}`, uri(bucket, key), tags.map(tag => tag.join('='))),
@@ -37,7 +39,7 @@ export const commands = {
   lock: (bucket, mode, days) => setting(bucket, 'object-lock', mode ? `${mode.toLowerCase()}:${days}d` : 'on'),
   encryption: (bucket, algorithm, key) => setting(bucket, 'encryption', algorithm === 'aws:kms' ? `kms:${key || 'KEY'}` : algorithm && 'on'),
   policy: (bucket, any) => setting(bucket, 'policy', any && '@policy.json'),
-  // The command replaces all rules, so with several it takes a file.
-  addRule: (bucket, values, first) => setting(bucket, 'lifecycle', first ? JSON.stringify({ Rules: [ruleOf(values)] }) : '@lifecycle.json'),
-  removeRule: (bucket, last) => setting(bucket, 'lifecycle', !last && '@lifecycle.json'),
+  // The command replaces all rules. `kept` has the other rules, in the form of "aws s3api".
+  addRule: (bucket, kept, values) => lifecycle(bucket, [...kept, ruleOf(values)]),
+  removeRule: lifecycle,
 };

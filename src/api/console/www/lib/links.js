@@ -1,7 +1,7 @@
 // Links that work without an Authorization header: for downloads, media players and other people.
 import { encode, now, queryString, request } from './http.js';
 import { presign } from './presign.js';
-import { pathOf, text } from './s3.js';
+import { call, pathOf, text } from './s3.js';
 import { credentials } from './session.js';
 
 const STS_MIN_SECONDS = 900;
@@ -18,21 +18,33 @@ async function temporaryKey(token, seconds) {
   };
 }
 
+export const canSign = () => Boolean(credentials().token || credentials().key);
+
 // Returns { url, expires }. Without a token or a key the link is plain, and `expires` is undefined.
 export async function link(bucket, key, seconds, query) {
   const path = pathOf(bucket, key);
   const { token, key: s3Key } = credentials();
-  if (!token && !s3Key) return { url: location.origin + path + queryString(query) };
+  if (!canSign()) return { url: location.origin + path + queryString(query) };
   const [, access, secret] = token?.match(/^([^:]+):(.+)$/) ?? [];
   const signer = s3Key ?? (access ? { access, secret } : await temporaryKey(token, seconds));
   const expires = new Date(Math.min(now() + seconds * 1000, signer.expires ?? Infinity));
   return { url: location.origin + presign('GET', path, query, signer, seconds), expires };
 }
 
-export const asAttachment = key => ({ 'response-content-disposition': `attachment; filename*=UTF-8''${encode(key.split('/').pop())}` });
+// Without this, a browser decodes an object that has a Content-Encoding.
+export const AS_STORED = { 'response-content-encoding': 'identity' };
+
+// A link that saves the stored bytes. The browser would not tell the page that the object is gone, so that is checked first.
+export async function downloadLink(bucket, key, seconds, query) {
+  await call('HEAD', bucket, key, { query: { versionId: query?.versionId } }).catch(error => {
+    if (error.status === 404) throw new Error('This object no longer exists.');
+  });
+  const disposition = `attachment; filename*=UTF-8''${encode(key.split('/').pop())}`;
+  return link(bucket, key, seconds, { 'response-content-disposition': disposition, ...AS_STORED, ...query });
+}
 
 // The browser streams the object to disk itself.
 export async function download(bucket, key, query) {
-  const { url } = await link(bucket, key, STS_MIN_SECONDS, { ...asAttachment(key), ...query });
+  const { url } = await downloadLink(bucket, key, STS_MIN_SECONDS, query);
   Object.assign(document.createElement('a'), { href: url, download: (query?.['x-orlop-archpath'] ?? key).split('/').pop() }).click();
 }

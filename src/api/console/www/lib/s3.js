@@ -1,7 +1,7 @@
 // The S3 API at /s3. Any node serves it without redirects.
 import { ApiError, encode, queryString, request } from './http.js';
 import { presign } from './presign.js';
-import { authorization, credentials, session } from './session.js';
+import { authorization, checkSession, credentials, session } from './session.js';
 import { base64, sha256 } from './sha256.js';
 
 // Browsers resolve "." and ".." in a path, even when encoded, which would address another object or the bucket.
@@ -21,7 +21,8 @@ export async function call(method, bucket, key, { query, xml, ...options } = {})
   try {
     return await request(method, url, { body: xml, ...options, headers: { ...headers, ...authorization() } });
   } catch (error) {
-    error.needsKey = error.forbidden && !session.value.me.asked;
+    if (error.forbidden && credentials().token) await checkSession(); // S3 does not say that the user is disabled
+    error.needsKey = error.forbidden && session.value.me?.asked === false;
     throw error;
   }
 }
@@ -53,8 +54,8 @@ const decode = name => decodeURIComponent(name.replaceAll('+', ' '));
 const entryOf = node => ({ key: decode(text(node, 'Key')), size: Number(text(node, 'Size') ?? 0), modified: new Date(text(node, 'LastModified')) });
 
 // One page, in the order of the names. A folder has `folder` set; `next` is the token of the next page.
-export async function list(bucket, { prefix, delimiter, token, count, signal }) {
-  const query = { 'list-type': 2, 'encoding-type': 'url', 'max-keys': count, 'continuation-token': token, prefix, delimiter };
+export async function list(bucket, { prefix, delimiter, token, after, count, signal }) {
+  const query = { 'list-type': 2, 'encoding-type': 'url', 'max-keys': count, 'continuation-token': token, 'start-after': after, prefix, delimiter };
   const root = await callXml('GET', bucket, undefined, { query, signal });
   const folders = children(root, 'CommonPrefixes').map(node => ({ key: decode(text(node, 'Prefix')), folder: true }));
   return { entries: [...folders, ...children(root, 'Contents').map(entryOf)], next: text(root, 'NextContinuationToken') };

@@ -1,6 +1,7 @@
 // Creating a folder, and downloading folders as a ZIP file.
 import { html, useLayoutEffect, useMemo } from '../vendor/preact.js';
 import { bytes, command, count, plural, sum, visible } from '../lib/format.js';
+import { AS_STORED } from '../lib/links.js';
 import { bucketHref } from '../lib/route.js';
 import { call, list } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
@@ -43,14 +44,16 @@ async function plan(bucket, prefix, selection, signal) {
     return fits();
   });
   if (!fits()) return { refusal: `The console downloads up to ${plural(OBJECTS_MAX, 'object')} and ${bytes(BYTES_MAX)} at a time. Use this command instead.` };
+  const keys = new Set(entries.map(entry => entry.key));
+  const clash = entries.flatMap(({ key }) => [...key.matchAll(/\//g)].map(slash => key.slice(0, slash.index))).find(folder => keys.has(folder) && !folder.endsWith('/'));
+  if (clash) return { refusal: `“${visible(clash)}” is both an object and a folder, so they cannot be extracted to one place. Download them separately.` };
   const odd = entries.find(({ key, size }) => /^\/|\/\/|\\/.test(key.slice(prefix.length)) || (key.endsWith('/') && size > 0));
   return odd ? { refusal: `“${visible(odd.key)}” is not a safe file name in a ZIP file. Use this command instead.` } : { entries };
 }
 
-// The browser decodes an object that has a Content-Encoding, as it does for a single download.
 async function read(bucket, key, signal) {
   try {
-    return new Uint8Array((await call('GET', bucket, key, { limit: BYTES_MAX, slow: true, signal })).response);
+    return new Uint8Array((await call('GET', bucket, key, { query: AS_STORED, limit: BYTES_MAX, slow: true, signal })).response);
   } catch (error) {
     throw new Error(`Nothing was saved, because ${visible(key)} could not be read: ${error.message}`);
   }

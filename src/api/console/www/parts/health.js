@@ -1,6 +1,7 @@
 // The report of `orlop health` as a picture.
 import { html } from '../vendor/preact.js';
 import { capital, count, duration, plural, sum } from '../lib/format.js';
+import { copies, isReduced } from '../lib/redundancy.js';
 import { isAdmin } from '../lib/session.js';
 import { Badge } from './basics.js';
 import { Icon } from './icon.js';
@@ -30,21 +31,30 @@ export function HealthBadge({ counts }) {
 }
 
 // [tone, title, sentence]. It claims no more than the report shows.
-function verdict({ healthy, serving, objects, nodes, buckets }) {
-  const up = `${nodes.filter(node => node.state === 'up').length} of ${plural(nodes.length, 'node')} up.`;
+function verdict({ healthy, serving, objects, nodes, buckets, usable, targets }) {
+  const having = state => nodes.filter(node => node.state === state).length;
+  const absent = [['maintenance', 'in maintenance'], ['leaving', 'leaving']].filter(([state]) => having(state)).map(([state, text]) => `, ${having(state)} ${text}`);
+  const up = `${having('up')} of ${plural(nodes.length, 'node')} in service${absent.join('')}.`;
+  const reduced = usable?.some(row => isReduced(row.redundancy, targets))
+    && ['warn', 'Redundancy is reduced', `${up} With ${plural(targets, 'target')}, objects have at most ${copies(targets)}, although buckets specify more.`];
   if (serving === false) return ['bad', 'The cluster is unavailable', `${up} This node cannot reach a majority of the voters, so it serves no reads or writes.`];
-  if (!objects) return [healthy ? 'good' : 'warn', healthy ? 'All nodes and disks are up' : 'The cluster needs attention', isAdmin() ? `${up} The state of the objects is not known yet.` : 'Administrators also see the state of the objects.'];
+  if (!objects && healthy && reduced) return reduced;
+  if (!objects) return [healthy ? 'good' : 'warn', healthy ? (absent.length ? 'No problems found' : 'All nodes and disks are up') : 'The cluster needs attention', isAdmin() ? `${up} The state of the objects is not known yet.` : 'Administrators also see the state of the objects.'];
   if (objects.unavailable) return ['bad', 'Some data is unavailable', `${up} Unavailable objects can be read again when their node or disk returns.`];
   if (buckets.some(row => row.incomplete)) return ['bad', 'Some data may be unavailable', `${up} More nodes or disks have failed than a bucket tolerates.`];
   if (objects.at_risk) return ['bad', 'Some data is at risk', `${up} The loss of one more node can make it unreadable.`];
   if (objects.degraded) return ['warn', 'Redundancy is reduced', `${up} Degraded objects survive the loss of at least one more node.`];
   if (!healthy) return ['warn', 'The cluster needs attention', up];
+  if (reduced) return reduced;
   if (objects.unprotected) return ['info', 'Healthy, but some data has only one copy', `${up} Unprotected objects are lost if their node is lost.`];
   if (objects.unchecked) return ['good', 'No problems found', `${up} The quick check did not reach every object.`];
   return ['good', 'Your data is safe', `${up} Every object has all the redundancy that its bucket specifies.`];
 }
 
-const STOPS = ' If one more voter fails, the whole cluster stops until a majority of the voters is back.';
+function voterWarning({ serving, majority_at_risk: atRisk, nodes }) {
+  if (atRisk) return ' If one more voter fails, the whole cluster stops until a majority of the voters is back.';
+  return serving && nodes.length > 1 && nodes.filter(node => node.voter).length === 1 && ' Only the primary votes. If it fails, the whole cluster stops.';
+}
 
 function repairText({ running, waiting, objects_left: left, seconds_left: seconds }) {
   return `${plural(left, 'object')} left${waiting ? ', waiting for space' : !running ? ', not running' : seconds === null ? '' : `, about ${duration(seconds)}`}`;
@@ -78,7 +88,7 @@ export function Health({ health, action }) {
     <div class="health">
       <div class="verdict ${tone}">
         <div class="verdict-icon"><${Icon} name=${tone === 'good' || tone === 'info' ? 'safe' : 'warning'} /></div>
-        <div><h2>${title}</h2><p class="muted">${sentence}${health.majority_at_risk && STOPS}</p></div>
+        <div><h2>${title}</h2><p class="muted">${sentence}${voterWarning(health)}</p></div>
         ${action}
       </div>
       ${objects && html`

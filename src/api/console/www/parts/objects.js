@@ -1,7 +1,7 @@
 // What the views of a folder and of an object have in common: breadcrumbs, sharing and deleting.
 import { html, useEffect, useMemo } from '../vendor/preact.js';
 import { bytes, command, count, plural, sum, time } from '../lib/format.js';
-import { asAttachment, link } from '../lib/links.js';
+import { canSign, downloadLink } from '../lib/links.js';
 import { bucketProps } from '../lib/native.js';
 import { bucketHref, href } from '../lib/route.js';
 import { deleteMany, list } from '../lib/s3.js';
@@ -34,10 +34,12 @@ const SharedLink = ({ url, expires }) => html`
 
 export const Share = ({ bucket, name }) => html`
   <${Action} title="Share by link" submit="Create link" then=${result => open(SharedLink, result)}
-    run=${({ seconds }) => link(bucket, name, Number(seconds), asAttachment(name))}
-    command=${({ seconds }) => command('orlop share', `${bucket.uri}/${name}`, '--expires', `${seconds / 60}m`)}>
+    run=${({ seconds }) => downloadLink(bucket, name, Number(seconds))}
+    command=${({ seconds }) => command('orlop share', `${bucket.uri}/${name}`, seconds && ['--expires', `${seconds / 60}m`])}>
     <p>The link lets anyone download <strong><${Name} text=${name} /></strong> with your permissions.</p>
-    <${Field} label="Valid for" name="seconds" options=${LIFETIMES} value="3600" />
+    ${canSign()
+      ? html`<${Field} label="Valid for" name="seconds" options=${LIFETIMES} value="3600" />`
+      : html`<${Notice}>You use no credentials, so the link cannot expire.<//>`}
   <//>`;
 
 // Calls visit(entries) for batches of the selected objects and of those in the selected folders, until it returns false.
@@ -61,18 +63,18 @@ async function measure(bucket, selection, signal) {
     found.more = Boolean(next);
     return !next;
   });
-  // Users who may not read the properties get the stronger warning.
-  const props = await bucketProps(bucket).catch(() => ({}));
-  return { ...found, versioned: props.versions === 'enabled', inCloud: bucket.provider !== 'ais' || Boolean(props.backend_bck?.name) };
+  const props = await bucketProps(bucket).catch(() => ({ hidden: true }));
+  return { ...found, unsure: props.hidden, versioned: props.versions === 'enabled', inCloud: bucket.provider !== 'ais' || Boolean(props.backend_bck?.name) };
 }
 
 function Loss({ result: { data, error } }) {
   if (!data) return html`<${Notice} tone="warn">${error ? `The objects could not be counted: ${error.message}` : 'Counting the objects…'}<//>`;
   const what = `${data.more ? 'More than ' : ''}${plural(data.objects, 'object')} (${bytes(data.bytes)})`;
+  const unless = data.unsure && !data.inCloud ? ', unless the bucket keeps versions' : '';
   const where = data.inCloud ? ', also in the cloud' : '';
   return html`
     <${Notice} tone="warn">
-      ${data.versioned ? `${what} will be marked as deleted. The bucket keeps versions, so you can restore them.` : `${what} will be deleted permanently${where}.`}
+      ${data.versioned ? `${what} will be marked as deleted. The bucket keeps versions, so you can restore them.` : `${what} will be deleted permanently${where}${unless}.`}
     <//>`;
 }
 

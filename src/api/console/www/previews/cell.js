@@ -84,7 +84,7 @@ export function Cell({ value, table, row, column, plain }) {
   return html`
     <div class="cell">
       ${!plain && mediaIn(value).slice(0, MEDIA_MAX).map(medium)}
-      <bdi>${shortened(text, SHORT_TEXT)}</bdi>
+      <bdi class=${value === null ? 'null' : ''}>${shortened(text, SHORT_TEXT)}</bdi>
       ${text.length > SHORT_TEXT && html`<button type="button" class="badge" onClick=${expand}>More</button>`}
     </div>`;
 }

@@ -1,12 +1,13 @@
 // The members of a shard, grouped into samples as WebDataset does: by their path up to the first dot of the file name.
 import { html } from '../vendor/preact.js';
-import { bytes, command, plural } from '../lib/format.js';
+import { bytes, command, plural, visible } from '../lib/format.js';
 import { download } from '../lib/links.js';
 import { listMembers } from '../lib/native.js';
+import { unlessMissing } from '../lib/s3.js';
 import { kindOf, memberSource } from '../lib/source.js';
 import { setPlace, usePlace } from '../lib/place.js';
 import { useLoad } from '../lib/state.js';
-import { Button, Command, Name, Pager } from '../parts/basics.js';
+import { Button, Command, Name, Notice, Pager } from '../parts/basics.js';
 import { close, Dialog, open, toastError } from '../parts/dialog.js';
 import { Empty, Loaded } from '../parts/states.js';
 import { Thumbnail } from './media.js';
@@ -64,11 +65,16 @@ export function Shard({ source }) {
   const setPage = number => setPlace({ [`page of ${source.id}`]: number });
   const result = useLoad(async signal => {
     const members = await listMembers(source.bucket, source.key, signal);
-    return { count: members.length, samples: samplesOf(members) };
+    // The listing has no members of an archive that is damaged or truncated. Only a read says why.
+    if (!members.length) await memberSource(source, { name: 'any' }).read(0, 0, signal).catch(unlessMissing);
+    const distinct = new Map(members.map(member => [member.name, member]));
+    const repeated = members.find(member => distinct.get(member.name) !== member)?.name;
+    return { count: members.length, samples: samplesOf([...distinct.values()]), repeated };
   }, [source.id], { once: true });
-  const show = ({ count, samples }) => (count === 0
-    ? html`<${Empty} icon="shard" title="No members found">The archive is empty, or it cannot be read as an archive.<//>`
+  const show = ({ count, samples, repeated }) => (count === 0
+    ? html`<${Empty} icon="shard" title="No members found">The archive has no regular files, or too many to be listed.<//>`
     : html`
+      ${repeated && html`<${Notice} tone="warn">Several members have the same name, such as ${visible(repeated)}. Only the last of each name can be read.<//>`}
       <ul class="grid samples">
         ${samples.slice(page * PAGE, (page + 1) * PAGE).map(([name, members]) => html`<${Sample} key=${name} shard=${source} name=${name} members=${members} />`)}
       </ul>

@@ -12,6 +12,17 @@ import { Loaded } from '../parts/states.js';
 
 const query = { lifecycle: '' };
 
+// An element in the JSON form of "aws s3api".
+function jsonOf(node) {
+  const name = node.localName;
+  if (name === 'ExpiredObjectDeleteMarker') return node.textContent === 'true';
+  if (/Days|^NewerNoncurrentVersions|^ObjectSize/.test(name)) return Number(node.textContent);
+  if (!node.children.length && name !== 'Filter') return node.textContent;
+  const tags = name === 'And' ? children(node, 'Tag') : [];
+  const members = [...node.children].filter(child => !tags.includes(child)).map(child => [child.localName, jsonOf(child)]);
+  return { ...Object.fromEntries(members), ...(tags.length > 0 && { Tags: tags.map(jsonOf) }) };
+}
+
 function ruleOf(node) {
   const after = (what, name) => text(node, name) && `${what} after ${plural(Number(text(node, name)), 'day')}`;
   const size = (how, name) => text(node, name) && `${how} than ${bytes(Number(text(node, name)))}`;
@@ -33,6 +44,7 @@ function ruleOf(node) {
       after('Abort uploads', 'DaysAfterInitiation'),
       text(node, 'ExpiredObjectDeleteMarker') === 'true' && 'Remove delete markers without versions',
     ].filter(Boolean),
+    json: jsonOf(node),
     xml: new XMLSerializer().serializeToString(node),
   };
 }
@@ -58,7 +70,7 @@ function xmlOf({ id, prefix, days, versions, uploads }) {
 
 const Add = ({ bucket, data, check }) => html`
   <${Action} title="Add a lifecycle rule" submit="Add rule" done="Rule added" check=${check}
-    run=${values => save(bucket, [...data.map(rule => rule.xml), xmlOf(values)])} command=${values => commands.addRule(bucket, values, !data.length)}>
+    run=${values => save(bucket, [...data.map(rule => rule.xml), xmlOf(values)])} command=${values => commands.addRule(bucket, data.map(rule => rule.json), values)}>
     ${({ prefix, days, versions }) => html`
       <div class="fields"><${Field} label="Name" name="id" required /><${Field} label="Prefix" name="prefix" placeholder="All objects" /></div>
       <${Field} label="Delete objects after days" name="days" type="number" min="1" />
@@ -71,13 +83,14 @@ const Add = ({ bucket, data, check }) => html`
   <//>`;
 
 function Remove({ bucket, rule, data, check }) {
-  const rest = data.map(one => one.xml).filter(xml => xml !== rule.xml);
+  const rest = data.filter(one => one.xml !== rule.xml);
   function run() {
     if (rest.length === data.length) throw conflict();
-    return save(bucket, rest);
+    return save(bucket, rest.map(one => one.xml));
   }
   return html`
-    <${Action} title="Remove the lifecycle rule" submit="Remove" done="Rule removed" check=${check} run=${run} command=${() => commands.removeRule(bucket, !rest.length)}>
+    <${Action} title="Remove the lifecycle rule" submit="Remove" done="Rule removed" check=${check} run=${run}
+      command=${() => commands.removeRule(bucket, rest.map(one => one.json))}>
       <p>The rule <strong><${Name} text=${rule.id} /></strong> stops applying. No objects are deleted.</p>
     <//>`;
 }

@@ -2,7 +2,7 @@
 import { html } from '../vendor/preact.js';
 import { command } from '../lib/format.js';
 import { act, bucketProps, get } from '../lib/native.js';
-import { describeRedundancy, explainRedundancy, REDUNDANCIES, redundancyLabel } from '../lib/redundancy.js';
+import { describeRedundancy, explainRedundancy, REDUNDANCIES, redundancyLabel, targetsInService } from '../lib/redundancy.js';
 import { useLoad } from '../lib/state.js';
 import { Notice } from '../parts/basics.js';
 import { Action } from '../parts/dialog.js';
@@ -10,7 +10,7 @@ import { Field, ifEdited } from '../parts/form.js';
 import { Setting } from './setting.js';
 
 function useTargetCount() {
-  return useLoad(() => get('orlop/cluster'), [], { once: true }).data?.members.filter(member => member.target).length;
+  return useLoad(async () => targetsInService((await get('orlop/cluster')).members), []).data;
 }
 
 export function RedundancyField({ value, chosen = value }) {
@@ -38,7 +38,7 @@ export function Redundancy({ bucket, props }) {
   const targets = useTargetCount();
   const plain = !props.ec.enabled && !props.backend_bck?.name;
   const about = bucket.provider === 'ais' ? 'How many failures the objects survive.' : 'How many failures the cached copies survive. The cloud keeps the objects.';
-  const show = () => html`<strong>${redundancyLabel(props)}</strong>${plain && html`<small>${explainRedundancy(props.redundancy ?? '1', targets)}</small>`}`;
+  const show = () => html`<strong>${redundancyLabel(props, targets)}</strong>${plain && html`<small>${explainRedundancy(props.redundancy ?? '1', targets)}</small>`}`;
   return html`
     <${Setting} title="Redundancy" about=${about} bucket=${bucket} result=${{ data: props }} show=${show} load=${load} edit=${Edit} />`;
 }

@@ -3,7 +3,7 @@ import { compressors, parquetHeader, parquetMetadata, parquetRead, parquetSchema
 import { bytes, sum, visible } from '../lib/format.js';
 import { WHOLE_MAX } from '../lib/source.js';
 import { annotations } from './arrow.js';
-import { Label, Literal } from './values.js';
+import { Label, Literal, Pairs } from './values.js';
 
 const GROUP_MAX = 256 * 1024 * 1024;
 const VALUE_BYTES = 16; // of a value in a list or struct. The library decodes all of those in a row group.
@@ -56,16 +56,53 @@ function typeOf({ type, converted_type: converted, logical_type: logical, repeti
   return TYPE_NAMES[name] ?? name.toLowerCase();
 }
 
-// The library would round decimals, so their type is removed from the schema and they are converted here.
-function columnOf(element, { labels, digits }) {
-  const { name, logical_type: logical, scale = 0 } = element;
-  const type = typeOf(element);
-  if (labels) return { name, type: type === 'list' ? 'class labels' : 'class label', convert: value => labelled(value, labels) };
-  if (type === 'int64' && digits !== undefined) return { name, type: 'duration', convert: ticks => duration(ticks, digits) };
-  if (type === 'time') return { name, type, convert: ticks => timestamp(ticks, DIGITS[logical.unit]).slice(11) };
-  if (type === 'list' || element.converted_type !== 'DECIMAL') return { name, type };
+const unlessNull = convert => convert && (value => (value === null || value === undefined ? value : convert(value)));
+const forEach = convert => convert && (list => list.map(unlessNull(convert)));
+const isRepeated = node => node?.element.repetition_type === 'REPEATED';
+
+// Returns a function that corrects one value of this node of the schema, or undefined if the library's values are exact.
+// The library would round decimals and merge the keys of maps, so those types are removed from the schema.
+function valueConverter({ element, children }) {
+  const { converted_type: converted, logical_type: logical, scale = 0 } = element;
+  const inner = children.length === 1 && isRepeated(children[0]) ? children[0] : undefined;
+  if (logical?.type === 'TIME') return ticks => timestamp(ticks, DIGITS[logical.unit]).slice(11);
+  if (converted === 'DECIMAL') {
+    element.converted_type = element.logical_type = undefined;
+    return stored => decimal(stored, scale);
+  }
+  if (converted === 'LIST' && inner?.children.length <= 1) return forEach(inner.children.length ? fieldConverter(inner.children[0]) : valueConverter(inner));
+  if (logical?.type === 'VARIANT') return undefined;
+  const fields = children.map(child => [child.element.name, unlessNull(fieldConverter(child))]).filter(([, convert]) => convert);
+  const struct = value => ({ ...value, ...Object.fromEntries(fields.map(([name, convert]) => [name, convert(value[name])])) });
+  if (converted !== 'MAP' || inner?.children.length !== 2) return fields.length ? struct : undefined;
   element.converted_type = element.logical_type = undefined;
-  return { name, type, convert: stored => decimal(stored, scale) };
+  return value => new Pairs(struct(value)[inner.element.name].map(pair => inner.children.map(child => pair[child.element.name])));
+}
+
+const fieldConverter = node => (isRepeated(node) ? forEach(valueConverter(node)) : valueConverter(node));
+
+function columnOf(node, title, { labels, digits }) {
+  const column = { name: node.element.name, title, type: typeOf(node.element) };
+  if (labels) return { ...column, type: column.type === 'list' ? 'class labels' : 'class label', convert: value => labelled(value, labels) };
+  if (column.type === 'int64' && digits !== undefined) return { ...column, type: 'duration', convert: ticks => duration(ticks, digits) };
+  return { ...column, convert: fieldConverter(node) };
+}
+
+const leafCount = node => (node.children.length ? sum(node.children, leafCount) : 1);
+
+// The library finds columns by their names, so a repeated name gets a suffix. Chunks are in the order of the schema's leaves.
+function renameRepeated(nodes, groups) {
+  const taken = new Set();
+  let leaf = 0;
+  for (const node of nodes) {
+    const [{ element }, leaves] = [node, leafCount(node)];
+    while (taken.has(element.name)) {
+      element.name += '′';
+      for (const chunk of groups.flatMap(group => group.columns.slice(leaf, leaf + leaves))) chunk.meta_data.path_in_schema[0] = element.name;
+    }
+    taken.add(element.name);
+    leaf += leaves;
+  }
 }
 
 async function readFooter(source, signal) {
@@ -76,7 +113,10 @@ async function readFooter(source, signal) {
   const footer = await source.read(source.size - 8 - length, length, signal);
   const metadata = parquetMetadata(await new Blob([footer, end]).arrayBuffer());
   const annotated = annotations(metadata.key_value_metadata);
-  return { metadata, columns: parquetSchema(metadata).children.map(({ element }, i) => columnOf(element, annotated(element.name, i))) };
+  const nodes = parquetSchema(metadata).children;
+  const titles = nodes.map(node => node.element.name);
+  renameRepeated(nodes, metadata.row_groups);
+  return { metadata, columns: nodes.map((node, i) => columnOf(node, titles[i], annotated(titles[i], i))) };
 }
 
 // The row group of a page, and the numbers of the page's rows in the file.
@@ -143,15 +183,15 @@ export function open(source, pageRows, mostColumns) {
       return ranges[[start, end]];
     }
     const rows = [];
-    const converted = row => row.map((value, i) => (shown[i].convert && value !== null && value !== undefined ? shown[i].convert(value) : value));
+    const converted = row => row.map((value, i) => (value === null || value === undefined ? null : shown[i].convert?.(value) ?? value));
     const onComplete = stored => rows.push(...stored.map(converted));
     if (group && columns.length) {
       await parquetRead({ file: { byteLength: source.size, slice }, metadata, columns, rowStart, rowEnd, compressors, parsers, utf8: false, onComplete });
     }
     const note = `A preview reads up to ${bytes(GROUP_MAX)} of a row group, so it leaves out: ${visible(omitted.join(', '))}. Write the file with smaller row groups.`;
     const total = sum(metadata.row_groups, each => Number(each.num_rows));
-    const types = shown.map(({ type }) => type);
-    return { columns, types, rows, notes: omitted.length ? [note] : [], first: rowStart, more: rowEnd < total, total, width: footer.columns.length };
+    const [titles, types] = [shown.map(({ title }) => title), shown.map(({ type }) => type)];
+    return { columns: titles, types, rows, notes: omitted.length ? [note] : [], first: rowStart, more: rowEnd < total, total, width: footer.columns.length };
   }
   return (number, signal) => page(number, signal).catch(error => {
     throw error.status === undefined ? new Error(`This Parquet file cannot be shown: ${error.message}.`) : error;

@@ -15,7 +15,7 @@ export function fill(template, columns, row) {
   let isComplete = true;
   const name = template.replace(FIELD, (_, field, width) => {
     const [column, ...keys] = pathOf(field, columns);
-    const found = keys.reduce((value, key) => new Map(entriesOf(value)).get(key), row[columns.indexOf(column)]);
+    const found = keys.reduce((value, key) => entriesOf(value)?.findLast(([name]) => textOf(name) === key)?.[1], row[columns.indexOf(column)]);
     const text = textOf(found instanceof Label ? found.stored : found);
     isComplete &&= text !== '';
     return text.padStart(width, '0');

@@ -60,10 +60,7 @@ function decode(data, complete) {
   try {
     return [new TextDecoder(encoding, { fatal: !encoding }).decode(data, { stream: !complete }), []];
   } catch {
-    const text = new TextDecoder().decode(data);
-    const invalid = text.split('\ufffd').length - 1;
-    if (text.replace(/\p{ASCII}/gu, '').length >= 2 * invalid) return [text, ['Some bytes of this file are not valid UTF-8.']];
-    return [new TextDecoder('windows-1252').decode(data), ['This file is not UTF-8, and is read as Windows-1252.']];
+    return [new TextDecoder().decode(data), ['This file is not valid UTF-8. The invalid bytes are shown as \ufffd.']];
   }
 }
 

@@ -1,4 +1,4 @@
-// The values of cells: null, strings, numbers, booleans, bytes, Literals, arrays, and Maps or objects.
+// The values of cells: null, strings, numbers, booleans, bytes, Literals, arrays, and Pairs, Maps or objects.
 import { bytes } from '../lib/format.js';
 
 // A number that keeps the digits of its file, which a double would round.
@@ -16,14 +16,23 @@ export class Label extends Literal {
   }
 }
 
+// A map of Parquet, whose keys have any type and can repeat.
+export class Pairs {
+  constructor(entries) {
+    this.entries = entries;
+  }
+}
+
 // [[key, value]] of a list or a struct, and undefined for other values.
 export function entriesOf(value) {
   if (value === null || typeof value !== 'object' || value instanceof Literal || value instanceof Uint8Array) return undefined;
+  if (value instanceof Pairs) return value.entries;
   return value instanceof Map ? [...value] : Object.entries(value);
 }
 
 function nested(value) {
   if (typeof value === 'string') return JSON.stringify(value);
+  if (Object.is(value, -0)) return '-0';
   if (value instanceof Literal) return value.text;
   if (value instanceof Uint8Array) return `(${bytes(value.length)})`;
   if (Array.isArray(value)) return `[${value.map(nested).join(', ')}]`;

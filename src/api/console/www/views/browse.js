@@ -24,6 +24,21 @@ const iconOf = entry => (entry.folder ? 'folder' : kindOf(entry.key));
 // Another search or order starts on the first page.
 const restart = changes => setPlace({ ...changes, page: 0, tokens: [] });
 
+// The switch applies to all folders of a bucket. A history entry with page tokens keeps its own value, which those tokens require.
+const showsDeleted = bucket => sessionStorage.getItem(`deleted in ${bucket.uri}`) === 'true';
+
+function showDeleted(bucket, withDeleted) {
+  sessionStorage.setItem(`deleted in ${bucket.uri}`, withDeleted);
+  restart({ withDeleted });
+}
+
+// A search for "team-a/x" goes on inside team-a/, which may be all that the user can list.
+function searchAnywhere(bucket, prefix, search) {
+  const folder = folderOf(search);
+  if (folder) location.hash = bucketHref('browse', bucket, { prefix: prefix + folder });
+  restart({ anywhere: true, search: search.slice(folder.length) });
+}
+
 // Only a hint: conditions in policies can decide otherwise for the real request.
 async function isReadOnly(bucket, prefix) {
   const { admin, user } = session.value.me;
@@ -96,7 +111,7 @@ const Grid = ({ bucket, entries, linkOf, nameOf }) => html`
         <a href=${linkOf(entry)}>
           <${Thumbnail} icon=${iconOf(entry)} source=${!entry.folder && !entry.deleted && objectSource(bucket, entry.key, entry.size, entry.modified)} />
           <${Name} text=${nameOf(entry)} />
-          <small>${entry.folder ? 'Folder' : entry.deleted ? 'Deleted' : bytes(entry.size)}</small>
+          <small>${entry.deleted ? 'Deleted' : entry.folder ? 'Folder' : bytes(entry.size)}</small>
         </a>
       </li>`)}
   </ul>`;
@@ -115,7 +130,7 @@ function useEntries({ bucket, prefix, search, deep, withDeleted }, report) {
   const { next, partial } = result.data;
   const entries = result.data.entries.filter(isShown);
   if (!result.data.whole) {
-    const turn = number => setPlace({ page: number, tokens: [...tokens.slice(0, result.data.page), next] });
+    const turn = number => setPlace({ withDeleted, page: number, tokens: [...tokens.slice(0, result.data.page), next] });
     return { ...result, data: { entries, order: BY_NAME, page: result.data.page, more: Boolean(next), turn } };
   }
   const all = sorted(sorted(entries, order), { by: 'folder', down: true });
@@ -135,10 +150,14 @@ function Listing(props) {
     : bucketHref('object', bucket, { key: entry.key, tab: entry.deleted && 'versions' }));
   function show({ entries, order, page, more, turn }) {
     if (!entries.length && !more && page === 0) {
-      const wider = !deep && html`<${Button} onClick=${() => restart({ anywhere: true })}>Search within names and subfolders<//>`;
+      const wider = !deep && html`<${Button} onClick=${() => searchAnywhere(bucket, prefix, search)}>Search within names and subfolders<//>`;
       return search
         ? html`<${Empty} icon="search" title="No matches" action=${wider}>No name ${deep ? 'that was searched contains' : 'in this folder begins with'} “${search}”.<//>`
         : html`<${Empty} icon="upload" title="Nothing here yet">Drop files or folders here to upload them.<//>`;
+    }
+    function turnAndScroll(number) {
+      turn(number);
+      scrollTo(0, 0);
     }
     const selection = entries.filter(entry => selected.includes(entry.key));
     return html`
@@ -149,11 +168,11 @@ function Listing(props) {
           <${Button} icon="trash" onClick=${() => open(Delete, { bucket, selection, then: () => setSelected([]) })}>Delete selected<//>
         </div>`}
       <${grid ? Grid : Rows} ...${{ bucket, prefix, order, entries, linkOf, nameOf, selected, setSelected }} />
-      <${Pager} page=${page} more=${more} onPage=${turn}>
+      <${Pager} page=${page} more=${more} onPage=${turnAndScroll}>
         ${plural(entries.length, 'item')}${(more || page > 0) && ` on page ${page + 1}`}
       <//>`;
   }
-  const hint = `You may not list this. If you have access to a prefix, type it into the search field, for example team-a/ or ${visible(session.value.me?.user || 'home')}/.`;
+  const hint = `You may not list this. If you have access to a prefix, ${deep ? 'turn off Search subfolders and ' : ''}type it into the search field, for example team-a/ or ${visible(session.value.me?.user || 'home')}/.`;
   return html`
     ${scanned > 0 && html`<p class="card-body muted" role="status">Reading the folder: ${count(scanned)} names…</p>`}
     ${result.data?.partial && html`
@@ -163,7 +182,7 @@ function Listing(props) {
 
 export function Browse({ bucket, params }) {
   const prefix = folderOf(params.prefix ?? '');
-  const { search = (params.prefix ?? '').slice(prefix.length), withDeleted = false, anywhere = false } = usePlace();
+  const { search = (params.prefix ?? '').slice(prefix.length), withDeleted = showsDeleted(bucket), anywhere = false } = usePlace();
   const [grid, setGrid] = useState(localStorage.getItem('layout') === 'grid');
   const shown = anywhere ? prefix : folderOf(prefix + search); // a search for "team-a/" shows that folder
   const readOnly = useLoad(() => isReadOnly(bucket, shown), [shown]).data;
@@ -177,7 +196,7 @@ export function Browse({ bucket, params }) {
   const actions = html`
     ${readOnly && html`<${Badge}>No write access<//>`}
     <a class="button" href=${bucketHref('settings', bucket)}><${Icon} name="settings" />Settings</a>
-    <${Button} icon="download" onClick=${() => open(DownloadZip, { bucket, prefix, selection: [{ key: prefix, folder: true }] })}>Download folder<//>
+    <${Button} icon="download" onClick=${() => open(DownloadZip, { bucket, prefix: shown, selection: [{ key: shown, folder: true }] })}>Download folder<//>
     <${Button} icon="plus" onClick=${() => open(NewFolder, { bucket, prefix: shown })}>New folder<//>
     <${UploadButton} folders icon="folder" onFiles=${onFiles}>Upload folder<//>
     <${UploadButton} kind=${readOnly ? '' : 'primary'} icon="upload" onFiles=${onFiles}>Upload files<//>`;
@@ -187,9 +206,10 @@ export function Browse({ bucket, params }) {
       <${Card} flush>
         <div class="toolbar">
           <${Search} label=${anywhere ? 'Search for any part of a name' : 'Search by prefix'} value=${search} onSearch=${text => restart({ search: text })} />
-          <${Button} icon="folder" aria-pressed=${anywhere} onClick=${() => restart({ anywhere: !anywhere })}>Search subfolders<//>
+          <${Button} icon="folder" aria-pressed=${anywhere}
+            onClick=${() => (anywhere ? restart({ anywhere: false }) : searchAnywhere(bucket, prefix, search))}>Search subfolders<//>
           ${bucket.provider === 'ais' && html`
-            <${Button} icon="history" aria-pressed=${withDeleted} onClick=${() => restart({ withDeleted: !withDeleted })}>Show deleted<//>`}
+            <${Button} icon="history" aria-pressed=${withDeleted} onClick=${() => showDeleted(bucket, !withDeleted)}>Show deleted<//>`}
           <div class="segments">
             <${Button} icon="list" label="Show as a list" aria-pressed=${!grid} onClick=${layout('list')} />
             <${Button} icon="grid" label="Show as a grid" aria-pressed=${grid} onClick=${layout('grid')} />

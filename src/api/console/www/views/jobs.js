@@ -27,9 +27,10 @@ const Start = () => html`
   <//>`;
 
 async function stop(id) {
-  await act('PUT', 'cluster', 'stop', { ID: id });
-  const { state } = (await loadJobs(false)).find(job => job.id === id) ?? {};
-  if (state === 'done' || state === 'failed') throw new Error(`The job was not stopped, because it had already ${state === 'done' ? 'finished' : 'failed'}.`);
+  const state = async () => (await loadJobs(false)).find(job => job.id === id)?.state;
+  const ran = await state() === 'running';
+  if (ran) await act('PUT', 'cluster', 'stop', { ID: id });
+  if (!ran || await state() === 'done') throw new Error('The job was not stopped, because it had already ended.');
 }
 
 const Stop = ({ job }) => html`
@@ -41,7 +42,12 @@ const Stop = ({ job }) => html`
 const mayStop = job => isAdmin() || (job.user === session.value.me.user && !session.value.me.narrowed);
 
 const COLUMNS = [
-  { title: 'Job', cell: job => html`<strong>${job.kind}</strong><small><${Name} text=${[job.id, job.bucket, job.user, job.note].filter(Boolean).join(' · ')} /></small>` },
+  {
+    title: 'Job',
+    cell: job => html`
+      <strong>${job.kind}</strong><small><${Name} text=${[job.id, job.bucket, job.user, job.note].filter(Boolean).join(' · ')} /></small>
+      ${job.cause && html`<div><${Name} text=${job.cause} /></div>`}`,
+  },
   { title: 'State', cell: job => html`<${StateBadge} state=${job.state} />` },
   { title: 'Progress', cell: job => html`<${JobProgress} job=${job} />` },
   { title: 'Started', class: 'optional nowrap muted', cell: job => time(job.started) },

@@ -4,20 +4,54 @@ import { loadHealth, loadNodes } from '../lib/cluster.js';
 import { command, count, duration, fromNanoseconds, plural, time } from '../lib/format.js';
 import { encode } from '../lib/http.js';
 import { act, call } from '../lib/native.js';
+import { copies, describeRedundancy, isReduced, targetsInService } from '../lib/redundancy.js';
 import { isAdmin } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
-import { Badge, Button, Card, Facts, Name, Notice, Page, Table } from '../parts/basics.js';
-import { Action, open } from '../parts/dialog.js';
+import { Badge, Button, Card, Command, Facts, Name, Notice, Page, Table } from '../parts/basics.js';
+import { Action, Dialog, DoneButton, open } from '../parts/dialog.js';
 import { Loaded } from '../parts/states.js';
 import { nodeAddress, StateBadge, Usage } from '../parts/status.js';
 
 const change = (action, node) => act('PUT', 'cluster', action, { sids: [node.target || node.proxy] });
 const useLosses = node => useLoad(signal => loadHealth({ scanTime: '10s', without: node.target, signal }), [], { once: true });
 
+function copiesWithout(others, usable) {
+  const targets = targetsInService(others);
+  const tooWide = usable.find(row => describeRedundancy(row.redundancy).targets > targets && !isReduced(row.redundancy, targets));
+  return [
+    usable.some(row => isReduced(row.redundancy, targets))
+      ? `Objects will have at most ${copies(targets)}, although buckets specify more.`
+      : !tooWide && 'All buckets keep their redundancy.',
+    tooWide && `The erasure code ${tooWide.redundancy} requires ${describeRedundancy(tooWide.redundancy).targets} targets, and ${targets} will be in service.`,
+  ];
+}
+
+// Other proxies take the place of a voter. A node in maintenance remains a voter, and with fewer than three proxies only one votes.
+function votersWithout(node, others, leaves) {
+  if (!node.voter) return 'The voters do not change.';
+  const eligible = others.filter(other => other.voter);
+  if (leaves && eligible.length < 3) return 'Only the primary will vote. If it fails, the whole cluster stops.';
+  const majority = Math.floor([node, ...others].filter(one => one.votes).length / 2) + 1;
+  const spare = eligible.filter(other => other.up).length - majority;
+  if (spare > 0 || (leaves && eligible.every(other => other.up))) return 'The other proxies keep a majority of the voters, also if one of them fails.';
+  return `Once this node has stopped, ${spare < 0 ? 'the voters have no majority, and the whole cluster stops' : 'the loss of one more voter stops the whole cluster'}.`;
+}
+
+// What happens to copies and voters while the node is in maintenance, or after it has left.
+function Consequences({ id, leaves }) {
+  function show({ nodes, report }) {
+    const [node, others] = [nodes.find(one => one.id === id), nodes.filter(one => one.id !== id)];
+    const lines = node && [...(node.target ? copiesWithout(others, report.usable ?? []) : []), votersWithout(node, others, leaves)];
+    return html`<${Notice} tone="warn">${lines?.filter(Boolean).join(' ') ?? 'This node has left the cluster.'}<//>`;
+  }
+  return html`<${Loaded} result=${useLoad(loadNodes, [], { once: true })}>${show}<//>`;
+}
+
 const StartMaintenance = ({ node }) => html`
   <${Action} title="Start maintenance" submit="Start maintenance" done="Maintenance started"
     run=${() => change('start-maintenance', node)} command=${() => command('orlop cluster maintenance start', node.target || node.proxy)}>
     <p>Node <strong>${nodeAddress(node)}</strong> (${node.id}) stops serving objects, and a rebalance moves them to the other targets. Stop the node only after that job has finished.</p>
+    <${Consequences} id=${node.id} />
   <//>`;
 
 const StopMaintenance = ({ node }) => html`
@@ -26,13 +60,20 @@ const StopMaintenance = ({ node }) => html`
     <p>Node <strong>${nodeAddress(node)}</strong> (${node.id}) returns to service, and a rebalance moves its objects back.</p>
   <//>`;
 
-const Decommission = ({ node }) => html`
+const IsPrimary = () => html`
+  <${Dialog} title="Decommission the node">
+    <${Notice} tone="warn">The primary cannot be decommissioned. Make another proxy the primary first, with this command.<//>
+    <${Command} text="orlop cluster primary set NODE" /><${DoneButton} />
+  <//>`;
+
+const Decommission = ({ node }) => (node.primary ? html`<${IsPrimary} />` : html`
   <${Action} title="Decommission the node" submit="Decommission" danger confirm=${node.id} done="Decommission started"
     run=${() => change('decommission-node', node)} command=${() => command('orlop cluster decommission', node.target || node.proxy)}>
     <${Notice} tone="warn">
       Its objects move to the other targets. Then the node leaves the cluster and shuts down. Unflushed appends and abandoned uploads on it are lost.
     <//>
-  <//>`;
+    <${Consequences} id=${node.id} leaves />
+  <//>`);
 
 const CancelDecommission = ({ node }) => html`
   <${Action} title="Cancel the decommission" submit="Return to service" done="Decommission cancelled"
@@ -93,7 +134,7 @@ function Node({ node }) {
   const actions = isAdmin() && ACTIONS[node.state]?.map(([label, dialog]) => html`<${Button} onClick=${() => open(dialog, { node })}>${label}<//>`);
   const facts = [
     ['ID', html`<span class="mono">${node.id}</span>`],
-    ['Role', [node.proxy && 'Proxy', node.target && 'Target', node.voter && 'Voter'].filter(Boolean).join(', ')],
+    ['Role', [node.proxy && 'Proxy', node.target && 'Target', node.votes && 'Voter'].filter(Boolean).join(', ')],
     ['Failure domain', node.label && html`<${Name} text=${node.label} />`],
     ['Version', node.version],
     ['Uptime', node.tracker && duration(node.tracker['up.ns.time'] / 1e9)],

@@ -3,7 +3,7 @@ import { html } from '../vendor/preact.js';
 import { loadHealth, loadJobs, loadNodes } from '../lib/cluster.js';
 import { bytes, count, milliseconds, plural, sum } from '../lib/format.js';
 import { listBuckets } from '../lib/native.js';
-import { describeRedundancy, redundancyLabel } from '../lib/redundancy.js';
+import { labelInEffect, redundancyLabel } from '../lib/redundancy.js';
 import { href } from '../lib/route.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Command, Meter, Notice, Page, Table } from '../parts/basics.js';
@@ -33,7 +33,7 @@ const Tile = ({ label, value, note, children }) => html`
 function Tiles({ cluster, health, buckets }) {
   const nodes = cluster?.nodes ?? [];
   const [used, size] = [sum(nodes, node => node.used), sum(nodes, node => node.size)];
-  const disks = nodes.flatMap(node => node.disks);
+  const disks = nodes.filter(node => node.state === 'up').flatMap(node => node.disks);
   const rate = cluster?.statsError ? undefined : cluster?.rates.at(-1);
   return html`
     <div class="tiles">
@@ -43,7 +43,7 @@ function Tiles({ cluster, health, buckets }) {
       ${health?.objects
         ? html`<${Tile} label="Objects" value=${count(objectCount(health.objects))} note=${buckets && `in ${plural(buckets.length, 'bucket')}`} />`
         : html`<${Tile} label="Buckets" value=${buckets?.length} />`}
-      <${Tile} label="Nodes up" value=${health && `${health.nodes.filter(node => node.state === 'up').length} of ${health.nodes.length}`}
+      <${Tile} label="Nodes in service" value=${health && `${health.nodes.filter(node => node.state === 'up').length} of ${health.nodes.length}`}
         note=${cluster && !cluster.statsError && `${plural(disks.filter(disk => disk.state === 'up').length, 'disk')} in service`} />
       <${Tile} label="Requests per second" value=${rate && count(rate.get.requests + rate.put.requests)}
         note=${rate && `${count(rate.get.requests)} reads · ${count(rate.put.requests)} writes`} />
@@ -57,7 +57,7 @@ function BucketRows({ buckets, health }) {
   const trouble = bucket => (counts(bucket)?.unavailable ?? 0) + (counts(bucket)?.at_risk ?? 0);
   const columns = [
     { title: 'Name', cell: bucket => html`<${BucketLink} bucket=${bucket} />` },
-    { title: 'Redundancy', class: 'nowrap', cell: bucket => redundancyLabel(bucket.props) },
+    { title: 'Redundancy', class: 'nowrap', cell: bucket => redundancyLabel(bucket.props, health?.targets) },
     ...(health?.buckets ? [
       { title: 'Objects', class: 'number', cell: bucket => count(size(bucket)) },
       { title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBar} counts=${counts(bucket)} />` },
@@ -74,15 +74,15 @@ const NODE_COLUMNS = [
 const problemsFirst = nodes => nodes.toSorted((a, b) => (a.state === 'up') - (b.state === 'up')).slice(0, ROWS);
 
 const estimate = n => (n === null ? 'Unknown' : bytes(n));
-const USABLE_COLUMNS = [
-  { title: 'Redundancy', cell: row => `${describeRedundancy(row.redundancy).label}${row.mirror > 1 ? `, each on ${row.mirror} disks` : ''}` },
+const usableColumns = targets => [
+  { title: 'Redundancy', cell: row => `${labelInEffect(row.redundancy, targets)}${row.mirror > 1 ? `, each on ${row.mirror} disks` : ''}` },
   { title: 'Until writes stop', class: 'number', cell: row => estimate(row.bytes) },
   { title: 'Below the high watermark', class: 'number', cell: row => estimate(row.bytes_below_highwm) },
 ];
 
-const UsableSpace = ({ rows }) => html`
+const UsableSpace = ({ report: { usable: rows, targets } }) => html`
   <${Card} title="Usable space" flush>
-    <${Table} label="Usable space" columns=${USABLE_COLUMNS} rows=${rows} />
+    <${Table} label="Usable space" columns=${usableColumns(targets)} rows=${rows} />
     <p class="card-body muted">
       ${rows.some(row => row.bytes === null)
         ? 'A target does not report its space.'
@@ -129,7 +129,7 @@ export function Overview() {
       <${Card}><${Loaded} result=${health}>${data => html`<${Health} health=${data} action=${data.objects && check} />`}<//><//>
       ${cluster.data?.statsError && html`<${Notice} tone="warn">Disk space and rates are not available: ${cluster.data.statsError.message}<//>`}
       <${Tiles} cluster=${cluster.data} health=${health.data} buckets=${buckets.data} />
-      ${cluster.data?.usable && html`<${UsableSpace} rows=${cluster.data.usable} />`}
+      ${cluster.data?.report.usable && html`<${UsableSpace} report=${cluster.data.report} />`}
       <div class="columns">
         ${!cluster.data?.statsError && html`
           <${Card} title="Throughput">

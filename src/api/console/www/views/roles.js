@@ -93,7 +93,7 @@ function DeleteRole({ role }) {
 function grantsOf(role) {
   const grants = role.admin ? ['Everything'] : [
     ...(role.buckets ?? []).map(rule => `${uriOf(rule.bck)}: ${describeAccess(rule.perm).label}`),
-    ...(role.clusters ?? []).filter(rule => describeAccess(rule.perm).word).map(rule => `All buckets: ${describeAccess(rule.perm).label}`),
+    ...(role.clusters ?? []).filter(rule => describeAccess(rule.perm).word).map(rule => `All other buckets: ${describeAccess(rule.perm).label}`),
     ...(role.policy ? ['Policy'] : []),
     ...(role.etl ? ['Defines ETLs'] : []),
   ];

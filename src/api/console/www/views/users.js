@@ -24,7 +24,7 @@ function save(user, { name, password, roles = [] }, edited) {
 }
 
 function commandOf(user, { name, password, roles = [] }) {
-  const options = [roles.map(role => (role === 'Admin' ? '--admin' : ['--role', role])), password && ['--password-file', '-']];
+  const options = [roles.map(role => (role === 'Admin' ? '--admin' : ['--role', role])), user && !roles.length && '--no-roles', password && ['--password-file', '-']];
   return command(user ? 'orlop user set' : 'orlop user add', user?.id ?? (name || 'NAME'), options);
 }
 

@@ -40,7 +40,7 @@ export function Versions({ bucket, name }) {
   const state = ({ latest, deleted }) => html`
     <div class="badges">${latest && html`<${Badge} tone="info">Current<//>`}${deleted && html`<${Badge} tone="warn">Delete marker<//>`}</div>`;
   const columns = [
-    { title: 'Written', class: 'nowrap', cell: version => exactTime(version.modified) },
+    { title: 'Written', cell: version => exactTime(version.modified) },
     { title: 'Version ID', class: 'optional mono', cell: version => version.id },
     { title: 'State', cell: state },
     { title: 'Size', class: 'number', cell: version => !version.deleted && bytes(version.size) },
@@ -49,11 +49,13 @@ export function Versions({ bucket, name }) {
   function show({ entries, next, markers }) {
     const rows = entries.filter(version => version.key === name);
     if (!rows.length && markers.length === 1) return html`<${Empty} icon="history" title="This object has no versions" />`;
+    const more = next?.['key-marker'] === name;
     const unversioned = rows.length === 1 && rows[0].id === 'null';
     return html`
       <${Table} label="Versions" columns=${columns} rows=${rows} />
-      <${Pager} page=${markers.length - 1} more=${next?.['key-marker'] === name} onPage=${number => setPlace({ trail: [...markers, next].slice(0, number + 1) })}>
+      <${Pager} page=${markers.length - 1} more=${more} onPage=${number => setPlace({ trail: [...markers, next].slice(0, number + 1) })}>
         ${unversioned ? 'Older versions are kept only while versioning is enabled in the bucket’s settings.' : plural(rows.length, 'version')}
+        ${(more || markers.length > 1) && ` on page ${markers.length}`}
       <//>`;
   }
   return html`<${Card} flush><${Loaded} result=${page}>${show}<//><//>`;
