@@ -58,11 +58,14 @@ static bool number_in(const char *path, struct buf *b, uint64_t *ret)
 /* Where a hierarchy is mounted, and the names of its files. */
 struct hierarchy {
         const char *controller; /* in /proc/self/cgroup; "" is v2 */
-        const char *mount, *limit, *used, *cache;
+        const char *mount;
+        const char *limits[2]; /* the smaller one counts; may be null */
+        const char *used;
+        const char *reclaimable[2]; /* keys of memory.stat; may be null */
 };
 static const struct hierarchy hierarchies[] = {
-        { "", "/sys/fs/cgroup", "memory.max", "memory.current", "file " },
-        { "memory", "/sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_cache " },
+        { "", "/sys/fs/cgroup", { "memory.max", "memory.high" }, "memory.current", { "file ", "slab_reclaimable " } },
+        { "memory", "/sys/fs/cgroup/memory", { "memory.limit_in_bytes" }, "memory.usage_in_bytes", { "total_cache " } },
 };
 
 /* This process's place in a hierarchy, "/" and on; false: it is in none. */
@@ -92,83 +95,98 @@ static bool cgroup_number(const struct hierarchy *h, const char *path, const cha
         return n > 0 && (size_t)n < sizeof(name) && number_in(name, b, ret);
 }
 
-/* The least limit from this process's group up to the root, and the group that has it: false if there is none. In a
- * container the path may be the host's; then only the root, which is the container's own, is there. */
-static bool least_limit(const struct hierarchy *h, struct buf *b, char *path, size_t size, uint64_t *ret)
+/* A walk from this process's group up to the root. In a container the path may be the host's; then only the root, which is
+ * the container's own, is there. */
+struct groups {
+        const struct hierarchy *h;
+        char path[512];
+        bool begun;
+        uint64_t limit; /* of the group at `path` */
+};
+
+/* Moves to the next group that has a limit. */
+static bool next_limit(struct groups *g, struct buf *b)
 {
-        char at[512];
-        bool found = false;
-
-        if (!own_path(h, at, sizeof(at)))
-                return false;
-        for (;;) {
-                uint64_t limit;
-                char *slash = strrchr(at, '/');
-
-                if (slash && slash[1] == '\0')
-                        *slash = '\0'; /* the root */
-                if (cgroup_number(h, at, h->limit, b, &limit) && (!found || limit < *ret)) {
-                        found = true;
-                        *ret = limit;
-                        (void)str_copy(path, size, str_of(at));
+        for (g->limit = UINT64_MAX; g->limit == UINT64_MAX;) {
+                if (!g->begun && !own_path(g->h, g->path, sizeof(g->path)))
+                        return false;
+                char *slash = strrchr(g->path, '/');
+                if (g->begun && !slash)
+                        return false;
+                if (slash && (g->begun || slash[1] == '\0'))
+                        *slash = '\0';
+                g->begun = true;
+                for (size_t i = 0; i < ARRAY_LEN(g->h->limits) && g->h->limits[i]; i++) {
+                        uint64_t limit;
+                        if (cgroup_number(g->h, g->path, g->h->limits[i], b, &limit))
+                                g->limit = MIN(g->limit, limit);
                 }
-                slash = strrchr(at, '/');
-                if (!slash)
-                        return found;
-                *slash = '\0';
         }
+        return true;
 }
 
-/* Lowers totals to the cgroup's limit. */
-static void apply_cgroup(struct sysinfo_cpu_mem *m, struct buf *b)
+/* The least of `most` and the limits of this process's groups in these hierarchies. */
+static uint64_t least_limit(const struct hierarchy *list, size_t n, uint64_t most)
 {
-        char path[512], stat[1024];
+        AUTO_BUF struct buf b = BUF_INIT;
 
-        for (size_t i = 0; i < ARRAY_LEN(hierarchies); i++) {
-                const struct hierarchy *h = &hierarchies[i];
-                uint64_t limit, used, cache;
+        for (size_t i = 0; i < n; i++)
+                for (struct groups g = { .h = &list[i] }; next_limit(&g, &b);)
+                        most = MIN(most, g.limit);
+        return most;
+}
 
-                if (!least_limit(h, b, path, sizeof(path), &limit) || limit >= m->mem_total ||
-                    !cgroup_number(h, path, h->used, b, &used))
-                        continue;
-                (void)snprintf(stat, sizeof(stat), "%s%s/memory.stat", h->mount, path);
-                cache = field(slurp(stat, b), h->cache);
-                used = MIN(used, limit);
-                cache = MIN(cache, used);
-                m->mem_total = limit;
-                m->mem_used = used;
-                m->mem_free = limit - used;
-                m->mem_buff_cache = cache;
-                m->mem_actual_used = used - cache;
-                m->mem_actual_free = limit - m->mem_actual_used;
-        }
+/* Lowers the totals to a group's limit. A limit reserves nothing, so the free memory is the least of the machine and of
+ * all groups. */
+static void apply_group(const struct groups *g, uint64_t machine, struct sysinfo_cpu_mem *m, struct buf *b)
+{
+        const struct hierarchy *h = g->h;
+        char name[1024];
+        uint64_t used, cache = 0;
+
+        if (g->limit >= machine || !cgroup_number(h, g->path, h->used, b, &used))
+                return;
+        (void)snprintf(name, sizeof(name), "%s%s/memory.stat", h->mount, g->path);
+        struct str stat = slurp(name, b);
+        for (size_t i = 0; i < ARRAY_LEN(h->reclaimable) && h->reclaimable[i]; i++)
+                cache += field(stat, h->reclaimable[i]);
+        uint64_t needed = MIN(used - MIN(cache, used), g->limit);
+        used = MIN(used, g->limit);
+        m->mem_free = MIN(m->mem_free, g->limit - used);
+        m->mem_actual_free = MIN(m->mem_actual_free, g->limit - needed);
+        if (g->limit >= m->mem_total)
+                return;
+        m->mem_total = g->limit;
+        m->mem_used = used;
+        m->mem_buff_cache = used - needed;
+        m->mem_actual_used = needed;
+}
+
+static void apply_cgroups(struct sysinfo_cpu_mem *m, struct buf *b)
+{
+        uint64_t machine = m->mem_total;
+
+        for (size_t i = 0; i < ARRAY_LEN(hierarchies); i++)
+                for (struct groups g = { .h = &hierarchies[i] }; next_limit(&g, b);)
+                        apply_group(&g, machine, m, b);
 }
 
 uint64_t sysinfo_memory_limit(void)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        char path[512];
-        uint64_t least = field(slurp("/proc/meminfo", &b), "MemTotal:") * 1024, limit;
+        uint64_t machine = field(slurp("/proc/meminfo", &b), "MemTotal:") * 1024;
+        uint64_t least = least_limit(hierarchies, ARRAY_LEN(hierarchies), machine ? machine : UINT64_MAX);
 
-        for (size_t i = 0; i < ARRAY_LEN(hierarchies); i++)
-                if (least_limit(&hierarchies[i], &b, path, sizeof(path), &limit) && (least == 0 || limit < least))
-                        least = limit;
-        return least;
+        return least == UINT64_MAX ? 0 : least;
 }
 
 uint64_t sysinfo_thread_limit(void)
 {
-        static const struct hierarchy pids[] = { { "", "/sys/fs/cgroup", "pids.max", NULL, NULL },
-                                                 { "pids", "/sys/fs/cgroup/pids", "pids.max", NULL, NULL } };
-        AUTO_BUF struct buf b = BUF_INIT;
-        char path[512];
+        static const struct hierarchy pids[] = { { .controller = "", .mount = "/sys/fs/cgroup", .limits = { "pids.max" } },
+                                                 { .controller = "pids", .mount = "/sys/fs/cgroup/pids", .limits = { "pids.max" } } };
         struct rlimit l;
-        uint64_t least = getrlimit(RLIMIT_NPROC, &l) == 0 ? l.rlim_cur : UINT64_MAX, limit;
 
-        for (size_t i = 0; i < ARRAY_LEN(pids); i++)
-                if (least_limit(&pids[i], &b, path, sizeof(path), &limit))
-                        least = MIN(least, limit);
-        return least;
+        return least_limit(pids, ARRAY_LEN(pids), getrlimit(RLIMIT_NPROC, &l) == 0 ? l.rlim_cur : UINT64_MAX);
 }
 
 static struct err *read_memory(struct sysinfo_cpu_mem *m, struct buf *b)
@@ -189,7 +207,7 @@ static struct err *read_memory(struct sysinfo_cpu_mem *m, struct buf *b)
         m->swap_total = field(text, "SwapTotal:") * 1024;
         m->swap_free = field(text, "SwapFree:") * 1024;
         m->swap_used = m->swap_total - MIN(m->swap_free, m->swap_total);
-        apply_cgroup(m, b);
+        apply_cgroups(m, b);
         return NULL;
 }
 

@@ -1,9 +1,9 @@
 /* api/buckets/list.c: listing buckets and objects: GET /v1/buckets[/B] with {"action":"list"}.
  *
  * An object page is encoded as it is listed (flow_list: from all targets), straight into one
- * buffer: no tree, no memory per entry. A page that grows beyond PAGE_BYTES_MAX ends there with a
- * token, so that memory is bounded whatever page size a client asks for; clients go on at the token
- * in any case. In msgpack the number of entries goes in front of them: room for it is left, and
+ * buffer: no tree, no memory per entry. A page reserves its memory as it grows. It ends with a
+ * token when it gets no more, or at PAGE_BYTES_MAX, whatever page size a client asks for; clients go
+ * on at the token in any case. In msgpack the number of entries goes in front of them: room for it is left, and
  * filled in at the end. */
 #include <stdio.h>
 
@@ -28,6 +28,7 @@
 #include "os/random.h"
 
 #define PAGE_BYTES_MAX (16u << 20)
+#define PAGE_BYTES_AHEAD (SMALL_BODY_MAX / 2) /* are reserved beyond a page's end: for the next entry, and the token */
 #define PAGE_DEFAULT 10000 /* wire */
 #define TIME_FORMAT_MAX 64 /* applied to each entry */
 #define UUID_LEN 10
@@ -211,6 +212,7 @@ struct page {
         struct api_req *r;
         struct buf scratch;
         size_t count, max;
+        size_t reserved;    /* bytes for `b` */
         uint64_t on_all;    /* rights that the requester has on every listed object */
         bool absent_only;   /* what lies here is left out */
         bool inside;        /* archives are listed with what is in them: */
@@ -528,11 +530,24 @@ static void visit(void *arg, const struct flow_list_entry *stored)
 
 /* ---- objects: the page ---- */
 
+/* Whether the page has the memory for a further entry. A small page reserves it only when it is complete. */
+static bool may_grow(struct page *p)
+{
+        if (p->b.n + PAGE_BYTES_AHEAD <= MAX(p->reserved, SMALL_BODY_MAX))
+                return true;
+        size_t wanted = p->b.n + p->b.n / 8 + 2 * SMALL_BODY_MAX;
+        AUTO_ERR struct err *refused = api__reserve_response(p->r, wanted - p->reserved);
+        if (refused == NULL)
+                p->reserved = wanted;
+        return refused == NULL;
+}
+
 static bool is_large(void *arg)
 {
-        const struct page *p = arg;
+        struct page *p = arg;
 
-        return p->b.n >= PAGE_BYTES_MAX || p->b.bad || p->count >= p->max || p->failed || (p->inside && clock_mono_ns() > p->until_ns);
+        return p->b.n >= PAGE_BYTES_MAX || p->b.bad || p->count >= p->max || p->failed ||
+               (p->inside && clock_mono_ns() > p->until_ns) || !may_grow(p);
 }
 
 static void note_one(void *arg, const struct flow_list_entry *e)
@@ -622,31 +637,27 @@ static struct err *page_msgpack(struct api_req *r, const struct list_msg *m, str
         mp_str(&p->b, token);
         mp_str(&p->b, STR("Flags"));
         mp_uint(&p->b, 0);
-        return api_reply_buf(r, "application/msgpack", &p->b);
+        return api_reply_reserved(r, "application/msgpack", &p->b, p->reserved);
 }
 
 static struct err *page_json(struct api_req *r, const struct list_msg *m, struct str uuid, struct page *p)
 {
-        AUTO_BUF struct buf entries = BUF_INIT;
+        AUTO_BUF struct buf head = BUF_INIT;
         struct str token;
 
         TRY(scan(r, m, uuid, p, &token));
-        entries = p->b; /* the token, known only now, goes in front */
-        p->b = (struct buf)BUF_INIT;
-        buf_adds(&p->b, STR("{\"uuid\":"));
-        json_quote(&p->b, uuid);
-        buf_adds(&p->b, STR(",\"continuation_token\":"));
-        json_quote(&p->b, token);
-        buf_adds(&p->b, STR(",\"entries\":"));
-        if (p->count) {
-                buf_addc(&p->b, '[');
-                buf_adds(&p->b, buf_str(&entries));
-                buf_addc(&p->b, ']');
-        } else {
-                buf_adds(&p->b, STR("null"));
-        }
-        buf_adds(&p->b, STR(",\"flags\":0}"));
-        return api_reply_json(r, &p->b);
+        buf_adds(&head, STR("{\"uuid\":"));
+        json_quote(&head, uuid);
+        buf_adds(&head, STR(",\"continuation_token\":"));
+        json_quote(&head, token);
+        buf_adds(&head, p->count ? STR(",\"entries\":[") : STR(",\"entries\":null"));
+        buf_adds(&p->b, p->count ? STR("],\"flags\":0}\n") : STR(",\"flags\":0}\n"));
+        size_t n = p->b.n;
+        buf_adds(&p->b, buf_str(&head));
+        TRY(err_first(buf_err(&head), buf_err(&p->b)));
+        memmove(p->b.p + head.n, p->b.p, n); /* the token, known only now, goes in front */
+        memcpy(p->b.p, head.p, head.n);
+        return api_reply_reserved(r, "application/json; charset=utf-8", &p->b, p->reserved);
 }
 
 /* Wire: a cloud's bucket that the cluster does not know yet may be refused, or listed without making it known. */

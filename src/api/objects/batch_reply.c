@@ -389,8 +389,9 @@ static struct err *send(struct api_req *r, struct batch_reply *b, enum archive_f
         unsigned missing;
         TRY(judge(b, &missing));
         struct err *e = api__reserve_held(r, flow_batch_held(b->content) + FLOW_PARTS_ROOM);
-        if (e)
+        if (err_code(e) == ERR_OVERLOAD)
                 return err_recode(e, ERR_RATE_LIMIT, "too many batches are in progress");
+        TRY_WRAP(e, "the batch is too large: split it");
         TRY(count(r, b, missing));
         if (b->m.streaming)
                 http_resp_header(r->rs, "Content-Type", str_of(types[f]));

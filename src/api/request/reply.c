@@ -18,8 +18,14 @@ void api_reply_text(struct api_req *r, int status, struct str text)
 
 struct err *api_reply_buf(struct api_req *r, const char *content_type, struct buf *b)
 {
+        return api_reply_reserved(r, content_type, b, 0);
+}
+
+struct err *api_reply_reserved(struct api_req *r, const char *content_type, struct buf *b,
+                               size_t reserved)
+{
         TRY(buf_err(b));
-        TRY(api__reserve_response(r, b->n));
+        TRY(api__reserve_response(r, b->n - MIN(reserved, b->n)));
         size_t n;
         char *p = buf_take(b, &n);
         if (r->rs->status == 0)

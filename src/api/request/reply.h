@@ -18,6 +18,9 @@ void api__json(struct api_req *r, struct json_w *w, struct buf *b);
 void api_reply_text(struct api_req *r, int status, struct str text);
 /* A body of this type; takes the buffer's memory. */
 MUST_CHECK struct err *api_reply_buf(struct api_req *r, const char *content_type, struct buf *b);
+/* The same for a body that has reserved some of its bytes while it grew, with api__reserve_response(). */
+MUST_CHECK struct err *api_reply_reserved(struct api_req *r, const char *content_type,
+                                          struct buf *b, size_t reserved);
 /* Whether Accept names application/msgpack. */
 bool api_accepts_msgpack(const struct api_req *r);
 /* Takes e. Work that was cancelled because this node is stopping becomes UNAVAILABLE, so that the client repeats it. */
