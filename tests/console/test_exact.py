@@ -177,6 +177,10 @@ def test_the_commands_for_files_do_the_same(tab, root, tmp_path):
     tab.fill({"Type “delete” to confirm": "delete"})
     run(tab.submit("Delete", "Deleted"))
     assert names() == ["p/holiday2"]
+    tab.open("settings", bucket="by-page").click("Delete bucket…")
+    tab.fill({"Type “by-page” to confirm": "by-page"})
+    run(tab.submit("Delete bucket", "Bucket deleted"))
+    assert "by-" not in root.orlop("ls").stdout
 
 
 POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal": "*", "Action": "s3:GetObjectAcl", "Resource": "arn:aws:s3:::twin-a/*"}]}

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "jobs/core/names.h"
+#include "jobs/core/counts.h"
 #include "jobs/core/plan.h"
 #include "jobs/core/snap_json.h"
 #include "jobs/core/job.h"
@@ -204,6 +205,9 @@ static void test_document(void **state)
         d.state = JOB_DOC_ENDED;
         d.changed_ns = d.plan->start_ns + 1000;
         str_copy(d.abort_err, sizeof(d.abort_err), STR("user abort"));
+        const struct job_counts counts = { .objects = 3, .bytes = UINT64_MAX, .in_bytes = 1 };
+        struct job_counts stored;
+        d.counts = json_pack("{s:o}", "t1", job__counts_json(&counts));
         buf_clear(&b);
         ok(job__doc_write(&d, &b));
         assert_true(job__doc_has_ended(buf_str(&b)));
@@ -212,6 +216,8 @@ static void test_document(void **state)
         job__doc_snap(&got, &s);
         assert_true(s.aborted && s.end_ns == d.changed_ns);
         assert_string_equal(s.id, "tco-abcdefgh12");
+        ok(job__counts_read(json_object_get(got.counts, "t1"), &stored));
+        assert_memory_equal(&stored, &counts, sizeof(counts));
         job__doc_fini(&got);
         job__doc_fini(&d);
 }

@@ -24,7 +24,7 @@ function Upload({ upload }) {
   const place = `${bucket.uri}/${prefix}`;
   const pathOf = item => item.key.slice(prefix.length);
   // The command would replace the objects that were skipped.
-  const command = !by.skipped.length && commands.upload(bucket, prefix, items.map(pathOf));
+  const command = !busy && !by.skipped.length && commands.upload(bucket, prefix, items.map(pathOf));
   return html`
     <div class="upload" role="group" aria-label="Upload to ${visible(place)}">
       <div class="uploads-head">
