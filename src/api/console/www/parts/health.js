@@ -35,7 +35,8 @@ function verdict({ healthy, serving, objects, nodes, buckets, usable, targets })
   const having = state => nodes.filter(node => node.state === state).length;
   const absent = [['maintenance', 'in maintenance'], ['leaving', 'leaving']].filter(([state]) => having(state)).map(([state, text]) => `, ${having(state)} ${text}`);
   const up = `${having('up')} of ${plural(nodes.length, 'node')} in service${absent.join('')}.`;
-  const reduced = usable?.some(row => isReduced(row.redundancy, targets))
+  // The objects of a single node count as unprotected instead.
+  const reduced = nodes.length > 1 && usable?.some(row => isReduced(row.redundancy, targets))
     && ['warn', 'Redundancy is reduced', `${up} With ${plural(targets, 'target')}, objects have at most ${copies(targets)}, although buckets specify more.`];
   if (serving === false) return ['bad', 'The cluster is unavailable', `${up} This node cannot reach a majority of the voters, so it serves no reads or writes.`];
   if (!objects && healthy && reduced) return reduced;
