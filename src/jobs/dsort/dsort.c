@@ -4,11 +4,13 @@
  *
  * A target waits by asking again. All parts start over when a target restarts or the set of targets changes. The
  * order is the same each time, so output shards that exist already are kept. */
+#define LOG_FOLDER "jobs"
 #include "jobs/dsort/dsort.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/names.h"
@@ -20,6 +22,7 @@
 
 #define POLL_FIRST_NS (5 * NS_PER_MS)
 #define POLL_MAX_NS (250 * NS_PER_MS)
+#define MEMORY_PART 4u /* a sort takes at most this part of the memory for requests */
 #define ARGS_MAX ((size_t)512 << 10)   /* bytes of a request and its key map: they are kept in the cluster's state */
 
 /* ---- what the parts of the job share ---- */
@@ -30,19 +33,21 @@ void dsort__unref(struct dsort *d)
                 return;
         for (unsigned i = 0; i < d->ncontents; i++)
                 content_unref(d->contents[i]);
-        for (unsigned i = 0; d->work && i < d->ntargets; i++)
-                buf_fini(&d->work[i]);
         if (d->scratch >= 0)
                 close(d->scratch);
         if (d->info)
                 dsort__info_free(d->info);
-        buf_fini(&d->records);
+        dsort_cursor_fini(&d->records);
+        dsort_cursor_fini(&d->work);
+        dsort_output_fini(&d->found);
+        err_free(d->found_err);
+        cond_fini(&d->appended);
         mutex_fini(&d->lock);
         json_decref(d->doc);
         json_decref(d->map);
         free(d->contents);
         free(d->targets);
-        free(d->work);
+        free(d->work_ends);
         free(d->over);
         free(d->lives);
         free(d);
@@ -58,11 +63,11 @@ static struct err *find_targets(struct dsort *d)
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(jobs__node(d->js)->cluster);
 
         d->targets = calloc(snap->target_count + 1, sizeof(*d->targets));
-        d->work = calloc(snap->target_count + 1, sizeof(*d->work));
+        d->work_ends = calloc(snap->target_count + 1, sizeof(*d->work_ends));
         d->over = calloc(snap->target_count + 1, sizeof(*d->over));
         d->lives = calloc(snap->target_count + 1, sizeof(*d->lives));
         d->contents = calloc(DSORT_HELD_MAX, sizeof(struct content *));
-        if (!d->targets || !d->work || !d->over || !d->lives || !d->contents)
+        if (!d->targets || !d->work_ends || !d->over || !d->lives || !d->contents)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < snap->node_count && d->ntargets < snap->target_count; i++)
                 if (snap->nodes[i].target)
@@ -83,6 +88,13 @@ static const struct json_field wish_fields[] = {
         JSON_FIELD(struct wishes, "seed", JSON_F_U64S, seed),
 };
 
+size_t dsort__memory(const struct dsort *d)
+{
+        size_t all = atomic_load(&jobs__node(d->js)->memory.max);
+
+        return (size_t)MIN((uint64_t)MIN(all / MEMORY_PART, all / 100 * d->spec.max_memory_pct), d->spec.max_memory);
+}
+
 static struct err *fill(struct dsort *d, struct jobs *js, const struct job_plan *p)
 {
         struct wishes w = { .seed = 0 };
@@ -98,6 +110,7 @@ static struct err *fill(struct dsort *d, struct jobs *js, const struct job_plan 
         d->map = json_incref(w.map);
         TRY(dsort__info_new(&d->spec, &d->info));
         TRY(find_targets(d));
+        TRY(dsort_output_init(&d->found, jobs__node(js), FLOW_SPOOL_MEMORY));
         flow_scratch_key_init(jobs__node(js), &d->scratch_key);
         return store_scratch(jobs__node(js)->store, &d->scratch);
 }
@@ -112,6 +125,7 @@ static struct err *make(struct jobs *js, const struct job_plan *p, struct dsort 
         atomic_init(&d->refs, 1);
         d->scratch = -1;
         mutex_init(&d->lock, "dsort", RANK_LEAF);
+        cond_init(&d->appended);
         e = fill(d, js, p);
         if (e)
                 dsort__unref(d);
@@ -142,75 +156,73 @@ static bool ask_again(struct job *j, struct waiting *w, struct err **e)
 
 /* ---- order ---- */
 
-static struct err *gather(struct job *j, struct dsort *d, struct buf *answers, uint64_t *lives,
-                          struct dsort_records *all, double *ret_ratio)
+struct ordering {
+        struct dsort *d;
+        const struct snapshot *snap;
+        const struct bucket *out;
+};
+
+static struct err *find_owner(void *arg, struct str shard, unsigned *ret)
+{
+        const struct ordering *o = arg;
+        const struct cluster_node *owner = snapshot_owner_of(o->snap, snapshot_digest(o->out, shard));
+
+        for (*ret = 0; owner && *ret < o->d->ntargets; ++*ret)
+                if (strcmp(o->d->targets[*ret], owner->id) == 0)
+                        return NULL;
+        return err_new(ERR_CONFLICT, "dsort stopped because the set of targets has changed");
+}
+
+static void warn(void *ordering, const char *text)
+{
+        dsort__warn(((struct ordering *)ordering)->d, text);
+}
+
+static struct err *gather(struct job *j, struct dsort *d, struct dsort_plan *plan, struct buf *lives, double *ret_ratio)
 {
         uint64_t packed = 0, plain = 0;
 
         for (unsigned i = 0; i < d->ntargets; i++) {
+                AUTO_DSORT_CURSOR struct dsort_cursor records = { .spool = NULL };
+                struct dsort_totals totals = { .life = 0 };
                 struct waiting w = WAITING_INIT;
                 struct err *e;
-                struct buf_reader r;
 
-                do {
-                        buf_clear(&answers[i]);
-                        e = dsort__ask_records(d, i, &answers[i]);
-                } while (ask_again(j, &w, &e));
+                do
+                        e = dsort__ask_records(j, d, i, &totals, &records);
+                while (ask_again(j, &w, &e));
                 TRY(e);
-                r = buf_reader_of(buf_str(&answers[i]));
-                lives[i] = buf_get_u64(&r);
-                packed += buf_get_u64(&r);
-                plain += buf_get_u64(&r);
-                TRY(dsort_records_read(all, i, str_skip(buf_str(&answers[i]), 24)));
+                buf_add_u64(lives, totals.life);
+                packed += totals.packed;
+                plain += totals.plain;
+                TRY(dsort_plan_add(plan, i, &records));
         }
         *ret_ratio = plain > 0 ? MIN((double)packed / (double)plain, 1.0) : 1;
-        return NULL;
-}
-
-static struct err *put_in_order(struct job *j, struct dsort *d, struct buf *answers, struct dsort_records *all)
-{
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
-        const struct bucket *out = snapshot_bucket(snap, &d->spec.out);
-        struct bucket imagined = { .bck = d->spec.out, .origin = d->spec.out };
-        AUTO_FREE uint64_t *lives = calloc(d->ntargets, sizeof(*lives));
-        struct dsort_shards shards;
-        double ratio;
-        struct err *e;
-
-        if (!lives)
-                return err_static(ERR_NO_MEMORY);
-        if (!out && !d->spec.dry_run)
-                return err_new(ERR_BUCKET_NOT_FOUND, "the output bucket was destroyed while the job was running");
-        TRY(gather(j, d, answers, lives, all, &ratio));
-        if (all->n == 0)
-                return err_new(ERR_INVALID, "dsort found no samples: no input shard exists under these names, or all are empty");
-        dsort_sort(all, d->spec.decreasing && d->spec.order != DSORT_SHUFFLE);
-        if (d->map)
-                TRY(dsort_cut_by_map(&d->spec, all, d->map, dsort__warn, d, &shards));
-        else
-                TRY(dsort_cut(&d->spec, all, ratio, &shards));
-        for (unsigned i = 0; i < d->ntargets; i++)
-                for (unsigned k = 0; k < d->ntargets; k++)
-                        buf_add_u64(&d->work[i], lives[k]);
-        e = dsort__share_out(d, snap, out ? out : &imagined, all, &shards);
-        dsort_shards_fini(&shards);
-        return e;
+        return buf_err(lives);
 }
 
 /* The first target's work for all. */
 static struct err *order(struct job *j, struct dsort *d)
 {
-        struct buf *answers = calloc(d->ntargets, sizeof(*answers));
-        struct dsort_records all = { .n = 0 };
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
+        AUTO_BUF struct buf lives = BUF_INIT;
+        const struct bucket *out = snapshot_bucket(snap, &d->spec.out);
+        struct bucket imagined = { .bck = d->spec.out, .origin = d->spec.out };
+        struct ordering ordering = { d, snap, out ? out : &imagined };
+        const struct dsort_plan_options options = { .spec = &d->spec, .map = d->map,
+                                                    .resources = { job_node(j), j, dsort__memory(d), &d->runs },
+                                                    .ntargets = d->ntargets, .owner = find_owner, .warn = warn, .arg = &ordering };
+        struct dsort_plan *plan;
+        double ratio = 1;
         struct err *e;
 
-        if (!answers)
-                return err_static(ERR_NO_MEMORY);
-        e = put_in_order(j, d, answers, &all);
-        dsort_records_fini(&all);
-        for (unsigned i = 0; i < d->ntargets; i++)
-                buf_fini(&answers[i]);
-        free(answers);
+        if (!out && !d->spec.dry_run)
+                return err_new(ERR_BUCKET_NOT_FOUND, "the output bucket was destroyed while the job was running");
+        TRY(dsort_plan_new(&options, &plan));
+        e = gather(j, d, plan, &lives, &ratio);
+        if (!e)
+                e = dsort_plan_finish(plan, ratio, buf_str(&lives), &d->work, d->work_ends);
+        dsort_plan_free(plan);
         if (!e)
                 atomic_store(&d->ordered, true);
         return e;
@@ -219,10 +231,12 @@ static struct err *order(struct job *j, struct dsort *d)
 /* ---- the part ---- */
 
 /* Cuts the lives of all targets off the work, and keeps them. CONFLICT: this one's is over. */
-static struct err *take_lives(struct dsort *d, struct str *work)
+static struct err *take_lives(struct dsort *d, struct dsort_cursor *work)
 {
-        struct buf_reader r = buf_reader_of(*work);
+        struct str bytes;
 
+        TRY(dsort_cursor_peek(work, d->ntargets * sizeof(uint64_t), &bytes));
+        struct buf_reader r = buf_reader_of(bytes);
         for (unsigned i = 0; i < d->ntargets; i++)
                 d->lives[i] = buf_get_u64(&r);
         if (r.bad)
@@ -230,7 +244,7 @@ static struct err *take_lives(struct dsort *d, struct str *work)
         if (d->lives[d->self] != d->life)
                 return err_new(ERR_CONFLICT, "dsort: target %s has restarted and read its shards again",
                                d->targets[d->self]);
-        *work = (struct str){ (const char *)r.p, (size_t)(r.end - r.p) };
+        dsort_cursor_skip_read(work, &r);
         return NULL;
 }
 
@@ -250,12 +264,13 @@ static struct err *read_shards(struct job *j, struct dsort *d, const struct job_
         dsort__phase(d, DSORT_READING, false);
         TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = read_input, .arg = d,
                                              .workers = d->spec.read_workers }));
+        TRY(dsort_output_finish(&d->found, &d->records));
         atomic_store(&d->read, true);
         dsort__phase(d, DSORT_READING, true);
         return NULL;
 }
 
-static struct err *get_work(struct job *j, struct dsort *d, struct buf *work)
+static struct err *get_work(struct job *j, struct dsort *d, struct dsort_cursor *work)
 {
         struct waiting w = WAITING_INIT;
         struct err *e;
@@ -263,10 +278,11 @@ static struct err *get_work(struct job *j, struct dsort *d, struct buf *work)
         dsort__phase(d, DSORT_ORDERING, false);
         if (d->self == 0)
                 TRY(order(j, d));
-        do {
-                buf_clear(work);
-                e = dsort__ask_work(d, work);
-        } while (ask_again(j, &w, &e));
+        if (atomic_load(&d->runs) > 0)
+                log_info("dsort[%s] has spilled %u sorted runs to disk", d->id, atomic_load(&d->runs));
+        do
+                e = dsort__ask_work(j, d, work);
+        while (ask_again(j, &w, &e));
         TRY(e);
         dsort__phase(d, DSORT_ORDERING, true);
         return NULL;
@@ -274,17 +290,15 @@ static struct err *get_work(struct job *j, struct dsort *d, struct buf *work)
 
 static struct err *run(struct job *j, struct dsort *d, const struct job_plan *p)
 {
-        AUTO_BUF struct buf work = BUF_INIT;
+        AUTO_DSORT_CURSOR struct dsort_cursor work = { .spool = NULL };
         struct waiting w = WAITING_INIT;
-        struct str shards;
         struct err *e;
 
         TRY(read_shards(j, d, p));
         TRY(get_work(j, d, &work));
-        shards = buf_str(&work);
-        TRY(take_lives(d, &shards));
+        TRY(take_lives(d, &work));
         dsort__phase(d, DSORT_WRITING, false);
-        TRY(dsort__write_shards(j, d, shards));
+        TRY(dsort__write_shards(j, d, &work));
         dsort__phase(d, DSORT_WRITING, true);
         do
                 e = dsort__ask_over(d);

@@ -1,10 +1,11 @@
 /* jobs/dsort/dsort.h (inside jobs): dsort: the members of many archives in another order, in new archives.
  *
  * Files of one shard whose names differ only behind the first dot are one record, and stay together. Each target reads
- * the shards that are its own (dsort_extract.c) and keeps where each member's bytes are; one target, the same for all
- * of a set of targets, gathers the records, puts them in order and cuts them into output shards (order.c); each
+ * the shards that are its own (read.c) and keeps where each member's bytes are; one target, the same for all
+ * of a set of targets, gathers the records, puts them in order and cuts them into output shards (plan.c); each
  * output shard is written by the target that owns its name, which has the bytes sent by those that hold them
- * (write.c). Who is asked answers from memory (peer.c). Where bytes are is true for one life of a target's
+ * (write.c). The lists of records and members are spilled to disk (spill.h), and streamed (peer.c).
+ * Where bytes are is true for one life of a target's
  * part: one that has restarted has read its shards anew, so whoever asks says which life he means, and all parts
  * start over if it has ended. The wire's messages are in spec.c and info.c.
  *
@@ -15,6 +16,7 @@
 #include "archive/archive.h"
 #include "flow/crypt/scratch.h"
 #include "jobs/core/ask.h"
+#include "jobs/dsort/spill.h"
 #include "meta/selection.h"
 #include "os/thread.h"
 
@@ -42,6 +44,8 @@ struct dsort_spec {
         enum dsort_key key;
         struct str ekm_url, ekm_separator;
         int64_t read_workers, write_workers; /* 0: chosen here */
+        uint64_t max_memory;            /* max_mem_usage: bytes, */
+        unsigned max_memory_pct;        /* or a part of the memory for requests */
         enum dsort_reaction duplicates, missing, malformed_line, missing_key;
 };
 /* Decodes and checks. MALFORMED, INVALID with a reason for people. */
@@ -49,7 +53,10 @@ MUST_CHECK struct err *dsort_spec_read(const json_t *doc, struct dsort_spec *ret
 /* Appends the name of a shard: the text, and `ext` unless the text ends with an archive's extension. */
 void dsort_shard_name(struct str text, const char *ext, struct buf *b);
 
-/* ---- order.c: records, their order, output shards. Pure ---- */
+/* ---- record.c: members, records and keys as bytes. Pure ---- */
+
+#define DSORT_KEY_MAX 4096u                      /* bytes of a key */
+#define DSORT_MEMBER_MAX (ARCHIVE_NAME_MAX + 64u) /* bytes of an encoded member */
 
 struct dsort_member {
         struct str name;
@@ -59,71 +66,67 @@ struct dsort_member {
         uint32_t mode;
         int64_t mtime_s;
 };
+/* The head of a record. Its encoded members follow. */
 struct dsort_record {
-        struct str key;   /* compared as bytes */
-        struct str shard; /* then these: */
-        uint32_t seq;     /* its place in the shard */
-        uint32_t target;  /* who has it: an index */
-        uint32_t n;
-        struct str members; /* n of them, encoded */
+        struct str key;     /* compared as bytes */
+        struct str shard;   /* then these: */
+        uint32_t seq;       /* its place in the shard */
+        uint32_t n;         /* members */
         uint64_t size;      /* of all contents */
+        uint64_t list_size; /* of the encoded members */
 };
 /* Appends a member. */
 void dsort_member_add(struct buf *b, const struct dsort_member *m);
 /* Cuts the next one off *members. CORRUPT. */
 MUST_CHECK struct err *dsort_member_next(struct str *members, struct dsort_member *ret);
-/* Appends a record. */
-void dsort_record_add(struct buf *b, const struct dsort_record *r);
-
-/* All records, while they are put in order. */
-struct dsort_records {
-        struct dsort_record *list;
-        size_t n, cap;
-        uint64_t size;
-};
-/* Adds those of a message; texts are borrowed from it. CORRUPT, NO_MEMORY. */
-MUST_CHECK struct err *dsort_records_read(struct dsort_records *all, uint32_t target, struct str message);
-/* Frees the list. */
-void dsort_records_fini(struct dsort_records *all);
+/* Appends the head of a record. */
+void dsort_record_head_add(struct buf *b, const struct dsort_record *r);
+/* Reads the head of a record. The caller checks r->bad. */
+struct dsort_record dsort_record_head_read(struct buf_reader *r);
 /* A key for a record whose first member has this name; of DSORT_CONTENT: for the text `content`. INVALID: it is no
  * number. Appended to b. */
 MUST_CHECK struct err *dsort_key_make(const struct dsort_spec *s, struct str shard, struct str name, struct str content,
                                       struct buf *b);
-/* Puts them in order. */
-void dsort_sort(struct dsort_records *all, bool decreasing);
 
-struct dsort_shard {
-        struct str name;     /* in the arena */
-        size_t first, count; /* of `order` */
-        uint64_t size;
-};
-/* Output shards: order[first … first + count) are the records of one. */
-struct dsort_shards {
-        struct arena arena;
-        struct dsort_shard *list;
-        size_t n, cap;
-        size_t *order;
-};
-/* Cuts the ordered records into shards of the size that is asked for, named by the output template. ratio: size of the
- * packed over that of the plain input. INVALID: the template has too few names. */
-MUST_CHECK struct err *dsort_cut(const struct dsort_spec *s, const struct dsort_records *all, double ratio,
-                                 struct dsort_shards *ret);
-/* As dsort_cut, each record in a shard of the template that the key map gives it. warn() gets what the reactions make
- * worth telling. */
-MUST_CHECK struct err *dsort_cut_by_map(const struct dsort_spec *s, const struct dsort_records *all, const json_t *ekm,
-                                        void (*warn)(void *arg, const char *text), void *arg,
-                                        struct dsort_shards *ret);
-/* Frees. */
-void dsort_shards_fini(struct dsort_shards *s);
-
-/* Ready for the records of `all`. */
-MUST_CHECK struct err *dsort__shards_begin(const struct dsort_records *all, struct dsort_shards *ret);
-/* Adds the i-th shard of a template, still empty. INVALID: it has none. */
-MUST_CHECK struct err *dsort__shard_add(struct dsort_shards *s, const struct selection *names, uint64_t i,
-                                        const char *ext);
+/* ---- map.c: external key maps. Pure ---- */
 
 /* A key map as clients write it, JSON or lines, as {template: [regex, …]}. INVALID, MALFORMED. */
 MUST_CHECK struct err *dsort_map_read(const struct dsort_spec *s, struct str text, json_t **ret);
+struct dsort_map;
+/* Compiles a key map, which must outlive the result. INVALID. */
+MUST_CHECK struct err *dsort_map_new(const json_t *ekm, struct dsort_map **ret);
+/* The number of its templates. */
+unsigned dsort_map_count(const struct dsort_map *m);
+/* The names of the i-th template. */
+const struct selection *dsort_map_names(const struct dsort_map *m, unsigned i);
+/* Finds the template for a member's name. *ret_why_not is null only if exactly one expression matches. */
+MUST_CHECK struct err *dsort_map_find(const struct dsort_map *m, struct str name, unsigned *ret_i, const char **ret_why_not);
+/* Null is fine. */
+void dsort_map_free(struct dsort_map *m);
+
+/* ---- plan.c: the order of all records, and the output shards ---- */
+
+struct dsort_plan_options {
+        const struct dsort_spec *spec;
+        const json_t *map; /* of external keys, or null */
+        struct dsort_resources resources;
+        unsigned ntargets;
+        struct err *(*owner)(void *arg, struct str shard, unsigned *ret); /* the target that writes an output shard */
+        void (*warn)(void *arg, const char *text);
+        void *arg;
+};
+struct dsort_plan;
+/* Begins a plan without records. */
+MUST_CHECK struct err *dsort_plan_new(const struct dsort_plan_options *o, struct dsort_plan **ret);
+/* Adds the records of a target, which may come in any order. CORRUPT. */
+MUST_CHECK struct err *dsort_plan_add(struct dsort_plan *p, unsigned target, struct dsort_cursor *records);
+/* Orders the records and cuts them into shards. `ratio` is the size of the compressed input over that of its data.
+ * *ret has the work of one target after the other: the preamble, and then its shards. That of target i ends at ret_ends[i].
+ * INVALID: there are no records, a template has too few names, or the key map lacks a record. */
+MUST_CHECK struct err *dsort_plan_finish(struct dsort_plan *p, double ratio, struct str preamble, struct dsort_cursor *ret,
+                                         uint64_t *ret_ends);
+/* Null is fine. */
+void dsort_plan_free(struct dsort_plan *p);
 
 /* ---- the job, as one target runs it ---- */
 
@@ -164,13 +167,21 @@ struct dsort {
         struct content **contents; /* lock */
         unsigned ncontents;        /* lock */
         unsigned held_max;
-        struct buf records;        /* lock, until `read` */
-        uint64_t packed, plain;    /* likewise: bytes of the shards, and of what is in them */
+        atomic_uint runs;          /* that the sorters have spilled */
+        struct dsort_output found; /* the records, until `read`; it belongs to the reader that has set `appending` */
+        struct err *found_err;     /* likewise: why that list is incomplete, or null */
+        bool appending;            /* lock */
+        struct cond appended;
+        uint64_t packed, plain;    /* lock, until `read`: bytes of the shards, and of what is in them */
         atomic_bool read, ordered;
-        struct buf *work;          /* once `ordered`: for each target, the shards that it writes */
+        struct dsort_cursor records; /* once `read`; others read it with cursors of their own */
+        struct dsort_cursor work;    /* likewise, once `ordered`: see dsort_plan_finish() */
+        uint64_t *work_ends;
         bool *over;                /* lock: which targets have written theirs */
 };
 #define DSORT_HELD_MAX 512u /* contents that stay open; and at most a sixteenth of all descriptors */
+/* The bytes that the sorters of this part may take together. */
+size_t dsort__memory(const struct dsort *d);
 /* Gives a reference back. */
 void dsort__unref(struct dsort *d);
 /* Makes the job's result; freed by dsort__info_free. */
@@ -188,10 +199,7 @@ struct err *dsort__read_shard(struct job *j, const struct bucket *b, struct str 
 MUST_CHECK struct err *dsort__read_bytes(struct dsort *d, uint32_t source, uint64_t offset, void *p, size_t n);
 
 /* write.c: writes the shards that are this target's, as the work's message says. */
-MUST_CHECK struct err *dsort__write_shards(struct job *j, struct dsort *d, struct str work);
-/* Makes the messages for all targets. */
-MUST_CHECK struct err *dsort__share_out(struct dsort *d, const struct snapshot *snap, const struct bucket *out,
-                                        const struct dsort_records *all, const struct dsort_shards *shards);
+MUST_CHECK struct err *dsort__write_shards(struct job *j, struct dsort *d, struct dsort_cursor *work);
 
 /* ---- peer.c: what targets ask each other ---- */
 
@@ -201,10 +209,14 @@ extern const struct job_route dsort__routes[];
  * forgets it. */
 struct err *dsort__peer_info(struct jobs *js, struct str message, struct buf *out);
 
-/* The records of a target, and the sizes of its shards, once it has read them all. UNAVAILABLE: not yet. */
-MUST_CHECK struct err *dsort__ask_records(struct dsort *d, unsigned target, struct buf *out);
-/* The shards that this target is to write. UNAVAILABLE: not yet. */
-MUST_CHECK struct err *dsort__ask_work(struct dsort *d, struct buf *out);
+struct dsort_totals {
+        uint64_t life, packed, plain;
+};
+/* Fetches the records of a target, and the sizes of its shards, once it has read them all. UNAVAILABLE: not yet. */
+MUST_CHECK struct err *dsort__ask_records(struct job *j, struct dsort *d, unsigned target, struct dsort_totals *ret_totals,
+                                          struct dsort_cursor *ret);
+/* Fetches the shards that this target is to write. UNAVAILABLE: not yet. */
+MUST_CHECK struct err *dsort__ask_work(struct job *j, struct dsort *d, struct dsort_cursor *ret);
 /* Tells that this target has written its shards. UNAVAILABLE: others still need what it has. */
 MUST_CHECK struct err *dsort__ask_over(struct dsort *d);
 struct dsort_piece {

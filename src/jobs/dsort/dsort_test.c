@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "jobs/dsort/dsort.h"
+#include "jobs/dsort/test_plan.h"
 
 static void ok(struct err *e)
 {
@@ -49,6 +49,7 @@ static void test_spec(void **state)
         assert_int_equal(s.in_format, ARCHIVE_TGZ);
         assert_int_equal(s.out_format, ARCHIVE_ZIP);
         assert_int_equal(s.shard_size, 10240);
+        assert_true(s.max_memory_pct == 60 && s.max_memory == UINT64_MAX);
         assert_true(s.order == DSORT_CONTENT && s.key == DSORT_KEY_FLOAT && s.decreasing);
         assert_true(s.missing == DSORT_WARN && s.duplicates == DSORT_IGNORE && s.missing_key == DSORT_ABORT);
 }
@@ -125,62 +126,54 @@ static void test_keys(void **state)
         }
 }
 
-/* Records k0, k1, … of `size` bytes, each with one member of the name of its key. */
-static void add_records(struct buf *b, const char *const *keys, size_t n, uint64_t size)
+/* Records of `size` bytes, each with one member of the name of its key. A member's offset is its place. */
+static void add_records(struct buf *b, const struct str *keys, size_t n, uint64_t size)
 {
         for (size_t i = 0; i < n; i++) {
                 AUTO_BUF struct buf members = BUF_INIT;
-                struct dsort_record r = { .key = str_of(keys[i]), .shard = STR("s"), .seq = (uint32_t)i, .n = 1, .size = size };
 
-                dsort_member_add(&members, &(struct dsort_member){ .name = str_of(keys[i]), .size = size, .offset = i, .mtime_s = 7 });
-                r.members = buf_str(&members);
-                dsort_record_add(b, &r);
+                dsort_member_add(&members, &(struct dsort_member){ .name = keys[i], .size = size, .offset = i, .mtime_s = 7 });
+                dsort_record_head_add(b, &(struct dsort_record){ .key = keys[i], .shard = STR("s"), .seq = (uint32_t)i, .n = 1,
+                                                                 .size = size, .list_size = members.n });
+                buf_adds(b, buf_str(&members));
         }
         ok(buf_err(b));
 }
 
+/* `want` has the name of each shard, and the places of its members. */
+static void check_plan(const struct dsort_spec *s, const json_t *map, struct str records, const char *want)
+{
+        AUTO_BUF struct buf got = BUF_INIT;
+
+        ok(test_plan(s, map, records, &got));
+        assert_string_equal(buf_cstr(&got), want);
+}
+
+static void check_refused(const struct dsort_spec *s, const json_t *map, struct str records, enum err_code want)
+{
+        AUTO_BUF struct buf got = BUF_INIT;
+        AUTO_ERR struct err *e = test_plan(s, map, records, &got);
+
+        assert_int_equal(err_code(e), want);
+}
+
 static void test_sort_and_cut(void **state)
 {
-        static const char *const keys[] = { "c", "a", "b", "a", "" };
-        static const char *const up[] = { "", "a", "a", "b", "c" };
+        static const struct str keys[] = { STR("c"), STR("a"), STR("a\0"), STR("a"), STR("") };
         AUTO_JSON json_t *doc = json("{" HEAD "\"output_format\":\"out-{0..2}\",\"output_shard_size\":\"200\"}");
         struct dsort_spec s = spec(doc);
-        struct dsort_records all = { .n = 0 };
-        struct dsort_shards shards;
         AUTO_BUF struct buf b = BUF_INIT;
-        struct err *e;
 
         (void)state;
         add_records(&b, keys, ARRAY_LEN(keys), 100);
-        ok(dsort_records_read(&all, 3, buf_str(&b)));
-        assert_int_equal(all.n, 5);
-        assert_int_equal(all.size, 500);
-        dsort_sort(&all, false);
-        for (size_t i = 0; i < 5; i++)
-                assert_true(str_eq(all.list[i].key, str_of(up[i])));
-        assert_true(all.list[1].seq < all.list[2].seq); /* equal ones stay as they were */
-        ok(dsort_cut(&s, &all, 1, &shards));
-        assert_int_equal(shards.n, 3);
-        assert_true(str_eq(shards.list[0].name, STR("out-0.tar")));
-        assert_true(shards.list[2].first == 4 && shards.list[2].count == 1);
-        dsort_shards_fini(&shards);
+        check_plan(&s, NULL, buf_str(&b), "out-0.tar 4 1;out-1.tar 3 2;out-2.tar 0;"); /* equal ones stay as they were */
         s.shard_size = 100;
-        e = dsort_cut(&s, &all, 1, &shards);
-        assert_int_equal(err_code(e), ERR_INVALID); /* five shards, three names */
-        err_free(e);
-        s.shard_size = 0; /* as many as there are names */
-        ok(dsort_cut(&s, &all, 1, &shards));
-        assert_int_equal(shards.n, 3);
-        dsort_shards_fini(&shards);
-        dsort_sort(&all, true);
-        assert_true(str_eq(all.list[0].key, STR("c")) && all.list[3].seq > all.list[2].seq);
-        dsort_records_fini(&all);
-}
-
-static void count(void *arg, const char *text)
-{
-        (void)text;
-        ++*(unsigned *)arg;
+        check_refused(&s, NULL, buf_str(&b), ERR_INVALID); /* five shards, three names */
+        s.shard_size = 0;                                  /* as many as there are names */
+        s.decreasing = true;
+        check_plan(&s, NULL, buf_str(&b), "out-0.tar 0 2;out-1.tar 1 3;out-2.tar 4;");
+        check_refused(&s, NULL, (struct str){ b.p, b.n - 1 }, ERR_CORRUPT);
+        check_refused(&s, NULL, STR(""), ERR_INVALID);
 }
 
 /* One key map as editors and spreadsheets save it. */
@@ -235,33 +228,20 @@ static void test_map_refusals(void **state)
 
 static void test_map(void **state)
 {
-        static const char *const keys[] = { "cat-1.jpg", "dog.jpg", "cat-2.jpg", "cow-77", "cow-x" };
+        static const struct str keys[] = { STR("cat-1.jpg"), STR("dog.jpg"), STR("cat-2.jpg"), STR("cow-77"), STR("cow-x") };
         AUTO_JSON json_t *doc = json("{" HEAD "\"output_shard_size\":\"150\",\"ekm_file\":\"http://x/v1/objects/b/map\","
                                      "\"Config\":{\"ekm_missing_key\":\"warn\",\"ekm_malformed_line\":\"ignore\"}}");
         struct dsort_spec s = spec(doc);
         AUTO_JSON json_t *map = NULL;
-        struct dsort_records all = { .n = 0 };
-        struct dsort_shards shards;
         AUTO_BUF struct buf b = BUF_INIT;
-        unsigned warnings = 0;
-        struct err *e;
 
         (void)state;
         add_records(&b, keys, ARRAY_LEN(keys), 100);
-        ok(dsort_records_read(&all, 0, buf_str(&b)));
         ok(dsort_map_read(&s, STR("cat-[12]\tcats-%d\n\nnonsense\ndog.jpg\tdogs-%02d\r\ncow-\\d+$\tcows-%d\n"), &map));
         assert_int_equal(json_object_size(map), 3);
-        ok(dsort_cut_by_map(&s, &all, map, count, &warnings, &shards));
-        assert_int_equal(warnings, 1); /* cow-x */
-        assert_int_equal(shards.n, 3);
-        assert_true(str_eq(shards.list[0].name, STR("cats-0")) && shards.list[0].count == 2);
-        assert_true(str_eq(shards.list[1].name, STR("dogs-00")) && shards.order[shards.list[1].first] == 1);
-        dsort_shards_fini(&shards);
+        check_plan(&s, map, buf_str(&b), "warning;cats-0 0 2;cows-0 3;dogs-00 1;"); /* the warning is about cow-x */
         s.missing_key = DSORT_ABORT;
-        e = dsort_cut_by_map(&s, &all, map, count, &warnings, &shards);
-        assert_int_equal(err_code(e), ERR_INVALID);
-        err_free(e);
-        dsort_records_fini(&all);
+        check_refused(&s, map, buf_str(&b), ERR_INVALID);
 }
 
 int main(void)

@@ -11,16 +11,10 @@ struct pattern {
         struct regex *re; /* null: a plain name */
         unsigned of; /* template */
 };
-struct templates {
-        struct str text;
-        struct selection names;
-        uint64_t used;  /* names of it so far */
-        size_t shard;   /* the one that is being filled, if used */
-};
-struct map {
+struct dsort_map {
         struct pattern *list;
         unsigned n;
-        struct templates *of;
+        struct selection *of; /* the names of each template */
         unsigned nof;
 };
 
@@ -120,12 +114,15 @@ struct err *dsort_map_read(const struct dsort_spec *s, struct str text, json_t *
 
 /* ---- looking up ---- */
 
-static void map_free(struct map *m)
+void dsort_map_free(struct dsort_map *m)
 {
+        if (!m)
+                return;
         for (unsigned i = 0; i < m->n; i++)
                 regex_free(m->list[i].re);
         free(m->list);
         free(m->of);
+        free(m);
 }
 
 static struct err *compile(struct str text, struct pattern *ret)
@@ -140,7 +137,7 @@ static struct err *compile(struct str text, struct pattern *ret)
         return NULL;
 }
 
-static struct err *map_make(const json_t *ekm, struct map *m)
+static struct err *map_make(const json_t *ekm, struct dsort_map *m)
 {
         size_t patterns = 0;
         const char *key;
@@ -153,11 +150,8 @@ static struct err *map_make(const json_t *ekm, struct map *m)
         if (!m->list || !m->of)
                 return err_static(ERR_NO_MEMORY);
         json_object_foreach((json_t *)(uintptr_t)ekm, key, list) {
-                struct templates *t = &m->of[m->nof];
-
-                t->text = str_of(key);
-                TRY_WRAP(selection_parse_new(t->text, &t->names), "external key map");
-                if (t->names.kind != SELECT_TEMPLATE)
+                TRY_WRAP(selection_parse_new(str_of(key), &m->of[m->nof]), "external key map");
+                if (m->of[m->nof].kind != SELECT_TEMPLATE)
                         return err_new(ERR_INVALID, "external key map: \"%s\" has no range, such as \"shard-%%d\"", key);
                 for (size_t i = 0; i < json_array_size(list); i++) {
                         struct str text = json_str(json_array_get(list, i));
@@ -170,6 +164,28 @@ static struct err *map_make(const json_t *ekm, struct map *m)
                 m->nof++;
         }
         return NULL;
+}
+
+struct err *dsort_map_new(const json_t *ekm, struct dsort_map **ret)
+{
+        struct dsort_map *m = calloc(1, sizeof(*m));
+        struct err *e = m ? map_make(ekm, m) : err_static(ERR_NO_MEMORY);
+
+        if (e)
+                dsort_map_free(m);
+        else
+                *ret = m;
+        return e;
+}
+
+unsigned dsort_map_count(const struct dsort_map *m)
+{
+        return m->nof;
+}
+
+const struct selection *dsort_map_names(const struct dsort_map *m, unsigned i)
+{
+        return &m->of[i];
 }
 
 static bool found_at(struct str pattern, const char *p)
@@ -190,116 +206,19 @@ static struct err *matches(const struct pattern *p, struct str name, bool *ret)
         return NULL;
 }
 
-/* *ret: the template of a name; null: none, or more than one, as *ret_why says. */
-static struct err *look_up(struct map *m, struct str name, struct templates **ret, const char **ret_why)
+struct err *dsort_map_find(const struct dsort_map *m, struct str name, unsigned *ret_i, const char **ret_why_not)
 {
-        *ret = NULL;
-        *ret_why = "no match found";
-        for (unsigned i = 0; i < m->n; i++) {
+        unsigned found = 0;
+
+        *ret_i = 0;
+        for (unsigned i = 0; i < m->n && found < 2; i++) {
                 bool yes;
 
                 TRY(matches(&m->list[i], name, &yes));
-                if (yes && *ret) {
-                        *ret = NULL;
-                        *ret_why = "multiple matches found";
-                        return NULL;
-                }
+                found += yes;
                 if (yes)
-                        *ret = &m->of[m->list[i].of];
+                        *ret_i = m->list[i].of;
         }
+        *ret_why_not = found == 0 ? "no match found" : found > 1 ? "multiple matches found" : NULL;
         return NULL;
-}
-
-/* ---- shards by map ---- */
-
-struct sorted {
-        size_t record, shard;
-};
-
-static int by_shard(const void *a, const void *b)
-{
-        const struct sorted *x = a, *y = b;
-
-        return x->shard != y->shard ? (x->shard < y->shard ? -1 : 1) : x->record < y->record ? -1 : x->record > y->record;
-}
-
-/* The shard that takes a record of this size. */
-static struct err *place(const struct dsort_spec *s, struct templates *t, uint64_t size, struct dsort_shards *out)
-{
-        if (t->used == 0 || out->list[t->shard].size >= s->shard_size) {
-                TRY(dsort__shard_add(out, &t->names, t->used, "")); /* wire: as the map has it */
-                t->used++;
-                t->shard = out->n - 1;
-        }
-        out->list[t->shard].size += size;
-        out->list[t->shard].count++;
-        return NULL;
-}
-
-static struct err *assign(const struct dsort_spec *s, const struct dsort_records *all, struct map *m,
-                          void (*warn)(void *arg, const char *text), void *arg, struct dsort_shards *out,
-                          struct sorted *list, size_t *ret_n)
-{
-        size_t n = 0;
-
-        for (size_t i = 0; i < all->n; i++) {
-                struct str members = all->list[i].members;
-                struct dsort_member first;
-                char text[512];
-                struct templates *t;
-                const char *why;
-
-                TRY(dsort_member_next(&members, &first));
-                TRY_WRAP(look_up(m, first.name, &t, &why), "external key map");
-                if (t) {
-                        TRY(place(s, t, all->list[i].size, out));
-                        list[n++] = (struct sorted){ i, t->shard };
-                        continue;
-                }
-                snprintf(text, sizeof(text), "error on lookup record \"%.*s\" in external key map: %s",
-                         (int)MIN(first.name.n, 300), first.name.p, why);
-                if (s->missing_key == DSORT_ABORT)
-                        return err_new(ERR_INVALID, "%s", text);
-                if (s->missing_key == DSORT_WARN)
-                        warn(arg, text);
-        }
-        *ret_n = n;
-        return NULL;
-}
-
-static struct err *cut(const struct dsort_spec *s, const struct dsort_records *all, const json_t *ekm,
-                       void (*warn)(void *arg, const char *text), void *arg, struct dsort_shards *ret)
-{
-        AUTO_FREE struct sorted *list = calloc(all->n + 1, sizeof(*list));
-        struct map m = { .n = 0 };
-        size_t n = 0, at = 0;
-        struct err *e;
-
-        TRY(dsort__shards_begin(all, ret));
-        if (!list)
-                return err_static(ERR_NO_MEMORY);
-        e = map_make(ekm, &m);
-        if (!e)
-                e = assign(s, all, &m, warn, arg, ret, list, &n);
-        map_free(&m);
-        TRY(e);
-        if (n > 0)
-                qsort(list, n, sizeof(*list), by_shard);
-        for (size_t i = 0; i < n; i++)
-                ret->order[i] = list[i].record;
-        for (size_t i = 0; i < ret->n; i++) {
-                ret->list[i].first = at;
-                at += ret->list[i].count;
-        }
-        return NULL;
-}
-
-struct err *dsort_cut_by_map(const struct dsort_spec *s, const struct dsort_records *all, const json_t *ekm,
-                             void (*warn)(void *arg, const char *text), void *arg, struct dsort_shards *ret)
-{
-        struct err *e = cut(s, all, ekm, warn, arg, ret);
-
-        if (e)
-                dsort_shards_fini(ret);
-        return e;
 }

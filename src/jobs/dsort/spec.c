@@ -201,12 +201,19 @@ static struct err *reactions(const json_t *j, struct dsort_spec *s)
         return NULL;
 }
 
-/* What is unpacked lies on disk here, so the limit is kept whatever it is. */
-static struct err *memory(struct str s)
+static struct err *memory(struct str text, struct dsort_spec *s)
 {
-        if (s.n == 0 || config_is_memory(s))
-                return NULL;
-        return err_new(ERR_INVALID, "max_mem_usage: \"" STR_FMT "\" is neither a percentage nor a size", STR_ARG(s));
+        uint64_t pct;
+
+        s->max_memory = UINT64_MAX;
+        s->max_memory_pct = 100;
+        if (text.n > 0 && !config_is_memory(text))
+                return err_new(ERR_INVALID, "max_mem_usage: \"" STR_FMT "\" is neither a percentage nor a size", STR_ARG(text));
+        if (str_ends(text, STR("%")) && str_u64((struct str){ text.p, text.n - 1 }, &pct))
+                s->max_memory_pct = (unsigned)pct;
+        else if (text.n > 0)
+                (void)str_size(text, &s->max_memory);
+        return NULL;
 }
 
 struct err *dsort_spec_read(const json_t *doc, struct dsort_spec *ret)
@@ -223,7 +230,7 @@ struct err *dsort_spec_read(const json_t *doc, struct dsort_spec *ret)
         TRY(output(&r, &s));
         TRY(algorithm(r.algorithm, &s));
         TRY(reactions(r.config, &s));
-        TRY(memory(r.memory));
+        TRY(memory(r.memory, &s));
         TRY(word("dsorter_type", r.type, types, ARRAY_LEN(types), &type));
         if (r.read_workers < 0 || r.write_workers < 0)
                 return err_new(ERR_INVALID, "dsort: a concurrency limit must not be negative");

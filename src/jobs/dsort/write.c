@@ -3,7 +3,8 @@
  *
  * A shard is one put: it is there as a whole or not at all, and written again after a failure. The bytes of other targets
  * come as one stream from each, in the order in which they are needed, so that nothing is kept here. A stream is opened
- * when it is first needed, and anew where it was cut off: one that has to wait for the others may be. */
+ * when it is first needed, and anew where it was cut off: one that has to wait for the others may be.
+ * The shards, and the members of each, are read from the message in batches. */
 #include "jobs/dsort/dsort.h"
 
 #include <stdio.h>
@@ -14,55 +15,17 @@
 
 #define PIECE (256u << 10)
 #define STREAM_TRIES 3
+#define SHARDS_AT_ONCE 1024u
+#define MEMBERS_AT_ONCE 4096u
+#define LIST_AT_ONCE (3 * DSORT_PAGE) /* bytes of encoded members */
+#define GROUP_HEAD_MAX 20u            /* bytes of a target's number and of a number of members */
 #define ORIGIN CUSTOM_CONTENT "sort" /* of an output shard: "<job id> <hash of its member list>" */
-
-/* ---- at the target that ordered them ---- */
-
-static struct err *add_members(struct buf *b, const struct dsort_records *all, const struct dsort_shards *s,
-                               const struct dsort_shard *shard)
-{
-        AUTO_BUF struct buf list = BUF_INIT;
-        uint64_t n = 0;
-
-        for (size_t i = shard->first; i < shard->first + shard->count; i++) {
-                const struct dsort_record *r = &all->list[s->order[i]];
-
-                buf_add_varint(&list, r->target);
-                buf_add_varint(&list, r->n);
-                buf_adds(&list, r->members);
-                n += r->n;
-        }
-        TRY(buf_err(&list));
-        buf_add_lstr(b, shard->name);
-        buf_add_varint(b, shard->size);
-        buf_add_varint(b, n);
-        buf_add_lstr(b, buf_str(&list));
-        return buf_err(b);
-}
-
-struct err *dsort__share_out(struct dsort *d, const struct snapshot *snap, const struct bucket *out,
-                             const struct dsort_records *all, const struct dsort_shards *shards)
-{
-        for (size_t i = 0; i < shards->n; i++) {
-                const struct cluster_node *owner = snapshot_owner_of(snap, snapshot_digest(out, shards->list[i].name));
-                unsigned at = 0;
-
-                while (owner && at < d->ntargets && strcmp(d->targets[at], owner->id) != 0)
-                        at++;
-                if (!owner || at == d->ntargets)
-                        return err_new(ERR_CONFLICT, "dsort stopped because the set of targets has changed");
-                TRY(add_members(&d->work[at], all, shards, &shards->list[i]));
-        }
-        return NULL;
-}
-
-/* ---- at those that write ---- */
 
 /* One shard of the message. */
 struct item {
-        struct str name, members;
-        uint64_t size;
-        size_t n;
+        struct str name;
+        uint64_t size, n;
+        uint64_t list_at, list_size; /* where its members are in the message */
 };
 /* One member that is to be written. */
 struct want {
@@ -73,31 +36,71 @@ struct writing {
         struct job *job;
         struct dsort *d;
         const struct bucket *out;
-        struct item *items; /* by name */
+        struct dsort_cursor *work;
+        struct item *items; /* the current batch, by name */
+        size_t n;
+};
+/* Reads the list of one shard. */
+struct members {
+        struct dsort_cursor cursor;
+        uint64_t left;     /* members of the shard */
+        uint64_t in_group; /* members that are left of those which `target` has in a row */
+        unsigned target;
+        struct want *batch; /* the names are in the cursor's window */
         size_t n;
 };
 
-static struct err *read_wants(const struct writing *w, const struct item *item, struct want *list)
+static struct err *members_init(struct members *m, const struct writing *w, const struct item *item)
 {
-        struct str rest = item->members;
-        size_t n = 0;
-
-        while (rest.n > 0) {
-                struct buf_reader r = buf_reader_of(rest);
-                uint64_t target = buf_get_varint(&r), members = buf_get_varint(&r);
-
-                rest = (struct str){ (const char *)r.p, (size_t)(r.end - r.p) };
-                if (r.bad || target >= w->d->ntargets || members > item->n - n)
-                        return err_new(ERR_CORRUPT, "dsort: the list of a shard's members");
-                for (uint64_t i = 0; i < members; i++, n++) {
-                        TRY(dsort_member_next(&rest, &list[n].m));
-                        list[n].target = (unsigned)target;
-                }
-        }
-        return n == item->n ? NULL : err_new(ERR_CORRUPT, "dsort: the list of a shard's members ends early");
+        *m = (struct members){ .cursor = dsort_cursor_range(w->work, item->list_at, item->list_size), .left = item->n };
+        m->batch = calloc((size_t)MIN(item->n, (uint64_t)MEMBERS_AT_ONCE) + 1, sizeof(*m->batch));
+        return m->batch ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-/* What another target has of one shard. */
+static void members_fini(struct members *m)
+{
+        dsort_cursor_fini(&m->cursor);
+        free(m->batch);
+}
+
+static struct err *read_want(const struct writing *w, struct members *m, struct str *rest)
+{
+        if (m->in_group == 0) {
+                struct buf_reader r = buf_reader_of(*rest);
+                uint64_t target = buf_get_varint(&r);
+
+                m->in_group = buf_get_varint(&r);
+                if (r.bad || target >= w->d->ntargets || m->in_group == 0 || m->in_group > m->left)
+                        return err_new(ERR_CORRUPT, "dsort: the list of a shard's members");
+                m->target = (unsigned)target;
+                *rest = (struct str){ (const char *)r.p, (size_t)(r.end - r.p) };
+        }
+        TRY(dsort_member_next(rest, &m->batch[m->n].m));
+        m->batch[m->n++].target = m->target;
+        m->in_group--;
+        m->left--;
+        return NULL;
+}
+
+/* Reads the next batch, which has at least one member. */
+static struct err *members_next(const struct writing *w, struct members *m)
+{
+        struct str bytes;
+
+        TRY(dsort_check_job(w->job));
+        TRY(dsort_cursor_peek(&m->cursor, LIST_AT_ONCE, &bytes));
+        struct str rest = bytes;
+        bool is_last = bytes.n == dsort_cursor_left(&m->cursor);
+        m->n = 0;
+        while (m->left > 0 && m->n < MEMBERS_AT_ONCE && (is_last || rest.n >= GROUP_HEAD_MAX + DSORT_MEMBER_MAX))
+                TRY(read_want(w, m, &rest));
+        dsort_cursor_skip(&m->cursor, bytes.n - rest.n);
+        if (m->left == 0 && dsort_cursor_left(&m->cursor) > 0)
+                return err_new(ERR_CORRUPT, "dsort: the list of a shard's members is too long");
+        return NULL;
+}
+
+/* What another target has of one batch of members. */
 struct stream {
         struct dsort_piece *left; /* the first is what is read next */
         size_t n, cap;
@@ -130,6 +133,7 @@ static void free_streams(const struct writing *w, struct stream *streams)
         for (unsigned t = 0; t < w->d->ntargets; t++) {
                 http_reply_close(streams[t].reply);
                 free(streams[t].all);
+                streams[t] = (struct stream){ .reply = NULL };
         }
 }
 
@@ -184,22 +188,50 @@ static struct err *to_put(void *arg, const void *p, size_t n)
         return flow_put_write(arg, p, n);
 }
 
-static struct err *write_members(const struct writing *w, const struct want *list, size_t n, struct stream *streams,
-                                 struct flow_put *put)
+static struct err *copy_members(const struct writing *w, const struct members *batch, struct stream *streams, char *piece,
+                                struct archive_writer *out)
 {
+        TRY(make_streams(w, batch->batch, batch->n, streams));
+        for (size_t i = 0; i < batch->n; i++) {
+                const struct want *want = &batch->batch[i];
+
+                TRY(archive_writer_member(out, want->m.name, want->m.size, want->m.mode, want->m.mtime_s));
+                TRY(copy_member(w, want, &streams[want->target], piece, out));
+        }
+        return NULL;
+}
+
+static struct err *write_members(const struct writing *w, const struct item *item, struct flow_put *put)
+{
+        __attribute__((cleanup(members_fini))) struct members m = { .batch = NULL };
         AUTO_ARCHIVE_WRITER struct archive_writer *out = NULL;
+        AUTO_FREE struct stream *streams = calloc(w->d->ntargets, sizeof(*streams));
         AUTO_FREE char *piece = malloc(PIECE);
 
-        if (!piece)
+        if (!streams || !piece)
                 return err_static(ERR_NO_MEMORY);
+        TRY(members_init(&m, w, item));
         TRY(archive_writer_new(w->d->spec.out_format, to_put, put, &out));
-        for (size_t i = 0; i < n; i++) {
-                const struct dsort_member *m = &list[i].m;
-
-                TRY(archive_writer_member(out, m->name, m->size, m->mode, m->mtime_s));
-                TRY(copy_member(w, &list[i], &streams[list[i].target], piece, out));
+        while (m.left > 0) {
+                TRY(members_next(w, &m));
+                struct err *e = copy_members(w, &m, streams, piece, out);
+                free_streams(w, streams);
+                TRY(e);
         }
         return archive_writer_finish(out);
+}
+
+static struct err *hash_members(const struct writing *w, const struct item *item, uint64_t *ret)
+{
+        __attribute__((cleanup(members_fini))) struct members m = { .batch = NULL };
+
+        TRY(members_init(&m, w, item));
+        for (*ret = 0; m.left > 0;) {
+                TRY(members_next(w, &m));
+                for (size_t i = 0; i < m.n; i++)
+                        *ret = hash_xxh64(m.batch[i].m.name.p, m.batch[i].m.name.n, *ret + m.batch[i].m.size);
+        }
+        return NULL;
 }
 
 /* A shard of an earlier attempt stays, so it must have the members that this attempt would give it. */
@@ -218,8 +250,7 @@ static struct err *check_unwritten(const struct writing *w, struct str name, str
         return err_static(ERR_PRECONDITION);
 }
 
-static struct err *put_shard(const struct writing *w, const struct item *item, const struct want *list,
-                             struct stream *streams)
+static struct err *write_shard(const struct writing *w, const struct item *item)
 {
         struct flow_put_options o = { .size = -1 };
         AUTO_ARENA struct arena a;
@@ -232,8 +263,7 @@ static struct err *put_shard(const struct writing *w, const struct item *item, c
         char origin[64];
 
         arena_init(&a, 512, 0);
-        for (size_t i = 0; i < item->n; i++)
-                hash = hash_xxh64(list[i].m.name.p, list[i].m.name.n, hash + list[i].m.size);
+        TRY(hash_members(w, item, &hash));
         snprintf(origin, sizeof(origin), "%s %016lx", w->d->id, (unsigned long)hash);
         TRY(check_unwritten(w, item->name, str_of(origin), &a));
         if (flow_is_authoritative(w->out)) {
@@ -246,28 +276,12 @@ static struct err *put_shard(const struct writing *w, const struct item *item, c
                 o.cond.kind = COND_NOT_CKSUM;
         }
         TRY(flow_put_begin(job_node(w->job), w->out, item->name, &o, &put));
-        e = write_members(w, list, item->n, streams, put);
+        e = write_members(w, item, put);
         if (e) {
                 flow_put_abort(put);
                 return e;
         }
         return flow_put_commit(put, &a, &meta, &noop);
-}
-
-static struct err *write_shard(const struct writing *w, const struct item *item)
-{
-        AUTO_FREE struct want *list = calloc(item->n + 1, sizeof(*list));
-        AUTO_FREE struct stream *streams = calloc(w->d->ntargets, sizeof(*streams));
-        struct err *e;
-
-        if (!list || !streams)
-                return err_static(ERR_NO_MEMORY);
-        TRY(read_wants(w, item, list));
-        e = make_streams(w, list, item->n, streams);
-        if (!e)
-                e = put_shard(w, item, list, streams);
-        free_streams(w, streams);
-        return e;
 }
 
 static int by_name(const void *a, const void *b)
@@ -302,58 +316,70 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str name,
         return NULL;
 }
 
-static struct err *read_items(struct str work, struct writing *w)
+/* Reads the head of the next shard, and skips its members. The name is in the cursor's window. */
+static struct err *next_item(struct dsort_cursor *work, struct item *ret)
 {
-        struct buf_reader r = buf_reader_of(work);
-        size_t cap = 0;
+        struct str head;
 
-        while (r.p < r.end) {
-                struct item one = { .name = buf_get_lstr(&r) };
-
-                one.size = buf_get_varint(&r);
-                one.n = buf_get_varint(&r);
-                one.members = buf_get_lstr(&r);
-                if (r.bad || one.name.n == 0 || one.n > one.members.n)
-                        return err_new(ERR_CORRUPT, "dsort: the list of shards");
-                if (w->n == cap) {
-                        struct item *more = realloc(w->items, (cap = MAX(2 * cap, (size_t)64)) * sizeof(*more));
-
-                        if (!more)
-                                return err_static(ERR_NO_MEMORY);
-                        w->items = more;
-                }
-                w->items[w->n++] = one;
-        }
-        if (w->n > 0)
-                qsort(w->items, w->n, sizeof(*w->items), by_name);
+        TRY(dsort_cursor_peek(work, OBJECT_KEY_MAX + 64, &head));
+        struct buf_reader r = buf_reader_of(head);
+        ret->name = buf_get_lstr(&r);
+        ret->size = buf_get_varint(&r);
+        ret->n = buf_get_varint(&r);
+        ret->list_size = buf_get_varint(&r);
+        dsort_cursor_skip_read(work, &r);
+        ret->list_at = work->at;
+        if (r.bad || ret->name.n == 0 || ret->n > ret->list_size || ret->list_size > dsort_cursor_left(work))
+                return err_new(ERR_CORRUPT, "dsort: the list of shards");
+        dsort_cursor_skip(work, ret->list_size);
         return NULL;
 }
 
-static struct err *write_all(struct writing *w, struct str work)
+static struct err *count_items(const struct writing *w)
 {
-        struct job_walk walk = { .fn = visit, .arg = w, .workers = w->d->spec.write_workers };
-        AUTO_FREE struct str *names = NULL;
+        AUTO_DSORT_CURSOR struct dsort_cursor all = dsort_cursor_range(w->work, w->work->at, dsort_cursor_left(w->work));
+        uint64_t n = 0;
 
-        TRY(read_items(work, w));
-        names = calloc(w->n + 1, sizeof(*names));
-        if (!names)
-                return err_static(ERR_NO_MEMORY);
-        for (size_t i = 0; i < w->n; i++)
-                names[i] = w->items[i].name;
-        atomic_store(&w->d->info->to_write, w->n);
-        job__set_total(w->job, w->n, 0);
-        return w->n > 0 ? job__crew_run(w->job, &walk, w->out, names, (unsigned)w->n) : NULL;
+        for (struct item item; dsort_cursor_left(&all) > 0; n++)
+                TRY(next_item(&all, &item));
+        atomic_store(&w->d->info->to_write, n);
+        job__set_total(w->job, n, 0);
+        return NULL;
 }
 
-struct err *dsort__write_shards(struct job *j, struct dsort *d, struct str work)
+static struct err *write_batch(struct writing *w, struct str *names)
+{
+        struct job_walk walk = { .fn = visit, .arg = w, .workers = w->d->spec.write_workers };
+        AUTO_ARENA struct arena a;
+
+        arena_init(&a, 16 << 10, 0);
+        for (w->n = 0; w->n < SHARDS_AT_ONCE && dsort_cursor_left(w->work) > 0; w->n++) {
+                struct item *item = &w->items[w->n];
+
+                TRY(next_item(w->work, item));
+                item->name = str_arena(&a, item->name);
+                if (!item->name.p)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        qsort(w->items, w->n, sizeof(*w->items), by_name);
+        for (size_t i = 0; i < w->n; i++)
+                names[i] = w->items[i].name;
+        return job__crew_run(w->job, &walk, w->out, names, (unsigned)w->n);
+}
+
+struct err *dsort__write_shards(struct job *j, struct dsort *d, struct dsort_cursor *work)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
-        struct writing w = { .job = j, .d = d, .out = snapshot_bucket(snap, &d->spec.out) };
-        struct err *e;
+        AUTO_FREE struct item *items = calloc(SHARDS_AT_ONCE, sizeof(*items));
+        AUTO_FREE struct str *names = calloc(SHARDS_AT_ONCE, sizeof(*names));
+        struct writing w = { .job = j, .d = d, .out = snapshot_bucket(snap, &d->spec.out), .work = work, .items = items };
 
+        if (!items || !names)
+                return err_static(ERR_NO_MEMORY);
         if (!w.out && !d->spec.dry_run)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the output bucket was destroyed while the job was running");
-        e = write_all(&w, work);
-        free(w.items);
-        return e;
+        TRY(count_items(&w));
+        while (dsort_cursor_left(work) > 0)
+                TRY(write_batch(&w, names));
+        return NULL;
 }
