@@ -85,6 +85,7 @@ struct etl_record {
         struct str name, job; /* job: the id of the newest one that runs it */
         struct str message;   /* as the client has sent it */
         struct str owner;     /* the user who defined it; empty: an administrator did */
+        struct str definition; /* random, and new whenever the ETL is defined; empty if that was below feature level 14 */
         bool stopped;         /* on purpose */
         int64_t results_id;   /* of the bucket that caches its results; 0: none, or an earlier release started it */
 };

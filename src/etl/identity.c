@@ -1,7 +1,7 @@
 /* etl/identity.c: a digest of what an ETL computes, by which jobs recognize results that are up to date.
  *
- * It is the same on every target, after a restart, and for an ETL that is created again from the same definition. So it
- * leaves out the ETL's name, its limits and the times of files. */
+ * It is the same on every target and after a restart, so it leaves out the times of files. It cannot cover the modules
+ * that a program imports, so each new definition of an ETL has another digest. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,6 +122,8 @@ struct err *etl_describe(struct etls *all, struct str names, struct str args,
                 struct digest d =
                         t->spec.way == ETL_COMMAND ? etl__identity_of(&t->spec) : t->identity;
                 bool ignored = args.n > 0 && !takes_arguments(&t->spec);
+                if (t->definition[0] != '\0')
+                        etl__digest_text(&d, str_of(t->definition));
                 digest_update(identity, sum, digest_final(&d, sum));
                 workers += atomic_load(&t->workers);
                 etl__transformer_unref(t);

@@ -16,6 +16,7 @@ static struct err *read_record(struct arena *a, struct str key, struct str body,
                 JSON_FIELD(struct etl_record, "job", JSON_F_STR, job),
                 JSON_FIELD(struct etl_record, "message", JSON_F_STR, message),
                 JSON_FIELD(struct etl_record, "owner", JSON_F_STR, owner),
+                JSON_FIELD(struct etl_record, "definition", JSON_F_STR, definition),
                 JSON_FIELD(struct etl_record, "stopped", JSON_F_BOOL, stopped),
                 JSON_FIELD(struct etl_record, "results_id", JSON_F_INT, results_id),
         };
@@ -27,8 +28,9 @@ static struct err *read_record(struct arena *a, struct str key, struct str body,
         r.job = str_arena(a, r.job);
         r.message = str_arena(a, r.message);
         r.owner = str_arena(a, r.owner);
+        r.definition = str_arena(a, r.definition);
         *ret = r;
-        return r.name.p != NULL && r.job.p != NULL && r.message.p != NULL && r.owner.p != NULL
+        return r.name.p != NULL && r.job.p != NULL && r.message.p != NULL && r.owner.p != NULL && r.definition.p != NULL
                        ? NULL
                        : err_static(ERR_NO_MEMORY);
 }
@@ -86,6 +88,8 @@ static struct err *write_record(struct etls *t, const struct etl_record *r, bool
         jw_str(&w, "message", r->message);
         if (r->owner.n > 0)
                 jw_str(&w, "owner", r->owner);
+        if (r->definition.n > 0)
+                jw_str(&w, "definition", r->definition);
         if (r->results_id != 0)
                 jw_int(&w, "results_id", r->results_id);
         jw_object_end(&w);

@@ -268,6 +268,7 @@ static struct err *run_once(struct life *l)
         atomic_store(&t->in_bytes, l->in_bytes);
         atomic_store(&t->out_bytes, l->out_bytes);
         str_copy(t->job, sizeof(t->job), r->job);
+        str_copy(t->definition, sizeof(t->definition), r->definition);
         struct err *e = begin(t, l);
         if (e == NULL)
                 e = add(t);

@@ -41,6 +41,7 @@ struct transformer {
         struct arena arena;
         struct etl_spec spec;
         char job[40];
+        char definition[40]; /* see etl_record */
         struct str owner; /* see etl_record */
         int64_t begun_ns; /* clock_mono */
         char secret[17];

@@ -107,6 +107,18 @@ def test_a_drop_spares_what_this_etl_did_not_write(user, bucket, run, define):
     assert contents(user, bucket, "clean/") == {"other-etl": b"1", "edited": b"mine"}
 
 
+def test_a_new_definition_makes_the_results_outdated(admin, user, bucket, run):
+    """A module that the program imports may have changed. A restart of the ETL changes nothing."""
+    fill(user, bucket, {f"raw/{i}": b"1" for i in range(12)})
+    for _ in range(2):
+        admin.orlop("etl", "add", "again", "--", "sh", "-c", "cat", "{}")
+        assert run(etl="again") == {"transformed": 12}
+        admin.orlop("etl", "stop", "again")
+        admin.orlop("etl", "start", "again")
+        assert run(etl="again") == {"unchanged": 12}
+        admin.orlop("etl", "rm", "again")
+
+
 def test_the_same_command_or_name_does_not_make_the_same_etl(admin, bucket, run):
     alice, bob = (admin.add_user(f"--bucket={bucket}=rw", "--etl") for _ in range(2))
     command = "--", "sh", "-c", "cat", "{}"
@@ -117,7 +129,7 @@ def test_the_same_command_or_name_does_not_make_the_same_etl(admin, bucket, run)
     alice.orlop("etl", "rm", "first")
     for account, name in (alice, "second"), (bob, "first"):
         account.orlop("etl", "add", name, *command)
-        assert run("--delete", etl=name, by=account) == {"unchanged": 1, "stale_other": 1}
+        assert run("--delete", etl=name, by=account, least=1, status=1) == {"failed": 1, "stale_other": 1}
     assert run(etl="first", by=bob, least=1, status=1) == run(status=1) == {"failed": 1, "stale_other": 1}
     assert contents(alice, bucket, "clean/") == {"stays": b"1", "gone": b"2"}
     assert run("--all") == {"transformed": 1, "stale_other": 1}

@@ -206,6 +206,7 @@ static struct err *start(struct api_req *r, struct etl_record *record, int64_t p
 static struct err *put_etl(struct api_req *r)
 {
         struct etl_record record = { .stopped = false };
+        char definition[17] = "";
         int64_t patience_ns;
         TRY(permit_defining(r));
         TRY(api__etl_is_on(r));
@@ -215,6 +216,9 @@ static struct err *put_etl(struct api_req *r)
                 TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &r->body));
         TRY(api_reserve(r, api__json_cost(r->body)));
         record.message = str_trim(r->body);
+        if (r->snap->feature_level >= FEATURE_LEVEL_14)
+                random_id(definition, sizeof(definition) - 1);
+        record.definition = str_of(definition);
         TRY(etl_check(r->node->etl, &record, r->arena, &patience_ns));
         return start(r, &record, patience_ns);
 }
