@@ -394,7 +394,8 @@ static int explain_unlisted(struct cli *c, const struct cli_uri *u, const char *
         const struct orlop_call call = { .method = "GET",
                                          .path = buf_cstr(&path),
                                          .query = buf_cstr(&t.query) };
-        bool asks = call.path && call.query && archive_format_of_name(str_of(u->object)) != ARCHIVE_NONE;
+        bool asks = call.path && call.query &&
+                    archive_format_of_name(str_of(u->object)) != ARCHIVE_NONE;
         if (asks)
                 code = orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e);
         if (code == ORLOP_NOT_FOUND && strstr(e.message, "not found in archive"))

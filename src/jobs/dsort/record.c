@@ -70,7 +70,8 @@ static struct err *add_int(struct str text, struct buf *b)
 
         errno = 0;
         if (!str_copy(copy, sizeof(copy), text) || text.n == 0)
-                return err_new(ERR_INVALID, "sorting key \"" STR_FMT "\" is not an integer", (int)MIN(text.n, 64), text.p);
+                return err_new(ERR_INVALID, "sorting key \"" STR_FMT "\" is not an integer",
+                               (int)MIN(text.n, 64), text.p);
         v = strtoll(copy, &end, 10);
         if (*end || errno)
                 return err_new(ERR_INVALID, "sorting key \"%s\" is not an integer", copy);
@@ -83,16 +84,20 @@ static struct err *add_float(struct str text, struct buf *b)
         char copy[400], *end;
 
         if (!str_copy(copy, sizeof(copy), text) || text.n == 0)
-                return err_new(ERR_INVALID, "sorting key \"" STR_FMT "\" is not a number", (int)MIN(text.n, 64), text.p);
-        union { double number; uint64_t bits; } v = { .number = strtod(copy, &end) + 0.0 }; /* -0 is 0 */
+                return err_new(ERR_INVALID, "sorting key \"" STR_FMT "\" is not a number",
+                               (int)MIN(text.n, 64), text.p);
+        union {
+                double number;
+                uint64_t bits;
+        } v = { .number = strtod(copy, &end) + 0.0 }; /* -0 is 0 */
         if (*end || isnan(v.number))
                 return err_new(ERR_INVALID, "sorting key \"%s\" is not a number", copy);
         dsort_key_add_number(b, v.bits >> 63 ? ~v.bits : v.bits | (UINT64_C(1) << 63), 8);
         return NULL;
 }
 
-struct err *dsort_key_make(const struct dsort_spec *s, struct str shard, struct str name, struct str content,
-                           struct buf *b)
+struct err *dsort_key_make(const struct dsort_spec *s, struct str shard, struct str name,
+                           struct str content, struct buf *b)
 {
         unsigned char md5[DIGEST_MAX];
 
@@ -105,7 +110,8 @@ struct err *dsort_key_make(const struct dsort_spec *s, struct str shard, struct 
                 buf_add(b, md5, digest_size(DIGEST_MD5));
                 break;
         case DSORT_SHUFFLE:
-                dsort_key_add_number(b, hash_xxh64(name.p, name.n, hash_xxh64(shard.p, shard.n, s->seed)), 8);
+                dsort_key_add_number(
+                        b, hash_xxh64(name.p, name.n, hash_xxh64(shard.p, shard.n, s->seed)), 8);
                 break;
         case DSORT_NONE:
                 break;
