@@ -102,8 +102,11 @@ def check_founders(sets: list[dict[str, Any]]) -> None:
     assert int(env[0]["ORLOP_EXPECT"]) == len(first) == min(3, sum(replicas.values()))
 
 
-def run_hook(docs: list[dict[str, Any]], secrets: tuple[str, ...] = ("secret",), job: str = "store-orlop-check") -> tuple[int, str]:
-    """Runs the hook Job's command, with its volumes below a folder. Only the Secrets of these volumes exist."""
+def run_hook(docs: list[dict[str, Any]], secrets: tuple[str, ...] = ("secret",), job: str = "store-orlop-check",
+             running: str = "") -> tuple[int, str]:
+    """Runs the hook Job's command, with its volumes below a folder. Only the Secrets of these volumes exist.
+
+    `running` is the address that stands in for the nodes' Service. By default nothing listens there."""
     (pod,) = (d["spec"]["template"] for d in of_kind(docs, "Job") if d["metadata"]["name"].startswith(job))
     (container,) = pod["spec"]["containers"]
     with tempfile.TemporaryDirectory() as top:
@@ -122,7 +125,10 @@ def run_hook(docs: list[dict[str, Any]], secrets: tuple[str, ...] = ("secret",),
                 (folder / name).write_text(text)
                 (folder / name).chmod(0o400)
         env = {e["name"]: moved(e["value"]).replace("$(POD_NAME)", "check") for e in container["env"] if "value" in e}
-        env["PATH"] = f"{pathlib.Path(BINARY).parent}:{os.environ['PATH']}"
+        env["PATH"] = f"{pathlib.Path(BINARY).parent}:{ROOT}/dist/ansible/roles/orlop/files:{os.environ['PATH']}"
+        if "RUNNING_AT" in env:
+            assert env["RUNNING_AT"] == "store-orlop.data.svc:8080"
+            env["RUNNING_AT"] = running or f"127.0.0.1:{free_port()}"
         done = subprocess.run([*container["command"], *map(moved, container["args"])], env=env, capture_output=True, text=True, timeout=60)
         return done.returncode, done.stdout + done.stderr
 
@@ -139,6 +145,19 @@ def check_hook() -> None:
     assert not budget["spec"]["selector"]["matchLabels"].items() <= job["spec"]["template"]["metadata"]["labels"].items()
     assert job["metadata"]["name"] != of_kind(render(), "Job")[0]["metadata"]["name"], "kubectl apply cannot change a Job"
     assert not of_kind(render("--set", "checkOptions=false"), "Job")
+
+
+def check_level() -> None:
+    """The hook signs in to the running cluster, also where it has placeholders for the chart's own Secret."""
+    with tempfile.NamedTemporaryFile("w") as key:
+        key.write(4 * "0123456789abcdef")
+        key.flush()
+        with Node(args=["--token-key", key.name]) as node:
+            docs, address = render(), f"127.0.0.1:{node.port}"
+            status, said = run_hook(docs, ("secret", "running"), running=address)
+            assert status == 0 and "not checked" not in said, said
+            status, said = run_hook(docs, running=address)
+            assert status != 0 and "feature level" in said and "cannot be read" in said, said
 
 
 def check_starts(docs: list[dict[str, Any]], logged: str = "") -> None:
@@ -371,6 +390,7 @@ def main() -> None:
         check_founders(of_kind(docs, "StatefulSet"))
         check_starts(docs)
     check_hook()
+    check_level()
     check_extras()
     check_gateways()
     check_gateways_without_secrets()

@@ -25,7 +25,8 @@ disks:
 config: {}
 # Options of orlopd with _ for - (orlopd --help), such as log_level: debug.
 options: {}
-# Before an install or upgrade, a Job runs `orlopd --check` with the new image and values. If that fails, nothing is changed.
+# Before an install or upgrade, a Job runs `orlopd --check` with the new image and values, and checks the feature level of
+# the running cluster. If that fails, nothing is changed.
 checkOptions: true
 
 # Buckets, roles and users that are created once (docs/deploy/provisioning.md), such as buckets: [{name: data, versioning: true}].

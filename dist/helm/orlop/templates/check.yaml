@@ -1,4 +1,5 @@
 {{- /* A Job that runs `orlopd --check` in the nodes' container, and one for the gateways, before Helm or Argo CD changes anything.
+       The nodes' Job also checks the feature level of the running cluster.
        It must start although nothing else of this revision exists. So the options come from its own annotations, Secrets and
        ConfigMaps are optional, and all other volumes are empty directories. */}}
 {{- if ne (toString .Values.checkOptions) "false" }}
@@ -47,6 +48,13 @@
 {{- range $node.volumeMounts }}{{ $mounts = append $mounts .mountPath }}{{ end }}
 {{- $container := pick $node "name" "image" "imagePullPolicy" "args" "envFrom" "securityContext" "volumeMounts" }}
 {{- $_ := set $container "env" (append $node.env (dict "name" "MOUNTS" "value" (join " " $mounts))) }}
+{{- if eq $check.name "check" }}
+  {{- $key := dict "secretName" (include "orlop.secret" .) "optional" true "defaultMode" 0440 "items" (list (dict "key" "token-key" "path" "token-key")) }}
+  {{- $volumes = append $volumes (dict "name" "running" "secret" $key) }}
+  {{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "running" "mountPath" "/etc/orlop/running")) }}
+  {{- $at := dict "name" "RUNNING_AT" "value" (printf "%s.%s.svc:8080" (include "orlop.name" .) .Release.Namespace) }}
+  {{- $_ := set $container "env" (concat $container.env (list $at (dict "name" "RUNNING_KEY" "value" "/etc/orlop/running/token-key"))) }}
+{{- end }}
 {{- $_ := set $container "command" (list "/bin/sh" "-c" (.Files.Get "files/check.sh") "check") }}
 {{- $_ := set $container "resources" (fromYaml "{requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 500m, memory: 256Mi}}") }}
 {{- $_ := set $container "terminationMessagePolicy" "FallbackToLogsOnError" }}

@@ -61,6 +61,12 @@ spec:
         {{- end }}
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if .Values.networkPolicy.clients }}
+    - ports: [{port: api}] # for the hook of the next upgrade
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: orlop-check, app.kubernetes.io/instance: {{ .Release.Name | quote }}}
+    {{- end }}
     {{- with .Values.networkPolicy.monitoring }}
     - ports: [{port: api}]
       from: {{- toYaml . | nindent 8 }}

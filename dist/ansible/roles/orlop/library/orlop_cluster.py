@@ -52,6 +52,13 @@ def may_stop(module: AnsibleModule, variables: Dict[str, str]) -> None:
     module.exit_json(may_stop=False, report=[*filter(None, (said + out + more).splitlines()), advice])
 
 
+def level(module: AnsibleModule, variables: Dict[str, str]) -> None:
+    if "ORLOP_CLUSTER_LISTEN" not in variables:  # the node is stopped, or standalone
+        module.exit_json(refusal="", allows=False)
+    status, unchecked, said = module.run_command(["sh", "-c", module.params["script"], "orlop-may-stop", "--level", address_of(variables)])
+    module.exit_json(refusal=said.strip() if status else "", allows=status == 0 and not unchecked)
+
+
 def settle(module: AnsibleModule, variables: Dict[str, str]) -> None:
     url = url_of(variables)
     # With a public URL, the certificate need not contain this address.
@@ -99,12 +106,12 @@ def reach(module: AnsibleModule, variables: Dict[str, str]) -> None:
 
 
 def main() -> None:
-    actions = {"may_stop": may_stop, "settle": settle, "reach": reach}
+    actions = {"may_stop": may_stop, "level": level, "settle": settle, "reach": reach}
     module = AnsibleModule({"action": {"choices": list(actions), "required": True}, "script": {},
                             "ca": {"default": ""}, "seconds": {}}, no_log=True)
     os.environ.update(PATH=os.environ["PATH"] + ":/usr/local/bin", ORLOP_TOKEN_KEY="/etc/orlop/token.key")
     service = unit(module)
-    if module.params["action"] != "may_stop" and not is_running(service):
+    if module.params["action"] not in ("may_stop", "level") and not is_running(service):
         module.fail_json(msg=f"orlopd does not run: {last_error(module)}")
     actions[module.params["action"]](module, environment(service) if is_running(service) else {})
 

@@ -6,6 +6,12 @@
   when: not orlop_is_gateway | bool
   ansible.builtin.include_tasks: survey.yml
 
+- name: Check the cluster's feature level
+  when: not orlop_is_gateway | bool
+  ansible.builtin.include_tasks: level.yml
+  vars:
+    orlop_asked: "{{ groups.orlop }}"
+
 - name: Check the certificate
   when: not orlop_is_gateway | bool and (orlop_tls_cert or orlop_tls_key) is truthy
   orlop_certificate:
