@@ -68,12 +68,28 @@ def cores(table: Table) -> str:
     return markdown(["Cores for 100 Gb/s of large objects", "All nodes together", "All gateways together"], rows)
 
 
+def weak_results(table: Table, equal: Table) -> str:
+    def ratio(row: str, other: str) -> str:
+        return f"{figures(table[row][ORLOP])[0] / figures(table[row][other])[0]:.1f}"
+
+    def equal_ratio(row: str) -> str:
+        theirs, ours = (figures(equal[row][column])[0] for column in EQUAL_COLUMNS)
+        return f"{ours / theirs:.1f}"
+
+    small, large = SMALL_ROWS[0], LARGE_ROWS[0]
+    return (f"* By default, a write takes {ratio(small, AISTORE)} times AIStore's CPU time for 315 KiB, and {ratio(large, AISTORE)} times for 140 MiB. "
+            "Orlop syncs three copies, and AIStore keeps one copy without a sync.\n"
+            f"* With one copy in both stores, storing 315 KiB still takes {equal_ratio(small)} times AIStore's time.\n"
+            f"* A write of 140 MiB takes {ratio(large, MINIO)} times the time of MinIO, which stores half as many bytes.\n"
+            f"* A read of 315 KiB takes {ratio(SMALL_ROWS[1], NGINX)} times the time of nginx, which checks neither signatures nor data.\n"
+            f"* Large reads gain little: 140 MiB take {table[LARGE_ROWS[1]][ORLOP]} ms, and {table[LARGE_ROWS[1]][AISTORE]} ms in AIStore.\n")
+
+
 def derived() -> dict[tuple[pathlib.Path, str], str]:
     """The README has both the rows that Orlop wins and those that it loses."""
     table = published()
     batches = {row: cells for row, cells in published("samples").items() if row.endswith("batch")}
-    return {(README, "cpu"): render(table, HEADLINE_ROWS, (NGINX, AISTORE, MINIO, ORLOP)),
-            (README, "equal"): render(published("equal"), HEADLINE_ROWS, EQUAL_COLUMNS),
+    return {(README, "weak"): weak_results(table, published("equal")),
             (README, "samples"): render_samples(batches), (SIZING, "cpu"): cores(table)}
 
 
