@@ -60,7 +60,8 @@ bool http_req_accepts_interim(const struct http_req *rq)
 int64_t http_req_interim_due_ns(const struct http_req *rq)
 {
         ASSERT(http_req_is_received(rq));
-        return MAX(CONTAINER_OF(rq, struct exchange, rq)->body.read_ns, rq->start_ns) + delay_ns(rq);
+        return MAX(CONTAINER_OF(rq, struct exchange, rq)->body.read_ns, rq->start_ns) +
+               delay_ns(rq);
 }
 
 /* A lost client is noticed with the final response. */
