@@ -1,4 +1,6 @@
-/* net/http_url.c: URLs that people write; see http_client.h. */
+/* net/http_url.c: URLs that people write; see http_client.h and http_url.h. */
+#include "net/http_url.h"
+
 #include <stdio.h>
 
 #include "net/chars.h"
@@ -103,4 +105,77 @@ struct err *http_url_split(struct arena *a, struct str url, struct http_endpoint
         }
         *ret_target = (struct str){ out, k };
         return NULL;
+}
+
+struct err *http_url_split_webhook(struct arena *a, struct str url, struct http_endpoint *ret, struct str *ret_target)
+{
+        bool has_scheme = str_starts(url, STR("http://")) || str_starts(url, STR("https://"));
+        AUTO_ERR struct err *e = has_scheme ? http_url_split(a, url, ret, ret_target) : err_static(ERR_INVALID);
+        if (err_code(e) == ERR_NO_MEMORY)
+                return err_static(ERR_NO_MEMORY);
+        return e == NULL ? NULL : err_new(ERR_INVALID, "expected http[s]://HOST[:PORT][/PATH][?QUERY], without a user or password");
+}
+
+/* ---- references ---- */
+
+/* Removes and returns what comes before the first of these characters. */
+static struct str take_until(struct str *s, const char *ends)
+{
+        struct str taken = { s->p, until(*s, ends) };
+        *s = str_skip(*s, taken.n);
+        return taken;
+}
+
+/* Appends a path that is empty or starts with a slash, without its segments "." and "..". */
+static void add_without_dots(struct buf *url, struct str path)
+{
+        size_t root = url->n;
+        while (path.n > 0) {
+                path = str_skip(path, 1);
+                struct str segment = take_until(&path, "/");
+                bool is_parent = str_eq(segment, STR("..")), is_dots = is_parent || str_eq(segment, STR("."));
+                while (is_parent && url->n > root && url->p[--url->n] != '/') {}
+                if (!is_dots || path.n == 0)
+                        buf_addc(url, '/');
+                if (!is_dots)
+                        buf_adds(url, segment);
+        }
+}
+
+struct err *http_url_resolve(struct arena *a, const struct http_endpoint *at, struct str target, struct str reference, struct str *ret)
+{
+        AUTO_BUF struct buf url = BUF_INIT, merged = BUF_INIT;
+        struct str rest = take_until(&reference, "#"), scheme = at->tls ? STR("https") : STR("http");
+        size_t colon = until(rest, ":/?");
+        if (colon < rest.n && rest.p[colon] == ':') {
+                scheme = str_cut(&rest, ':');
+                if (!str_starts(rest, STR("//")) || (!str_eq_nocase(scheme, STR("http")) && !str_eq_nocase(scheme, STR("https"))))
+                        return err_new(ERR_INVALID, "a redirect leads to a URL that does not start with http:// or https://");
+        }
+        buf_printf(&url, STR_FMT "://", STR_ARG(scheme));
+        bool has_host = str_starts(rest, STR("//")), is_v6 = str_find(at->host, ':') >= 0;
+        if (has_host) {
+                rest = str_skip(rest, 2);
+                buf_adds(&url, take_until(&rest, "/?"));
+        } else {
+                buf_printf(&url, "%s" STR_FMT "%s:%u", is_v6 ? "[" : "", STR_ARG(at->host), is_v6 ? "]" : "", at->port);
+        }
+        struct str path = take_until(&rest, "?"), base = take_until(&target, "?"); /* both queries remain */
+        if (has_host || str_starts(path, STR("/"))) {
+                add_without_dots(&url, path);
+        } else if (path.n == 0) {
+                buf_adds(&url, base);
+                rest = rest.n > 0 ? rest : target;
+        } else {
+                while (base.n > 0 && base.p[base.n - 1] != '/')
+                        base.n--;
+                buf_adds(&merged, base);
+                buf_adds(&merged, path);
+                TRY(buf_err(&merged));
+                add_without_dots(&url, buf_str(&merged));
+        }
+        buf_adds(&url, rest);
+        TRY(buf_err(&url));
+        *ret = str_arena(a, buf_str(&url));
+        return ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }

@@ -1,6 +1,6 @@
 /* Any text: what is taken as a URL makes a target that may be sent, and is taken apart the same way again. */
 #include "net/chars.h"
-#include "net/http_client.h"
+#include "net/http_url.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -10,6 +10,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct http_endpoint at, again;
         struct str target, twice;
         arena_init(&a, 1024, 0);
+        const struct http_endpoint base = { .host = STR("h"), .port = 80 };
+        AUTO_ERR struct err *foreign = http_url_resolve(&a, &base, STR("/a/b?c"), (struct str){ (const char *)data, size }, &twice);
+        ASSERT(foreign || (str_starts_nocase(twice, STR("http")) && str_find(twice, '#') < 0));
         AUTO_ERR struct err *e = http_url_split(&a, (struct str){ (const char *)data, size }, &at, &target);
         if (e)
                 return 0;

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "net/http_client.h"
+#include "net/http_url.h"
 
 static void test_split(void **state)
 {
@@ -45,8 +45,38 @@ static void test_split(void **state)
         }
 }
 
+/* Most are the examples of RFC 3986, section 5.4. */
+static void test_resolve(void **state)
+{
+        static const char *const cases[][2] = {
+                { "g", "https://a:1/b/c/g" },          { "./g/", "https://a:1/b/c/g/" },
+                { "/g", "https://a:1/g" },             { "//g", "https://g" },
+                { "?y", "https://a:1/b/c/d;p?y" },     { "g?y#s", "https://a:1/b/c/g?y" },
+                { "#s", "https://a:1/b/c/d;p?q/r" },   { ".", "https://a:1/b/c/" },
+                { "..", "https://a:1/b/" },            { "../g", "https://a:1/b/g" },
+                { "../../../g", "https://a:1/g" },     { "/./g", "https://a:1/g" },
+                { "..g", "https://a:1/b/c/..g" },      { "g/../h", "https://a:1/b/c/h" },
+                { "g//h", "https://a:1/b/c/g//h" },    { "g?y/../x", "https://a:1/b/c/g?y/../x" },
+                { "HTTP://g/../h?i", "HTTP://g/h?i" }, { "/g?to=http://h/", "https://a:1/g?to=http://h/" },
+        };
+        static const char *const bad[] = { "g:h", "ftp://g/", "http:g" };
+        const struct http_endpoint at = { .tls = true, .host = STR("a"), .port = 1 };
+        AUTO_ARENA struct arena a;
+        struct str url;
+        (void)state;
+        arena_init(&a, 256, 0);
+        for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+                assert_null(http_url_resolve(&a, &at, STR("/b/c/d;p?q/r"), str_of(cases[i][0]), &url));
+                assert_string_equal(url.p, cases[i][1]);
+        }
+        for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+                AUTO_ERR struct err *e = http_url_resolve(&a, &at, STR("/"), str_of(bad[i]), &url);
+                assert_int_equal(err_code(e), ERR_INVALID);
+        }
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_split) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_split), cmocka_unit_test(test_resolve) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

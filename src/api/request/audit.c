@@ -357,10 +357,9 @@ static bool is_server(const char *to)
 
 struct err *audit_check(const char *to)
 {
-        struct http_endpoint unused;
         char copy[PATH_MAX];
         if (is_server(to))
-                return err_wrap(http_endpoint_parse(str_of(to), &unused), "--audit URL");
+                return err_wrap(audit_hook_check(to), "--audit URL");
         if (!str_copy(copy, sizeof(copy), str_of(to)))
                 return err_new(ERR_INVALID, "--audit %s: the path is too long", to);
         struct str name = str_of(basename(copy));

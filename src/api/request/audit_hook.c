@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
-#include "net/http_client.h"
+#include "net/http_url.h"
 #include "os/background.h"
 #include "os/clock.h"
 
@@ -32,8 +32,9 @@ static struct err *post(struct audit_hook *h, struct str lines)
         AUTO_REPLY struct http_reply *reply = NULL;
         struct http_client_request rq = { .method = "POST", .head = STR("Content-Type: application/x-ndjson\r\n"), .body = lines,
                                           .replay_any = true };
-        TRY(http_endpoint_parse(str_of(h->url), &rq.endpoint));
-        rq.target = rq.endpoint.base.n > 0 ? rq.endpoint.base : STR("/");
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 1024, 0);
+        TRY(http_url_split_webhook(&a, str_of(h->url), &rq.endpoint, &rq.target));
         TRY(http_client_send(h->client, &rq, &reply));
         int status = http_reply_status(reply);
         return status >= 200 && status < 300 ? NULL : err_new(ERR_UNAVAILABLE, "the response has status %d", status);
@@ -85,11 +86,19 @@ static struct err *send_portion(void *arg)
         return NULL;
 }
 
+struct err *audit_hook_check(const char *url)
+{
+        AUTO_ARENA struct arena a;
+        struct http_endpoint unused;
+        struct str target;
+        arena_init(&a, 1024, 0);
+        return http_url_split_webhook(&a, str_of(url), &unused, &target);
+}
+
 struct err *audit_hook_start(const char *url, struct audit_hook **ret)
 {
-        struct http_endpoint unused;
         const struct http_client_options o = { .connect_timeout_ns = CALL_NS, .total_timeout_ns = CALL_NS, .max_idle = 1 };
-        TRY(http_endpoint_parse(str_of(url), &unused));
+        TRY(audit_hook_check(url));
         struct audit_hook *h = calloc(1, sizeof(*h));
         if (h == NULL)
                 return err_static(ERR_NO_MEMORY);

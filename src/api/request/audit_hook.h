@@ -12,6 +12,8 @@
 #define AUDIT_HOOK_MOST ((size_t)64 << 20) /* bytes that may wait */
 
 struct audit_hook;
+/* INVALID: lines cannot be posted to this URL. */
+MUST_CHECK struct err *audit_hook_check(const char *url);
 /* INVALID: no address. */
 MUST_CHECK struct err *audit_hook_start(const char *url, struct audit_hook **ret);
 /* Tries for some seconds to send what waits, and ends. How many lines are lost. Null is fine. */

@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "cluster/notifications.h"
-#include "net/http_client.h"
+#include "net/http_url.h"
 #include "os/clock.h"
 #include "os/crew.h"
 #include "os/date.h"
@@ -147,13 +147,16 @@ static struct err *add_authorization(const struct webhook *h, struct buf *head)
 
 static struct err *post(struct webhook *h, struct str message)
 {
+        AUTO_ARENA struct arena a;
         struct http_endpoint to;
+        struct str target;
         struct http_reply *reply;
         AUTO_BUF struct buf head = BUF_INIT;
-        TRY(http_endpoint_parse(str_of(h->url), &to));
+        arena_init(&a, 1024, 0);
+        TRY(http_url_split_webhook(&a, str_of(h->url), &to, &target));
         buf_adds(&head, STR("Content-Type: application/json\r\n"));
         TRY(add_authorization(h, &head));
-        struct http_client_request rq = { .method = "POST", .endpoint = to, .target = to.base.n > 0 ? to.base : STR("/"),
+        struct http_client_request rq = { .method = "POST", .endpoint = to, .target = target,
                                           .head = buf_str(&head), .body = message, .replay_any = true, .total_timeout_ns = CALL_NS };
         TRY(http_client_send(h->client, &rq, &reply));
         int status = http_reply_status(reply);
@@ -305,14 +308,18 @@ struct err *webhook_prepare_log(struct node *n)
 
 struct err *webhook_init(struct webhook *h, struct str text)
 {
-        struct str url = text, name = str_cut(&url, '=');
+        AUTO_ARENA struct arena a;
+        struct str url = text, name = str_cut(&url, '='), target;
         struct http_endpoint unused;
+        arena_init(&a, 1024, 0);
         bool plain = name.n > 0;
         for (size_t i = 0; i < name.n; i++)
                 plain = plain && strchr("abcdefghijklmnopqrstuvwxyz0123456789-_", name.p[i]) != NULL;
-        if (!plain || url.n == 0 || !str_copy(h->name, sizeof(h->name), name) || !str_copy(h->url, sizeof(h->url), url))
+        if (!plain || url.n == 0 || !str_copy(h->name, sizeof(h->name), name))
                 return err_new(ERR_INVALID, "--s3-webhook: expected NAME=URL[,NAME=URL…], with names of a-z, 0-9, - and _");
-        TRY_WRAP(http_endpoint_parse(str_of(h->url), &unused), "--s3-webhook %s", h->name);
+        if (!str_copy(h->url, sizeof(h->url), url))
+                return err_new(ERR_INVALID, "--s3-webhook %s: the URL must have fewer than %zu bytes", h->name, sizeof(h->url));
+        TRY_WRAP(http_url_split_webhook(&a, url, &unused, &target), "--s3-webhook %s", h->name);
         snprintf(h->queue, sizeof(h->queue), "webhook/%s", h->name);
         return NULL;
 }

@@ -11,7 +11,7 @@
 #include "os/background.h"
 
 struct webhook {
-        char name[64], url[512];
+        char name[64], url[2048];
         char token_file[512];                 /* empty: none */
         char queue[CHANGE_QUEUE_MAX + 1];     /* in the change log */
         struct node *node;
