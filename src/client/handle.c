@@ -32,7 +32,7 @@ static const char *text_of(const json_t *saved, const char *member)
 static struct err *find_token(struct orlop *h, const struct orlop_options *o)
 {
         bool by_file = o->token_file && o->token_file[0] && !(o->token && o->token[0]);
-        const char *token = by_file ? NULL : pick(o->token, "ORLOP_TOKEN", "AIS_AUTHN_TOKEN", NULL), *path = pick(o->token_file, "AIS_AUTHN_TOKEN_FILE", NULL, NULL);
+        const char *token = by_file ? NULL : pick(o->token, "ORLOP_TOKEN", NULL, profiles_ais_token()), *path = pick(o->token_file, "AIS_AUTHN_TOKEN_FILE", NULL, NULL);
         h->has_token = token || path;
         if (!token && path) {
                 TRY(client__path_keep(path, &h->token_file));

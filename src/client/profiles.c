@@ -21,14 +21,20 @@ const char *profiles_endpoint_variable(void)
         return own ? own : profiles_variable("AIS_ENDPOINT");
 }
 
+const char *profiles_ais_token(void)
+{
+        const char *token = profiles_variable("AIS_AUTHN_TOKEN"),
+                   *copy = profiles_variable(PROFILES_TOKEN_COPY);
+        return token && copy && str_eq(str_of(token), str_of(copy)) ? NULL : token;
+}
+
 const char *profiles_token_variable(void)
 {
-        static const char *const names[] = { "ORLOP_TOKEN", "AIS_AUTHN_TOKEN",
-                                             "AIS_AUTHN_TOKEN_FILE" };
-        for (size_t i = 0; i < ARRAY_LEN(names); i++)
-                if (profiles_variable(names[i]))
-                        return names[i];
-        return NULL;
+        if (profiles_variable("ORLOP_TOKEN"))
+                return "ORLOP_TOKEN";
+        if (profiles_ais_token())
+                return "AIS_AUTHN_TOKEN";
+        return profiles_variable("AIS_AUTHN_TOKEN_FILE") ? "AIS_AUTHN_TOKEN_FILE" : NULL;
 }
 
 bool profiles_locate(struct profiles_place *ret)

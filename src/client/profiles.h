@@ -17,6 +17,11 @@ struct profiles_place {
 const char *profiles_variable(const char *name);
 /* The endpoint that the environment names, or null. */
 const char *profiles_endpoint_variable(void);
+/* "orlop run" copies its login into AIS_AUTHN_TOKEN for AIStore's SDK, and into this variable too.
+ * While the two are equal, Orlop's clients ignore the copy, so that they follow a renewed token file. */
+#define PROFILES_TOKEN_COPY "ORLOP_COPIED_TOKEN"
+/* AIS_AUTHN_TOKEN, or null if it is unset or such a copy. */
+const char *profiles_ais_token(void);
 /* The name of the first variable that carries a token, or null. */
 const char *profiles_token_variable(void);
 /* False: neither XDG_CONFIG_HOME nor HOME is set. */

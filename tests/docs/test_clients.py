@@ -60,6 +60,7 @@ def test_the_example(add_gateway, cluster, user, bucket, tmp_path, way, client):
         # Nothing listens at the proxy's address, so a client that ignores no_proxy fails.
         settings = "export http_proxy=http://127.0.0.1:1\n" + GATEWAY.replace(":9000", f":{gateway.start().cluster_port}")
     example = re.sub(r"\btrain\b", bucket, text)
+    example = example.replace("https://10.0.0.1:8080", env["ORLOP_ENDPOINT"]).replace("/etc/orlop", str(cluster.root))
     script = KEY + settings + PREPARE.get(client, "") + example + example  # readers repeat an example
     done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], cwd=tmp_path, env=env, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0 and "hello" in done.stdout, done.stderr[-2000:]

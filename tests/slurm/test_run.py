@@ -253,6 +253,27 @@ def test_a_key_file_replaces_the_login(job, user, bucket):
     assert finish(job.start("--token-file=job.key", job.mount, "sh", "-ec", script, ORLOP_TOKEN="expired")) == "one\n"
 
 
+def test_the_aistore_sdk_gets_the_login(job, user):
+    def token_of_sdk(*words, **env):
+        return finish(job.start(*words, "sh", "-c", 'echo "$AIS_AUTHN_TOKEN"', **env)).strip()
+
+    (job.folder / "job.key").touch(0o600)
+    (job.folder / "job.key").write_text('{"token": "from-the-file"}')
+    assert token_of_sdk() == user.token
+    assert token_of_sdk("--token-file=job.key") == "from-the-file"
+    assert token_of_sdk(AIS_AUTHN_TOKEN="chosen") == "chosen"
+    assert token_of_sdk(AIS_AUTHN_TOKEN="outer", ORLOP_COPIED_TOKEN="outer") == user.token
+
+
+def test_own_clients_follow_a_renewed_token_file(job, user, bucket):
+    (job.folder / "job.key").touch(0o600)
+    (job.folder / "job.key").write_text("expired")
+    read = f"orlop cat ais://{bucket}/a"
+    user.orlop("put", "-", f"ais://{bucket}/a", stdin="one")
+    script = f'if {read}; then exit 9; fi; AIS_AUTHN_TOKEN="$NEW" {read}; echo "$NEW" > job.key; {read}'
+    assert finish(job.start("--token-file=job.key", "sh", "-ec", script, NEW=user.token)) == "oneone"
+
+
 @pytest.mark.parametrize(("given", "expected"), [({"NO_PROXY": ".example.com"}, ".example.com,127.0.0.1"), ({"no_proxy": "*"}, "*")])
 def test_clients_bypass_the_proxy(job, given, expected):
     job.env = {k: v for k, v in job.env.items() if not k.lower().endswith("_proxy")}

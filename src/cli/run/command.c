@@ -158,6 +158,27 @@ static const char *with_loopback(struct arena *arena, const char *name, const ch
         return strcmp(list, "*") == 0 ? "*" : str_printf(arena, "%s,127.0.0.1", list).p;
 }
 
+/* AIStore's SDK reads only AIS_AUTHN_TOKEN. A value that the user has set stays. */
+static struct err *export_sdk_token(const char *url)
+{
+        struct orlop *h = NULL;
+        struct orlop_error error;
+        if (profiles_ais_token())
+                return NULL;
+        unsetenv("AIS_AUTHN_TOKEN");
+        unsetenv(PROFILES_TOKEN_COPY);
+        if (orlop_open(&(struct orlop_options){ .endpoint = url }, &h, &error) != ORLOP_OK) {
+                cli__error("warning: AIS_AUTHN_TOKEN is not set: %s", error.message);
+                return NULL; /* the program may create the token file, or need no login */
+        }
+        AUTO_FREE char *token = orlop_token(h);
+        orlop_close(h);
+        if (!token)
+                return NULL;
+        TRY(export(PROFILES_TOKEN_COPY, token));
+        return export("AIS_AUTHN_TOKEN", token);
+}
+
 static struct err *export_gateway(struct arena *arena, const char *url, bool with_hub)
 {
         const char *s3 = str_printf(arena, "%s/s3", url).p;
@@ -166,6 +187,7 @@ static struct err *export_gateway(struct arena *arena, const char *url, bool wit
         TRY(export("no_proxy", lower));
         TRY(export("ORLOP_ENDPOINT", url));
         TRY(export("AIS_ENDPOINT", url));
+        TRY(export_sdk_token(url));
         TRY(export("AWS_ENDPOINT_URL", s3));
         if (getenv("AWS_ENDPOINT_URL_S3")) /* it would take precedence */
                 TRY(export("AWS_ENDPOINT_URL_S3", s3));
