@@ -2,7 +2,7 @@
  *
  * Threads: any worker; calls wait for the network. A token is sent only to the hub's own scheme, host and port.
  * Errors: UNAUTHORIZED (the repository does not exist, or is private), FORBIDDEN (it is gated), NOT_FOUND (the revision
- * does not exist), RATE_LIMIT, UNAVAILABLE, MISSING_BACKEND (disabled), TOO_LARGE, ACCESS (the hub rejects this node's
+ * does not exist), RATE_LIMIT (with err_wait_s()), UNAVAILABLE, MISSING_BACKEND (disabled), TOO_LARGE, ACCESS (the hub rejects this node's
  * HF_TOKEN, and the repository requires a token). */
 #ifndef ORLOP_BACKEND_HUB_H
 #define ORLOP_BACKEND_HUB_H
@@ -12,6 +12,7 @@
 
 #define HUB_DOCUMENT_MAX ((size_t)48 << 20)
 #define HUB_ENTRIES_MAX 200000u
+#define HUB_THROTTLED_S 10u /* the wait after a rate limit whose end is unknown */
 
 /* This node's HF_TOKEN; may be empty. */
 struct str backend_hub_token(struct backends *be);
@@ -24,6 +25,7 @@ enum hub_kind {
         HUB_KIND_TREE,     /* the entries of the commit `what`, for hub_tree_read() */
         HUB_KIND_API,      /* the hub's JSON at the repository's URL followed by `what`; the pages of a list are joined */
         HUB_KIND_FILE,     /* a tree with only the file "COMMIT/PATH", or empty. UNSUPPORTED: the hub does not give its hash. Level 7 */
+        HUB_KIND_PUBLISHER, /* the public part of the hub's JSON about the organization `repo`. Level 14 */
         HUB_KIND_COUNT
 };
 struct hub_request {

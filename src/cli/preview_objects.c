@@ -236,7 +236,7 @@ int cli__preview_evict(struct cli *c, const struct cli_args *a)
                 return code;
         struct str text = str_of(v.uri.object);
         struct selection names = { .kind = SELECT_PREFIX, .prefix = text };
-        struct bck models = hub_bck(false);
+        struct bck models = hub_bck(HUB_MODELS);
         bool hub = strcmp(v.uri.bucket.provider, "hf") == 0;
         struct err *e =
                 hub && hub_template_is_prefix(&models, text) ? NULL : selection_parse(text, &names);

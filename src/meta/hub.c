@@ -5,11 +5,32 @@
 
 #define SEGMENT_MAX 96u
 
-struct bck hub_bck(bool datasets)
+static const struct {
+        const char *bucket, *file_prefix;
+} types[HUB_TYPES] = {
+        [HUB_MODELS] = { "models", "" }, [HUB_DATASETS] = { "datasets", "datasets/" }, [HUB_KERNELS] = { "kernels", "kernels/" },
+};
+
+struct bck hub_bck(enum hub_type type)
 {
         struct bck b = { .provider = PROVIDER_HF };
-        str_copy(b.name, sizeof(b.name), datasets ? STR("datasets") : STR("models"));
+        ASSERT(type < HUB_TYPES);
+        str_copy(b.name, sizeof(b.name), str_of(types[type].bucket));
         return b;
+}
+
+enum hub_type hub_type_of(struct str bucket)
+{
+        enum hub_type type = HUB_MODELS;
+        while (type < HUB_TYPES && !str_eq(bucket, str_of(types[type].bucket)))
+                type++;
+        return type;
+}
+
+const char *hub_file_prefix(struct str bucket)
+{
+        enum hub_type type = hub_type_of(bucket);
+        return type < HUB_TYPES ? types[type].file_prefix : "";
 }
 
 static bool is_segment(struct str s)
@@ -116,15 +137,50 @@ static bool match(struct str path, bool api, unsigned segments, struct hub_url *
         return false;
 }
 
+/* Removes a bucket's name and its slash. HUB_TYPES: the text starts with none. */
+static enum hub_type skip_type(struct str *s)
+{
+        struct str rest = *s;
+        enum hub_type type = str_find(rest, '/') >= 0 ? hub_type_of(str_cut(&rest, '/')) : HUB_TYPES;
+        if (type < HUB_TYPES)
+                *s = rest;
+        return type;
+}
+
+/* The library "kernels" loads only the kernels of organizations that the hub trusts. */
+static bool match_publisher(struct str path, struct hub_url *ret)
+{
+        if (!skip(&path, "/api/organizations/"))
+                return false;
+        struct str organization = str_cut(&path, '/');
+        *ret = (struct hub_url){ HUB_PUBLISHER, HUB_KERNELS, { .repo = organization, .revision = STR(HUB_DEFAULT_REVISION), .path = STR("") } };
+        return str_eq(path, STR("overview"));
+}
+
+static bool match_repo(struct str path, struct hub_url *ret)
+{
+        bool api = skip(&path, "/api/"), known = api || skip(&path, "/");
+        ret->type = skip_type(&path);
+        if (ret->type == HUB_TYPES) {
+                ret->type = HUB_MODELS;
+                known = known && !api && !str_starts(path, STR("spaces/"));
+        }
+        return known && (match(path, api, 2, ret) || match(path, api, 1, ret));
+}
+
+/* huggingface_hub asks for a Xet token if its cached list of files came from the hub itself. No response makes it use HTTP then. */
+static struct err *not_served(struct str path)
+{
+        if (str_starts(path, STR("/api/")) && str_find_str(path, STR("/xet-read-token/")) >= 0)
+                return err_new(ERR_NOT_IMPLEMENTED, "Orlop sends files by HTTP, but the client's cache says to use Xet; set HF_HUB_DISABLE_XET=1");
+        return err_new(ERR_NOT_IMPLEMENTED, HUB_ONLY_DOWNLOADS);
+}
+
 struct err *hub_url_parse(struct arena *a, struct str path, struct hub_url *ret)
 {
-        struct hub_url u = { .datasets = false };
-        bool api = skip(&path, "/api/"), known = api || skip(&path, "/");
-        u.datasets = skip(&path, "datasets/");
-        if (!u.datasets && !skip(&path, "models/"))
-                known = known && !api && !str_starts(path, STR("spaces/"));
-        if (!known || !(match(path, api, 2, &u) || match(path, api, 1, &u)))
-                return err_new(ERR_NOT_IMPLEMENTED, "Orlop serves only downloads of models and data sets; send this request to the hub itself");
+        struct hub_url u = { .type = HUB_MODELS };
+        if (!match_publisher(path, &u) && !match_repo(path, &u))
+                return not_served(path);
         TRY(str_percent_decode(a, u.name.revision, false, &u.name.revision));
         if (u.name.path.n > 0)
                 TRY(str_percent_decode(a, u.name.path, false, &u.name.path));
@@ -171,7 +227,22 @@ bool hub_next_pin(struct arena *a, struct str *rest, const struct bck *b, struct
 
 static bool skip_bucket(struct str *item)
 {
-        return skip(item, "models/") || skip(item, "datasets/");
+        return skip_type(item) < HUB_TYPES;
+}
+
+static bool has_kernels(struct str list)
+{
+        while (list.n > 0) {
+                struct str item = next_item(&list);
+                if (skip_type(&item) == HUB_KERNELS)
+                        return true;
+        }
+        return false;
+}
+
+bool hub_config_has_kernels(const struct config *c)
+{
+        return has_kernels(str_of(config_str_at(c, CONFIG_O_HUB_GRANTS))) || has_kernels(str_of(config_str_at(c, CONFIG_O_HUB_PINS)));
 }
 
 static bool is_grant(struct str item)
@@ -193,15 +264,15 @@ struct err *hub_config_check(const struct config *c)
         for (struct str rest = str_of(config_str_at(c, CONFIG_O_HUB_GRANTS)); rest.n > 0;) {
                 struct str item = next_item(&rest);
                 if (!is_grant(item))
-                        return err_new(ERR_INVALID, "invalid hub.grants: \"" STR_FMT "\" (expecting hf://models/ORG/REPO or hf://datasets/ORG/REPO, "
-                                                    "in which * matches any text)", STR_ARG(item));
+                        return err_new(ERR_INVALID, "invalid hub.grants: \"" STR_FMT "\" (expecting hf://models/ORG/REPO, or the same with datasets or "
+                                                    "kernels, in which * matches any text)", STR_ARG(item));
         }
         for (struct str rest = str_of(config_str_at(c, CONFIG_O_HUB_PINS)); rest.n > 0;) {
                 struct str whole = next_item(&rest), item = whole;
                 struct hub_name pin;
                 if (!skip_bucket(&item) || !hub_name_parse(&a, item, &pin) || pin.path.n > 0)
-                        return err_new(ERR_INVALID, "invalid hub.pins: \"" STR_FMT "\" (expecting hf://models/ORG/REPO@REVISION or "
-                                                    "hf://datasets/ORG/REPO@REVISION)", STR_ARG(whole));
+                        return err_new(ERR_INVALID, "invalid hub.pins: \"" STR_FMT "\" (expecting hf://models/ORG/REPO@REVISION, or the "
+                                                    "same with datasets or kernels)", STR_ARG(whole));
         }
         return NULL;
 }

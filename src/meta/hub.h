@@ -1,6 +1,6 @@
 /* meta/hub.h: names and URLs of a model hub, and the configuration's section "hub" (docs/train/hugging-face.md). Pure; any thread.
  *
- * The provider hf has the buckets "models" and "datasets". Clients name a file ORG/REPO[@REVISION]/PATH. What is stored
+ * The provider hf has a bucket for each type of repository. Clients name a file ORG/REPO[@REVISION]/PATH. What is stored
  * has other names, which start with a dot (docs/format/hub.md). */
 #ifndef ORLOP_META_HUB_H
 #define ORLOP_META_HUB_H
@@ -14,6 +14,7 @@
 #define HUB_REPO_MAX 193
 #define HUB_REVISION_MAX 200
 #define HUB_COMMIT_LENGTH 40
+#define HUB_ONLY_DOWNLOADS "Orlop serves only downloads of models, data sets and kernels; send this request to the hub itself"
 
 /* Whether the bucket's objects are the files of a hub's repositories. */
 static inline bool bck_is_hub(const struct bck *b)
@@ -30,8 +31,13 @@ static inline bool hub_is_alias(const struct bck *b, struct str name)
 {
         return bck_is_hub(b) && !hub_is_stored(name);
 }
-/* The bucket for models or for data sets. */
-struct bck hub_bck(bool datasets);
+enum hub_type { HUB_MODELS, HUB_DATASETS, HUB_KERNELS, HUB_TYPES };
+/* The bucket for repositories of this type. Its name is also the type's name in the hub's URLs. */
+struct bck hub_bck(enum hub_type type);
+/* The type whose bucket has this name, or HUB_TYPES. */
+enum hub_type hub_type_of(struct str bucket);
+/* What precedes the repository in the URL of a file of this bucket, such as "datasets/". */
+const char *hub_file_prefix(struct str bucket);
 
 /* "ORG/REPO", or "REPO" alone. */
 bool hub_is_repo(struct str s);
@@ -56,11 +62,11 @@ static inline bool hub_template_is_prefix(const struct bck *b, struct str text)
 /* Whether a client's prefix selects whole repositories, so that HUB_FILES followed by it selects their stored files. */
 bool hub_prefix_is_whole(struct str prefix);
 
-enum hub_route { HUB_INFO, HUB_TREE, HUB_PATHS, HUB_REFS, HUB_COMMITS, HUB_AUTH_CHECK, HUB_FILE };
+enum hub_route { HUB_INFO, HUB_TREE, HUB_PATHS, HUB_REFS, HUB_COMMITS, HUB_AUTH_CHECK, HUB_FILE, HUB_PUBLISHER };
 struct hub_url {
         enum hub_route route;
-        bool datasets;
-        struct hub_name name; /* without root */
+        enum hub_type type;
+        struct hub_name name; /* without root. For HUB_PUBLISHER, `repo` is an organization */
 };
 /* Reads the percent-encoded path of a request to a hub. NOT_IMPLEMENTED: another route. INVALID, MALFORMED. */
 MUST_CHECK struct err *hub_url_parse(struct arena *a, struct str path, struct hub_url *ret);
@@ -69,6 +75,8 @@ MUST_CHECK struct err *hub_url_parse(struct arena *a, struct str path, struct hu
 bool hub_is_granted(const struct config *c, const struct bck *b, struct str repo);
 /* The next revision in this bucket that hub.pins names. *rest starts as the option's value. */
 bool hub_next_pin(struct arena *a, struct str *rest, const struct bck *b, struct hub_name *ret);
+/* Whether hub.grants or hub.pins names the bucket of kernels. */
+bool hub_config_has_kernels(const struct config *c);
 /* Checks the section. INVALID. */
 MUST_CHECK struct err *hub_config_check(const struct config *c);
 

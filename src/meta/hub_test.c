@@ -41,28 +41,32 @@ static void test_urls(void **state)
         static const struct {
                 const char *url;
                 enum hub_route route;
-                bool datasets;
+                enum hub_type type;
                 const char *repo, *revision, *path;
         } good[] = {
-                { "/api/models/a/b", HUB_INFO, false, "a/b", "main", "" },
-                { "/api/models/gpt2", HUB_INFO, false, "gpt2", "main", "" },
-                { "/api/models/gpt2/revision/v1", HUB_INFO, false, "gpt2", "v1", "" },
-                { "/api/models/gpt2/auth-check", HUB_AUTH_CHECK, false, "gpt2", "main", "" },
-                { "/api/models/a/tree/refs", HUB_REFS, false, "a/tree", "main", "" },
-                { "/api/datasets/a/b/tree/refs%2Fpr%2F1/c%2Fd", HUB_TREE, true, "a/b", "refs/pr/1", "c/d" },
-                { "/api/datasets/a/b/paths-info/v1", HUB_PATHS, true, "a/b", "v1", "" },
-                { "/a/b/resolve/main/resolve/c%20d+", HUB_FILE, false, "a/b", "main", "resolve/c d+" },
-                { "/datasets/squad/resolve/main/c", HUB_FILE, true, "squad", "main", "c" },
+                { "/api/models/a/b", HUB_INFO, HUB_MODELS, "a/b", "main", "" },
+                { "/api/models/gpt2", HUB_INFO, HUB_MODELS, "gpt2", "main", "" },
+                { "/api/models/gpt2/revision/v1", HUB_INFO, HUB_MODELS, "gpt2", "v1", "" },
+                { "/api/models/gpt2/auth-check", HUB_AUTH_CHECK, HUB_MODELS, "gpt2", "main", "" },
+                { "/api/models/a/tree/refs", HUB_REFS, HUB_MODELS, "a/tree", "main", "" },
+                { "/api/datasets/a/b/tree/refs%2Fpr%2F1/c%2Fd", HUB_TREE, HUB_DATASETS, "a/b", "refs/pr/1", "c/d" },
+                { "/api/datasets/a/b/paths-info/v1", HUB_PATHS, HUB_DATASETS, "a/b", "v1", "" },
+                { "/a/b/resolve/main/resolve/c%20d+", HUB_FILE, HUB_MODELS, "a/b", "main", "resolve/c d+" },
+                { "/datasets/squad/resolve/main/c", HUB_FILE, HUB_DATASETS, "squad", "main", "c" },
+                { "/kernels/a/b/resolve/v1/c", HUB_FILE, HUB_KERNELS, "a/b", "v1", "c" },
+                { "/api/kernels/a/b/refs", HUB_REFS, HUB_KERNELS, "a/b", "main", "" },
+                { "/api/organizations/a/overview", HUB_PUBLISHER, HUB_KERNELS, "a", "main", "" },
         };
         static const char *const bad[] = { "", "/", "/api/models", "/api/whoami-v2", "/api/spaces/a/b", "/spaces/a/b/resolve/main/c", "/a/b",
-                                           "/api/models/a/b/auth-check/write", "/a/b/resolve", "/../b/resolve/main/c", "/a/b/resolve/%2e%2e/c" };
+                                           "/api/models/a/b/auth-check/write", "/a/b/resolve", "/../b/resolve/main/c", "/a/b/resolve/%2e%2e/c",
+                                           "/api/organizations/a/members", "/api/organizations/../overview", "/api/kernels" };
         AUTO_ARENA struct arena a;
         struct hub_url u;
         (void)state;
         arena_init(&a, 256, 0);
         for (size_t i = 0; i < ARRAY_LEN(good); i++) {
                 assert_null(hub_url_parse(&a, str_of(good[i].url), &u));
-                assert_true(u.route == good[i].route && u.datasets == good[i].datasets);
+                assert_true(u.route == good[i].route && u.type == good[i].type);
                 assert_name(&u.name, good[i].repo, good[i].revision, good[i].path);
         }
         for (size_t i = 0; i < ARRAY_LEN(bad); i++) {

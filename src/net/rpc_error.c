@@ -8,6 +8,8 @@
 
 #include <stdio.h>
 
+#include "base/err_wait.h"
+
 int rpc__error_status(enum err_code code)
 {
         switch (code) {
@@ -70,6 +72,9 @@ struct err *rpc__error_read(struct str text, int status, const char *peer, json_
         enum err_code code = err_code_find(name, strlen(name));
         struct err *e = code == ERR_NONE ? err_new(ERR_INTERNAL, "%s: %s: %s", peer, name, message)
                                          : err_new(code, "%s: %s", peer, message);
+        json_int_t wait_s = json_integer_value(json_object_get(j, RPC_ERROR_WAIT));
+        if (wait_s > 0)
+                e = err_with_wait(e, (uint64_t)wait_s);
         if (ret_whole)
                 *ret_whole = json_incref(j);
         return e;

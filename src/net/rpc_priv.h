@@ -11,6 +11,8 @@ void rpc__error_write(enum err_code code, const char *message, const json_t *ext
 /* The error that such a text stands for, its message prefixed by `peer`; never null. *ret_whole, if not null, gets the
  * JSON object when it is one (the caller's). */
 struct err *rpc__error_read(struct str text, int status, const char *peer, json_t **ret_whole);
+/* The optional member of an error with its err_wait_s(). */
+#define RPC_ERROR_WAIT "wait_s"
 #define RPC_ERROR_HEADER "Orlop-Error" /* the name of the code */
 /* The same for the response to a HEAD. `name` is that header's value, and may be empty. */
 struct err *rpc__error_of_head(struct str name, int status, const char *peer);

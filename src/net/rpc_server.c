@@ -14,6 +14,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "base/err_wait.h"
 #include "net/receive.h"
 #include "net/rpc_priv.h"
 #include "os/lane.h"
@@ -122,7 +123,8 @@ static void answer_error(struct http_req *rq, struct http_resp *rs, struct err *
         char text[1024];
         enum err_code code = err_code(e);
         http_resp_reset(rs);
-        rpc__error_write(code, err_text(e, text, sizeof(text)), extra, &b);
+        AUTO_JSON json_t *wait = err_wait_s(e) > 0 ? json_pack("{si}", RPC_ERROR_WAIT, (int)err_wait_s(e)) : NULL;
+        rpc__error_write(code, err_text(e, text, sizeof(text)), extra != NULL ? extra : wait, &b);
         err_free(e);
         char *copy = b.bad || b.n > RPC_ERROR_MAX ? NULL : arena_dup(rq->arena, b.p, b.n);
         http_resp_status(rs, rpc__error_status(code));

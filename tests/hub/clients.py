@@ -10,13 +10,15 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import time
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from hub_double import Hub, isolate
+from hub_double import Hub, Limits, isolate
 from lib.orlop import Node
 
 MODEL, GATED, PRIVATE, DATA = "acme/tiny-bert", "acme/gated-bert", "acme/private-bert", "acme/reviews"
-TOKEN = "hf_reader"
+KERNEL, TOKEN = "acme/attention", "hf_reader"
 
 
 def make_model():
@@ -93,8 +95,38 @@ def use_all():
         "info": repr(api.model_info(MODEL, files_metadata=True)),
         "refs": repr(api.list_repo_refs(MODEL)),
         "commits": repr(api.list_repo_commits(MODEL)),
+        "kernel": contents(hf.snapshot_download(KERNEL, repo_type="kernel", revision="v1")),
+        "kernel versions": repr(api.list_repo_refs(KERNEL, repo_type="kernel")),
+        "publisher": api.get_organization_overview("acme").trustedKernelPublisher,
         "missing": raised(hf.hf_hub_download, MODEL, "nothing.json"),
     }
+
+
+def outlast_the_limits(limits):
+    """The client's pauses advance the hub's clock, so that a window of five minutes passes at once."""
+    import huggingface_hub as hf
+
+    def sleep(seconds, really=time.sleep):
+        limits.skipped.value += seconds
+        really(min(seconds, 3))  # Orlop remembers a refusal for two seconds
+
+    with mock.patch("time.sleep", sleep):
+        return [pathlib.Path(hf.hf_hub_download("acme/limited", f"{i}.bin")).read_text() for i in range(4)]
+
+
+def with_a_list_from_the_hub():
+    """A direct download has left a list of files with Xet hashes in the client's cache."""
+    import huggingface_hub as hf
+
+    folder = pathlib.Path(hf.snapshot_download(MODEL, allow_patterns="config.json"))
+    (tree,) = folder.parents[1].glob("trees/*.json")
+    listed = json.loads(tree.read_text())
+    listed["files"]["model.safetensors"]["xet_hash"] = "e" * 64
+    tree.write_text(json.dumps(listed))
+    download = [sys.executable, "-c", f"import huggingface_hub as hf; hf.snapshot_download({MODEL!r})"]
+    error = subprocess.run(download, capture_output=True, text=True).stderr
+    subprocess.run(download, env={**os.environ, "HF_HUB_DISABLE_XET": "1"}, check=True)
+    return error
 
 
 def forked(work, **env):
@@ -131,7 +163,9 @@ def main():
         hub.add(GATED, model, gated=True, readers={TOKEN})
         hub.add(PRIVATE, {"config.json": b"{}"}, private=True, readers={TOKEN})
         hub.add(DATA, {n: bytes.fromhex(d) for n, d in forked(lambda: {n: d.hex() for n, d in make_data().items()}).items()}, "datasets")
-        hub.renamed["tiny-bert"] = MODEL
+        hub.add(KERNEL, {"README.md": b"A kernel."}, "kernels").commit({"build/torch-cpu/__init__.py": b"pass"}, "v1")
+        hub.add("acme/limited", {f"{i}.bin": b"%d" % i for i in range(4)})
+        hub.renamed["tiny-bert"], hub.publishers["acme"] = MODEL, True
         with node.wire() as w:
             w.expect(w.action("PUT", "/v1/cluster", "set-config", {"backend": {"hf": {}}}))
 
@@ -144,6 +178,14 @@ def main():
         compare(forked(use_all, HF_ENDPOINT=f"{node.url}/hf", HUB_IS_UP="1"), direct)
         assert max(hub.transfers.values()) <= 2, hub.transfers  # two repositories have the same files
         print("through Orlop: the same results", flush=True)
+
+        assert "set HF_HUB_DISABLE_XET=1" in forked(with_a_list_from_the_hub, HF_ENDPOINT=f"{node.url}/hf")
+        hub.limits = Limits()
+        hub.limits.use_up("api")
+        hub.limits.use_up("resolvers", seconds=2 * Limits.WINDOW, left=2)  # it is still used up when the other has ended
+        assert forked(lambda: outlast_the_limits(hub.limits), HF_ENDPOINT=f"{node.url}/hf") == ["0", "1", "2", "3"]
+        assert 2 <= hub.limits.refused <= 4, hub.limits.refused
+        print("at the hub's rate limits: the download waits", flush=True)
 
         hub.stop()
         with node.wire() as w:

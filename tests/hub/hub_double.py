@@ -5,11 +5,14 @@ import contextlib
 import hashlib
 import http.server
 import json
+import math
+import multiprocessing
 import os
 import socket
 import subprocess
 import sys
 import threading
+import time
 import urllib.parse
 from dataclasses import dataclass, field
 
@@ -71,6 +74,38 @@ class Repo:
                 "lastModified": "2025-03-01T10:00:00.000Z", "siblings": [{"rfilename": p} for p in self.commits[sha]]}
 
 
+class Limits:
+    """The hub's rate limits for anonymous callers and free accounts (https://huggingface.co/docs/hub/rate-limits)."""
+
+    WINDOW = 300
+    QUOTAS = {("api", False): 500, ("resolvers", False): 3000, ("api", True): 1000, ("resolvers", True): 5000}
+
+    def __init__(self):
+        self.windows, self.refused = {}, 0  # by kind and token: [its end, requests left]
+        self.skipped = multiprocessing.RawValue("d")  # seconds by which a forked client has advanced the hub's clock
+
+    def now(self):
+        return time.monotonic() + self.skipped.value
+
+    def use_up(self, kind, token="", seconds=WINDOW, left=0):
+        """Other programs of the site have used the quota of a window that ends in so many seconds."""
+        self.windows[kind, token] = [self.now() + seconds, left]
+
+    def count(self, path, token):
+        """Returns the headers of a 429, or None."""
+        kind = "resolvers" if "/resolve" in path else "api"
+        quota = self.QUOTAS[kind, bool(token)]
+        if self.windows.get((kind, token), [0])[0] <= self.now():
+            self.use_up(kind, token, left=quota)
+        window = self.windows[kind, token]
+        window[1] -= 1
+        if window[1] >= 0:
+            return None
+        self.refused += 1
+        return {"RateLimit": f'"{kind}";r=0;t={max(math.ceil(window[0] - self.now()), 1)}',
+                "RateLimit-Policy": f'"fixed window";"{kind}";q={quota};w={self.WINDOW}'}
+
+
 class Refusal(Exception):
     pass
 
@@ -115,6 +150,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         hub.requests.append((self.command, url.path, self.token))
         with hub.lock:
             fault = hub.faults.popleft() if hub.faults else hub.fault
+            limited = hub.limits and hub.limits.count(url.path, self.token)
         if fault == "hang":
             hub.stopped.wait()
         elif isinstance(fault, tuple):  # a page that is not the hub's
@@ -123,6 +159,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.reply(fault, b"{}", {"RateLimit": '"api";r=0;t=1'} if fault == 429 else {})
         elif self.token in hub.expired:
             self.reply(401, b"{}", {"X-Error-Message": "Invalid credentials in Authorization header"})
+        elif limited:
+            self.reply(429, b"{}", limited)
         elif self.token in hub.throttled:
             self.reply(429, b"{}", {"RateLimit": '"api";r=0;t=30'})
         else:
@@ -152,7 +190,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def route(self, path):
         api, cached = path.startswith("/api/"), path.startswith("/api/resolve-cache/")
         parts = path.split("/")[1 + api + cached:]
-        kind = parts.pop(0) if api or parts[0] == "datasets" else "models"
+        kind = parts.pop(0) if api or parts[0] in ("datasets", "kernels") else "models"
+        if kind == "organizations":
+            if parts[0] not in self.hub.publishers:
+                return self.reply(404, b"{}")
+            return self.json({"name": parts[0], "trustedKernelPublisher": self.hub.publishers[parts[0]], "isFollowing": bool(self.token)})
         repo, rest = self.find(kind, parts, path)
         if repo is None:
             return
@@ -246,6 +288,8 @@ class Hub:
         self.url, self.cdn_url = (f"http://127.0.0.1:{p}" for p in self.ports)
         self.repos, self.renamed, self.blobs, self.signature = {}, {}, {}, "s"
         self.has_auth_check = True
+        self.limits = None
+        self.publishers = {}  # organizations, and whether their kernels are trusted
         self.origin = self.url  # in the links to further pages
         self.expired, self.throttled = set(), set()  # tokens
         self.fault, self.faults = None, collections.deque()  # a status, (status, page) or "hang": for all requests, or for the next ones

@@ -27,11 +27,12 @@ static struct err *read_body(struct api_req *r, json_t **ret)
 
 /* ---- start ---- */
 
-/* Links to the hub are read through its buckets, which a job cannot add by itself. */
+/* Links to the hub are read through its buckets, which a job cannot add by itself. A link to a kernel is
+ * downloaded directly unless hf://kernels exists. */
 static struct err *add_hub_buckets(struct api_req *r)
 {
-        for (int datasets = 0; datasets <= 1; datasets++) {
-                struct bck b = hub_bck(datasets);
+        for (enum hub_type type = HUB_MODELS; type <= HUB_DATASETS; type++) {
+                struct bck b = hub_bck(type);
                 if (api__cloud_reaches(r, &b) && snapshot_bucket(r->snap, &b) == NULL)
                         TRY(api__cloud_adopt(r, &b));
         }

@@ -13,10 +13,10 @@
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
+#include "base/err_wait.h"
 #include "base/log_limit.h"
 
 #define TOKEN_MAX 8192u
-#define THROTTLED_S 10u
 
 static bool is_enabled(const struct snapshot *s)
 {
@@ -107,6 +107,14 @@ static struct err *serve_auth_check(struct hub_req *q)
         return NULL;
 }
 
+static struct err *serve_publisher(struct hub_req *q)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        q->r->judged = true;
+        TRY(flow_hub_publisher(q->r->node, q->r->bucket, q->url.name.repo, &q->caller, &b));
+        return api_reply_json(q->r, &b);
+}
+
 static hub_handler_fn *const handlers[] = {
         [HUB_INFO] = hub__serve_info,       [HUB_TREE] = hub__serve_tree,        [HUB_PATHS] = hub__serve_paths, [HUB_REFS] = hub__serve_refs,
         [HUB_COMMITS] = hub__serve_commits, [HUB_AUTH_CHECK] = serve_auth_check, [HUB_FILE] = hub__serve_download,
@@ -121,7 +129,9 @@ static struct err *serve_redirected(struct api_req *r)
                 return err_new(ERR_DIRECT_ACCESS, "this URL was not signed by the cluster, or has expired");
         r->user = api__sign_user(r->arena, r->rq->query);
         r->why = ACCESS_BY_NODE;
-        r->bck = hub_bck(str_eq(bucket, STR("datasets")));
+        if (hub_type_of(bucket) == HUB_TYPES)
+                return err_new(ERR_INVALID, "this URL names no bucket of the hub");
+        r->bck = hub_bck(hub_type_of(bucket));
         r->object = name;
         r->op = API_OP_GET;
         TRY(find_bucket(r));
@@ -141,8 +151,9 @@ static struct err *serve(struct hub_req *q)
         TRY(hub_url_parse(r->arena, str_skip(r->rq->path, strlen(HUB_MOUNT)), &q->url));
         bool file = q->url.route == HUB_FILE;
         if (q->url.route == HUB_PATHS ? method != HTTP_POST : method != HTTP_GET && method != HTTP_HEAD)
-                return err_new(ERR_NOT_IMPLEMENTED, "Orlop serves only downloads of models and data sets; send this request to the hub itself");
-        r->bck = hub_bck(q->url.datasets);
+                return err_new(ERR_NOT_IMPLEMENTED, HUB_ONLY_DOWNLOADS);
+        r->bck = hub_bck(q->url.type);
+        TRY(flow_hub_check_level(r->snap, &r->bck));
         r->object = str_printf(r->arena, STR_FMT "/" STR_FMT, STR_ARG(q->url.name.repo), STR_ARG(file ? q->url.name.path : STR("")));
         if (r->object.p == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -153,6 +164,8 @@ static struct err *serve(struct hub_req *q)
                 TRY(api__rate_check(r));
                 api__count_asked(r);
         }
+        if (q->url.route == HUB_PUBLISHER)
+                return serve_publisher(q);
         q->missing = "RevisionNotFound";
         TRY(flow_hub_open(r->node, r->bucket, q->url.name.repo, &q->caller, &q->repo));
         r->judged = true;
@@ -187,7 +200,7 @@ static void reply_error(struct hub_req *q, const struct err *e)
         struct api_req *r = q->r;
         int status = api_error_row(e->code)->status;
         const char *code = error_code(q, e->code, &status);
-        unsigned retry_s = r->retry_s > 0 ? r->retry_s : THROTTLED_S;
+        unsigned retry_s = r->retry_s > 0 ? r->retry_s : err_wait_s(e) > 0 ? err_wait_s(e) : HUB_THROTTLED_S;
         bool close = r->rs->close;
         char message[1024];
         struct json_w w;

@@ -4,6 +4,8 @@
  * token is decided again for each redirect. */
 #include "backend/hf/hf.h"
 
+#include "base/err_wait.h"
+#include "net/http_url.h"
 #include "os/clock.h"
 
 #define PUBLIC_HUB "https://huggingface.co"
@@ -83,7 +85,7 @@ struct str hf_file_url(const struct hf *h, const struct bucket *b, struct str re
         struct str coded = str_percent_encode(a, at, true);
         if (coded.p == NULL)
                 return coded;
-        return str_printf(a, STR_FMT "/%s" STR_FMT "/resolve/" STR_FMT, STR_ARG(h->url), strcmp(b->bck.name, "datasets") == 0 ? "datasets/" : "",
+        return str_printf(a, STR_FMT "/%s" STR_FMT "/resolve/" STR_FMT, STR_ARG(h->url), hub_file_prefix(str_of(b->bck.name)),
                           STR_ARG(repo), STR_ARG(coded));
 }
 
@@ -91,20 +93,20 @@ struct str hf_file_url(const struct hf *h, const struct bucket *b, struct str re
 
 static struct err *follow(const struct http_reply *r, const struct cloud_try *from, struct arena *a, struct str *ret_url)
 {
-        struct str to = http_reply_header(r, STR("Location")), rest = from->path, folder = str_cut(&rest, '?');
-        const char *scheme = from->at.tls ? "https" : "http";
-        while (folder.n > 0 && (str_starts(to, STR("/")) || folder.p[folder.n - 1] != '/'))
-                folder.n--;
+        struct str to = http_reply_header(r, STR("Location"));
         if (to.n == 0)
                 return err_new(ERR_UNAVAILABLE, "the hub sent a redirect without a Location");
-        struct str host = backend__host(a, &from->at);
-        if (str_starts(to, STR("http://")) || str_starts(to, STR("https://")))
-                *ret_url = str_arena(a, to);
-        else if (str_starts(to, STR("//")))
-                *ret_url = str_printf(a, "%s:" STR_FMT, scheme, STR_ARG(to));
-        else
-                *ret_url = str_printf(a, "%s://" STR_FMT STR_FMT STR_FMT, scheme, STR_ARG(host), STR_ARG(folder), STR_ARG(to));
-        return ret_url->p != NULL && host.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        struct err *e = http_url_resolve(a, &from->at, from->path, to, ret_url);
+        return err_code(e) == ERR_INVALID ? err_recode(e, ERR_UNAVAILABLE, "the hub sent an invalid URL") : e;
+}
+
+/* The seconds until the rate limit ends, or 0 if the response does not say. */
+static uint64_t wait_of(const struct http_reply *r)
+{
+        uint64_t seconds = hf_reset_seconds(http_reply_header(r, STR("RateLimit")));
+        if (seconds == 0 && !str_u64(http_reply_header(r, STR("Retry-After")), &seconds))
+                return 0;
+        return seconds;
 }
 
 static enum err_code code_of(int status, struct str code)
@@ -124,22 +126,23 @@ static struct err *refusal(struct hf_call *c, const struct http_reply *r, bool b
         struct str code = http_reply_header(r, STR("X-Error-Code")), message = http_reply_header(r, STR("X-Error-Message"));
         int status = http_reply_status(r);
         *ret_again = cloud_patience(r);
-        if (status == 429 && ret_again->after_ns == 0)
-                ret_again->after_ns = (int64_t)MIN(hf_reset_seconds(http_reply_header(r, STR("RateLimit"))), (uint64_t)PAUSE_MAX_S) * NS_PER_SEC;
-        if (!c->patient && ret_again->after_ns > SHORT_PAUSE_NS)
+        uint64_t wait_s = status == 429 ? wait_of(r) : 0;
+        if (wait_s > 0)
+                ret_again->after_ns = (int64_t)MIN(wait_s, (uint64_t)PAUSE_MAX_S) * NS_PER_SEC;
+        if (wait_s > PAUSE_MAX_S || (!c->patient && ret_again->after_ns > SHORT_PAUSE_NS)) /* the caller waits */
                 ret_again->again = false;
         c->coded = code.n > 0;
         c->foreign = !c->coded && message.n == 0 && str_starts(http_reply_header(r, STR("Content-Type")), STR("text/"));
         if (!by_hub) { /* it says nothing about the repository; a signed URL may have expired */
                 ret_again->again |= status == 403;
-                return err_new(status == 429 ? ERR_RATE_LIMIT : ERR_UNAVAILABLE, "the hub's file server responded with %d", status);
+                return err_with_wait(err_new(status == 429 ? ERR_RATE_LIMIT : ERR_UNAVAILABLE, "the hub's file server responded with %d", status), wait_s);
         }
         c->no_entry = str_eq(code, STR("EntryNotFound"));
         c->bad_token |= status == 401 && c->token.n > 0 && !c->coded && !c->foreign && !c->tests_token;
         if (c->token.n > 0 && str_find_str(message, c->token) >= 0)
                 message = STR("");
-        return err_new(code_of(status, code), "the hub responded with %d%s" STR_FMT "%s" STR_FMT, status, code.n > 0 ? " " : "", STR_ARG(code),
-                       message.n > 0 ? ": " : "", STR_ARG(message));
+        return err_with_wait(err_new(code_of(status, code), "the hub responded with %d%s" STR_FMT "%s" STR_FMT, status, code.n > 0 ? " " : "",
+                                     STR_ARG(code), message.n > 0 ? ": " : "", STR_ARG(message)), wait_s);
 }
 
 struct err *hf_explain(const struct hf_call *c, struct err *e)
@@ -210,11 +213,13 @@ static struct err *send_briefly(const struct cloud_call *call, struct hf_call *c
 {
         struct cloud_again again = { .again = false };
         struct hf *h = c->be->hf;
-        if (clock_mono_ns() < atomic_load(&h->quiet_ns) || (c->token.n == 0 && clock_mono_ns() < atomic_load(&h->anonymous_quiet_ns)))
+        if (clock_mono_ns() < atomic_load(&h->quiet_ns))
                 return err_new(ERR_UNAVAILABLE, "the hub has failed a moment ago");
+        if (c->token.n == 0 && clock_mono_ns() < atomic_load(&h->anonymous_quiet_ns))
+                return err_new(ERR_RATE_LIMIT, "the hub has throttled requests without a token a moment ago");
         struct err *e = try_once(call, c, a, &again, ret);
         /* A caller whose own token is throttled must not keep all others from being checked. */
-        bool personal = again.throttled && c->token.n > 0 && !str_eq(c->token, h->token);
+        bool personal = err_code(e) == ERR_RATE_LIMIT && c->token.n > 0 && !str_eq(c->token, h->token);
         _Atomic int64_t *quiet = err_code(e) == ERR_RATE_LIMIT && c->token.n == 0 ? &h->anonymous_quiet_ns : &h->quiet_ns;
         if (!personal && (err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_RATE_LIMIT))
                 atomic_store(quiet, clock_mono_ns() + MAX(QUIET_NS, again.after_ns));

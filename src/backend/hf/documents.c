@@ -1,6 +1,8 @@
 /* backend/hf/documents.c: what the hub says about a repository: who may read it, its revisions and their files. */
 #include "backend/hf/hf.h"
 
+#include "base/err_wait.h"
+
 #define PAGES_MAX 1000u
 
 static struct str api_url(const struct hf_call *c, struct str repo, const char *route, struct str rest, struct arena *a)
@@ -84,17 +86,56 @@ static bool says_ok(const struct hf_call *c, struct http_reply *r)
         return e == NULL && c->final.n == 0 && str_eq(str_trim(buf_str(&body)), STR("OK"));
 }
 
-static struct err *get_access(struct hf_call *c, struct str repo, struct arena *a)
+static struct err *check_access(struct hf_call *c, struct str repo, struct arena *a)
 {
         AUTO_REPLY struct http_reply *r = NULL;
-        c->tests_token = true;
         c->url = api_url(c, repo, "/auth-check", STR(""), a);
         struct err *e = hf_send(c, a, &r);
         if (e == NULL ? !says_ok(c, r) : (e->code == ERR_NOT_FOUND || e->code == ERR_FORBIDDEN) && !c->coded) {
                 err_free(e);
                 e = probe_access(c, repo, a);
         }
+        return e;
+}
+
+/* The hub's own client does not use auth-check for kernels, so only a gated kernel relies on that route. */
+static struct err *get_access(struct hf_call *c, struct str repo, struct arena *a)
+{
+        bool is_kernel = hub_type_of(str_of(c->bucket->bck.name)) == HUB_KERNELS;
+        c->tests_token = true;
+        struct err *e = is_kernel ? probe_access(c, repo, a) : check_access(c, repo, a);
+        if (is_kernel && err_code(e) == ERR_FORBIDDEN && !c->coded) {
+                err_free(e);
+                c->method = "GET";
+                e = check_access(c, repo, a);
+        }
         return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_UNAUTHORIZED, "no such repository") : e;
+}
+
+/* Takes the rate limit that an anonymous check has met, and asks with this node's token instead. That token may read more than
+ * the public, so only a description that says "neither private nor gated" permits the access. A private repository gets the same
+ * error as a missing one. */
+static struct err *check_public(const struct hf_call *anonymous, struct str repo, struct arena *a, struct err *limit)
+{
+        AUTO_JSON json_t *info = NULL;
+        struct hf_call c = { .be = anonymous->be, .bucket = anonymous->bucket, .method = "GET", .token = anonymous->be->hf->token,
+                             .brief = anonymous->brief, .tests_token = true };
+        struct str next;
+        c.url = api_url(&c, repo, "", STR(""), a);
+        struct err *e = get_json(&c, a, &info, &next);
+        if (err_wait_s(e) > 0 && err_wait_s(e) < err_wait_s(limit)) {
+                err_free(limit);
+                return e;
+        }
+        const json_t *private = json_object_get(info, "private"), *gated = json_object_get(info, "gated");
+        bool is_hidden = (err_code(e) == ERR_UNAUTHORIZED && c.coded) || json_is_true(private);
+        err_free(e);
+        if (!is_hidden && (!json_is_false(private) || gated == NULL))
+                return limit;
+        err_free(limit);
+        if (is_hidden)
+                return err_new(ERR_UNAUTHORIZED, "the repository does not exist, or it requires a token");
+        return json_is_false(gated) ? NULL : err_new(ERR_FORBIDDEN, "the repository is gated, and requires a token");
 }
 
 /* ---- documents ---- */
@@ -168,6 +209,26 @@ static struct err *get_api(struct hf_call *c, const struct hub_request *rq, stru
         return buf_err(ret);
 }
 
+/* All callers share the document, so it omits what may depend on the token. */
+static struct err *get_publisher(struct hf_call *c, const struct hub_request *rq, struct arena *a, struct buf *ret)
+{
+        static const char *const kept[] = { "name", "fullname", "avatarUrl", "trustedKernelPublisher" };
+        AUTO_JSON json_t *all = NULL;
+        struct json_w w;
+        struct str next;
+        c->url = str_printf(a, STR_FMT "/api/organizations/" STR_FMT "/overview", STR_ARG(c->be->hf->url), STR_ARG(rq->repo));
+        TRY(get_json(c, a, &all, &next));
+        if (!json_is_object(all))
+                return err_new(ERR_MALFORMED, "the description of an organization is not an object");
+        jw_init(&w, ret, false);
+        jw_object(&w, NULL);
+        for (size_t i = 0; i < ARRAY_LEN(kept); i++)
+                if (json_object_get(all, kept[i]) != NULL)
+                        jw_json(&w, kept[i], json_object_get(all, kept[i]));
+        jw_object_end(&w);
+        return buf_err(ret);
+}
+
 struct err *backend_hub_get(struct backends *be, const struct bucket *b, const struct hub_request *rq, struct buf *ret)
 {
         AUTO_ARENA struct arena a;
@@ -179,6 +240,9 @@ struct err *backend_hub_get(struct backends *be, const struct bucket *b, const s
                         rq->kind == HUB_KIND_REVISION ? get_revision(&c, rq, &a, ret) :
                         rq->kind == HUB_KIND_TREE     ? get_tree(&c, rq, &a, ret) :
                         rq->kind == HUB_KIND_FILE     ? get_file(&c, rq, &a, ret) :
-                                                        get_api(&c, rq, &a, ret);
+                        rq->kind == HUB_KIND_API      ? get_api(&c, rq, &a, ret) :
+                                                        get_publisher(&c, rq, &a, ret);
+        if (rq->kind == HUB_KIND_ACCESS && err_code(e) == ERR_RATE_LIMIT && rq->token.n == 0 && be->hf->token.n > 0)
+                return check_public(&c, rq->repo, &a, e);
         return hf_explain(&c, e);
 }

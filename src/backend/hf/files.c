@@ -199,27 +199,30 @@ static struct err *get(struct backends *be, const struct bucket *b, struct str n
 
 static struct err *bucket_head(struct backends *be, const struct bucket *b, struct arena *a, struct str *ret_region)
 {
-        struct bck models = hub_bck(false), datasets = hub_bck(true);
         char text[192];
         (void)be;
         (void)a;
         *ret_region = STR("");
-        if (bck_eq(&b->bck, &models) || bck_eq(&b->bck, &datasets))
-                return NULL;
-        return err_new(ERR_REMOTE_BUCKET_NOT_FOUND, "remote bucket \"%s\" does not exist: write hf://models/ORG/REPO or hf://datasets/ORG/REPO",
+        for (enum hub_type type = HUB_MODELS; type < HUB_TYPES; type++) {
+                struct bck known = hub_bck(type);
+                if (bck_eq(&b->bck, &known))
+                        return NULL;
+        }
+        return err_new(ERR_REMOTE_BUCKET_NOT_FOUND, "remote bucket \"%s\" does not exist: write hf://models/ORG/REPO, hf://datasets/ORG/REPO or hf://kernels/ORG/REPO",
                        bck_text(&b->bck, text));
 }
 
 static struct err *bucket_names(struct backends *be, const struct bck *of, struct arena *a, struct str **ret, unsigned *ret_n)
 {
-        struct str *names = arena_alloc(a, 2 * sizeof(*names));
+        struct str *names = arena_alloc(a, HUB_TYPES * sizeof(*names));
         (void)be;
         if (names == NULL)
                 return err_static(ERR_NO_MEMORY);
         names[0] = STR("datasets");
-        names[1] = STR("models");
+        names[1] = STR("kernels");
+        names[2] = STR("models");
         *ret = names;
-        *ret_n = of->ns_name[0] == '\0' ? 2 : 0;
+        *ret_n = of->ns_name[0] == '\0' ? HUB_TYPES : 0;
         return NULL;
 }
 

@@ -10,7 +10,7 @@
 static void test_default_endpoint(void **state)
 {
         AUTO_ARENA struct arena a;
-        struct bucket b = { .bck = hub_bck(true) };
+        struct bucket b = { .bck = hub_bck(HUB_DATASETS) };
         struct hf *h = NULL;
         (void)state;
         arena_init(&a, 256, 0);

@@ -16,6 +16,7 @@
 
 #include "backend/archived.h"
 #include "backend/hub.h"
+#include "base/err_wait.h"
 #include "flow/cloud/blob.h"
 #include "flow/cloud/cache.h"
 #include "flow/cloud/copy.h"
@@ -85,6 +86,7 @@ struct flow_arrival {
         bool uncached;             /* all data has arrived intact, but the copy was not stored */
         enum err_code code;
         bool archived; /* that is the cause of the failure */
+        unsigned wait_s;
         char text[256];
 
         struct str name;
@@ -469,6 +471,7 @@ static void land(struct flow_arrival *v, const struct err *e)
         LOCK_SCOPE(&v->lock);
         v->state = ENDED;
         v->code = err_code(e);
+        v->wait_s = err_wait_s(e);
         v->archived = backend_is_archived(e);
         if (e != NULL)
                 err_text(e, v->text, sizeof(v->text));
@@ -481,7 +484,7 @@ static struct err *outcome(const struct flow_arrival *v)
 {
         if (v->archived)
                 return backend_archived_error(v->text);
-        return v->code != ERR_NONE ? err_new(v->code, "%s", v->text) : NULL;
+        return v->code != ERR_NONE ? err_with_wait(err_new(v->code, "%s", v->text), v->wait_s) : NULL;
 }
 
 /* Takes e, the result of a reader's wait. Other nodes know NO_SPACE as the request to read from the cloud. */

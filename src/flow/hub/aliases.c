@@ -9,7 +9,11 @@ static struct err *look_up(struct node *n, const struct bucket *b, struct str na
         struct hub_name parts;
         if (!hub_name_parse(a, name, &parts) || parts.path.n == 0)
                 return flow__object_err(err_static(ERR_NOT_FOUND), b, name);
-        struct err *e = flow_hub_look_up(n, b, &parts, &(struct hub_caller){ .trusted = true, .latest = latest }, ret, ret_file);
+        struct err *e;
+        do {
+                flow_hub_close(ret);
+                e = flow_hub_look_up(n, b, &parts, &(struct hub_caller){ .trusted = true, .latest = latest }, ret, ret_file);
+        } while (flow_hub_job_waits(&e));
         if (err_code(e) == ERR_NOT_FOUND && ret->tree != NULL)
                 return flow__object_err(e, b, name);
         return hub__native_err(e, b, parts.repo);
@@ -21,7 +25,11 @@ static struct err *open_file(struct node *n, const struct bucket *b, struct str 
         AUTO_HUB_REPO struct hub_repo r = { .node = NULL };
         const struct hub_entry *file = NULL;
         TRY(look_up(n, b, name, false, a, &r, &file));
-        return flow__object_err(flow_hub_open_file(&r, file, how, a, ret, NULL), b, name);
+        struct err *e;
+        do
+                e = flow_hub_open_file(&r, file, how, a, ret, NULL);
+        while (flow_hub_job_waits(&e));
+        return flow__object_err(e, b, name);
 }
 
 static struct err *head(struct node *n, const struct bucket *b, struct str name, enum alias_head what, struct arena *a, struct obj_meta *ret)

@@ -7,6 +7,7 @@
  *   POST /data/hub/document?bid&name=REPO&kind&what&age&brief&offline&pinned, with the seed → a document as it is stored */
 #include "flow/hub/priv.h"
 
+#include "base/err_wait.h"
 #include "base/log_limit.h"
 #include "flow/cloud/fill.h"
 #include "flow/cloud/copy.h"
@@ -62,7 +63,7 @@ bool hub__again(int64_t *deadline, struct err **e)
 static struct str name_of(const struct hub_request *rq, struct arena *a)
 {
         static const char *const kinds[] = { [HUB_KIND_ACCESS] = "@access/", [HUB_KIND_REVISION] = HUB_REVISIONS, [HUB_KIND_TREE] = "@tree/",
-                                             [HUB_KIND_API] = "@api/", [HUB_KIND_FILE] = "@file/" };
+                                             [HUB_KIND_API] = "@api/", [HUB_KIND_FILE] = "@file/", [HUB_KIND_PUBLISHER] = "@organization/" };
         struct str what = rq->kind == HUB_KIND_ACCESS ? rq->token : rq->what;
         char hex[CKSUM_HEX_MAX];
         if (rq->kind == HUB_KIND_ACCESS || rq->kind == HUB_KIND_API || rq->kind == HUB_KIND_FILE) {
@@ -144,7 +145,7 @@ static struct err *use(struct hub_document *d, struct hub_document **ret)
                 *ret = d;
                 return NULL;
         }
-        struct err *e = err_new(d->code, "%s", d->text);
+        struct err *e = err_with_wait(err_new(d->code, "%s", d->text), d->wait_s);
         hub__document_unref(d);
         return e;
 }
@@ -161,6 +162,7 @@ static void remember_error(struct node *n, const struct bucket *b, struct str na
         AUTO_ERR struct err *full = hub__document_new(HUB_KIND_ACCESS, 0, &none, &d);
         if (full == NULL) {
                 d->code = e->code;
+                d->wait_s = err_wait_s(e);
                 d->until_ns = e->code == ERR_TOO_LARGE ? HUB_FOREVER : moment_end(ask);
                 err_text(e, d->text, sizeof(d->text));
         }

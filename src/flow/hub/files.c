@@ -420,7 +420,7 @@ struct err *hub__file_fetch(const struct hub_repo *r, const struct hub_entry *fi
         struct err *e;
         do
                 e = fetch_once(r, file, o);
-        while (hub__again(&deadline, &e));
+        while (flow_hub_job_waits(&e) || hub__again(&deadline, &e));
         return e;
 }
 

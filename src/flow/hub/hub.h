@@ -1,4 +1,4 @@
-/* flow/hub/hub.h: the repositories of a model hub, cached in the buckets hf://models and hf://datasets
+/* flow/hub/hub.h: the repositories of a model hub, cached in the buckets hf://models, hf://datasets and hf://kernels
  * (docs/design/clouds.md).
  *
  * A caller opens a repository, which decides their access, selects a revision, and finds files in its tree. A file is an
@@ -39,6 +39,8 @@ struct hub_repo {
         size_t n;
         struct hub_document *revision, *tree; /* inside */
 };
+/* NOT_IMPLEMENTED: the bucket is hf://kernels, and nodes of the previous release would take it for hf://models. */
+MUST_CHECK struct err *flow_hub_check_level(const struct snapshot *s, const struct bck *b);
 /* Decides the caller's access. All arguments are borrowed. *ret is to be closed even after an error. UNAUTHORIZED, FORBIDDEN. */
 MUST_CHECK struct err *flow_hub_open(struct node *n, const struct bucket *b, struct str repo, const struct hub_caller *caller, struct hub_repo *ret);
 /* Selects a branch, a tag or a commit; once. NOT_FOUND. */
@@ -62,6 +64,13 @@ MUST_CHECK struct err *flow_hub_cached_refs(const struct hub_repo *r, void (*vis
 /* All-zero is fine. */
 void flow_hub_close(struct hub_repo *r);
 #define AUTO_HUB_REPO __attribute__((cleanup(flow_hub_close)))
+
+/* Appends the JSON that says whether the hub trusts an organization's kernels. Everybody may read it. */
+MUST_CHECK struct err *flow_hub_publisher(struct node *n, const struct bucket *b, struct str organization, const struct hub_caller *caller,
+                                          struct buf *ret);
+/* On a job's thread, waits until the hub's rate limit in *e has ended. True: *e is freed and cleared, and the step is to be
+ * repeated. A client is told the time instead (base/err_wait.h). */
+bool flow_hub_job_waits(struct err **e);
 
 /* Where a file is read. */
 struct hub_place {

@@ -244,7 +244,10 @@ struct err *hub__list(struct node *n, const struct bucket *b, const struct flow_
         struct listing l = { .node = n, .bucket = b, .o = o, .visit = visit, .arg = arg, .cached = cached, .last = BUF_INIT };
         arena_init(&l.arena, 4096, ARENA_MAX);
         buf_adds(&l.last, o->start_after);
-        struct err *e = list_all(&l);
+        struct err *e;
+        do /* the hub is asked before the first entry is visited */
+                e = list_all(&l);
+        while (flow_hub_job_waits(&e));
         e = err_first(e, buf_err(&l.last));
         *ret_more = l.stopped;
         *ret_last = e == NULL && l.stopped ? str_arena(a, buf_str(&l.last)) : STR_NONE;

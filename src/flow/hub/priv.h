@@ -26,6 +26,7 @@ struct hub_document {
         struct hub_entry *entries; /* HUB_KIND_TREE, HUB_KIND_FILE */
         size_t n;
         enum err_code code; /* not ERR_NONE: there is no document, for this reason */
+        unsigned wait_s;    /* that error's err_wait_s() */
         char text[256];
 };
 /* Takes the body's memory. MALFORMED. */

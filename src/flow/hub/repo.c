@@ -1,7 +1,10 @@
 /* flow/hub/repo.c: who may read a repository, and its revisions and trees. */
 #include "flow/hub/priv.h"
 
+#include "base/err_wait.h"
+#include "flow/own/cause.h"
 #include "meta/validation.h"
+#include "os/backoff.h"
 #include "os/date.h"
 
 #define CLOCK_SKEW_NS (2 * NS_PER_SEC)
@@ -112,9 +115,18 @@ static struct err *permit_again(struct hub_repo *r)
         return err_new(ERR_UNAVAILABLE, "the hub does not confirm that " STR_FMT " is still public; send a token", STR_ARG(r->id));
 }
 
+struct err *flow_hub_check_level(const struct snapshot *s, const struct bck *b)
+{
+        if (s->feature_level >= FEATURE_LEVEL_14 || hub_type_of(str_of(b->name)) != HUB_KERNELS)
+                return NULL;
+        return err_new(ERR_NOT_IMPLEMENTED, "the hub's kernels require a finished upgrade: run `orlop cluster upgrade finish`");
+}
+
 struct err *flow_hub_open(struct node *n, const struct bucket *b, struct str repo, const struct hub_caller *caller, struct hub_repo *ret)
 {
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         *ret = (struct hub_repo){ .node = n, .bucket = b, .caller = *caller, .name = repo };
+        TRY(flow_hub_check_level(s, &b->bck));
         return permit(ret, repo);
 }
 
@@ -260,6 +272,28 @@ struct err *flow_hub_api(struct hub_repo *r, struct str rest, bool brief, struct
         TRY(get_document(r, &ask, &d));
         buf_adds(ret, buf_str(&d->body));
         return buf_err(ret);
+}
+
+struct err *flow_hub_publisher(struct node *n, const struct bucket *b, struct str organization, const struct hub_caller *caller,
+                               struct buf *ret)
+{
+        AUTO_DOCUMENT struct hub_document *d = NULL;
+        struct str token = caller->token.n > 0 ? caller->token : backend_hub_token(n->backends);
+        const struct hub_repo r = { .node = n, .bucket = b, .caller = *caller, .token = token };
+        struct hub_ask ask = ask_for(&r, HUB_KIND_PUBLISHER, organization, STR("overview"));
+        TRY(hub__document(n, b, &ask, &d));
+        buf_adds(ret, buf_str(&d->body));
+        return buf_err(ret);
+}
+
+bool flow_hub_job_waits(struct err **e)
+{
+        struct change_cause cause = flow_cause();
+        if (err_code(*e) != ERR_RATE_LIMIT || cause.stopped == NULL || cause.client != NULL)
+                return false;
+        struct backoff pause = { .first_ns = (int64_t)(err_wait_s(*e) > 0 ? err_wait_s(*e) + 1 : HUB_THROTTLED_S) * NS_PER_SEC,
+                                 .cancelled = cause.stopped, .arg = cause.stopped_arg };
+        return backoff_retry(&pause, e);
 }
 
 void flow_hub_close(struct hub_repo *r)

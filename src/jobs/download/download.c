@@ -341,7 +341,7 @@ static const struct bucket *hub_of(struct fetch *f, const struct snapshot *snap,
         AUTO_ERR struct err *other = hub_url_parse(&f->arena, path, ret);
         if (other != NULL || ret->route != HUB_FILE)
                 return NULL;
-        struct bck name = hub_bck(ret->datasets);
+        struct bck name = hub_bck(ret->type);
         return snapshot_bucket(snap, &name);
 }
 
@@ -381,7 +381,7 @@ static struct err *fetch_once(struct fetch *f, unsigned tries, enum download_out
         f->again = false;
         TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
         TRY(job__check_unwritten(f->d->job, b, f->link->name, NULL));
-        struct hub_url url = { .datasets = false };
+        struct hub_url url = { .type = HUB_MODELS };
         const struct bucket *hub = hub_of(f, snap, &url);
         return hub != NULL ? fetch_from_hub(f, hub, &url.name, ret) : fetch_link(f, tries, ret);
 }
