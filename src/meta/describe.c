@@ -83,7 +83,7 @@ static const struct row rows[] = {
              "What a sort does with a record that is not in its key map."),
         UNUSED_KEY("distributed_sort.", TUNING),
         USED("downloader.timeout",
-             "Time limit for downloading one link, unless the request sets its own."),
+             "The longest time that the download of an object waits for new data."),
         USED("redundancy", "Copies of each object on different targets, from 1 to 8, or D+P such "
                            "as 4+2 for erasure coding. A change starts a rebalance."),
         USED("durability", "durable (default): sync before acknowledging a write. fast: a power "

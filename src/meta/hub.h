@@ -36,7 +36,7 @@ enum hub_type { HUB_MODELS, HUB_DATASETS, HUB_KERNELS, HUB_TYPES };
 struct bck hub_bck(enum hub_type type);
 /* The type whose bucket has this name, or HUB_TYPES. */
 enum hub_type hub_type_of(struct str bucket);
-/* What precedes the repository in the URL of a file of this bucket, such as "datasets/". */
+/* The text before the repository in the URL of a file of this bucket, such as "datasets/". */
 const char *hub_file_prefix(struct str bucket);
 
 /* "ORG/REPO", or "REPO" alone. */

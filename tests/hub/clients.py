@@ -182,7 +182,7 @@ def main():
         assert "set HF_HUB_DISABLE_XET=1" in forked(with_a_list_from_the_hub, HF_ENDPOINT=f"{node.url}/hf")
         hub.limits = Limits()
         hub.limits.use_up("api")
-        hub.limits.use_up("resolvers", seconds=2 * Limits.WINDOW, left=2)  # it is still used up when the other has ended
+        hub.limits.use_up("resolvers", seconds=2 * Limits.WINDOW, left=2)  # this window outlasts the other
         assert forked(lambda: outlast_the_limits(hub.limits), HF_ENDPOINT=f"{node.url}/hf") == ["0", "1", "2", "3"]
         assert 2 <= hub.limits.refused <= 4, hub.limits.refused
         print("at the hub's rate limits: the download waits", flush=True)

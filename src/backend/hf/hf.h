@@ -42,7 +42,7 @@ struct hf_call {
         struct str head;   /* further header lines */
         bool brief;        /* as in struct hub_request */
         bool once;         /* one try */
-        bool patient;      /* it waits up to 30 s for a hub that throttles, instead of 2 s */
+        bool patient;      /* the call waits up to 30 s for a hub that throttles, instead of 2 s */
         bool tests_token;  /* otherwise it is repeated without a token that the hub rejects */
         bool needs_size;   /* a HEAD follows redirects until it has the file's size */
         bool bad_token;    /* out: the hub has rejected the token itself */

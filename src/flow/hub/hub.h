@@ -68,7 +68,7 @@ void flow_hub_close(struct hub_repo *r);
 /* Appends the JSON that says whether the hub trusts an organization's kernels. Everybody may read it. */
 MUST_CHECK struct err *flow_hub_publisher(struct node *n, const struct bucket *b, struct str organization, const struct hub_caller *caller,
                                           struct buf *ret);
-/* On a job's thread, waits until the hub's rate limit in *e has ended. True: *e is freed and cleared, and the step is to be
+/* On a job's thread, waits until the hub's rate limit in *e has expired. True: *e is freed and cleared, and the step is to be
  * repeated. A client is told the time instead (base/err_wait.h). */
 bool flow_hub_job_waits(struct err **e);
 

@@ -245,7 +245,7 @@ struct err *hub__list(struct node *n, const struct bucket *b, const struct flow_
         arena_init(&l.arena, 4096, ARENA_MAX);
         buf_adds(&l.last, o->start_after);
         struct err *e;
-        do /* the hub is asked before the first entry is visited */
+        do /* all requests to the hub precede the first visit */
                 e = list_all(&l);
         while (flow_hub_job_waits(&e));
         e = err_first(e, buf_err(&l.last));

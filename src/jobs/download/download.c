@@ -1,12 +1,12 @@
 /* jobs/download/download.c: a download as one target runs it. See download.h.
  *
- * Happy path: for each link whose object this target owns, by several threads: ask the server, follow its redirects, compare what it says of the content with
- * what was kept when the object was stored, and unless they agree write the body as it comes. Every address is judged before it is called
- * (os/egress.h), that of a redirect too.
+ * Several threads take the links whose objects this target owns. Each opens its link (web.h), compares what the server says with
+ * what was stored with the object, and writes the data as it arrives unless the two agree. Every address is checked before it is
+ * contacted (os/egress.h), also that of a redirect.
  *
  * A download from the bucket's own cloud caches what is missing or stale. Each target pages through the listing for the names that it owns.
  *
- * Failure: what may be better in a moment is tried ten times; an object that can not be had is noted and the others go on. */
+ * An object that fails is reported, and the others continue. */
 #define LOG_FOLDER "jobs"
 #include "jobs/download/download.h"
 
@@ -16,21 +16,19 @@
 #include "jobs/core/attempt.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
+#include "jobs/download/web.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 #include "os/random.h"
 
 #define THREADS_AUTO 4
 #define PIECE ((size_t)256 * 1024)
-#define HOPS_MAX 10
-#define TRIES 10
-#define PAUSE_NS (100 * NS_PER_MS) /* before the second try; half as long again before each further one */
-#define SILENCE_NS (15 * NS_PER_SEC)
 #define ARGS_MAX ((size_t)512 << 10) /* bytes of a request: it is kept in the cluster's state */
 #define RUNNING_MAX 16u
 #define PAGE 1000u /* names of a cloud that are listed, then fetched */
 /* What the server said of the content; goes when the content is written anew. */
 #define SEEN (CUSTOM_CONTENT "web")
+#define CODING "content-encoding" /* the key under which the S3 API stores that header */
 
 struct download {
         struct job *job;
@@ -42,7 +40,7 @@ struct download {
         atomic_uint threads;
         struct download_info *info;
         struct http_client *client;
-        int64_t timeout_ns, begun_ns;
+        int64_t stall_ns, begun_ns; /* stall_ns: downloader.timeout */
         _Atomic int64_t bytes; /* of all objects, for the limit */
 };
 /* One object. */
@@ -52,89 +50,25 @@ struct fetch {
         struct arena arena;
         unsigned thread;
         char *piece;
-        bool again; /* the error may pass */
 };
 
-/* What a link leads to: a server's response, or a file from the cache of a hub. */
+/* The data of a link: a server's file, or a file from the cache of a hub. */
 struct body {
-        struct http_reply *reply;
+        struct web_version version;
+        struct web_file *web;
         struct flow_object file;
         uint64_t at;
-        int64_t length; /* -1: unknown */
-        struct str tag, date;
 };
 
 static struct err *body_read(struct body *r, char *p, size_t n, size_t *ret_n)
 {
-        if (r->reply != NULL)
-                return http_reply_read(r->reply, p, n, ret_n);
+        if (r->web != NULL)
+                return web_read(r->web, p, n, ret_n);
         *ret_n = (size_t)MIN((uint64_t)n, r->file.meta.size - r->at);
         if (*ret_n > 0)
                 TRY(flow_object_read(&r->file, r->at, p, *ret_n));
         r->at += *ret_n;
         return NULL;
-}
-
-/* ---- asking ---- */
-
-/* Statuses that another try does not change. Wire. */
-static bool is_final(int status)
-{
-        static const int list[] = { 400, 401, 402, 403, 404, 405, 406, 407, 410 };
-        for (size_t i = 0; i < ARRAY_LEN(list); i++)
-                if (status == list[i])
-                        return true;
-        return false;
-}
-
-static struct err *next_url(struct fetch *f, const struct http_reply *r, const struct http_endpoint *at, struct str target, struct str *ret)
-{
-        struct str to = http_reply_header(r, STR("Location"));
-        const char *scheme = at->tls ? "https" : "http", *open = str_find(at->host, ':') >= 0 ? "[" : "", *close = open[0] ? "]" : "";
-        if (to.n == 0)
-                return err_new(ERR_MALFORMED, "a redirect without an address");
-        if (str_find_str(to, STR("://")) >= 0) {
-                *ret = str_arena(&f->arena, to);
-        } else if (str_starts(to, STR("//"))) {
-                *ret = str_printf(&f->arena, "%s:" STR_FMT, scheme, STR_ARG(to));
-        } else {
-                size_t n = 0; /* of the path that a relative address continues */
-                for (size_t i = 0; i < target.n && target.p[i] != '?'; i++)
-                        n = target.p[i] == '/' ? i + 1 : n;
-                *ret = str_printf(&f->arena, "%s://%s" STR_FMT "%s:%u%.*s" STR_FMT, scheme, open, STR_ARG(at->host), close, at->port,
-                                  str_starts(to, STR("/")) ? 0 : (int)n, target.p, STR_ARG(to));
-        }
-        return ret->p ? NULL : err_static(ERR_NO_MEMORY);
-}
-
-/* The answer that has the content. */
-static struct err *ask(struct fetch *f, unsigned tries, struct http_reply **ret)
-{
-        struct str url = f->link->url, target;
-        struct download *d = f->d;
-        struct http_endpoint at, first = { .tls = false };
-        for (unsigned hop = 0; hop <= HOPS_MAX; hop++) {
-                f->again = false;
-                TRY(http_url_split(&f->arena, url, &at, &target));
-                if (hop == 0)
-                        first = at;
-                struct http_client_request rq = { .method = "GET", .endpoint = at, .target = target, .total_timeout_ns = d->timeout_ns,
-                                                  .idle_timeout_ns = SILENCE_NS + SILENCE_NS / 5 * (int64_t)tries };
-                if (str_eq_nocase(at.host, first.host)) /* they may hold a password: it is not for whom that server names */
-                        rq.head = d->spec.headers;
-                struct err *e = http_client_send(d->client, &rq, ret);
-                f->again = err_code(e) != ERR_FORBIDDEN && err_code(e) != ERR_INVALID;
-                TRY(e);
-                int status = http_reply_status(*ret);
-                if (status == 200)
-                        return NULL;
-                f->again = !is_final(status);
-                e = http_is_redirect(status) || status == 303 ? next_url(f, *ret, &at, target, &url) : err_new(ERR_IO, "the server responded with %d", status);
-                http_reply_close(*ret);
-                *ret = NULL;
-                TRY(e);
-        }
-        return err_new(ERR_INVALID, "more than %d redirects", HOPS_MAX);
 }
 
 /* ---- one object ---- */
@@ -147,26 +81,40 @@ static void add_pair(struct buf *b, const char *key, struct str value)
         }
 }
 
-/* Wire: where it comes from, and its entity tag without quotes. seen: "" if the server tells nothing by which a change would be noticed. */
-static struct err *describe(const struct body *r, struct buf *seen, struct buf *custom)
+/* Servers often call a gzip file gzip-coded. Clients would then unpack an object whose name says that it is packed. */
+static struct str coding_to_keep(const struct fetch *f, struct str coding)
 {
-        struct str tag = r->tag, date = r->date, plain = tag;
-        if (tag.n > 0 || date.n > 0)
-                buf_printf(seen, "%lld " STR_FMT " " STR_FMT, (long long)r->length, STR_ARG(tag), STR_ARG(date));
+        bool is_gzip = str_eq_nocase(coding, STR("gzip")) || str_eq_nocase(coding, STR("x-gzip"));
+        bool is_named = str_ends(f->link->name, STR(".gz")) || str_ends(f->link->name, STR(".tgz"));
+        return (is_gzip && is_named) || f->d->spec.etl.n > 0 ? STR("") : coding;
+}
+
+/* The metadata is AIStore's, and has the ETag without quotes. It is merged into `old`. seen: "" if the server tells nothing by which
+ * a change would be noticed. */
+static struct err *describe(const struct fetch *f, const struct web_version *v, struct str old, struct buf *seen, struct buf *custom)
+{
+        struct str plain = v->tag, coding = coding_to_keep(f, v->coding);
+        if (v->tag.n > 0 || v->date.n > 0)
+                buf_printf(seen, "%lld " STR_FMT " " STR_FMT, (long long)v->length, STR_ARG(v->tag), STR_ARG(v->date));
         if (plain.n > 1 && plain.p[0] == '"' && str_ends(plain, STR("\"")))
                 plain = (struct str){ plain.p + 1, plain.n - 2 };
         add_pair(custom, "ETag", plain); /* sorted by key */
-        add_pair(custom, "Last-Modified", date);
+        add_pair(custom, "Last-Modified", v->date);
+        if (coding.n > 0 || store_custom_get(old, STR(CODING)).n > 0) { /* an empty value removes the old one */
+                buf_add_lstr(custom, STR(CODING));
+                buf_add_lstr(custom, coding);
+        }
         add_pair(custom, SEEN, buf_str(seen));
         add_pair(custom, "source", STR("web"));
         return err_first(buf_err(seen), buf_err(custom));
 }
 
-static struct err *is_there(struct fetch *f, const struct bucket *b, struct str seen, bool *ret)
+/* The metadata of the object that the download would replace; empty if there is none. */
+static struct err *old_metadata(struct fetch *f, const struct bucket *b, struct str *ret)
 {
         struct obj_meta m;
         struct err *e = flow_head(job_node(f->d->job), b, f->link->name, &f->arena, &m);
-        *ret = !e && seen.n > 0 && str_eq(store_custom_get(m.custom, STR(SEEN)), seen);
+        *ret = e == NULL ? m.custom : STR("");
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
@@ -187,12 +135,10 @@ static bool pace(struct download *d, size_t n)
 static struct err *copy(struct fetch *f, struct body *r, sink_fn *take, void *to)
 {
         size_t most = f->d->spec.bytes_per_hour > 0 ? MIN(PIECE, (size_t)(f->d->spec.bytes_per_hour / 3600 + 1)) : PIECE;
-        int64_t done = 0, total = r->length;
+        int64_t done = 0, total = r->version.length;
         for (size_t n;; done += (int64_t)n) {
                 download__progress(f->d->info, f->thread, done, total);
-                f->again = true;
                 TRY(body_read(r, f->piece, most, &n));
-                f->again = false;
                 if (n == 0)
                         return NULL;
                 TRY(take(to, f->piece, n));
@@ -225,7 +171,7 @@ static struct err *store_transformed(struct fetch *f, struct body *r, const stru
         struct flow_spool *raw, *result = NULL;
         struct etl_input in = { .bck = &b->bck, .object = f->link->name, .read = etl_spool_read };
         uint64_t size;
-        TRY(flow_spool_new(n, r->length, &raw));
+        TRY(flow_spool_new(n, r->version.length, &raw));
         struct err *e = copy(f, r, into_spool, raw);
         if (!e)
                 e = flow_spool_done(raw, &in.size);
@@ -248,16 +194,17 @@ static struct err *store(struct fetch *f, struct body *r, enum download_outcome 
         const struct bucket *b;
         struct flow_put *put;
         struct obj_meta m;
-        bool same;
+        struct str old;
         TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
-        TRY(describe(r, &seen, &custom));
-        TRY(is_there(f, b, buf_str(&seen), &same));
+        TRY(old_metadata(f, b, &old));
+        TRY(describe(f, &r->version, old, &seen, &custom));
+        bool same = seen.n > 0 && str_eq(store_custom_get(old, STR(SEEN)), buf_str(&seen));
         *ret = same ? DOWNLOAD_SKIPPED : DOWNLOAD_STORED;
         if (same)
                 return NULL;
         if (f->d->spec.etl.n > 0)
                 return store_transformed(f, r, b, buf_str(&custom));
-        struct flow_put_options o = { .size = r->length, .custom = buf_str(&custom), .has_custom = true };
+        struct flow_put_options o = { .size = r->version.length, .custom = buf_str(&custom), .has_custom = true };
         TRY(flow_put_begin(job_node(f->d->job), b, f->link->name, &o, &put));
         struct err *e = copy(f, r, into_put, put);
         if (e) {
@@ -274,15 +221,53 @@ static struct err *store(struct fetch *f, struct body *r, enum download_outcome 
 
 struct arriving {
         struct fetch *of;
-        int64_t bytes, deadline; /* 0: none */
+        int64_t bytes, begun_ns;
+        _Atomic int64_t progress_ns;
 };
 
+static bool is_late(const struct arriving *a)
+{
+        int64_t limit_ns = a->of->d->spec.timeout_ns;
+        return limit_ns > 0 && clock_mono_ns() - a->begun_ns >= limit_ns;
+}
+
+static bool has_stalled(struct arriving *a)
+{
+        return clock_mono_ns() - atomic_load(&a->progress_ns) >= a->of->d->stall_ns;
+}
+
+static bool is_unwanted(void *arg)
+{
+        struct arriving *a = arg;
+        return job__aborted(a->of->d->job) || is_late(a) || has_stalled(a);
+}
+
+/* `bytes` is 0 while another request fetches the object. That request has its own limits. */
 static bool go_on(void *arg, uint64_t bytes)
 {
         struct arriving *a = arg;
         a->bytes += (int64_t)bytes;
         download__progress(a->of->d->info, a->of->thread, a->bytes, -1);
-        return pace(a->of->d, (size_t)bytes) && (a->deadline == 0 || clock_mono_ns() < a->deadline);
+        bool is_wanted = pace(a->of->d, (size_t)bytes) && !is_late(a);
+        atomic_store(&a->progress_ns, clock_mono_ns());
+        return is_wanted;
+}
+
+static struct err *fetch_in_time(struct arriving *a, const struct bucket *b)
+{
+        struct job *job = a->of->d->job;
+        struct change_cause cause = flow_cause();
+        cause.stopped = is_unwanted;
+        cause.stopped_arg = a;
+        CAUSE_SCOPE(cause);
+        a->begun_ns = clock_mono_ns();
+        atomic_store(&a->progress_ns, a->begun_ns);
+        struct err *e = flow_fetch(job_node(job), b, a->of->link->name, &(struct flow_fetch_options){ .go_on = go_on, .arg = a });
+        if (e == NULL || job__aborted(job))
+                return e;
+        if (is_late(a))
+                return err_recode(e, ERR_TIMEOUT, "the download's timeout has passed");
+        return has_stalled(a) ? err_recode(e, ERR_TIMEOUT, "no data has arrived within downloader.timeout") : e;
 }
 
 /* The backend retries by itself. */
@@ -291,10 +276,9 @@ static struct err *fetch_from_cloud(struct fetch *f, enum download_outcome *ret)
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         struct download *d = f->d;
         struct node *n = job_node(d->job);
-        struct arriving a = { f, 0, d->timeout_ns > 0 ? clock_mono_ns() + d->timeout_ns : 0 };
+        struct arriving a = { .of = f };
         enum flow_there there = FLOW_THERE_CHANGED;
         const struct bucket *b;
-        f->again = false;
         TRY(object_stored_name_check(f->link->name));
         TRY(job__bucket(d->job, d->plan->bid, &snap, &b));
         struct err *e = flow_compare(n, b, f->link->name, &there);
@@ -307,10 +291,7 @@ static struct err *fetch_from_cloud(struct fetch *f, enum download_outcome *ret)
         TRY(flow_drop_copy(n, b, f->link->name));
         if (there == FLOW_THERE_GONE && d->spec.synchronize)
                 return NULL;
-        e = flow_fetch(n, b, f->link->name, &(struct flow_fetch_options){ .go_on = go_on, .arg = &a });
-        if (err_code(e) == ERR_CANCELLED && !job__aborted(d->job))
-                return err_recode(e, ERR_TIMEOUT, "the download's timeout has passed");
-        TRY(e);
+        TRY(fetch_in_time(&a, b));
         job_progress(d->job, 1, (uint64_t)a.bytes);
         count(d, STAT_DL_SIZE, a.bytes);
         return NULL;
@@ -350,40 +331,42 @@ static struct err *fetch_from_hub(struct fetch *f, const struct bucket *b, const
 {
         AUTO_HUB_REPO struct hub_repo repo = { .node = NULL };
         const struct hub_entry *file;
-        struct body body = { .reply = NULL };
-        struct err *e = flow_hub_look_up(job_node(f->d->job), b, name, &(struct hub_caller){ .token = bearer_of(f->d->spec.headers) }, &repo, &file);
-        if (e == NULL)
-                e = flow_hub_open_file(&repo, file, NULL, &f->arena, &body.file, NULL);
-        f->again = err_code(e) == ERR_RATE_LIMIT;
-        TRY(e);
-        body.length = (int64_t)file->size;
-        body.tag = hub_entry_hash(file);
-        e = store(f, &body, ret);
+        struct body body = { .web = NULL };
+        TRY(flow_hub_look_up(job_node(f->d->job), b, name, &(struct hub_caller){ .token = bearer_of(f->d->spec.headers) }, &repo, &file));
+        TRY(flow_hub_open_file(&repo, file, NULL, &f->arena, &body.file, NULL));
+        body.version = (struct web_version){ .length = (int64_t)file->size, .tag = hub_entry_hash(file), .date = STR(""), .coding = STR("") };
+        struct err *e = store(f, &body, ret);
         flow_object_close(&body.file);
         return e;
 }
 
-static struct err *fetch_link(struct fetch *f, unsigned tries, enum download_outcome *ret)
+static struct err *fetch_link(struct fetch *f, enum download_outcome *ret)
 {
-        AUTO_REPLY struct http_reply *r = NULL;
-        TRY(ask(f, tries, &r));
-        f->again = false;
-        return store(f, &(struct body){ .reply = r, .length = http_reply_length(r), .tag = http_reply_header(r, STR("ETag")),
-                                        .date = http_reply_header(r, STR("Last-Modified")) }, ret);
+        const struct download *d = f->d;
+        struct web_file w = { .link = { .job = d->job, .client = d->client, .arena = &f->arena, .url = f->link->url,
+                                        .headers = d->spec.headers, .stall_ns = d->stall_ns, .try_ns = d->spec.timeout_ns } };
+        struct err *e = NULL;
+        do {
+                err_free(e);
+                e = web_open(&w);
+                if (e == NULL)
+                        e = store(f, &(struct body){ .version = w.version, .web = &w }, ret);
+        } while (web_starts_over(&w));
+        web_close(&w);
+        return e;
 }
 
-static struct err *fetch_once(struct fetch *f, unsigned tries, enum download_outcome *ret)
+static struct err *fetch_once(struct fetch *f, enum download_outcome *ret)
 {
         if (f->link->url.n == 0)
                 return fetch_from_cloud(f, ret);
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct bucket *b;
-        f->again = false;
         TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
         TRY(job__check_unwritten(f->d->job, b, f->link->name, NULL));
         struct hub_url url = { .type = HUB_MODELS };
         const struct bucket *hub = hub_of(f, snap, &url);
-        return hub != NULL ? fetch_from_hub(f, hub, &url.name, ret) : fetch_link(f, tries, ret);
+        return hub != NULL ? fetch_from_hub(f, hub, &url.name, ret) : fetch_link(f, ret);
 }
 
 static void fetch(struct fetch *f)
@@ -391,38 +374,25 @@ static void fetch(struct fetch *f)
         struct download *d = f->d;
         int64_t begun = clock_mono_ns();
         enum download_outcome o = DOWNLOAD_FAILED;
-        unsigned tries = 0, waits = 0;
-        int64_t pause = PAUSE_NS;
+        unsigned waits = 0;
         struct err *e;
         CAUSE_SCOPE(flow_cause()); /* see job__try_again() */
         download__begin(d->info, f->thread, f->link->name);
-        for (;;) {
-                e = fetch_once(f, tries, &o);
+        do {
+                e = fetch_once(f, &o);
                 arena_reset(&f->arena);
                 if (job__was_done(e)) {
                         err_free(e);
                         e = NULL;
                         o = DOWNLOAD_SKIPPED;
                 }
-                if (!e || job__aborted(d->job))
-                        break;
-                if (job__try_again(d->job, &e, &waits)) /* the owner is not ready */
-                        continue;
-                if (!f->again || ++tries == TRIES)
-                        break;
-                if (err_code(e) != ERR_TIMEOUT && !job__sleep(d->job, pause)) /* an attempt that timed out has waited already */
-                        break;
-                err_free(e);
-                pause += pause / 2;
-        }
+        } while (e && !job__aborted(d->job) && (flow_hub_job_waits(&e) || job__try_again(d->job, &e, &waits)));
         if (e && job__is_outdated(d->job)) { /* the next attempt fetches it */
                 err_free(e);
                 download__end(d->info, f->thread, DOWNLOAD_POSTPONED, NULL);
                 return;
         }
         if (e && f->link->url.n > 0) {
-                if (err_code(e) == ERR_TIMEOUT)
-                        e = err_wrap(e, "timeout after %u attempts", MAX(tries, 1u));
                 struct str shown = download__redact(&f->arena, f->link->url);
                 e = err_wrap(e, STR_FMT, STR_ARG(shown));
         }
@@ -467,7 +437,7 @@ static struct err *find_own(struct download *d)
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct bucket *b;
         TRY(job__bucket(d->job, d->plan->bid, &snap, &b));
-        d->timeout_ns = d->spec.timeout_ns > 0 ? d->spec.timeout_ns : d->spec.bytes_per_hour > 0 ? 0 : config_int_at(snap->config, CONFIG_O_DOWNLOADER_TIMEOUT);
+        d->stall_ns = config_int_at(snap->config, CONFIG_O_DOWNLOADER_TIMEOUT);
         d->links = d->spec.links;
         for (size_t i = 0; i < d->spec.n; i++)
                 if (job__is_ours(snap, b, d->spec.links[i].name))

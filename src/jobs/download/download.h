@@ -21,7 +21,7 @@ struct download_spec {
         struct str description;
         struct str etl, etl_args;       /* what comes is transformed by it (etl/etl.h); empty: by none */
         struct str headers;             /* for each request: lines that end with CRLF */
-        int64_t timeout_ns;             /* of one object; 0: the configuration says it */
+        int64_t timeout_ns;             /* of one request for a link, or of one object of a cloud; 0: no limit */
         int64_t connections;            /* of each target; 0: chosen here */
         int64_t bytes_per_hour;         /* of each target; 0: no limit */
         bool from_cloud;                /* the bucket's cloud is the source: of the one link, or, without links, of all objects */

@@ -1,5 +1,6 @@
-/* Any text as a request for a download: what is taken has names that may be stored, each once. */
+/* Any text as a request for a download: what is taken has names that may be stored, each once. The text is also parsed as a Content-Range. */
 #include "jobs/download/download.h"
+#include "jobs/download/web.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -7,6 +8,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         AUTO_JSON json_t *doc = NULL;
         struct download_spec s;
+        int64_t first, total;
+        if (web_content_range((struct str){ (const char *)data, size }, &first, &total))
+                ASSERT(first >= 0 && first < total);
         AUTO_ERR struct err *e = json_parse((struct str){ (const char *)data, size }, 1 << 20, &doc);
         if (e)
                 return 0;
