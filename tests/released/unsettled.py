@@ -25,7 +25,7 @@ RETURNED, DOWN = 1, 3  # the members that miss the second and the third round
 
 
 def step(number: int, turn: int) -> str:
-    """What happens to a name in a round. The names have all 27 histories, each with three sizes."""
+    """The change of a name in a round. The names have all 27 histories, each with three sizes."""
     return ("put", "delete", "nothing")[number // 3 ** (turn + 1) % 3]
 
 

@@ -29,7 +29,7 @@ MUST_CHECK struct err *s3_ask_delete(struct s3_req *q, const struct cluster_memb
 /* What an upload's target tells who judges its steps. */
 struct s3_upload_told {
         struct str sealed; /* how our keys encrypt it (s3_sealed_by_us()) */
-        struct str by;     /* who began it */
+        struct str by;     /* the user who began the upload */
         struct str
                 custom; /* the future object's metadata that conditions read */
 };
