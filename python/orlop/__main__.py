@@ -58,6 +58,7 @@ def _add_freeze_arguments(command: argparse.ArgumentParser) -> None:
         help=f"the type of a column of CSV: {', '.join(TYPES)}; may be repeated",
     )
     add("--decimal", choices=DECIMALS, metavar="CHARACTER", help="the decimal separator of the numbers in CSV: '.' (default) or ','")
+    add("--encoding", metavar="NAME", help="the encoding of CSV, JSON Lines or text without a byte order mark, such as cp1252 (default: UTF-8)")
     pinning = command.add_mutually_exclusive_group().add_argument
     pinning(
         "--objects",
@@ -146,6 +147,7 @@ def _freeze(args: argparse.Namespace) -> int:
         quoting=args.quoting,
         types=args.type and dict(args.type),
         decimal=args.decimal,
+        encoding=args.encoding,
         objects=False if args.no_objects else args.objects and dict(args.objects),
         previous=args.previous,
         engine=args.workers,

@@ -182,6 +182,7 @@ def freeze(
     quoting: str | None = None,
     types: Mapping[str, Any] | None = None,
     decimal: str | None = None,
+    encoding: str | None = None,
     objects: ObjectsArgument = None,
     replace: bool = False,
     previous: str | Frozen | None = None,
@@ -205,12 +206,15 @@ def freeze(
     names, or it is the names for files without such a row. With a `delimiter`, files may have any name. `quoting` is "double",
     "backslash" or "none". `types` gives columns the type str, int, float, bool or "date", as in `{"id": str}`.
     With `decimal=","`, the numbers of CSV have decimal commas. That is never detected, because 1,234 has two meanings.
+    A column of such numbers is refused without `decimal` or `types`.
+
+    CSV, JSON Lines and text are UTF-8, or what their byte order mark says, or else what `encoding` names, such as "cp1252".
 
     `objects` also freezes the objects that a table's rows name. It has the forms of `orlop.corpus.load()`, which then uses
     it by default. The checksums of these objects are stored. A warning and `Frozen.missing()` name those that do not exist.
 
     Files that are unchanged since the data set `previous` are not read again, and its method of shuffling and splitting is
-    kept. So are its `objects` and its arguments for CSV, unless they are given; `objects=False` freezes only the table.
+    kept. So are its `objects`, `encoding` and arguments for CSV, unless they are given; `objects=False` freezes only the table.
     An object that has moved since then keeps its side in a split, if no other object has the same data. So does an edited row of
     JSON Lines or CSV, if a column is unique and the earlier file is still readable.
     With `replace`, `previous` defaults to the data set that is replaced.
@@ -231,8 +235,10 @@ def freeze(
     if objects not in (None, False) and unit not in TABLE_UNITS:
         raise Invalid('`objects` requires a table: pass the unit "rows" for CSV, TSV and Parquet, or "lines" for JSON Lines')
     _engines.check(engine)
-    told = _csv.told(header, delimiter, quoting, types, decimal)
-    if unit != "rows" and (given := list(told.given())):
+    told = _csv.told(header, delimiter, quoting, types, decimal, encoding)
+    if encoding is not None and unit not in TABLE_UNITS:
+        raise Invalid('encoding requires CSV, JSON Lines or text, and the unit "rows", "lines" or "text"')
+    if unit != "rows" and (given := [key for key in told.given() if key != "encoding"]):
         raise Invalid(f'{given[0]} requires CSV or TSV files and the unit "rows"')
     (bucket, prefix), (home, name) = locate(where, options), _destination(to, replace, options)
     report = progress or _engines.log_progress(f"freeze: %d {'lines' if unit == 'text' else unit} so far")

@@ -160,8 +160,6 @@ def test_only_the_data_of_a_folder_is_read(bucket, caplog):
     names = "a.jsonl", "_k=1/b.jsonl", ".ipynb_checkpoints/a.jsonl", "_temporary/0/a.jsonl", "._a.jsonl"
     assert len(frozen(bucket, "lines", dict.fromkeys(names, LINES), "_in/.here")) == 100
     assert "left out 3" in caplog.text
-    frozen(bucket, "lines", {"a": LINES, "a.gz": gzip.compress(LINES)})
-    assert "'f/a' also in compressed form" in caplog.text
     for i, files in enumerate([{"a.bin": LLMC}, {"a.ds": TOKENS.tobytes(), "a.ds.index": bytes(8)}]):
         assert flat(load(frozen(bucket, "tokens", files, f"t{i}", dtype="uint16"), window=4)) == list(range(100))
 

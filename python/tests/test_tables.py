@@ -34,7 +34,8 @@ def saved(**dialect):
 
 SPREADSHEETS = {
     "excel.csv": saved().encode("utf-8-sig"),
-    "german.CSV": saved(delimiter=";").encode("cp1252"),
+    "german.CSV": saved(delimiter=";").encode(),
+    "wide.csv.gz": gzip.compress(saved().encode("utf-32")),
     "declared.csv": b"sep=|\n" + saved(delimiter="|").rstrip().encode(),
     "mac.csv": saved(lineterminator="\r", quoting=csv.QUOTE_ALL).encode(),
     "unicode.tsv": saved(delimiter="\t").encode("utf-16"),
@@ -48,6 +49,54 @@ def test_csv_as_spreadsheets_save_it(bucket, name, monkeypatch):
         monkeypatch.setattr(_formats, constant, 99)
     corpus = load(frozen(bucket, "rows", {name: SPREADSHEETS[name], "empty.csv": b""}))
     assert list(corpus) == sorted(corpus.read(), key=lambda row: row["n"]) == TABLE
+
+
+@pytest.mark.parametrize("encoding,text", [("cp1251", "отличный"), ("gbk", "质量很好亅"), ("shift_jis", "表ポ"), ("cp1252", "schön"), ("utf-16-le", "表")])
+def test_another_encoding_is_refused_until_it_is_named(bucket, monkeypatch, encoding, text):
+    """The last byte of 亅 and ポ is that of the delimiter."""
+    monkeypatch.setattr(_formats, "_READ_BYTES", 3)
+    data = f"n|text\r\n1|a\r\n2|{text}\r\n".encode(encoding)
+    expected = [{**row, "n": int(row["n"])} for row in csv.DictReader(io.TextIOWrapper(io.BytesIO(data), encoding), delimiter="|")]
+    with pytest.raises(orlop.Invalid, match=f"a.csv, line {1 if '16' in encoding else 3} .*--encoding"):
+        frozen(bucket, "rows", {"a.csv": data})
+    assert list(load(frozen(bucket, "rows", {"b.csv.gz": gzip.compress(data)}, encoding=encoding))) == expected * 2
+    assert list(load(frozen(bucket, "rows", {"c.csv": data.decode(encoding).encode("utf-8-sig")}))) == expected * 3
+    for unit, line in ("text", text), ("lines", f'{{"text": "{text}"}}'):
+        assert list(load(frozen(bucket, unit, {"a": line.encode(encoding)}, unit, encoding=encoding))) == [{"text": text}]
+
+
+def test_a_wrong_encoding_is_refused(bucket):
+    for encoding, message in ("ascii", "line 3 is not valid ascii"), ("hex", "encoding must be"), ("none", "encoding must be"):
+        with pytest.raises(orlop.Invalid, match=message):
+            frozen(bucket, "rows", {"a.csv": b"n,t\n1,a\n2,\xe4\n"}, encoding=encoding)
+    with pytest.raises(orlop.Invalid, match="encoding requires"):
+        frozen(bucket, "objects", {}, encoding="cp1252")
+
+
+def test_a_guess_of_an_earlier_release_is_read_but_not_reused(bucket, in_release_0_6):
+    bucket.put("f/a.csv", "n,text\n1,schön\n".encode("cp1252"))
+    in_release_0_6('orlop.freeze(sys.argv[1] + "/f", sys.argv[1] + "/f.frozen", unit="rows")', bucket.uri)
+    assert list(load(f"{bucket.uri}/f.frozen", **bucket._options)) == [{"n": 1, "text": "schön"}]
+    with pytest.raises(orlop.Invalid, match="line 2 is not valid UTF-8"):
+        frozen(bucket, "rows", {})
+    words = ["freeze", "--unit=rows", "--replace", "--encoding=cp1252", "--endpoint", bucket._options["endpoint"]]
+    assert main([*words, f"{bucket.uri}/f", f"{bucket.uri}/f.frozen"]) == 0
+
+
+@pytest.mark.parametrize("delimiter", ",;\t")
+@pytest.mark.parametrize("heading", [
+    "Report\nid,name,score", "Report,,\n,,\nid,name,score", "Report,,\nSpring,,\nid,name,score", "# a\n# b\nid,name,score",
+    "Person,,Result\nid,name,score", "id,name,score\nnumber,text,points",
+])
+def test_a_title_or_a_second_header_row_is_refused(bucket, heading, delimiter):
+    with pytest.raises(orlop.Invalid, match="remove any title, comment or second header row"):
+        frozen(bucket, "rows", {"a.csv": f"{heading}\n1,a,5\n2,b,6\n3,c,7\n".replace(",", delimiter).encode()})
+
+
+def test_usual_tables_are_not_taken_for_titles(bucket):
+    for i, data in enumerate([b",text\n0,a\n1,b\n", b"text,\na,\nb,\n", b"t,n\na,NA\nb,1\nc,2\n", b"t\na;b\nc\nd;e\nf\n"]):
+        assert len(frozen(bucket, "rows", {"a.csv": data}, str(i))) == data.count(b"\n") - 1
+    assert len(frozen(bucket, "rows", {"a.csv": b"t,n\na,unknown\nb,1\nc,2\n"}, header=True)) == 3
 
 
 def test_no_first_row_is_lost_silently(bucket, with_versions, caplog):

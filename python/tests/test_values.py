@@ -275,15 +275,20 @@ GERMAN = "id;score;price;version\n" + "".join(f"{i};{i},5;1.00{i},5;1,{i + 5}\n"
 
 
 def test_decimal_commas(bucket, caplog):
-    table = frozen(bucket, "rows", {"a.csv": GERMAN.encode()})
+    with pytest.raises(orlop.Invalid, match="'score' have commas.*--decimal.*'0,5' in row 1"):
+        frozen(bucket, "rows", {"a.csv": GERMAN.encode()})
+    with pytest.raises(orlop.Invalid, match="'price' have points.*no thousands separators"):
+        frozen(bucket, "rows", {}, decimal=",")
+    table = frozen(bucket, "rows", {}, types=dict.fromkeys(["score", "price", "version"], str))
     assert load(table).column("score")[:2] == ["0,5", "1,5"]
-    assert "'score' is read as text, because its numbers have commas" in caplog.text and "--decimal" in caplog.text
     sides = [part.column("id") for part in load(table).split([1, 1])]
 
     caplog.clear()
     expected = pandas.read_csv(io.StringIO(GERMAN), sep=";", decimal=",", dtype={"version": str}).to_dict("records")
-    assert repr(list(load(frozen(bucket, "rows", {}, decimal=",")))) == repr(expected)
-    assert "'score'" not in caplog.text and "'version' remains text" in caplog.text and "no thousands separators" in caplog.text
+    assert repr(list(load(frozen(bucket, "rows", {}, decimal=",", types={"price": str})))) == repr(expected)
+    assert "column 'score'" not in caplog.text and "'version' remains text" in caplog.text
+    dates = frozen(bucket, "rows", {"a.csv": b"n;day;tags\n0,5;01.02.2024;1,2,3\n"}, "dates", decimal=",")
+    assert list(load(dates)) == [{"n": 0.5, "day": "01.02.2024", "tags": "1,2,3"}]
     again = load(frozen(bucket, "rows", {}))
     assert list(again) == expected and [part.column("id") for part in again.split([1, 1])] == sides
 

@@ -83,7 +83,7 @@ class Indexer:
             blocks = _csv.index(version, file, self.target, self.told, self.method, self.found, notes, keys)
         elif reads_all:
             wanted = keys if self.method > 2 else None
-            blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text", wanted, floats))
+            blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text", self.told.encoding, wanted, floats))
             if self.method == 1:
                 file.pop("columns", None)
         elif self.unit == "rows":

@@ -41,6 +41,9 @@ _PLAIN_NUMBER = r"^\s*[-+]?((\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|inf)\s*$"
 _NULL = r"^(|#?N/A|n/a|#?NA|NULL|null|-?NaN|-?nan)$"
 _NUMBER_OR_NULL = f"{_PLAIN_NUMBER}|{_NULL}"
 _WITH_COMMA = r"^\s*[-+]?[\d.]*,[\d.,]*\d([eE][-+]?\d+)?\s*$"
+_THOUSANDS = r"^\s*[-+]?\d{1,3}(,\d{3})+(\.\d+)?\s*$"
+_COMMA_NUMBER = _THOUSANDS + r"|^\s*[-+]?(\d*|\d{1,3}(\.\d{3})+),\d+([eE][-+]?\d+)?\s*$"  # not a list such as 1,2,3
+_ABOVE_HEADER = "remove any title, comment or second header row, so that only one row with the column names precedes the data"
 _NUMERIC = "int64", "double", "null"
 _NUMBERS_PER_ODD_VALUE = 4  # With fewer, the column is probably meant as text.
 DECIMALS = ".", ","
@@ -57,12 +60,19 @@ class Told(NamedTuple):
     quoting: str | None = None
     types: dict[str, str] | None = None
     decimal: str | None = None
+    encoding: str | None = None  # also of JSON Lines and text
 
     def given(self) -> dict[str, Any]:
         return {key: value for key, value in self._asdict().items() if value is not None}
 
 
-def told(header: Any, delimiter: Any, quoting: Any, types: Any, decimal: Any) -> Told:
+def told(header: Any, delimiter: Any, quoting: Any, types: Any, decimal: Any, encoding: Any) -> Told:
+    if encoding is not None:
+        try:
+            "a".encode(encoding)
+        except (LookupError, TypeError, ValueError):
+            raise Invalid(f'encoding must be the name of a text encoding of Python, such as "cp1252", not {encoding!r}') from None
+        encoding = codecs.lookup(encoding).name.removesuffix("-sig")
     if decimal is not None and decimal not in DECIMALS:
         raise Invalid(f'decimal must be "." or ",", not {decimal!r}')
     if not isinstance(header, bool | None):
@@ -81,7 +91,7 @@ def told(header: Any, delimiter: Any, quoting: Any, types: Any, decimal: Any) ->
         types = {name: _TYPE_ALIASES.get(kind, kind) for name, kind in kinds.items()}
         if unknown := [kind for kind in types.values() if kind not in TYPES]:
             raise Invalid(f"a column's type must be one of {', '.join(TYPES)}, not {unknown[0]!r}")
-    return Told(header, delimiter, quoting, types or None, decimal)
+    return Told(header, delimiter, quoting, types or None, decimal, encoding)
 
 
 class BadQuotes(ValueError):
@@ -94,6 +104,10 @@ class QuotesAreText(Exception):
 
 class WrongType(ValueError):
     pass
+
+
+class Ambiguous(ValueError):
+    """The message names the remedy."""
 
 
 def kind_of(name: str) -> str | None:
@@ -251,7 +265,7 @@ class _Typer:
         self._padded: set[str] = set()
         self._rows, self._numbers, self._odd = 0, Counter[str](), Counter[str]()
         self._first_odd: dict[str, str] = {}
-        self._with_comma = Counter[str]()
+        self._with_comma, self._comma_numbers = Counter[str](), Counter[str]()
         self.filled: set[str] = set()  # the columns that have a value
 
     def _loses_zeros(self, name: str, i: int, texts: _Columns) -> bool:
@@ -280,20 +294,24 @@ class _Typer:
         self._numbers[name] += texts.count(i, _PLAIN_NUMBER)
         self._odd[name] += odd
         self._with_comma[name] += texts.count(i, _WITH_COMMA)
+        self._comma_numbers[name] += texts.count(i, _THOUSANDS if self._file.get("decimal") == "," else _COMMA_NUMBER)
         if odd and name not in self._first_odd:
             row = texts.first_without(i, _NUMBER_OR_NULL)
             self._first_odd[name] = f"{table.column(i)[row].as_py()!r:.80} in row {self._rows + row + 1}"
 
-    def note_odd_values(self) -> None:
+    def check_odd_values(self) -> None:
         for name, column in _aliases.shown(self._file).items():
             odd, numbers = self._odd[column], self._numbers[column]
-            if 2 * self._with_comma[column] > odd:
+            if odd < 2 * self._with_comma[column] == 2 * self._comma_numbers[column]:
                 if self._file.get("decimal") == ",":
                     why = 'have points, and decimal="," supports no thousands separators: remove the points'
                 else:
-                    why = 'have commas: if those are decimal commas, pass decimal="," (--decimal)'
-                self._notes.append(f"the column {name!r} is read as text, because its numbers {why}, or pass types={{{name!r}: str}} (--type)")
-            elif 0 < odd <= max(numbers // _NUMBERS_PER_ODD_VALUE, 1) < numbers:
+                    why = 'have commas: if those are decimal commas, pass decimal="," (--decimal); if they separate thousands, remove them'
+                raise Ambiguous(
+                    f"the numbers in the column {name!r} {why}. To read that column as text, pass types={{{name!r}: str}} (--type). "
+                    f"Its first value that is not a number is {self._first_odd[column]}"
+                )
+            if 0 < odd <= max(numbers // _NUMBERS_PER_ODD_VALUE, 1) < numbers:
                 self._notes.append(
                     f"the column {name!r} is read as text, because it has {numbers} numbers and {odd} other values; the first is "
                     f"{self._first_odd[column]}: correct or empty those values, or pass types={{{name!r}: str}} (--type)"
@@ -385,7 +403,28 @@ def guess_note(names: list[str]) -> str:
     return f"{_GUESSED} ({names!r:.100}): {_ADVICE}"
 
 
-def _find_columns(first: list[bytes], file: File, header: Header, method: int, notes: list[str]) -> None:
+def _has_rows_above_header(columns: list[list[str]], declared: Container[str]) -> bool:
+    """Whether the second row looks like a part of the heading. `columns` has the first values of each, beginning with its name."""
+
+    def is_word(text: str) -> bool:
+        return not (_NUMBER.fullmatch(text) or re.search(_NUMBER_OR_NULL, text.strip()))
+
+    if len(columns[0]) < 3:
+        return False
+    if len(columns) == 1:  # A title hides the delimiter from _find_delimiter().
+        counts = ([text.count(delimiter) for text in columns[0][-len(columns[0]) // 2 :]] for delimiter in "\t;|")
+        return any(delimiter not in columns[0][0] and min(own) == max(own) > 0 for delimiter, own in zip("\t;|", counts))
+    if any(_NUMBER.fullmatch(column[1]) for column in columns):
+        return False
+    unnamed = [column for column in columns[1:] if not column[0].strip()]
+    if any(is_word(column[1]) for column in unnamed) or (len(unnamed) == len(columns) - 1 and any(any(map(str.strip, c)) for c in unnamed)):
+        return True
+    numeric = (c for c in columns if c[0].strip() not in declared and any(map(_NUMBER.fullmatch, c[2:])) and not any(map(is_word, c[2:])))
+    return any(is_word(column[1]) for column in numeric)
+
+
+def _find_columns(first: list[bytes], file: File, told: Told, method: int, notes: list[str]) -> None:
+    header = told.header
     if not isinstance(header, bool | None):
         file["columns"] = list(header)
         (row,) = _parse(first[:1], file, column_types=dict.fromkeys(header, "string")).to_pylist()
@@ -399,6 +438,11 @@ def _find_columns(first: list[bytes], file: File, header: Header, method: int, n
     columns = list(_parse(first, file, column_types=dict.fromkeys(numbered, "string")).to_pydict().values())
     names = [column[0] or default for column, default in zip(columns, numbered)]
     if header is None:
+        if _has_rows_above_header(columns, told.types or ()):
+            raise Ambiguous(
+                f"its first row ({[column[0] for column in columns]!r:.100}) seems to be a title or one of two header rows: "
+                f"{_ABOVE_HEADER}. Otherwise {_ADVICE}"
+            )
         if any(_NUMBER.fullmatch(n) or len(n) > _LONGEST_NAME or (n.strip() and n in c[1:]) for n, c in zip(names, columns)):
             raise ValueError(f"its first row looks like data, not like column names ({names!r:.100}): {_ADVICE}")
         if not any(c[0] and any(c[1:]) and all(map(_NUMBER.fullmatch, filter(None, c[1:]))) for c in columns):
@@ -425,7 +469,7 @@ def _scan(
     rest, skipped = _checked_records(version, file, told, notes), file["skip"]
     if not (first := list(islice(rest, _PROBED_RECORDS))):
         return
-    _find_columns([row for row, _ in first], file, told.header, method, notes)
+    _find_columns([row for row, _ in first], file, told, method, notes)
     if has_aliases := method > 4 and not isinstance(told.header, list):
         _find_aliases(file, file["columns"])
     typer = _Typer(file, told.types or {}, method, notes)
@@ -459,23 +503,17 @@ def _scan(
         parse_waiting()
     if has_aliases:
         _find_aliases(file, typer.filled)
-    typer.note_odd_values()
+    typer.check_odd_values()
     if file["codec"] is not None:
         yield block(0, version.size, total, start)
 
 
-def _refuse_damaged_utf8(version: Version, file: File) -> None:
-    """Windows-1252 is seldom valid UTF-8 by chance. Reading UTF-8 as Windows-1252 would garble every line."""
-    valid, invalid, first = 0, 0, 0
-    for number, line in enumerate(_lines(version, file, 0, version.size), 1):
-        if not line.isascii():
-            text = line.decode(errors="ignore")
-            valid += len(text) - len(text.encode("ascii", "ignore"))
-            invalid += len(line) - len(text.encode())
-            if invalid and not first:
-                first = number
-    if valid >= invalid > 0:
-        raise Invalid(f"{version.uri}, line {first} is not valid UTF-8, unlike other text in the file: correct that line")
+def _require_utf8(version: Version, file: File) -> None:
+    for number, line in enumerate(chain.from_iterable(map(bytes.splitlines, _lines(version, file, 0, version.size))), 1):
+        try:
+            line.decode()
+        except UnicodeDecodeError:
+            raise Invalid(f"{version.uri}, line {number} is not valid UTF-8: {_formats.ENCODING_ADVICE}") from None
 
 
 def check_headers(bucket: str, results: Iterable[Any]) -> Iterator[Any]:
@@ -494,7 +532,7 @@ def index(
     version: Version, file: File, target: int, told: Told, method: int, found: Found, notes: list[str], keys: array[int]
 ) -> list[tuple[Block, int]]:
     """Parses the whole file. Appends to `notes` what it had to guess, and fills `keys` with the key of each row."""
-    file.update(codec=_formats._compression(version), encoding="utf-8")
+    file.update(codec=_formats.codec_of(version, told.encoding), encoding="utf-8")  # Earlier releases also stored "cp1252".
     file.update(quotes=told.quoting != "none", escapes=told.quoting == "backslash")
     if told.decimal == ",":
         file["decimal"] = told.decimal
@@ -510,25 +548,25 @@ def index(
             return blocks
         except Invalid:
             raise
+        except Ambiguous as e:
+            raise Invalid(f"{version.uri} cannot be read as a table: {e}") from None
         except QuotesAreText:
             file.update(quotes=False, escapes=False)
             notes.append('quotes are read as text, because each line is a whole row: otherwise pass quoting="double" (--quoting)')
         except ValueError as e:
-            if isinstance(e, UnicodeError) and file["encoding"] == "utf-8":
-                _refuse_damaged_utf8(version, file)
-                file["encoding"] = "cp1252"
-                notes.append("it is not UTF-8, and is read as Windows-1252: convert any other encoding to UTF-8")
-            elif isinstance(e, BadQuotes) and not file["escapes"] and not told.quoting:
+            if isinstance(e, UnicodeError):
+                _require_utf8(version, file)
+            if isinstance(e, BadQuotes) and not file["escapes"] and not told.quoting:
                 file["escapes"] = True
             elif file["escapes"] and file["delimiter"] in _OFTEN_UNQUOTED and not told.quoting:
                 file.update(quotes=False, escapes=False)  # Many programs write TSV without quoting.
             else:
-                why = "it is neither UTF-8 nor Windows-1252" if isinstance(e, UnicodeError) else str(e)
-                why = "".join(c if c.isprintable() else " " for c in why)
+                why = "".join(c if c.isprintable() else " " for c in str(e))
                 if isinstance(e, WrongType):
                     why += "; correct the value, or `types`"
-                elif not isinstance(e, UnicodeError) and _ADVICE not in why:
+                elif _ADVICE not in why:
                     why += f"; it was read with the delimiter {file['delimiter']!r} (see `delimiter`, `quoting` and `header`)"
+                    why += f"; also {_ABOVE_HEADER}"
                 raise Invalid(f"{version.uri} cannot be read as a table: {why}") from None
 
 

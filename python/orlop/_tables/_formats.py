@@ -52,6 +52,12 @@ _CONTAINERS = (
     *(".pt", ".pth", ".safetensors", ".h5", ".hdf5", ".mds", ".tfrecord"),
 )
 _OTHER_FORMATS = {b"BZh": "bzip2", b"\xfd7zX": "xz", b"\x04\x22\x4d\x18": "LZ4", b"PK\3\4": "ZIP"}
+_COMPRESSIONS = "gzip", "zstd"
+_MARKS = (  # The mark of UTF-32 begins with that of UTF-16.
+    *((codecs.BOM_UTF32_LE, "utf-32"), (codecs.BOM_UTF32_BE, "utf-32")),
+    *((codecs.BOM_UTF16_LE, "utf-16"), (codecs.BOM_UTF16_BE, "utf-16"), (codecs.BOM_UTF8, "utf-8")),
+)
+ENCODING_ADVICE = 'correct the file, or name its encoding, as in encoding="cp1252" or encoding="gbk" (--encoding)'
 
 File = dict[str, Any]  # an entry of the index's header
 Wanted = Iterable[tuple[int, Any]]  # ascending chunk numbers, each with an array of rows of that chunk
@@ -152,24 +158,39 @@ def _compression(version: Version) -> str | None:
             raise Invalid(f"{version.uri} is compressed with {name}: store it uncompressed, or with gzip or zstd")
     if magic == b"\x28\xb5\x2f\xfd" or magic[1:] == b"\x2a\x4d\x18":  # a frame or a skippable frame
         return "zstd"
-    if magic.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return "utf-16"
     return "gzip" if magic.startswith(b"\x1f\x8b") else None
+
+
+def codec_of(version: Version, encoding: str | None) -> str | None:
+    """The steps that turn a file into UTF-8, such as "gzip+cp1251". A byte order mark overrides `encoding`."""
+    compression = _compression(version)
+    pieces = _text(version, compression, 0, version.size) if compression else [(version.read(0, 4), 0)]
+    start = bytes(islice(chain.from_iterable(piece for piece, _ in pieces), 4))
+    encoding = next((name for mark, name in _MARKS if start.startswith(mark)), encoding)
+    if encoding is None and b"\0" in start:
+        raise Invalid(f"{version.uri}, line 1 has zero bytes, as UTF-16 without a byte order mark has: {ENCODING_ADVICE}")
+    return "+".join(step for step in (compression, encoding) if step not in (None, "utf-8")) or None
 
 
 def _text(version: Version, codec: str | None, start: int, stop: int) -> Iterator[tuple[bytes, int]]:
     """Yields pieces of UTF-8. The number is the offset at which decoding can begin again after the piece, or 0."""
     size = _READ_BYTES if stop - start > 2 * _READ_BYTES else 2 * _READ_BYTES
     pieces = (version.read(at, min(at + size, stop)) for at in range(start, stop, size))
-    if codec is None:
-        yield from ((piece, 0) for piece in pieces)
-    elif codec == "utf-16":
-        try:
-            yield from ((text.encode(), 0) for text in codecs.iterdecode(pieces, codec))
-        except UnicodeError as e:
-            raise Invalid(f"{version.uri} is not valid UTF-16: {e}") from None
-    else:
-        yield from _decompress(version.uri, codec, pieces, start)
+    texts: Iterator[tuple[bytes, int]] = ((piece, 0) for piece in pieces)
+    for step in codec.split("+") if codec else ():
+        texts = _decompress(version.uri, step, pieces, start) if step in _COMPRESSIONS else _decode(version.uri, step, texts)
+    return texts
+
+
+def _decode(uri: str, encoding: str, pieces: Iterator[tuple[bytes, int]]) -> Iterator[tuple[bytes, int]]:
+    line = 1
+    try:
+        for text in codecs.iterdecode((piece for piece, _ in pieces), encoding):
+            line += text.count("\n")
+            yield text.encode(), 0
+    except UnicodeError as e:
+        line += e.object[: e.start].count(b"\n") if isinstance(e, UnicodeDecodeError) else 0
+        raise Invalid(f"{uri}, line {line} is not valid {encoding}: {ENCODING_ADVICE}") from None
 
 
 def _decompress(uri: str, codec: str, pieces: Iterator[bytes], at: int) -> Iterator[tuple[bytes, int]]:
@@ -217,13 +238,14 @@ def index_lines(
     target: int,
     found: Callable[[int], object],
     is_text: bool,
+    encoding: str | None,
     row_keys: array[int] | None,
     floats: _floats.Found,
 ) -> Iterator[tuple[Block, int]]:
     """Parses every line, and yields each block with its size in memory.
 
     `found` is called with the number of samples so far. The key of each line is appended to `row_keys`."""
-    codec = file["codec"] = _compression(version)
+    codec = file["codec"] = codec_of(version, encoding)
     number = total = start = rows = size = 0
     row = None
     keys: set[str] = {"text"} if is_text else set()
@@ -241,11 +263,12 @@ def index_lines(
                 except RecursionError:
                     limit = f"arrays and objects can be nested up to {_DEEPEST} levels: flatten the value, or store it as a string"
                     raise Invalid(f"{version.uri}, line {number + i} is nested too deeply; {limit}") from None
+                except UnicodeDecodeError:
+                    raise Invalid(f"{version.uri}, line {number + i} is not valid UTF-8: {ENCODING_ADVICE}") from None
                 except ValueError as e:
                     why = f"{e.msg} (column {e.colno})" if isinstance(e, json.JSONDecodeError) else e
-                    kind = "UTF-8" if is_text else "JSON"
-                    hint = "" if is_text or total else '; plain text requires the unit "text", and CSV the unit "rows"'
-                    raise Invalid(f"{version.uri}, line {number + i} is not valid {kind}: {why}{hint}") from None
+                    hint = "" if total else '; plain text requires the unit "text", and CSV the unit "rows"'
+                    raise Invalid(f"{version.uri}, line {number + i} is not valid JSON: {why}{hint}") from None
                 if isinstance(row, dict) and len(keys) <= _MOST_KEYS:
                     keys.update(row)
                 rows, total = rows + 1, total + 1
