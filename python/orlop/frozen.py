@@ -299,7 +299,7 @@ def freeze(
         builder, results = Builder(bucket, unit, "", method), journal.run(partial(_indexing.shard, bucket, unit), tasks, engine)
         for i, groups in enumerate(known.merged(files, results)):
             builder.add_shard(names[i], groups)
-            builder.signatures.append(_formats.signature(bucket, files[i]))
+            builder.signatures.append(_formats.shard_signature(bucket, files[i]))
             report(len(builder))
         if duplicates := builder.duplicates():
             logging.getLogger("orlop").warning("%s: %s. All of them are read, and split() keeps equal keys together", where, duplicates)

@@ -46,7 +46,11 @@ def members(archive: Any) -> Iterator[tuple[str, memoryview]]:
     """Yields (path, data) for each file of a TAR, compressed TAR or ZIP archive in memory.
 
     The data refers to the archive's memory, unless it had to be decompressed. A damaged or
-    truncated archive raises tarfile.ReadError before the first file."""
+    truncated archive raises tarfile.ReadError before the first file. Links are left out."""
+    return _members(archive, refuse_hard_links=False)
+
+
+def _members(archive: Any, refuse_hard_links: bool) -> Iterator[tuple[str, memoryview]]:
     view = memoryview(archive).cast("B")
     if packer := _packer(view):
         try:
@@ -56,7 +60,7 @@ def members(archive: Any) -> Iterator[tuple[str, memoryview]]:
         except Exception as e:  # each has errors of its own
             raise tarfile.ReadError(f"{packer}: {e}") from e
     try:
-        return iter(_core.members(view))
+        return iter(_core.members(view, refuse_hard_links))
     except Invalid as e:
         raise tarfile.ReadError(str(e)) from None
 
@@ -70,7 +74,7 @@ def _packer(view: memoryview) -> str | None:
 
 def _read(bucket: Bucket, name: str) -> Iterator[tuple[str, memoryview]]:
     try:
-        return members(bucket.get(name))
+        return _members(bucket.get(name), refuse_hard_links=True)
     except tarfile.ReadError as e:
         raise tarfile.ReadError(f"{bucket.uri}/{name}: {e}") from None
 
@@ -81,7 +85,7 @@ def samples(
     """Reads whole archives one after the other; `ahead` of them are fetched and unpacked meanwhile.
 
     A sample has its `__key__`, the `__url__` of its archive, and a memoryview for each extension. A file without an extension
-    or with a hidden name belongs to no sample, as in WebDataset."""
+    or with a hidden name belongs to no sample, as in WebDataset. An archive with hard links raises tarfile.ReadError."""
     shards = filterfalse(is_folder, expand(names) if isinstance(names, str) else names)
     with Pool(max(ahead, 1), thread_name_prefix="orlop-shards") as pool:
         waiting: list[tuple[str, Future[Iterator[tuple[str, memoryview]]]]] = []

@@ -107,7 +107,7 @@ def test_lines_as_people_save_them(bucket, data, monkeypatch):
     "unit,files,message",
     [
         ("lines", {"a.gz": gzip.compress(LINES + b"\n{broken\n")}, "f/a.gz, line 52 is not valid JSON"),
-        ("lines", {"a": b'{}\n"\xff"'}, "line 2 .*utf-8"),
+        ("lines", {"a": b'{}\n"\xff"'}, "line 2 .*UTF-8"),
         ("lines", {"a": gzip.compress(LINES)[:-3]}, "truncated"),
         ("lines", {"a": zstandard.compress(LINES)[:-3]}, "truncated"),
         ("lines", {"a.json": b'[{"n": 1}, {"n": 2}]'}, "one JSON array"),

@@ -5,9 +5,11 @@ import csv
 import datetime
 import gzip
 import io
+import os
 import random
 import subprocess
 import sys
+import tarfile
 
 import numpy
 import pyarrow
@@ -368,3 +370,19 @@ def test_blocks_of_a_wide_table_are_parsed_together_with_the_same_types(bucket, 
     monkeypatch.setattr(_csv, "_WIDE_ROWS", 1)
     assert together == list(load(frozen(bucket, "rows", {"a.csv": data}, "g", header=True)))
     assert list(together[0].values())[:5] == [1, 1.0, "1", True, "1.10"]
+
+
+def test_no_member_of_a_shard_vanishes_or_appears(bucket, tmp_path, in_release_0_6):
+    for name in "0.cls", "._0.cls":
+        (tmp_path / name).write_text("7")
+    os.link(tmp_path / "0.cls", tmp_path / "1.cls")
+    linked, whole = (subprocess.check_output(["tar", "-c", *how, "._0.cls", "0.cls", "1.cls"], cwd=tmp_path) for how in ([], ["--hard-dereference"]))
+    bucket.put("members/a.tar", linked)
+    in_release_0_6('orlop.freeze(sys.argv[1] + "/members", sys.argv[1] + "/members.frozen", unit="members")', bucket.uri)
+    assert list(map(bytes, orlop.Frozen(f"{bucket.uri}/members.frozen", **bucket._options).read())) == [b"7"] * 2
+    for unit in "members", "samples":
+        with pytest.raises(orlop.Invalid, match=f"{unit}/a.tar.*1.cls.*--hard-dereference"):
+            frozen(bucket, unit, {"a.tar": linked}, unit)
+    with pytest.raises(tarfile.ReadError, match="--hard-dereference"):
+        list(orlop.shards.samples(bucket, "members/a.tar"))
+    assert [name for _, name in frozen(bucket, "members", {"a.tar": whole})] == tarfile.open(fileobj=io.BytesIO(whole)).getnames()[1:]

@@ -298,3 +298,22 @@ def test_decimal_commas(bucket, caplog):
         assert load(frozen(bucket, "rows", {"a.csv": data}, name, header=header, decimal=",")).column("price") == [1.5, 2.5]
     with pytest.raises(orlop.Invalid, match="decimal must be"):
         frozen(bucket, "rows", {}, decimal=";")
+
+
+def test_timestamps_of_spark_keep_their_values(bucket, in_release_0_6):
+    times = [datetime.datetime(9999, 12, 31, 23, 59, 59, 999999), datetime.datetime(1, 1, 1), datetime.datetime(2024, 2, 29, 1, 2, 3, 4)]
+    written = pa.table({"until": times, "all": [[time] for time in times]})
+    pyarrow.parquet.write_table(written, file := io.BytesIO(), flavor="spark", store_schema=False)
+    bucket.put("f/a.parquet", file.getvalue())
+    in_release_0_6('orlop.freeze(sys.argv[1] + "/f", sys.argv[1] + "/f.frozen", unit="rows")', bucket.uri)
+    earlier = load(f"{bucket.uri}/f.frozen", **bucket._options)
+    assert earlier[0]["until"].year == 1816
+    again = load(frozen(bucket, "rows", {}))
+    assert list(again) == pyarrow.parquet.read_table(file, coerce_int96_timestamp_unit="us").to_pylist() == written.to_pylist()
+    assert list(load(frozen(bucket, "rows", {}))) == list(again)
+
+    pyarrow.parquet.write_table(written.slice(2), file := io.BytesIO(), flavor="spark", store_schema=False)
+    bucket.put("usual/a.parquet", file.getvalue())
+    in_release_0_6('orlop.freeze(sys.argv[1] + "/usual", sys.argv[1] + "/usual.frozen", unit="rows")', bucket.uri)
+    position = load(f"{bucket.uri}/usual.frozen", **bucket._options)._order.digest
+    assert load(frozen(bucket, "rows", {}, "usual"))._order.digest == position

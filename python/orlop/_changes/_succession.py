@@ -102,11 +102,11 @@ def of_arrays(earlier: SampleList, files: list[File]) -> dict[str, str]:
     return {} if before == now[: len(before)] else {"identity": why, "place": why}
 
 
-def _differing(own: SampleList, other: SampleList) -> frozenset[str]:
+def _differing(own: SampleList, other: SampleList, by_timestamps: bool = True) -> frozenset[str]:
     """The files that `other` lacks, or reads in another way. A fingerprint would miss one corrected label."""
 
     def described(frozen: SampleList, file: File) -> str:
-        return repr((_formats.signature(frozen.bucket, file) or file, frozen._told))
+        return repr((_formats.signature(frozen.bucket, file) or file, frozen._told, by_timestamps and _formats.has_microseconds(file)))
 
     same = {described(other, file) for file in other._files}
     return frozenset(file["name"] for file in own._files if described(own, file) not in same)
@@ -117,11 +117,15 @@ def _of_rows(earlier: SampleList, table: SampleList) -> str | None:
     old, new = _differing(earlier, table), _differing(table, earlier)
     if not (old and new):
         return None
+    # If only the unit of timestamps is new, an empty reason is not stored, because that would invalidate saved positions.
+    is_replaced = _differing(earlier, table, False) and _differing(table, earlier, False)
     if is_split_by_values(earlier) and is_split_by_values(table):
         with suppress(Changed, Denied, ImportError, Invalid, NotFound):
             from . import _edits  # which requires NumPy
 
-            return _edits.of_rows(earlier, table, old, new)
+            return _edits.of_rows(earlier, table, old, new) or ("" if is_replaced else None)
+    elif not is_replaced:
+        return None
     return f"{min(old)!r} has changed, its earlier rows could not be compared, and an edited row counts as new"
 
 

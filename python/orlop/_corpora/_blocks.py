@@ -492,6 +492,7 @@ class Blocks(Selection):
         dialect = [file.get(key) for key in ("columns", "delimiter", "quotes", "escapes", "skip")]
         dialect += ["skips_blanks"] if file.get("skips_blanks") else []
         dialect += [file["codec"]] if "encoding" in self._frozen._told else []
+        dialect += ["int96"] if _formats.has_microseconds(file) else []
         signature = _formats.signature(self._frozen.bucket, file)
         return signature and digest_of(signature, self._frozen.unit, dialect, getattr(self._format, "_types", None))
 

@@ -30,7 +30,7 @@ BLOCK_FORMATS = {1: 2, 2: 3, 3: 4, 4: 5, 5: 6}  # by method; with method 3, obje
 PINS_FORMAT = 5  # of a table with pinned objects, whatever its method
 HISTORY_FORMAT = 6  # of a data set with moved samples, whatever its method
 # The header has a list for each of these keys of a file, so that adding them keeps saved positions valid.
-FILE_KEYS_OUTSIDE_IDENTITY = ("s3_etag",)
+FILE_KEYS_OUTSIDE_IDENTITY = "s3_etag", "int96"
 START = struct.Struct("<8sIIQ")  # magic, format, length of the header, XXH64 of all that follows
 
 

@@ -34,14 +34,14 @@ def shard(bucket: Bucket, unit: str, task: list[Any]) -> list[list[tuple[str, in
     if packer := shards._packer(memoryview(data)):
         raise Invalid(f"{uri}: nodes cannot read members of {packer} archives; convert it to TAR")
     try:
-        files = list(shards.members(data))
+        files = list(shards._members(data, refuse_hard_links=True))
     except tarfile.ReadError as e:
         raise Invalid(f"{uri} is not a readable archive: {e}") from None
     if len(dict(files)) != len(files):
         twice = Counter(path for path, _ in files).most_common(1)[0][0]
         raise Invalid(f"{uri} has several members of the same name: {twice!r}")
     if unit == "members":
-        groups = [[f] for f in files]
+        groups = [[f] for f in files if not f[0].rpartition("/")[2].startswith("._")]  # macOS stores attributes in such files.
     else:
         named: Iterator[Any] = ((file[0], file) for file in files)
         groups = [[f for f in sample.values() if isinstance(f, tuple)] for sample in shards._group(uri, named)]

@@ -8,7 +8,7 @@ from base64 import b64encode
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import accumulate
 from typing import Any
 
@@ -47,7 +47,7 @@ class Index:
     """The files or shards of the previous data set that would be indexed in the same way again."""
 
     def __init__(self, earlier: SampleList | None, bucket: Bucket, told: _csv.Told, dtype: str | None) -> None:
-        self._bucket = bucket
+        self._signature = partial(_formats.signature if earlier is None or earlier._has_blocks else _formats.shard_signature, bucket)
         self._numbers: dict[int, int] = {}  # by signature
         self._lacks_floats = bool(
             earlier is not None and earlier._has_blocks and earlier._floats is None and _floats.are_recorded(earlier.unit, earlier._files)
@@ -61,17 +61,18 @@ class Index:
         for i, file in enumerate(earlier._files):
             is_alike = ("delimiter" not in file or earlier._method > 2) and _has_type(file, dtype)
             is_alike &= file.get("encoding", "utf-8") == "utf-8"  # Releases up to 0.7.0 guessed Windows-1252.
+            is_alike &= earlier.unit != "rows" or "delimiter" in file or bool(file.get("int96"))  # They did not look for INT96.
             if is_alike and (signature := _formats.signature(bucket, file)):
                 self._numbers[signature] = i
 
     def has(self, file: File) -> bool:
-        return not self._lacks_floats and _formats.signature(self._bucket, file) in self._numbers
+        return not self._lacks_floats and self._signature(file) in self._numbers
 
     def merged(self, files: list[File], results: Any) -> Iterator[Any]:
         """The result for each file. `results` has those of the files that this index lacks."""
         with closing(results):
             for file in files:
-                if (number := self._numbers.get(_formats.signature(self._bucket, file))) is None:
+                if (number := self._numbers.get(self._signature(file))) is None:
                     yield next(results)
                 elif self._lacks_floats:  # The file keeps its blocks, to which saved positions refer.
                     again = next(results)

@@ -132,6 +132,11 @@ def signature(bucket: Bucket, file: File) -> int:
     return _core.xxh64(json.dumps([file["name"], file["size"], tag]).encode()) if tag else 0
 
 
+def shard_signature(bucket: Bucket, file: File) -> int:
+    """It differs from that of releases up to 0.7.0, which overlooked hard links and damage, so their shards are read again."""
+    return (plain := signature(bucket, file)) and _core.xxh64(b"checked %d" % plain)
+
+
 def present(columns: Sequence[str] | None, file: File) -> list[str] | None:
     known = _aliases.accepted(file) if "aliases" in file else file["columns"]
     return None if columns is None else [column for column in columns if column in known]
@@ -347,13 +352,18 @@ def _metadata(footer: bytes) -> Any:
     return require("pyarrow.parquet", "Parquet").read_metadata(require("pyarrow", "Parquet").BufferReader(file))
 
 
+def has_microseconds(file: File) -> bool:
+    """Whether it has Spark's INT96 timestamps, read in microseconds. Nanoseconds overflow outside the years 1677 to 2262."""
+    return file.get("int96") == "us"
+
+
 @contextmanager
-def _parquet(version: Version) -> Iterator[Callable[[Any], Any]]:
+def _parquet(version: Version, file: File) -> Iterator[Callable[[Any], Any]]:
     """Yields a function that opens the file with given metadata. Errors within the block name the file."""
     arrow, parquet = require("pyarrow", version.uri), require("pyarrow.parquet", version.uri)
-    ranges = _Ranges(version)
+    ranges, how = _Ranges(version), {"coerce_int96_timestamp_unit": "us" if has_microseconds(file) else None}
     try:
-        yield lambda metadata: parquet.ParquetFile(ranges, metadata=metadata, buffer_size=_READ_BYTES, pre_buffer=False)
+        yield lambda metadata: parquet.ParquetFile(ranges, metadata=metadata, buffer_size=_READ_BYTES, pre_buffer=False, **how)
     except (Error, MemoryError):
         raise
     except (OSError, ValueError, arrow.ArrowException) as e:
@@ -361,8 +371,9 @@ def _parquet(version: Version) -> Iterator[Callable[[Any], Any]]:
 
 
 def index_rows(version: Version, file: File, method: int, floats: _floats.Found) -> Iterator[tuple[Block, int]]:
-    with _parquet(version) as opened:
+    with _parquet(version, file) as opened:
         table = opened(_metadata(footer := _footer(version)))
+        file["int96"] = "us" if any(table.schema.column(i).physical_type == "INT96" for i in range(len(table.schema))) else "none"
         file["columns"] = table.schema_arrow.names
         for column in table.schema_arrow:
             floats.search_type(column.type, (column.name,))
@@ -412,7 +423,7 @@ class Rows:
 
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
         """Yields an Arrow table for each chunk."""
-        with _parquet(version) as opened:
+        with _parquet(version, file) as opened:
             metadata, group = _row_group(version, file, block)
             table, columns = opened(metadata), present(self._columns, file)
             batches = table.iter_batches(block.chunk_rows, [group], columns, use_threads=False)
