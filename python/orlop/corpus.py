@@ -313,7 +313,7 @@ def _continued(mixed: _orders.Mixed, after: tuple[Corpus, dict[str, Any]]) -> _o
     if not are_level(states) or after[1].get("_steps_since_snapshot"):
         raise Invalid("the state in `after` is not one position of the job: save it without a filtering wrapper and with snapshot_every_n_steps=1")
     if states[0].get("gaps", "null") != "null":
-        raise Invalid("the state in `after` is not one position of the job, because bad samples were left out: read without pad=False and exactly_once=True")
+        raise Invalid("the state in `after` is not one position of the job, because bad samples were left out: read with shuffle=True, and without pad=False and exactly_once=True")
     position = position_of(furthest(states))
     deals = [Deal(*deal) for deal in position["deals"] if deal[0] <= position["done"]]
     deals = deals or [Deal(0, 1, 1, 1, 1, _orders.LANES)]

@@ -26,7 +26,7 @@ from ._client import _streams
 from ._corpora._orders import LANES, Order
 from ._corpora._shares import Share, Turns
 from ._loader import _accelerate, _audit, _frameworks, _gaps, _lightning, _passes
-from ._loader._cursors import Cursor, position_of
+from ._loader._cursors import Cursor, position_of, without_progress
 from ._loader._position import Position
 from ._loader._ranks import Peers
 from ._loader._reading import Reading
@@ -104,7 +104,8 @@ class Samples(_Data, IterableDataset[Any]):
     more than that share of a rank's samples in this pass were bad; fewer than 1,000 samples count as 1,000 if the pass has as many.
 
     For evaluation, `exactly_once=True` repeats no sample, neither as padding nor in place of a bad one. The ranks can then take
-    different numbers of steps, and fewer than `len()`, so combine their results after the loop. With one rank, `pad=False` does the same.
+    different numbers of steps, and fewer than `len()`, so combine their results after the loop. With one rank, `shuffle=False`
+    or `pad=False` does the same, except in Lightning's training loop.
 
     To resume, use torchdata's StatefulDataLoader, or call `advance()` after each step and save `state_dict()`. Both go on
     with exactly the next sample, also with another number of ranks. Lightning's checkpoints include the position.
@@ -327,17 +328,21 @@ class Samples(_Data, IterableDataset[Any]):
         """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks, except with
         both `exactly_once` and `skip_bad`.
 
+        Without `advance()`, the state after a whole pass is the start of the next epoch. Within a pass, this call then only
+        warns, so that the checkpoint is saved, but `load_state_dict()` refuses the state.
+
         If a StatefulDataLoader asks, also through a wrapper, it is the position of the calling worker."""
         if _frameworks.in_stateful_loader():
             return {**self._identity(), **_passes.worker_state(self)}
-        now = self._position.read()
-        if now["running"] and not now["counted"]:
+        now, state = self._position.read(), self._state()
+        if _audit.lacks_progress(now, sum(self._position.delivered)):
             warnings.warn(
-                "Samples.state_dict() lacks the progress within this epoch: "
+                "Samples.state_dict() lacks the progress within this epoch, so load_state_dict() will refuse it: "
                 "call advance() after each step, or use torchdata's StatefulDataLoader",
                 stacklevel=2,
             )
-        return self._state()
+            return without_progress(state)
+        return {**state, "epoch": state["epoch"] + 1, "done": 0} if now["ended"] and not now["counted"] else state
 
     def _identity(self) -> dict[str, int]:
         return {"samples": self._size, "digest": self._digest, "shuffle": int(self.shuffle)}
@@ -347,13 +352,14 @@ class Samples(_Data, IterableDataset[Any]):
         if problem := _audit.problem(now, sum(self._position.delivered)) or _gaps.problem(now):
             warnings.warn(problem, stacklevel=3)
         state = {"seed": now["seed"], "epoch": now["epoch"], "done": now["done"], **self._identity()}
-        if self.skip_bad and not self.pad:
+        if self.skip_bad and not (self.pad and self.shuffle):
             state["gaps"] = _gaps.saved(now)
         # A string, because torch.distributed.checkpoint loads only into a state of the same shape.
         return state if self._corpus is None else {**state, "deals": json.dumps(now["deals"])}
 
     def load_state_dict(self, state: dict[str, Any]) -> None:
-        """Resumes from a saved position. Raises ValueError if the data set has other samples."""
+        """Resumes from a saved position. Raises ValueError if the data set has other samples, or if the state lacks its progress."""
+        position = position_of(state)
         self._follow_markers(state)
         if state["samples"] != self._size:
             hint = "" if "digest" in state else "; if that count includes folder markers, pass names=bucket.names(prefix)"
@@ -376,7 +382,7 @@ class Samples(_Data, IterableDataset[Any]):
             _passes.load_worker_state(self, state)
         else:
             gaps = json.loads(state.get("gaps", "null"))
-            self._position.move(**position_of(state), gaps=gaps, restored=self._position.read()["begun"])
+            self._position.move(**position, gaps=gaps, restored=self._position.read()["begun"])
 
 
 class _Chain(ChainDataset):

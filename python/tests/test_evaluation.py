@@ -60,6 +60,19 @@ def test_one_rank_repeats_nothing_and_resumes(samples, workers, own, theirs, rec
     assert [str(w.message) for w in recwarn if "Samples" in str(w.message)] == []
 
 
+@pytest.mark.parametrize("workers", [0, 2])
+def test_one_process_evaluates_each_good_sample_once_by_default(samples, workers):
+    data, resumed = samples(pad=True), samples(pad=True)
+    assert sorted(flat(DataLoader(data, batch_size=8, num_workers=workers))) == GOOD
+    seen = []
+    for batch in islice(DataLoader(data, batch_size=8, num_workers=workers), 3):
+        seen += batch.tolist()
+        data.advance(8)
+    resumed.load_state_dict(data.state_dict())
+    assert sorted(seen + flat(DataLoader(resumed, batch_size=8, num_workers=workers))) == GOOD
+    assert len(list(samples(pad=True, shuffle=True))) == COUNT
+
+
 def test_a_stateful_loader_resumes(samples):
     first, second = (StatefulDataLoader(samples(), batch_size=4, num_workers=2) for _ in range(2))
     seen = flat(islice(first, 5))

@@ -5,6 +5,7 @@ import fcntl
 import warnings
 
 import pytest
+import torch
 
 import orlop
 from orlop._client import _launchers
@@ -42,8 +43,6 @@ def test_the_launcher_gives_the_rank(read, names):
     ("env", "warning"),
     [
         (SECOND_TASK, "each of the 2 tasks reads all samples"),
-        ({"WORLD_SIZE": "2"}, "RANK is not set"),
-        ({**SECOND_TASK, "WORLD_SIZE": "4"}, "RANK is not set"),
         ({**SECOND_TASK, "WORLD_SIZE": "2", "RANK": "0"}, "RANK is 0 in task 1"),
     ],
 )
@@ -51,6 +50,16 @@ def test_a_guess_gives_one_warning(read, env, warning):
     (said,) = read(env)[1]
     assert warning in said
     assert read(env, rank=0, world=1)[1] == []
+
+
+@pytest.mark.parametrize("env", [{"WORLD_SIZE": "2"}, {**SECOND_TASK, "WORLD_SIZE": "4"}])
+def test_a_world_without_a_rank_is_refused_as_by_pytorch(read, monkeypatch, env):
+    with pytest.raises(ValueError, match="RANK is not set"):
+        read(env)
+    assert len(read(env, rank=0, world=1)[0]) == 500
+    monkeypatch.setenv("WORLD_SIZE", env["WORLD_SIZE"])
+    with pytest.raises(ValueError, match="RANK"):
+        torch.distributed.init_process_group("gloo")
 
 
 def test_a_batch_script_and_torchrun_get_no_warning(read):

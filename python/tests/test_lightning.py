@@ -176,8 +176,10 @@ def test_a_wrapped_data_set_needs_the_callback(samples, tmp_path):
     whole = run(tmp_path).fit()
     for path, n in whole.saved[4:8]:
         assert run().fit(path).seen == unbroken(samples())[n:]
-    with pytest.warns(UserWarning, match="Resume\\(data\\)"):
+    with pytest.raises(ValueError, match=r"Resume\(data\).*data.epoch = 1"):
         Run(lambda: batches_of(Wrapped(samples()))).fit(whole.saved[4][0])
+    (data := samples()).epoch = 1
+    assert Run(lambda: batches_of(Wrapped(data))).fit(whole.saved[4][0]).seen
 
 
 @pytest.mark.parametrize("kind", ["wrapped", "persistent", "two loaders", "two loaders with workers"])

@@ -18,7 +18,7 @@ from lib.orlop import ROOT
 def without_etags(frozen):
     """The files were stored again, so they have other ETags, which the digest covers."""
     end = 24 + int.from_bytes(frozen[12:16], "little")
-    header = re.sub(rb', "identity": \d+, "floats": .*', b"}", frozen[24:end]).rstrip()  # Positions do not refer to these keys.
+    header = re.sub(rb', "identity": \d+, "(int96|floats)": .*', b"}", frozen[24:end]).rstrip()  # Positions do not refer to these keys.
     return frozen[:12] + re.sub(rb'"etag": .*?, ', b"", header) + frozen[end:]
 
 

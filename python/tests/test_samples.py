@@ -114,11 +114,25 @@ def test_a_state_of_other_names_is_refused(filled):
         Samples(filled, names[1:]).load_state_dict(state)
 
 
-def test_a_state_without_progress_warns(filled):
-    data = Samples(filled)
-    next(iter(data))
+@pytest.mark.parametrize("workers", [0, 2])
+def test_a_state_without_progress_is_saved_but_not_loaded(filled, workers):
+    data, resumed = (Samples(filled, batch_size=10, decode=number) for _ in range(2))
+    loader = DataLoader(data, batch_size=None, num_workers=workers)
+    data.load_state_dict(start := {**data.state_dict(), "done": 70})
+    next(iter(loader))
+    assert data.state_dict() == start
+    batches = iter(loader)
+    for _ in range(20):
+        next(batches)
     with pytest.warns(UserWarning, match="advance"):
-        data.state_dict()
+        state = data.state_dict()
+    assert state.keys() == start.keys()
+    with pytest.raises(ValueError, match=r'without advance.*"done": 70'):
+        resumed.load_state_dict(state)
+    assert {**state, "done": 70} == start
+    list(batches)
+    resumed.load_state_dict(data.state_dict())
+    assert flat(resumed) == flat(loader) and resumed.epoch == data.epoch == 1
 
 
 @pytest.mark.parametrize("workers", [0, 2])
@@ -194,11 +208,12 @@ def test_bad_samples(bucket, caplog):
     assert "'4'" in raised.value.__notes__[0]
     bad = []
     data = Samples(bucket, batch_size=2, skip_bad=lambda *e: bad.append(e), **options)
-    assert [batch.tolist() for batch in data] == [[2], [2, 3], [5], [6, 7], [7]]
+    assert [batch.tolist() for batch in data] == [[2, 3], [5], [6, 7]]
     assert [(name, type(e)) for name, e in bad] == [(n, ValueError) for n in "014"] + [
         ("gone", orlop.NotFound)
     ]
-    assert len(list(Samples(bucket, skip_bad=True, **options))) == 9
+    assert list(Samples(bucket, skip_bad=True, **options)) == [2, 3, 5, 6, 7]
+    assert list(Samples(bucket, skip_bad=True, rank=0, world=2, **options)) == [2, 2, 2, 6, 6]
     assert "'gone'" in caplog.text
     with pytest.raises(orlop.Error, match="none of 2 samples"):
         list(Samples(bucket, skip_bad=True, **{**options, "names": ["0", "1"]}))

@@ -43,17 +43,20 @@ def _doubt() -> str | None:
             f"each of the {tasks} tasks reads all samples. To divide them, set WORLD_SIZE={tasks}, {_REMEDY}. "
             "If the tasks are independent, pass rank=0 and world=1"
         )
-    if "RANK" not in os.environ and world not in (1, tasks):
-        return (
-            f"WORLD_SIZE is {world}, but RANK is not set, so this process reads only the samples of rank 0: "
-            f"set RANK, {_REMEDY}"
-        )
     if world == tasks and rank == 0 and task > 0:
         return (
             f"RANK is 0 in task {task}, so this task reads the samples of rank 0: "
             "if the job script exports RANK to all tasks, remove it there"
         )
     return None
+
+
+def require_rank() -> None:
+    if "RANK" not in os.environ and (world := ranks()[1]) not in (1, _task()[1]):
+        raise ValueError(
+            f"WORLD_SIZE is {world}, but RANK is not set, so this process would read only the samples of rank 0: "
+            f"set RANK, {_REMEDY}"
+        )
 
 
 def warn_if_guessed() -> None:

@@ -47,6 +47,15 @@ def begin(state: State, cursor: Cursor, loader: Loader, workers: int, delivered:
     }
 
 
+def lacks_progress(state: State, delivered: int) -> bool:
+    """Whether a pass has gone beyond a look at its first batches without a call of advance()."""
+    if not state["running"] or state["counted"]:
+        return False
+    if audit := state["audit"]:
+        return bool(delivered - audit["expected"] > audit["ahead"] + audit["doubt"])
+    return state["preview"] is not None and delivered > state["preview"]
+
+
 def correct_unit(state: State, steps: int, delivered: int) -> int:
     """The steps to count for advance(steps).
 

@@ -121,6 +121,17 @@ def furthest(states: list[State]) -> State:
     return max(states, key=lambda saved: (saved["epoch"], saved["done"]))
 
 
+def without_progress(state: State) -> State:
+    """Marks a state that position_of() refuses. It gets no new key, because torch.distributed.checkpoint requires a fixed shape."""
+    return {**state, "done": -1 - state["done"]}
+
+
 def position_of(saved: State) -> State:
+    if saved["done"] < 0:
+        raise ValueError(
+            f"this state was saved within epoch {saved['epoch']} without advance(), so it lacks the progress, and samples would repeat: "
+            "call advance() after each step, or use torchdata's StatefulDataLoader. To go on from this state and repeat those samples, "
+            f'load {{**state, "done": {-1 - saved["done"]}}}'
+        )
     position = {key: saved[key] for key in ("seed", "epoch", "done")}
     return {**position, "deals": json.loads(saved.get("deals", "[]")), "counted": False, "offset": None}

@@ -218,11 +218,13 @@ class Parent:
     def ranks(self) -> tuple[int, int]:
         return self._group_ranks() or _launchers.ranks()
 
-    def warn_if_rank_is_guessed(self) -> None:
+    def check_rank(self) -> None:
         """Call it when reading begins, because a program may ask for the length before it has a process group."""
         worker = get_worker_info()
-        if not self._group_ranks() and (worker is None or worker.id == 0):
-            _launchers.warn_if_guessed()
+        if not self._group_ranks():
+            _launchers.require_rank()
+            if worker is None or worker.id == 0:
+                _launchers.warn_if_guessed()
 
     def loader(self) -> Loader:
         return _under_datasets((self._loader if get_worker_info() else None) or calling_loader())

@@ -144,6 +144,6 @@ def problem(state: State) -> str | None:
     if state["counted"] and state.get("omitted", []) is None:
         return (
             "Samples cannot resume exactly, because advance() cannot follow the bad samples that this loop leaves out: "
-            "remove pad=False and exactly_once=True, or save the state of torchdata's StatefulDataLoader instead"
+            "read with shuffle=True and without pad=False and exactly_once=True, or save the state of torchdata's StatefulDataLoader instead"
         )
     return None

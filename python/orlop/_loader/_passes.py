@@ -124,7 +124,10 @@ def _splits_workers(data: Samples, loader: Loader, workers: int) -> bool:
 
 def _omits_steps(data: Samples, loader: Loader, share: Share) -> bool:
     """Whether a step without a good sample is left out. Ranks that wait for each other need equally many steps."""
-    if not data.skip_bad or data.pad:
+    if not data.skip_bad:
+        return False
+    is_evaluation = loader.evaluates or not (data.shuffle or loader.passes_are_epochs)
+    if data.pad and not is_evaluation:
         return False
     if loader.sets_epoch:
         _lightning.refuse_omitted_steps(data)
@@ -138,7 +141,7 @@ class _Start:
         self._data, self.loader, self.loop = data, data._parent.loader(), _loop(data)
         share, info = data._share(self.loader), get_worker_info()
         if not data._ranks and not self.loader.divides_among:
-            data._parent.warn_if_rank_is_guessed()
+            data._parent.check_rank()
         if share.n and share.is_over(0):
             raise ValueError(
                 f"drop_last=True leaves nothing: the data set has {share.n} samples, "
@@ -155,6 +158,7 @@ class _Start:
         self._omits = _omits_steps(data, self.loader, share)
         self._is_followed = self._omits and (info is None or info.num_workers == turns.workers)
         self._warnings: list[str] = []
+        self._refusal = ""  # It is raised with the first item, because Lightning's teardown would replace an earlier error.
         self._begun: Any = None  # equal on ranks that have begun as many passes
 
     def foresee(self) -> Cursor:
@@ -246,10 +250,10 @@ class _Start:
         elif loader.epoch is not None and not state["moves"]:
             state["epoch"] = max(state["epoch"], loader.epoch)
             if loader.resumes:
-                self._warnings.append(
-                    "Lightning resumes within an epoch, but this Samples starts that epoch again, because it is "
-                    "wrapped in another data set or is one of several: add the callback "
-                    "orlop.lightning.Resume(data), or use torchdata's StatefulDataLoader"
+                self._refusal = (
+                    "Lightning resumes within an epoch, but the checkpoint has no position of this Samples, because it is "
+                    "wrapped in another data set or is one of several: add the callback orlop.lightning.Resume(data), or use "
+                    f"torchdata's StatefulDataLoader. To start that epoch's samples again, set data.epoch = {state['epoch']} before fit()"
                 )
         elif self._data.shuffle and state["running"] and state["preview"] is not None:
             if sum(self._data._position.delivered) > state["preview"]:
@@ -265,6 +269,8 @@ class _Start:
             if cursor.worker == self._worker or data._corpus is None:
                 yield from (item for item in Reading(data, cursor, False).items(self._omits) if item is not OMITTED)
             return
+        if self._refusal:
+            raise ValueError(self._refusal)
         self._warn()
         items, steps = cursor.items(), cursor.share.steps(cursor.done)
         last = items if cursor.steps_with(items) == steps else None

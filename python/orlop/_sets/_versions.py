@@ -86,7 +86,7 @@ def warn_if_deletes_free_nothing(bucket: Bucket, prefix: str, deleter: str) -> N
     rule = {"Status": "Enabled", "Filter": {"Prefix": prefix}, "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
     logging.getLogger("orlop").warning(
         "%s frees no space, because %s retains deleted objects as versions. Have the bucket's owner or an administrator add this "
-        "rule to those that `orlop bucket settings get %s lifecycle` shows: %s", deleter, bucket.uri, bucket.uri, json.dumps(rule)
+        "rule to those that `orlop bucket settings show %s lifecycle` shows: %s", deleter, bucket.uri, bucket.uri, json.dumps(rule)
     )
 
 
