@@ -64,7 +64,7 @@ def newest(where: str, *archives: str, **options: Any) -> str | None:
 
 def _search(where: str, archives: Sequence[str], options: dict[str, Any]) -> tuple[str | None, list[str]]:
     """The result of newest(), and the whole files that look like checkpoints in the folders without a result."""
-    best, address, unordered = None, None, []
+    best, address, unordered = None, None, list[str]()
     for place in where, *archives:
         bucket, prefix = _locate_folder(place, _BRIEF_WAITS | options if best else options)
         _login.warn_of_expiry(bucket)
@@ -157,11 +157,18 @@ def _read_marker(bucket: Bucket, prefix: str) -> dict[str, int]:
     raise Invalid(f"{bucket.uri}/{prefix}{_MARKER} has an unknown format: delete it, or call mark() if the checkpoint is whole")
 
 
+def _is_file(bucket: Bucket, name: str) -> bool:
+    try:
+        return bucket.info(name).size > 0
+    except (Denied, NotFound):  # A user's rights may begin below the folder of that name.
+        return False
+
+
 def _listed(bucket: Bucket, prefix: str) -> list[Save]:
     """The saves in a folder. The address of a file is refused, because it would look like an empty folder."""
     saves, name = _saves.listed(bucket, prefix), prefix[:-1]
     if not saves and _saves.is_named_like_checkpoint(name.rpartition("/")[2]):
-        if "*" in name or (name in bucket and bucket.info(name).size):
+        if "*" in name or _is_file(bucket, name):
             raise Invalid(f"{bucket.uri}/{name} is a file or a pattern: pass its folder to newest(), or load the file by its address")
         if _saves.has_checkpoint_suffix(name):
             _log.warning("chose no checkpoint in %s/%s, which is named like a file: pass its folder to newest()", bucket.uri, name)

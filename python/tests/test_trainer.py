@@ -113,6 +113,7 @@ def test_a_refused_run_leaves_the_folder_to_its_owner(bucket, tmp_path):
         with pytest.raises(orlop.Exists):
             Trainer(Model(4, 1), arguments, train_dataset=DATA, callbacks=[Checkpoints(bucket.uri)]).train()
 
+    put(bucket, "model.safetensors")  # newest() refuses such a file, but the callback cannot overwrite it.
     train(bucket.uri, tmp_path / "owner", at_step(3, start_without_resuming))
     assert newest(bucket.uri) == f"{bucket.uri}/checkpoint-4"
 

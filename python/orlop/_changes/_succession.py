@@ -155,7 +155,7 @@ def _follow_edits(earlier: SampleList, table: SampleList, compare: Compare) -> i
 
 
 def _of_default_split(earlier: SampleList, table: SampleList, edits: str | None, followed: int) -> dict[str, str]:
-    """What the edits mean for a split by all columns, after _follow_edits()."""
+    """The reasons that concern a split by all columns, after _follow_edits()."""
     if followed and not table._keys:
         return {"refused": f"{followed} rows were edited since {earlier.uri}, and a table without stored keys, such as Parquet, cannot follow them"}
     if not (followed or "rows" in earlier._moved):

@@ -7,11 +7,11 @@ from urllib.parse import quote
 from xml.etree import ElementTree
 
 from ..bucket import Bucket, Info, _raw
-from ..errors import Denied, NotFound
+from ..errors import Denied, Invalid, NotFound
 
 
 def s3_etag(bucket: Bucket, name: str, info: Info) -> str:
-    """The ETag of the version that `info` describes. It is empty if that version is gone, or the user may not use the S3 API."""
+    """The ETag of the version that `info` describes. It is empty if that version is gone, or the S3 API refuses the request."""
     if not re.match(r"ais://[^@#]", bucket.uri):  # The native API returns a cloud's own ETag.
         return info.etag.strip('"')
     path = f"/s3/{bucket.uri.partition('://')[2]}/{quote(_raw(name))}"
@@ -19,6 +19,6 @@ def s3_etag(bucket: Bucket, name: str, info: Info) -> str:
         attributes = bucket._core.fetch(path, "attributes=", "x-amz-object-attributes: ETag")
         if bucket.info(name).etag != info.etag:
             return ""
-    except (Denied, NotFound):
+    except (Denied, Invalid, NotFound):
         return ""
     return ElementTree.fromstring(bytes(attributes)).findtext("{*}ETag", "").strip('"')

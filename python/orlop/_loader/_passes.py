@@ -158,7 +158,7 @@ class _Start:
         self._omits = _omits_steps(data, self.loader, share)
         self._is_followed = self._omits and (info is None or info.num_workers == turns.workers)
         self._warnings: list[str] = []
-        self._refusal = ""  # It is raised with the first item, because Lightning's teardown would replace an earlier error.
+        self._refusal = ""  # The first item raises this error, because Lightning's teardown would replace an earlier error.
         self._begun: Any = None  # equal on ranks that have begun as many passes
 
     def foresee(self) -> Cursor:

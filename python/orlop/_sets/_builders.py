@@ -11,7 +11,15 @@ from .. import shards
 from .._tables import _floats, _formats
 from ..bucket import Bucket, _raw
 from . import _pins
-from ._frozen_file import BLOCK_FORMATS, FILE_KEYS_OUTSIDE_IDENTITY, FORMAT, HISTORY_FORMAT, PINS_FORMAT, START, encode
+from ._frozen_file import (
+    BLOCK_FORMATS,
+    FILE_KEYS_OUTSIDE_IDENTITY,
+    FORMAT,
+    HISTORY_FORMAT,
+    PINS_FORMAT,
+    START,
+    encode,
+)
 from ._renames import History
 
 _MOST_KEYS = 100_000_000  # of rows; every machine downloads them

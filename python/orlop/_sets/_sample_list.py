@@ -13,7 +13,14 @@ from .._client import _streams
 from .._tables import _floats, _formats
 from ..bucket import Bucket, Name, locate
 from ..errors import Damaged, Denied, Invalid, NotFound
-from ._frozen_file import BLOCK_FORMATS, BLOCK_UNITS, FILE_KEYS_OUTSIDE_IDENTITY, START, UNITS, cached
+from ._frozen_file import (
+    BLOCK_FORMATS,
+    BLOCK_UNITS,
+    FILE_KEYS_OUTSIDE_IDENTITY,
+    START,
+    UNITS,
+    cached,
+)
 from ._pins import Pins
 from ._renames import History
 

@@ -133,7 +133,7 @@ def signature(bucket: Bucket, file: File) -> int:
 
 
 def shard_signature(bucket: Bucket, file: File) -> int:
-    """It differs from that of releases up to 0.7.0, which overlooked hard links and damage, so their shards are read again."""
+    """Releases up to 0.7.0 overlooked hard links and damage. A different signature makes freeze() read their shards again."""
     return (plain := signature(bucket, file)) and _core.xxh64(b"checked %d" % plain)
 
 
@@ -353,7 +353,7 @@ def _metadata(footer: bytes) -> Any:
 
 
 def has_microseconds(file: File) -> bool:
-    """Whether it has Spark's INT96 timestamps, read in microseconds. Nanoseconds overflow outside the years 1677 to 2262."""
+    """Whether the file has Spark's INT96 timestamps, read in microseconds. Nanoseconds overflow outside the years 1677 to 2262."""
     return file.get("int96") == "us"
 
 
