@@ -23,8 +23,8 @@ MUST_CHECK struct err *archive_index_build(enum archive_format f, const struct a
 MUST_CHECK struct err *archive_index_build_local(enum archive_format f, const struct archive_source *src, struct archive_index **ret);
 /* Takes over bytes that archive_index_bytes() gave before, from malloc, also on error. CORRUPT: damaged, or of another version. */
 MUST_CHECK struct err *archive_index_load(char *p, size_t n, struct archive_index **ret);
-/* Whether it says what a new one would: those of older versions have names of old ZIPs as bytes,
- * not in UTF-8, or are unverified. */
+/* Whether a rebuild would give the same index. An index of an earlier release can be unverified, or
+ * have the names of an old ZIP as bytes instead of UTF-8. */
 bool archive_index_is_current(const struct archive_index *ix);
 /* How many members an index has, by its first ARCHIVE_INDEX_HEAD bytes alone. False: it is none, or of another version. */
 bool archive_index_peek(const char *p, uint32_t *ret);

@@ -145,7 +145,7 @@ def test_a_key_map_fills_several_shards_at_once(admin, bucket, given):
 
 
 def test_the_files_of_macos_form_one_large_sample(admin, bucket):
-    """They have the same stem. So many runs are merged in two levels, and their shard is written in many batches."""
+    """All such files have the same stem. The runs are merged in two levels, and the output shard is written in many batches."""
     members = [(f"images/._{i * 7919 % 40000}.jpg", b"%d" % i) for i in range(40000)]
     w = admin.wire()
     w.expect(w.put(bucket, "in.tgz", gzip.compress(pack([("z.jpg", b"z"), *members, ("a.jpg", b"a")]), 1)))

@@ -17,7 +17,7 @@
 /* The record whose members are being collected. */
 struct sample {
         struct dsort_record head;
-        struct dsort_sorter *members; /* by their places in the shard */
+        struct dsort_sorter *members; /* ordered by position in the shard */
         struct buf last_name;         /* of the member that was collected last */
         struct buf first_name;        /* of the first member in the shard, which is at `first_seq` */
         uint32_t first_seq;

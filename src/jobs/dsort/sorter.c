@@ -12,7 +12,7 @@
 #define MEMORY_MAX ((size_t)256 << 20) /* sorting more at once would delay an abort */
 #define CHECK_EVERY 4096u              /* entries between two looks at the job's state */
 #define ENTRY_HEAD 8u
-#define ENTRY_COST 8u /* its offset, and the copy of that in qsort_r() */
+#define ENTRY_COST 8u /* an entry's offset, and the offset's copy in qsort_r() */
 
 struct entry {
         struct str all, key, value;
@@ -32,7 +32,7 @@ struct dsort_sorter {
         struct http_charge charge;
         struct buf entries, offsets; /* offsets: a uint32_t for each entry */
         size_t count, given;
-        struct run runs[RUNS_MAX]; /* their levels descend */
+        struct run runs[RUNS_MAX]; /* by descending level */
         unsigned nruns, steps;
         struct merge merge;
         bool is_read;

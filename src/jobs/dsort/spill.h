@@ -19,7 +19,7 @@ struct dsort_cursor {
         struct flow_spool *spool;
         bool owns_spool;
         uint64_t at, end;  /* the range of the spool that is left */
-        struct buf window; /* its bytes from `used` on are those from `at` on */
+        struct buf window; /* window.p[used] is the spool's byte at `at` */
         size_t used;
 };
 /* The next bytes: at least n, unless fewer are left. They are valid until the next peek. */
@@ -63,7 +63,7 @@ void dsort_output_fini(struct dsort_output *o);
 
 struct dsort_resources {
         struct node *node;
-        struct job *job;   /* if it is stopped, calls fail with CANCELLED; may be null */
+        struct job *job;   /* calls fail with CANCELLED after an abort; may be null */
         size_t memory;     /* a sorter spills at this size, or when the node's budget is short */
         atomic_uint *runs; /* counts the runs that were spilled */
 };
@@ -71,6 +71,7 @@ struct dsort_resources {
 MUST_CHECK struct err *dsort_check_job(struct job *j);
 
 struct dsort_sorter;
+/* Creates an empty sorter. */
 MUST_CHECK struct err *dsort_sorter_new(const struct dsort_resources *r, struct dsort_sorter **ret);
 /* Adds an entry. Entries with equal keys come back in any order. */
 MUST_CHECK struct err *dsort_sorter_add(struct dsort_sorter *s, struct str key, struct str value);

@@ -25,7 +25,7 @@
 struct item {
         struct str name;
         uint64_t size, n;
-        uint64_t list_at, list_size; /* where its members are in the message */
+        uint64_t list_at, list_size; /* the range of the shard's members in the message */
 };
 /* One member that is to be written. */
 struct want {
@@ -100,7 +100,7 @@ static struct err *members_next(const struct writing *w, struct members *m)
         return NULL;
 }
 
-/* What another target has of one batch of members. */
+/* The pieces of one batch of members that another target has. */
 struct stream {
         struct dsort_piece *left; /* the first is what is read next */
         size_t n, cap;
