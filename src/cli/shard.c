@@ -407,8 +407,8 @@ static int explain_unlisted(struct cli *c, const struct cli_uri *u, const char *
         else if (code != ORLOP_OK && code != ORLOP_INVALID)
                 return cli__fail(&e, "list the members of %s", uri);
         else if (asks && code == ORLOP_INVALID)
-                cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive: %s",
-                           uri, e.message);
+                cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive: %s", uri,
+                           e.message);
         else
                 cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive", uri);
         return CLI_FAILED;
