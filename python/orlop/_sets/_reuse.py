@@ -61,7 +61,7 @@ class Index:
         for i, file in enumerate(earlier._files):
             is_alike = ("delimiter" not in file or earlier._method > 2) and _has_type(file, dtype)
             is_alike &= file.get("encoding", "utf-8") == "utf-8"  # Releases up to 0.7.0 guessed Windows-1252.
-            is_alike &= earlier.unit != "rows" or "delimiter" in file or bool(file.get("int96"))  # Those releases ignored INT96.
+            is_alike &= earlier.unit != "rows" or "delimiter" in file or bool(file.get("int96"))  # Earlier releases ignored INT96.
             if is_alike and (signature := _formats.signature(bucket, file)):
                 self._numbers[signature] = i
 
