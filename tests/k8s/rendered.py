@@ -27,6 +27,7 @@ REFUSED = {
     "scaleDown.waitSeconds=1": "waitSeconds", "runAsUser=0": "runAsUser", "env[0].name=ORLOP_LISTEN": "env", "zones={a,b,c/d}": "zones",
     "image.digest=latest": "digest", "existingSecret=": "existingSecret is required", "options.tls-cert=/a": "tls-cert",
     "masterKeys.secretName=a,options.s3_seal_keys=/a": "cannot be combined",
+    "gateway.enabled=true,tls.secretName=tls": "set gateway.trusted",
     "gateway.enabled=true,gateway.cache.size=1Ti": "requires gateway.cache.hostPath", "gateway.cache.hostPath=nvme": "hostPath",
     "gateway.enabled=true,gateway.cache.hostPath=/a,runAsUser=auto": "requires a number", "gateway.options.role=both": "role",
 }
@@ -270,7 +271,7 @@ def check_gateways() -> None:
     check_gateway_serves(docs)
 
     for value, passes, text in (("options.s3_redirect=1Mi", True, "are valid"), ("gateway.options.weight=equal", False, "--weight")):
-        status, said = run_hook(render("--set", f"gateway.enabled=true,gateway.cache.hostPath=/a,{value}"), job="store-orlop-gateway-check")
+        status, said = run_hook(render("--set", f"gateway.enabled=true,gateway.trusted=true,gateway.cache.hostPath=/a,{value}"), job="store-orlop-gateway-check")
         assert (status == 0) == passes and text in said, said
     refused = re.findall(r'"([\w-]+)"', (ROOT / "src/daemon/settings.c").read_text().split("for_nodes[] = {")[1].split("}")[0])
     known = (CHART / "templates/gateways.yaml").read_text() + (CHART / "values.schema.json").read_text().replace("[_-]", "_")
@@ -278,7 +279,7 @@ def check_gateways() -> None:
 
 
 def check_gateways_without_secrets() -> None:
-    """The example's gateways get no Secret and no token, and reach only the client port. Without the value, gateways stay trusted."""
+    """The example's gateways get no Secret and no token, and reach only the client port. That is the default too."""
     examples = [word for name in ("public", "gateways") for word in ("--values", CHART.parent / f"examples/{name}.yaml")]
     values = "masterKeys.secretName=master,config.redundancy.copies=1,options.s3-no-v2=true,monitoring.tokenSecret=scraper,gateway.caConfigMap=ca"
     docs = render(*examples, *MONITORING, "--set", values)
@@ -289,7 +290,7 @@ def check_gateways_without_secrets() -> None:
     status, said = run_hook(render("--set", "gateway.enabled=true,gateway.trusted=false"), job="store-orlop-gateway-check")
     assert status == 0 and "are valid" in said, said
     for values in ("gateway.enabled=true", "gateway.enabled=true,gateway.trusted=null"):
-        assert "ORLOP_JOIN_SECRET" in str(of_kind(render("--set", values), "DaemonSet"))
+        assert not re.search("secret", str(of_kind(render("--set", values), "DaemonSet")), re.I)
 
 
 def check_gateway_serves(docs: list[dict[str, Any]], scheme: str = "https") -> None:

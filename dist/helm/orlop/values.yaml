@@ -61,9 +61,9 @@ etl:
 # A gateway on each selected host, for the pods and mounts on that host (docs/deploy/gateways.md).
 gateway:
   enabled: false
-  # false is recommended: the gateways get no Secret, and serve plain HTTP on their hosts. With true, root on these hosts
-  # can read the release's keys, and so read and change all data. The default keeps existing releases as they are.
-  trusted: true
+  # Unset or false: the gateways get no Secret, and serve plain HTTP on their hosts. With true, root on these hosts can read
+  # the release's keys, and so read and change all data. With tls it must be set, because trusted gateways serve HTTPS.
+  trusted: null
   caConfigMap: ""               # with tls and trusted: false: a ConfigMap whose key ca.crt verifies the nodes; "": public CAs
   nodeSelector: {}              # such as nvidia.com/gpu.present: "true"
   tolerations: []               # such as [{key: nvidia.com/gpu, operator: Exists}]

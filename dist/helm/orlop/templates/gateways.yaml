@@ -11,7 +11,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- /* Empty for gateways without secrets. `helm upgrade --reuse-values` may lack the value. */}}
 {{- define "orlop.gateway.trusted" -}}
-{{ if ne (toString (.Values.gateway | default dict).trusted) "false" }}true{{ end }}
+{{ if eq (toString (.Values.gateway | default dict).trusted) "true" }}true{{ end }}
 {{- end }}
 
 {{- define "orlop.gateway.scheme" -}}
@@ -47,6 +47,9 @@ options.json: {{ omit $all "cluster" | toJson | quote }}
 {{- fail "gateway.cache.size requires gateway.cache.hostPath" }}
 {{- end }}
 {{- $trusted := include "orlop.gateway.trusted" . }}
+{{- if and .Values.tls.secretName (not (kindIs "bool" $gateway.trusted)) }}
+{{- fail "with TLS, set gateway.trusted, because it decides the gateways' address: false (recommended) serves http:// and gives them no keys; true serves https://, and root on their hosts can read the cluster's keys" }}
+{{- end }}
 {{- if and $gateway.caConfigMap (or $trusted (not .Values.tls.secretName)) }}
 {{- fail "gateway.caConfigMap requires tls.secretName and gateway.trusted=false" }}
 {{- end }}
