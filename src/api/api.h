@@ -42,6 +42,7 @@ struct api_options {
          * front */
         bool s3_no_v2; /* refuse requests that are signed by version 2 */
         struct str s3_domains;
+        bool insecure;                 /* keys and users do not close the native API */
         bool s3_require_user, public_bucket_metrics; /* see state.h */
         struct str allowed_hosts;      /* "NAME,*.NAME": see request/browser.h. Borrowed for the life of the front */
         bool no_ui;                    /* the web console is not served */
@@ -84,6 +85,10 @@ MUST_CHECK struct err *api_rotate_audit(struct api *a);
 MUST_CHECK struct err *api_provision(struct api *a);
 /* Whether the native API asks everybody for a token. After the cluster was opened. */
 bool api_asks_tokens(struct api *a);
+/* Whether keys or users have closed the native API. */
+bool api_closed_by_credentials(const struct api *a);
+/* Logs a warning if keys or users have closed the native API, and nobody is an administrator. After api_provision(). */
+void api_warn_without_admin(struct api *a);
 /* Whether S3 asks who somebody is: there is any key to sign its requests with, here or in the
  * cluster's state, or tokens are asked for. After the cluster was opened. */
 bool api_s3_has_keys(struct api *a);

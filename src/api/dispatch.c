@@ -283,6 +283,8 @@ struct err *api__dispatch(struct api_req *r)
         if (r->of_object) /* so that a refusal by the bucket counts as a failure too */
                 r->op = op_of(r, row);
         TRY(permit(r, row));
+        if (r->rq->method != HTTP_GET && r->rq->method != HTTP_HEAD)
+                TRY(api__permit_conditions(r));
         r->judged = true;
         if (r->rq->method != HTTP_GET && (row->effects & (DOES_WRITE | DOES_DELETE | DOES_DELETE_VERSIONS | DOES_CONFIGURE)))
                 TRY(api__check_conditions(r));

@@ -49,6 +49,7 @@
 static void on_snapshot(void *arg, const struct snapshot *before, const struct snapshot *after)
 {
         struct api *a = arg;
+        api__tokens_follow_accounts(a->tokens, a->node->cluster);
         if (before->config != after->config) {
                 api__tokens_follow(a->tokens, after->config);
                 traffic_follow(a->traffic, after->config);
@@ -130,6 +131,8 @@ struct err *api_new(const struct api_options *o, struct api **ret)
         if (e == NULL && o->provision != NULL)
                 e = provision_open(o->provision, &a->provision);
         if (e == NULL)
+                e = api__tokens_set_own(a->tokens, o, json_object_size(a->own_keys) > 0 || provision_has_users(a->provision, false));
+        if (e == NULL)
                 e = api__s3_events_new(o->s3_webhooks, o->s3_webhook_tokens, &a->s3_events);
         if (e == NULL)
                 e = api__waiters_new(&a->waiters);
@@ -190,6 +193,19 @@ void api_free(struct api *a)
 struct err *api_provision(struct api *a)
 {
         return provision_start(a->provision, a);
+}
+
+void api_warn_without_admin(struct api *a)
+{
+        struct cluster *c = a->node->cluster;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        bool has_admin = provision_has_users(a->provision, true) || users_any(c, USERS_ISSUER) || authn_makes_first_user(a->authn, c);
+        if (has_admin || config_bool_at(s->config, CONFIG_O_AUTH_CLIENT_AUTH_REQUIRED) || !api__tokens_depend_on_accounts(a->tokens, s))
+                return;
+        AUTO_ERR struct err *e = authn_has_local_admin(c, &has_admin);
+        if (e == NULL && !has_admin)
+                log_warn("this node has keys or users, so both APIs require credentials, but nobody is an administrator: "
+                         "restart it with --token-key FILE, and create a token with `orlop token make --admin`");
 }
 
 void api_stop(struct api *a)
@@ -269,6 +285,7 @@ struct err *api_ready(struct api *a, struct jobs *jobs, const char *url, struct 
         if (a->node->store != NULL)
                 store_set_batch_hook(a->node->store, api__hot_flush, a);
         cluster_watch(a->node->cluster, on_snapshot, a);
+        api__tokens_follow_accounts(a->tokens, a->node->cluster);
         TRY(api__s3_logs_start(a, &a->s3_logs));
         if (a->audit != NULL)
                 audit_name_people(a->audit, a->node->cluster);

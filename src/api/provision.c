@@ -5,11 +5,19 @@
 #define LOG_FOLDER "provision"
 #include "api/provision.h"
 
+#include <limits.h>
+
+#include "api/authn/authn.h"
+#include "api/buckets/buckets.h"
 #include "api/dispatch.h"
 #include "api/provision_file.h"
+#include "api/request/ask.h"
+#include "api/request/policies.h"
 #include "api/s3/find.h"
 #include "api/s3/keys.h"
 #include "api/s3/ops.h"
+#include "api/s3/rules.h"
+#include "api/users/people.h"
 #include "api/users/rights.h"
 #include "base/log.h"
 #include "cluster/document.h"
@@ -18,12 +26,13 @@
 #include "os/file.h"
 #include "os/random.h"
 #include "os/secret.h"
+#include "s3/policy.h"
 
 #define FILE_MAX ((size_t)4 << 20)
 #define SECRET_MAX ((size_t)4096)
 #define POLL_NS NS_PER_SEC
 #define TRIES 30u
-#define STEPS_MAX 3u
+#define STEPS_MAX 2u
 
 struct progress {
         unsigned step, tries;
@@ -56,6 +65,66 @@ static struct err *read_secret(struct arena *a, struct str path, struct str *ret
         return ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+static json_t *public_policy(const char *bucket)
+{
+        return json_pack("{s:s, s:[{s:s, s:s, s:s, s:s++}]}", "Version", "2012-10-17", "Statement", "Effect", "Allow", "Principal", "*",
+                         "Action", "s3:GetObject", "Resource", "arn:aws:s3:::", bucket, "/*");
+}
+
+/* The first rules of a bucket, in the arena, checked as PutBucketPolicy does. */
+static struct err *read_rules(struct arena *a, const struct provision_item *b, struct s3_rules *ret)
+{
+        AUTO_JSON json_t *policy = b->public_read ? public_policy(b->name.p) : json_incref(b->policy);
+        AUTO_FREE char *dumped = json_dumps(policy, JSON_COMPACT);
+        struct str text = str_arena(a, str_of(dumped)), judged;
+        struct s3_fault fault = { .code = S3_OK };
+        const struct s3_policy *parsed;
+        if (dumped == NULL || text.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (text.n > S3_POLICY_MAX)
+                return err_new(ERR_INVALID, "its policy has %zu bytes; the limit is %zu", text.n, (size_t)S3_POLICY_MAX);
+        TRY(s3_policy_of_users(a, text, &judged));
+        if (judged.n > 0 && (s3_policy_parse(a, judged, &parsed, &fault) != S3_OK || s3_policy_check(parsed, b->name, &fault) != S3_OK))
+                return err_new(ERR_INVALID, "invalid policy: %s", fault.text);
+        *ret = (struct s3_rules){ .policy = judged, .policy_sent = judged.p != text.p ? text : STR_NONE };
+        return NULL;
+}
+
+static bool has_policy(const struct provision_item *item)
+{
+        return item->public_read || item->policy != NULL;
+}
+
+static struct err *check_bucket(struct arena *a, const struct provision_item *b)
+{
+        struct bucket_props props;
+        struct s3_rules rules;
+        struct bck bck;
+        TRY(bck_make(b->name, STR("ais"), STR_NONE, &bck));
+        struct config *defaults = config_new();
+        if (defaults == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = bucket_props_new(defaults, PROVIDER_AIS, b->props, UINT_MAX, UINT_MAX, &props);
+        config_free(defaults);
+        TRY(e);
+        return has_policy(b) ? read_rules(a, b, &rules) : NULL;
+}
+
+/* Everything that does not depend on the cluster. */
+static struct err *check_item(const struct provision_item *item)
+{
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 4096, 0);
+        if (item->kind == PROVISION_BUCKET)
+                return check_bucket(&a, item);
+        TRY(item->kind == PROVISION_ROLE ? authn_check_name("role", item->name) : authn_check_user_name(item->name));
+        for (size_t i = 0; i < json_array_size(item->roles); i++)
+                TRY(authn_check_name("role", json_str(json_array_get(item->roles, i))));
+        if (item->access_key.n > 0)
+                TRY(api__s3_key_check(item->name, item->access_key, item->secret_key));
+        return item->policy != NULL ? policies_check_identity(&(struct api_req){ .arena = &a }, item->policy) : NULL;
+}
+
 static struct err *load(struct provision *p, const char *path)
 {
         AUTO_BUF struct buf text = BUF_INIT;
@@ -65,6 +134,7 @@ static struct err *load(struct provision *p, const char *path)
         for (struct provision_item *item = p->items; item < p->items + p->n; item++) {
                 TRY_WRAP(read_secret(&p->arena, item->password_file, &item->password), "user %s", item->name.p);
                 TRY_WRAP(read_secret(&p->arena, item->secret_key_file, &item->secret_key), "user %s", item->name.p);
+                TRY_WRAP(check_item(item), "%s %s", provision_kind_names[item->kind], item->name.p);
         }
         p->progress = arena_zalloc(&p->arena, (p->n + 1) * sizeof(*p->progress));
         return p->progress != NULL ? NULL : err_static(ERR_NO_MEMORY);
@@ -83,6 +153,17 @@ struct err *provision_open(const char *path, struct provision **ret)
         }
         *ret = p;
         return NULL;
+}
+
+bool provision_has_users(const struct provision *p, bool admins)
+{
+        for (unsigned i = 0; p != NULL && i < p->n; i++) {
+                const struct provision_item *item = &p->items[i];
+                AUTO_JSON json_t *user = json_pack("{s:O*}", "roles", item->roles);
+                if (item->kind == PROVISION_USER && (!admins || users_is_admin(user)))
+                        return true;
+        }
+        return false;
 }
 
 /* ---- one request ---- */
@@ -107,7 +188,32 @@ static struct err *handle_s3(struct api_req *r)
         return err_new(s3_code_status(q->fault.code) == 503 ? ERR_UNAVAILABLE : ERR_INVALID, "%s: %s", s3_code_name(q->fault.code), q->fault.text);
 }
 
-static struct err *call(struct api *api, struct arena *a, struct str line, struct str body)
+/* The bucket and its policy appear in one change of the cluster metadata. */
+static struct err *create_with_policy(struct api_req *r, const struct provision_item *b)
+{
+        struct s3_req *q = arena_new(r->arena, struct s3_req);
+        struct bucket_props props;
+        struct s3_rules rules;
+        if (q == NULL)
+                return err_static(ERR_NO_MEMORY);
+        q->r = r;
+        q->open = true; /* the bucket gets no owner */
+        r->may = ACCESS_ALL;
+        TRY(bck_make(b->name, STR("ais"), STR_NONE, &r->bck));
+        if (snapshot_bucket(r->snap, &r->bck) != NULL)
+                return err_static(ERR_BUCKET_EXISTS);
+        TRY(read_rules(r->arena, b, &rules));
+        if (rules.policy.n > 0)
+                TRY(people_check_policy(r->node->cluster, rules.policy));
+        TRY(api__bucket_new(r, b->props, &props));
+        TRY(api__check_behind(r, &props));
+        TRY(s3_rules_create(q, &props, &rules));
+        api__buckets_spread(r);
+        return NULL;
+}
+
+/* bucket: the request creates this bucket with its policy; null: the ordinary handler gets it. */
+static struct err *call(struct api *api, struct arena *a, struct str line, struct str body, const struct provision_item *bucket)
 {
         struct http_head *head = arena_new(a, struct http_head);
         struct str text = str_printf(a, STR_FMT " HTTP/1.1\r\nHost: localhost\r\n\r\n", STR_ARG(line));
@@ -126,7 +232,7 @@ static struct err *call(struct api *api, struct arena *a, struct str line, struc
         struct err *e = err_static(ERR_NO_MEMORY);
         if (r != NULL) {
                 r->internal = r->at_once = true;
-                e = str_starts(rq.path, STR("/s3/")) ? handle_s3(r) : api__dispatch(r);
+                e = bucket != NULL ? create_with_policy(r, bucket) : str_starts(rq.path, STR("/s3/")) ? handle_s3(r) : api__dispatch(r);
                 api__request_end(r);
         } else {
                 cluster_unpin(snap);
@@ -141,27 +247,21 @@ static struct err *call_json(struct api *api, struct arena *a, struct str line, 
 {
         AUTO_FREE char *text = json_dumps(j, JSON_COMPACT);
         json_decref(j);
-        return call(api, a, line, str_of(text));
+        return call(api, a, line, str_of(text), NULL);
 }
 
 /* ---- the steps of each kind ---- */
 
-static json_t *public_policy(const char *bucket)
-{
-        return json_pack("{s:s, s:[{s:s, s:s, s:s, s:s++}]}", "Version", "2012-10-17", "Statement", "Effect", "Allow", "Principal", "*",
-                         "Action", "s3:GetObject", "Resource", "arn:aws:s3:::", bucket, "/*");
-}
-
 static struct err *bucket_step(struct api *api, struct arena *a, const struct provision_item *b, unsigned step)
 {
+        struct str line = str_printf(a, "POST /v1/buckets/%s?provider=ais", b->name.p);
+        if (step == 0 && has_policy(b))
+                return call(api, a, line, STR(""), b);
         if (step == 0)
-                return call_json(api, a, str_printf(a, "POST /v1/buckets/%s?provider=ais", b->name.p),
-                                 json_pack("{s:s, s:O*}", "action", "create-bck", "value", b->props));
-        if (step == 1 && b->versioning)
+                return call_json(api, a, line, json_pack("{s:s, s:O*}", "action", "create-bck", "value", b->props));
+        if (b->versioning)
                 return call(api, a, str_printf(a, "PUT /s3/%s?versioning", b->name.p),
-                            STR("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"));
-        if (step == 2 && (b->public_read || b->policy != NULL))
-                return call_json(api, a, str_printf(a, "PUT /s3/%s?policy", b->name.p), b->public_read ? public_policy(b->name.p) : json_incref(b->policy));
+                            STR("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"), NULL);
         return NULL;
 }
 

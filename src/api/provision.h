@@ -8,8 +8,10 @@
 #include "api/request/request.h"
 
 struct provision;
-/* Reads and checks the file and the secrets that it names. INVALID, MALFORMED, UNKNOWN_FIELD, IO. */
+/* Reads the file and the secrets that it names, and checks all that does not depend on the cluster. INVALID, MALFORMED, UNKNOWN_FIELD, IO. */
 MUST_CHECK struct err *provision_open(const char *path, struct provision **ret);
+/* Whether the file has a user, or with `admins` an administrator. Null is fine. */
+bool provision_has_users(const struct provision *p, bool admins);
 /* If this node is the primary, creates the items before it returns. Otherwise a thread waits until this node is the
  * primary or another one has created them. Items that fail are logged. Null is fine, as below. */
 MUST_CHECK struct err *provision_start(struct provision *p, struct api *a);

@@ -240,7 +240,8 @@ bool auth_allows(const struct auth_grant *g, const char *cluster, const struct b
         if (g->admin || bits == 0)
                 return g->admin;
         uint64_t whole = bits & ACCESS_CLUSTER, rest = bits & ~ACCESS_CLUSTER, all = of_cluster(g, cluster), one = all;
-        if (bucket != NULL)
-                (void)of_bucket(g, cluster, bucket, &one);
+        bool has_rule = bucket != NULL && of_bucket(g, cluster, bucket, &one);
+        if (has_rule && (bits & (ACCESS_DESTROY | ACCESS_MOVE_BCK)) != 0 && (one & ACCESS_DELETE_OBJ) == 0)
+                return false;
         return (all & whole) == whole && (rest == 0 || (bucket != NULL && (one & rest) == rest));
 }

@@ -62,7 +62,8 @@ struct auth_grant *auth_grant_ref(struct auth_grant *g);
 /* One less; null is fine. */
 void auth_grant_unref(struct auth_grant *g);
 /* Whether all these bits (at least one) are granted in the cluster of this UUID; bucket null: for none in particular. The rule of a bucket overrules its cluster's,
- * but for what concerns the whole cluster; that of this cluster the one of any. Policies do not count here: see authorize.h. */
+ * but for what concerns the whole cluster; that of this cluster the one of any. A bucket's rule without DELETE-OBJECT also forbids
+ * destroying and renaming it. Policies do not count here: see authorize.h. */
 bool auth_allows(const struct auth_grant *g, const char *cluster, const struct bck *bucket, uint64_t bits);
 
 #endif

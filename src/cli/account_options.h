@@ -30,7 +30,7 @@ static const struct cli_option login_options[] = {
 };
 #define OPT_POLICY \
         { 0, "policy", "FILE", "JSON policy in the language of AWS IAM", CLI_FILE }, \
-        { 0, "prefix", "BUCKET/PREFIX=ro|rw", "allow the objects with this prefix, by a generated policy; end a folder with a slash; may be repeated", CLI_NOTHING }
+        { 0, "prefix", "BUCKET/PREFIX=ro|rw", "allow the objects in this folder, by a generated policy; may be repeated", CLI_NOTHING }
 static const struct cli_option user_options[] = {
         OPT_PASSWORD,
         { 0, "no-password", NULL, "give the user no password, as FIPS mode requires", CLI_NOTHING },
@@ -96,7 +96,7 @@ static const struct cli_option rotate_key_options[] = {
 };
 static const struct cli_option s3_key_options[] = {
         OPT_KEY_FORMAT,
-        { 0, "yes", NULL, "do not ask before creating a key for a name that is no user", CLI_NOTHING },
+        { 0, "yes", NULL, "create a key that has neither a user nor a policy, although the cluster has users", CLI_NOTHING },
         { 0, "access-key", "KEY", "use this access key instead of a random one", CLI_NOTHING },
         { 0, "secret-file", "FILE", "read the secret key from FILE (- for stdin) instead of generating it", CLI_FILE },
         { 0, "display-name", "TEXT", "display name in S3 responses", CLI_NOTHING },

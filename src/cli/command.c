@@ -964,7 +964,8 @@ static const struct cli_command commands[] = {
           .options = can_options, .min_args = 2, .max_args = 3, .run = cli__run_can },
         { .name = "user add", .synopsis = "NAME", .summary = "create a user",
           .details = "Without --password-file, a password is generated and printed once. Existing S3 keys of that name are\n"
-                     "from then on limited to the user's roles.",
+                     "from then on limited to the user's roles. The first user makes an open node require credentials, so\n"
+                     "that user must be an administrator with a password.",
           .examples = "  orlop user add root --admin\n"
                       "  orlop user add alice --role readers --role writers",
           .options = user_options, .min_args = 1, .max_args = 1, .run = cli__run_user_add },
@@ -1052,9 +1053,10 @@ static const struct cli_command commands[] = {
           .min_args = 1, .max_args = 100, .complete = CLI_FILE, .run = cli__run_token_revoke },
         { .name = "s3 key add", .synopsis = "[USER]", .summary = "create an S3 access key for a user, or for yourself",
           .details = "The secret key is shown only once. The key works on all nodes when the command returns. Once a\n"
-                     "cluster has a key, S3 requests require authentication.\n"
+                     "cluster has a key or a user, both APIs require credentials.\n"
                      "A policy narrows what the user may do. If there is no such user, the key may do what its policy\n"
-                     "allows; without a policy it has full control of all buckets that have no other owner.",
+                     "allows. Without a policy it has full control of all buckets that have no other owner, which a\n"
+                     "cluster with users refuses unless you give --yes.",
           .examples = "  orlop s3 key add training\n"
                       "  eval \"$(orlop s3 key add --format env)\"\n"
                       "  orlop s3 key add team-a --prefix data/team-a/=rw --expires 720h\n"

@@ -135,6 +135,8 @@ static void write_needs(struct cli *c, const char *tokens, bool local, struct bu
         if (strcmp(tokens, "file") == 0) {
                 buf_adds(options, STR(" --token-key token.key"));
                 buf_adds(notes, STR("token.key is the file that the nodes here have for --token-key: copy it, with mode 0600.\n"));
+        } else if (strcmp(tokens, "credentials") == 0) {
+                buf_adds(notes, STR("If the nodes here have ORLOP_ACCESS_KEY and ORLOP_SECRET_KEY, or --s3-keys, give the new node the same.\n"));
         } else if (strcmp(tokens, "none") == 0 && !local) {
                 buf_adds(options, STR(" --insecure"));
                 buf_adds(notes, STR("This cluster does not require authentication, so a new node needs --insecure to listen beyond loopback.\n"));

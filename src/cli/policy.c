@@ -70,9 +70,9 @@ static struct err *add_prefix(struct generated *g, const char *option)
                 return err_new(ERR_INVALID, "--prefix %s: expecting the name of one bucket before the first slash", option);
         if (str_ends(prefix, STR("*")) || str_find_str(place, STR("${")) >= 0)
                 return err_new(ERR_INVALID, "--prefix %s: a prefix is plain text; for wildcards and variables use --policy", option);
-        if (prefix.n > 0 && !str_ends(prefix, STR("/")))
-                cli__error("warning: --prefix %s allows all names that begin with \"" STR_FMT "\"; end a folder with a slash", option, STR_ARG(prefix));
         add_escaped(&pattern, prefix);
+        if (prefix.n > 0 && !str_ends(prefix, STR("/"))) /* a prefix is a folder: team-a excludes team-abc */
+                buf_addc(&pattern, '/');
         buf_addc(&pattern, '*');
         TRY(buf_err(&pattern));
         int failed = add_resource(g->reading, bucket, buf_str(&pattern)) | add_listing(g, bucket, buf_str(&pattern));

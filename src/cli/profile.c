@@ -102,6 +102,20 @@ static struct err *export_certificate(const json_t *entry)
         return export(entry, "key_file", "ORLOP_CERT_KEY");
 }
 
+/* The key that a node takes from the same variables. A token, a saved login and a certificate come first. */
+static struct err *export_key(void)
+{
+        bool minio = !profiles_variable("ORLOP_ACCESS_KEY") && !profiles_variable("ORLOP_SECRET_KEY");
+        const char *access = profiles_variable(minio ? "MINIO_ROOT_USER" : "ORLOP_ACCESS_KEY"),
+                   *secret = profiles_variable(minio ? "MINIO_ROOT_PASSWORD" : "ORLOP_SECRET_KEY");
+        AUTO_BUF struct buf pair = BUF_INIT;
+        if (!access || !secret || profiles_token_variable() || profiles_variable("ORLOP_CERT") || profiles_variable("AIS_CRT"))
+                return NULL;
+        buf_printf(&pair, "%s:%s", access, secret);
+        TRY(buf_err(&pair));
+        return setenv("ORLOP_TOKEN", buf_cstr(&pair), 1) == 0 ? NULL : err_sys(errno, "ORLOP_TOKEN");
+}
+
 struct err *cli_profile_apply(const struct cli_args *a)
 {
         AUTO_CONFIG struct config f = { .lock = -1 };
@@ -117,7 +131,8 @@ struct err *cli_profile_apply(const struct cli_args *a)
                 name = profiles_variable("ORLOP_PROFILE");
         bool overrides_certificate =
                 !name && (profiles_variable("ORLOP_CERT") || profiles_variable("AIS_CRT"));
-        if (name) /* a token in the environment may be another cluster's */
+        bool chosen = name != NULL;
+        if (chosen) /* a token or key in the environment may be another cluster's */
                 cli_profile_unset_token();
         if (!endpoint || !endpoint[0])
                 endpoint = profiles_endpoint_variable();
@@ -145,7 +160,8 @@ struct err *cli_profile_apply(const struct cli_args *a)
         if (profiles_token_variable() || (a->command && strcmp(a->command->name, "login") == 0))
                 return NULL;
         TRY(export(entry, "token_file", "AIS_AUTHN_TOKEN_FILE"));
-        return export(entry, "token", "ORLOP_TOKEN");
+        TRY(export(entry, "token", "ORLOP_TOKEN"));
+        return chosen || token_file ? NULL : export_key();
 }
 
 /* ---- logins ---- */

@@ -41,6 +41,12 @@ static int set(struct cli *c, const char *whose, const uint64_t *values, const b
         jw_object_end(&w);
         if (!code)
                 code = cli__act(c, "POST", "/v1/orlop", NULL, NULL, "set-quota", "", buf_cstr(&value), &text);
+        AUTO_JSON json_t *response = NULL;
+        struct err *e = !code && str_of(text).n > 0 ? json_parse(str_of(text), SIZE_MAX, &response) : NULL;
+        if (e)
+                return cli__fail_err(e);
+        if (cli__field(response, "warning")[0])
+                cli__error("warning: %s", cli__field(response, "warning"));
         return code;
 }
 

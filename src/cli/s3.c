@@ -1,7 +1,6 @@
 /* cli/s3.c: keys in the cluster's state: of those who may use S3, and for encryption. */
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/text.h"
 #include "cli/identity.h"
@@ -68,25 +67,6 @@ static int print_key(struct cli *c, const struct cli_args *a, const char *text)
         return CLI_OK;
 }
 
-/* Whether the cluster has users, but none of this name. If that cannot be known, the server decides. */
-static bool may_be_mistyped(struct cli *c, const char *name)
-{
-        AUTO_JSON json_t *users = strchr(name, ':') == NULL ? cli_people(c) : NULL;
-        return json_object_size(users) > 0 && json_object_get(users, name) == NULL;
-}
-
-static bool is_confirmed(struct cli *c, const struct cli_args *a)
-{
-        bool limited = a->npos == 0 || cli_has(a, "policy") || cli_has(a, "prefix");
-        if (limited || cli_has(a, "yes") || c->json || !isatty(STDIN_FILENO) ||
-            !isatty(STDERR_FILENO) || !may_be_mistyped(c, a->pos[0]))
-                return true;
-        cli__error("there is no user %s, so this key would have full control of every bucket that "
-                   "has no owner",
-                   a->pos[0]);
-        return cli__confirm("Create it anyway?");
-}
-
 int cli__run_s3_key_add(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf value = BUF_INIT, secret = BUF_INIT;
@@ -114,10 +94,8 @@ int cli__run_s3_key_add(struct cli *c, const struct cli_args *a)
         if (life_ns > 0)
                 jw_int(&w, "expires_in", life_ns);
         jw_object_end(&w);
-        if (!is_confirmed(c, a))
-                return CLI_FAILED;
-        code = cli__act(c, "POST", "/v1/orlop", NULL, NULL, "add-s3-key", a->pos[0],
-                        buf_cstr(&value), &text);
+        code = cli__act(c, "POST", "/v1/orlop", cli_has(a, "yes") ? "unrestricted=true" : NULL, NULL,
+                        "add-s3-key", a->pos[0], buf_cstr(&value), &text);
         if (code)
                 return code;
         return print_key(c, a, text);
@@ -179,7 +157,9 @@ int cli__run_s3_key_ls(struct cli *c, const struct cli_args *a)
                                cli__when((int64_t)cli__number(k, "created"), when),
                                used ? "  last used " : "", used ? cli__when(used, last) : "",
                                expires ? "  expires " : "", expires ? cli__when(expires, end) : "",
-                               json_object_get(k, "policy") ? "  has a policy" : "",
+                               json_object_get(k, "policy")         ? "  has a policy"
+                               : json_object_get(k, "unrestricted") ? "  unrestricted: no user or policy"
+                                                                    : "",
                                json_object_get(k, "disabled") ? "  disabled" : "");
         }
         if (!code && user && !found)

@@ -168,14 +168,12 @@ static struct err *on_credentials(void *arg, const char *cert, const char *key, 
 /* What check_exposure() of serve.c will ask of the cluster, since this node does not bring it. */
 static const char *needs(const struct settings *s)
 {
-        if (s->insecure || s->token_key.n > 0)
+        if (s->insecure || s->token_key.n > 0 || s->s3_keys.n > 0 ||
+            str_of(getenv(settings_key_variable(false))).n > 0)
                 return NULL;
         if (listeners_are_exposed(s->listen))
-                return "";
-        return listeners_are_exposed(s->s3_listen) && s->s3_keys.n == 0 &&
-                               getenv(settings_key_variable(false)) == NULL
-                       ? "user/"
-                       : NULL;
+                return "authn/user:";
+        return listeners_are_exposed(s->s3_listen) ? "user/" : NULL;
 }
 
 void cluster_port_options(struct cluster_port *p, struct pool *pool, struct cluster_opts *o)

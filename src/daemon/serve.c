@@ -184,7 +184,7 @@ static struct err *check_id(const struct settings *s, const struct snapshot *sna
         return err_new(ERR_INVALID, "--daemon-id " STR_FMT ": the node here is %s", STR_ARG(s->daemon_id), proxy[0] != '\0' ? proxy : target);
 }
 
-/* Beyond this machine nothing is served to people nobody has asked who they are. S3 asks once there is a key. */
+/* Beyond this machine nothing is served to people nobody has asked who they are. Both APIs ask once there is a key or a user. */
 static struct err *check_exposure(const struct settings *s, struct str address, bool keys,
                                   bool *ret_always)
 {
@@ -193,7 +193,7 @@ static struct err *check_exposure(const struct settings *s, struct str address, 
         if (!exposed || keys)
                 return NULL;
         if (!s->insecure)
-                return err_new(ERR_FORBIDDEN, "refusing to listen on " STR_FMT " without credentials: set --token-key or S3 keys, "
+                return err_new(ERR_FORBIDDEN, "refusing to listen on " STR_FMT " without credentials: set --token-key, or ORLOP_ACCESS_KEY and ORLOP_SECRET_KEY, "
                                               "use a loopback address, or pass --insecure if everyone who reaches this address may read and write everything", STR_ARG(address));
         log_warn("listening on " STR_FMT " without credentials (--insecure): everyone who reaches it may read and write everything", STR_ARG(address));
         return NULL;
@@ -608,6 +608,7 @@ static struct err *start_member(struct service *v, bool native, bool s3)
 {
         struct rpc_server *rpc = cluster_port_rpc(v->port);
         if (v->port != NULL) {
+                native = native || api_closed_by_credentials(v->api);
                 unsigned rules = gateway_rules_of(v->set, v->home) | (native ? GATEWAY_ASKS_TOKENS : 0u) | (s3 ? GATEWAY_ASKS_S3 : 0u);
                 TRY(cluster_handover_routes(v->node.cluster));
                 TRY(cluster_gateway_routes(v->node.cluster, &(struct gateway_terms){ rules, tell_keys, v }));
@@ -624,6 +625,7 @@ static struct err *start_member(struct service *v, bool native, bool s3)
         if (v->set->attach_empty_disks && v->node.store != NULL)
                 TRY(disks_attach_empty(&v->empty_disks, &v->node, v->jobs));
         TRY(api_provision(v->api));
+        api_warn_without_admin(v->api);
         return expired_sweep_start(&v->expired, v->node.cluster);
 }
 
@@ -678,6 +680,7 @@ static struct err *describe_api(struct service *v, struct api_options *ret)
         ao.audit_required = s->audit_required;
         ao.s3_domains = s->s3_domain;
         ao.allowed_hosts = s->allowed_hosts;
+        ao.insecure = s->insecure;
         ao.s3_require_user = s->s3_require_user;
         ao.public_bucket_metrics = s->public_bucket_metrics;
         ao.no_ui = s->no_ui || settings_is_gateway(s);

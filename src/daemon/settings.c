@@ -142,7 +142,8 @@ static const struct setting table[] = {
              "system: no exec, no writes to system directories (default); strict: writes only to "
              "its own directories; off"),
         SWITCH("insecure", "ORLOP_INSECURE", insecure,
-               "allow listening on other addresses than loopback without authentication"),
+               "allow listening on other addresses than loopback without authentication, and keep the native API open to everybody "
+               "although there are keys or users"),
         HEADING("S3"),
         TEXT("s3-keys", "ORLOP_S3_KEYS", s3_keys, "FILE",
              "JSON list of {user, access_key, secret_key} that this node accepts (mode 0600)"),
@@ -293,6 +294,11 @@ static struct err *file_member(struct settings *s, const char *key, json_t *v)
                 warn_repeated(s, t);
         if (t->kind == SET_SWITCH && json_is_boolean(v))
                 return assign(s, t, json_is_true(v) ? STR("true") : STR("false"), key);
+        if (t->kind != SET_SWITCH && json_is_integer(v)) {
+                char digits[24];
+                snprintf(digits, sizeof(digits), "%" JSON_INTEGER_FORMAT, json_integer_value(v));
+                return assign(s, t, str_of(digits), key);
+        }
         if (!json_is_string(v))
                 return err_new(ERR_INVALID, "option \"%s\": expecting a %s", key, t->kind == SET_SWITCH ? "boolean" : "string");
         return assign(s, t, json_str(v), key);

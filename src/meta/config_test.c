@@ -220,7 +220,7 @@ static void test_apply_document(void **state)
                 { "{\"foo\":1}", ERR_UNKNOWN_FIELD },
                 { "{\"mirror.copies\":3}", ERR_UNKNOWN_FIELD },
                 { "{\"uuid\":\"x\"}", ERR_UNKNOWN_FIELD },
-                { "{\"mirror\":{\"copies\":\"3\"}}", ERR_MALFORMED },
+                { "{\"mirror\":{\"copies\":true}}", ERR_MALFORMED },
                 { "{\"mirror\":{\"copies\":1.5}}", ERR_MALFORMED },
                 { "{\"mirror\":3}", ERR_MALFORMED },
                 { "{\"lru\":{\"dont_evict_time\":5}}", ERR_MALFORMED },

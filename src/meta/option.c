@@ -284,20 +284,21 @@ struct err *option__from_text(const struct option *o, struct str text, struct op
         return NULL;
 }
 
-/* Sizes and durations are strings, 64-bit texts are strings of digits; a number is taken for these too, since it can
- * not be mistaken. */
+/* A number may be quoted or not. A duration requires its unit, and so is a string. */
 static bool option_json_type_fits(enum config_type t, const json_t *j)
 {
         switch (t) {
         case CONFIG_BOOL:
                 return json_is_boolean(j);
         case CONFIG_INT:
-                return json_is_integer(j);
         case CONFIG_INTS:
         case CONFIG_U64S:
+        case CONFIG_SIZE:
                 return json_is_string(j) || json_is_integer(j);
-        default:
+        case CONFIG_DURATION:
                 return json_is_string(j);
+        default:
+                return json_is_string(j) || json_is_number(j);
         }
 }
 
@@ -318,6 +319,10 @@ struct err *option__from_json(const struct option *o, const json_t *j, struct op
                 text = json_is_true(j) ? STR("true") : STR("false");
         if (json_is_integer(j)) {
                 snprintf(digits, sizeof(digits), "%" JSON_INTEGER_FORMAT, json_integer_value(j));
+                text = str_of(digits);
+        }
+        if (json_is_real(j)) {
+                snprintf(digits, sizeof(digits), "%.15g", json_real_value(j));
                 text = str_of(digits);
         }
         return option__from_text(o, text, ret);

@@ -291,7 +291,7 @@ def test_s3_key_of_a_user():
         native, w = g.native(g.admin), g.authn(g.admin)
 
         def key(user):
-            r = native.action("POST", "/v1/orlop", "add-s3-key", name=user)
+            r = native.action("POST", "/v1/orlop?unrestricted=true", "add-s3-key", name=user)
             assert r.status_code == 200, r.text
             return r.json()["access_key"], r.json()["secret_key"]
 

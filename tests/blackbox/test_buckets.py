@@ -232,7 +232,7 @@ def test_set_nothing(wire, bck):
         ({"created": "4"}, "found unknown field: created"),
         ({"provider": "aws"}, "found unknown field: provider"),
         ({"access": "x"}, None),
-        ({"mirror": {"copies": "2"}}, None),
+        ({"mirror": {"copies": "two"}}, None),
         ({"versioning": {"enabled": "yes"}}, None),
         ({"versioning": True}, None),
         ("x", None),

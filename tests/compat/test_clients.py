@@ -113,20 +113,15 @@ def test_the_etag_of_an_encrypted_object(tmp_path):
         w.expect(w.put(bucket, "o", b"new", {"If-Match": etag}))
 
 
-def test_the_text_of_a_412_does_not_confirm_a_guess(admin, bucket):
+def test_a_condition_does_not_confirm_a_guess(admin, bucket):
     right = admin.s3().put_object(Bucket=bucket, Key="o", Body=b"secret")["ETag"]
     wrong, path = f'"{"0" * 32}"', f"/v1/objects/{bucket}/o"
-
-    def text(w, query="", headers=None):
-        return re.search(rb'"message":"[^"]*"', w.expect(w.request("PUT", path + query, b"x", headers), 412)[2])[0]
-
     with admin.add_user(f"--bucket={bucket}=PUT").wire() as w:
         w.expect(w.get(bucket, "o"), 403)
-        texts = {text(w, headers={"If-Match": wrong, "If-None-Match": guess}) for guess in (right, wrong)}
-        texts |= {text(w, f"?append_type=replace&edit-if={condition}") for condition in (wrong, "absent")}
-        admin.orlop("rm", f"ais://{bucket}/o")
-        texts.add(text(w, headers={"If-Match": right}))
-    assert len(texts) == 1, texts
+        for guess in right, wrong:
+            w.expect(w.request("PUT", path, b"x", {"If-Match": wrong, "If-None-Match": guess}), 403)
+            w.expect(w.request("PUT", f"{path}?append_type=replace&edit-if={guess}", b"x"), 403)
+        w.expect(w.request("PUT", f"{path}?append_type=replace&edit-if=absent", b"x"), 412)
 
 
 def test_a_reader_sees_open_uploads(admin, bucket):

@@ -31,8 +31,7 @@ PLACEHOLDERS = {"//HOST:": "//127.0.0.1:", "//NODE:": "//127.0.0.1:", "//localho
 NODE = "orlopd data; "
 OTHER = "orlopd --listen 127.0.0.1:8081 other; "
 ADMIN = """orlop user add root --admin --password-file <(echo correct horse)
-export ORLOP_TOKEN=$(orlop login root --password-file <(echo correct horse))
-orlop config set auth.client_auth_required=true; """
+export ORLOP_TOKEN=$(orlop login root --password-file <(echo correct horse)); """
 
 
 @dataclasses.dataclass
@@ -46,17 +45,17 @@ class Scenario:
 
 SCENARIOS = {
     "use/bucket-settings": Scenario(
-        NODE + "store data/{config.json,a.jpg,logo.png,report.pdf,public/a}; orlop user add ann --admin; key ann; "
+        NODE + ADMIN + "store data/{config.json,a.jpg,logo.png,report.pdf,public/a}; orlop user add ann --admin; key ann; "
         "orlop bucket settings set ais://data versioning on; orlop bucket settings set ais://data object-lock on",
         "orlop hold show ais://data/a.jpg | has ON; curl http://127.0.0.1:9000/data/logo.png | has hello; "
         "curl http://127.0.0.1:9000/data/public/a | has hello", json="lifecycle.json",
         skip={"restore -r --at 2h": "it requires versions that are two hours old; tests/cli/test_restore_folder.py runs it"}),
     "use/s3-api": Scenario(
-        NODE + "store train/log; echo more >more.txt; export AWS_ENDPOINT_URL=http://127.0.0.1:9000",
+        NODE + "store train/log; echo more >more.txt; export ORLOP_TOKEN=me:secret AWS_ENDPOINT_URL=http://127.0.0.1:9000",
         "orlop cat ais://bucket/key ais://bucket/hello ais://train/log.1 | has more",
         skip=dict.fromkeys(["ca.pem", "put-bucket-"], "`commands` runs it") | {"s3.meta": "a fragment"}),
     "use/event-notifications": Scenario(
-        "orlopd --s3-webhook hook=http://127.0.0.1:8080/ data; store data/a; key ann",
+        "orlopd --s3-webhook hook=http://127.0.0.1:8080/ data; " + ADMIN + "store data/a; key root",
         "orlop bucket settings show ais://data | has ObjectCreated", {"::NAME": "::hook"}),
     "use/cloud-buckets": Scenario(
         OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store images/train/a tables/a paid/a; "
@@ -110,7 +109,7 @@ SCENARIOS = {
         {"orlop config set auth.signature": "orlopd --listen 127.0.0.1:8080 data; orlop config set auth.signature"},
         {"alice.pem": "requires a CA", "ais auth": "requires AIStore's command"}),
     "secure/encryption": Scenario(
-        NODE + "store data/a bucket/a; key ann", "aws s3api head-object --bucket data --key a | has AES256; orlop cat ais://bucket/key | has hello"),
+        NODE + ADMIN + "store data/a bucket/a; key root", "aws s3api head-object --bucket data --key a | has AES256; orlop cat ais://bucket/key | has hello"),
     "secure/audit-log": Scenario(
         "orlopd --audit $PWD/audit.log data; store data/o; orlop cp ais://data/o ais://data/p; orlop rm ais://data/o; "
         "orlopd data; exec >found", "has DELETE <found", {"/var/log/orlop/": ""}),
@@ -132,7 +131,7 @@ SCENARIOS = {
          """$(orlop --json cluster nodes | jq -rs 'map(select(.url | test("0.2:")))[0].member')"""},
         {"--discover": "requires DNS", "--cancel": "the node has left", "--lost": "`commands` runs it",
          "placement set": "tests/cluster/weights covers it"}),
-    "operate/quotas-and-rate-limits": Scenario(NODE + "store data/a; orlop user add alice --admin", "orlop quota ls | has user:alice"),
+    "operate/quotas-and-rate-limits": Scenario(NODE + ADMIN + "store data/a; orlop user add alice --admin", "orlop quota ls | has user:alice"),
     "operate/monitoring": Scenario(
         NODE + "store data/a", "orlop config show | has production; orlop config show | has 'slow_requests.*500ms'",
         {"collector:4318": "127.0.0.1:8080", "BUCKET/OBJECT": "data/a"}),

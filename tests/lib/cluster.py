@@ -74,7 +74,8 @@ class Member:
             d.mkdir(parents=True, exist_ok=True)
         prefix = ["ip", "netns", "exec", self.ns] if self.ns else []
         self.node = Node(self.dirs, self.port, args=self.args(*more), host=self.host, prefix=prefix,
-                         binary=self.binary, env=self.env if self.cluster.faults else {**LONG_LEASE, **self.env})
+                         binary=self.binary, closes=self.cluster.closes,
+                         env=self.env if self.cluster.faults else {**LONG_LEASE, **self.env})
         self.node.access = self.cluster.access
         self.cluster.supervisor.watch(self.node, self.name)
         note_fault()
@@ -201,14 +202,15 @@ class Cluster:
     on one bridge (root only), so that cut() can part them. copies: of new buckets, instead of the
     product's default. supervisor.py describes which exits of the daemons fail the test.
     secure: clients need TLS and a token; wire() has both. faults=False: the test takes no node
-    away, so the nodes get a longer lease, which a busy machine does not make them lose."""
+    away, so the nodes get a longer lease, which a busy machine does not make them lose.
+    closes: as for Node."""
 
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
                  root: str | pathlib.Path | None = None, copies: int | None = None, mtu: int = 1500,
-                 secure: bool = False, faults: bool = True):
+                 secure: bool = False, faults: bool = True, closes: bool = False):
         need_binary()
-        self.faults = faults
+        self.faults, self.closes = faults, closes
         self.rng, self.copies, self.mtu = random.Random(seed), copies, mtu
         self.netns, self.mountpaths, self.args = netns, mountpaths, [str(a) for a in args]
         if netns:

@@ -223,12 +223,14 @@ class Node:
     prefix   what runs it, such as "ip netns exec NAME" or "prlimit --nofile=256"
     spawn    starts it in another way than as a new process (tests/crash/quick.py)
     binary   another daemon, such as one of a released version
+    closes   keys and users close its native API, as they do by default in the product. Otherwise a node that is only on
+             loopback and has no --token-key gets --insecure, so that a test of S3 can use that API without a token
     """
 
     def __init__(self, dirs: int | Iterable[str | pathlib.Path] = 1, port: int | None = None,
                  env: Mapping[str, str] | None = None, args: Iterable[object] = (),
                  host: str = "127.0.0.1", prefix: Iterable[str] = (),
-                 spawn: Callable[[list[str]], Any] | None = None, binary: str = BINARY):
+                 spawn: Callable[[list[str]], Any] | None = None, binary: str = BINARY, closes: bool = False):
         self.base: pathlib.Path | None = None
         if isinstance(dirs, int):
             self.base = pathlib.Path(tempfile.mkdtemp(prefix="orlop-test-"))
@@ -238,6 +240,7 @@ class Node:
         self.env = {**os.environ, **(env or {})}
         self.args, self.prefix = list(args), list(prefix)
         self.spawn, self.binary = spawn or self._spawn, binary
+        self.closes = closes
         self.access: Access | None = None
         self.proc: Any = None
         self.url = ""
@@ -265,6 +268,15 @@ class Node:
         return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                                 stderr=subprocess.PIPE, env=self.env)
 
+    def _stays_open(self) -> bool:
+        """Whether to add --insecure. It must change nothing else, so no address may be beyond loopback or come from a file."""
+        words = " ".join([f"--listen={self.host}:0", *map(str, self.args),
+                          *(f"--{name[6:]}={value}" for name, value in self.env.items() if name.startswith("ORLOP_"))])
+        words = words.lower().replace("_", "-")
+        listeners = ",".join(re.findall(r"--(?:s3-|authn-)?listen[ =](\S+)", words)).split(",")
+        return (not self.closes and self.binary == BINARY and not re.search(r"-(token-key|insecure|local-config|endpoint)\b", words)
+                and all(address.startswith(("127.", "[::1]", "localhost:")) for address in listeners))
+
     def start(self, timeout: float = PATIENCE) -> Node:
         if self.crash() and self.proc:
             self._report_signal(self.proc.poll() or 0)
@@ -272,7 +284,7 @@ class Node:
         self.lines.clear()
         self.url = ""
         options = [*os.environ.get("ORLOPD_ARGS", "").split(), *self.args, *self.dirs]
-        listen = ["--listen", f"{self.host}:{self.port}"]
+        listen = ["--listen", f"{self.host}:{self.port}", *(["--insecure"] if self._stays_open() else [])]
         self.proc = self.spawn([*self.prefix, self.binary, *listen, *map(str, options)])
         _running.add(self)
         heard = threading.Event()

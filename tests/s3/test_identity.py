@@ -1,10 +1,7 @@
 """Issuers, temporary keys, users' own keys, disabling, and TLS from the configuration."""
 import http.client
 import json
-import os
-import pty
 import ssl
-import subprocess
 import time
 
 import pytest
@@ -14,7 +11,7 @@ from blackbox.issuer import Issuer
 from lib import tokens
 from lib.node import StartFailed, until
 from lib.orlop import Cluster, Node, make_cert
-from test_teams import ORLOP, Site, policy, says
+from test_teams import Site, policy, says
 
 KEY = "a secret of more than sixteen characters"
 
@@ -162,7 +159,7 @@ def test_an_assumed_role_keeps_other_bucket_rules(site):
 
 def test_own_buckets_and_keys(site):
     site.bucket("hidden")
-    ann, other = site.user("ann", "--prefix", "data/o=ro"), site.key("root")
+    ann, other = site.user("ann", "--prefix", "data/=ro"), site.key("root")
     first = own_key(site, ann)
     assert site.orlop("ls", token=ann).stdout.split() == ["ais://data"]
     assert [b["Name"] for b in site.s3(first).list_buckets()["Buckets"]] == ["data"]
@@ -183,17 +180,6 @@ def test_own_buckets_and_keys(site):
     site.orlop("s3", "key", "rm", first[0], token=ann)
     assert reads(site, third) and not reads(site, first)
     assert "only administrator" in site.orlop("user", "disable", "root", check=False).stderr
-
-
-@pytest.mark.parametrize("answer", ["n", "y"])
-def test_a_terminal_is_asked_about_an_unknown_name(site, answer):
-    master, terminal = pty.openpty()
-    os.write(master, f"{answer}\n".encode())
-    done = subprocess.run([ORLOP, "--endpoint", f"http://127.0.0.1:{site.port}", "s3", "key", "add", "rooot"], env={"ORLOP_TOKEN": site.root},
-                          stdin=terminal, stderr=terminal, stdout=subprocess.PIPE, timeout=120)
-    os.close(master)
-    os.close(terminal)
-    assert (done.returncode, b"secret key" in done.stdout) == ((0, True) if answer == "y" else (1, False))
 
 
 def test_issuers_of_the_configuration(tmp_path, issuers):

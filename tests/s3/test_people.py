@@ -881,6 +881,8 @@ def test_a_new_user_is_told_what_the_name_has(alone):
     alone.user("ann")
     put_policy(alone, says("Allow", "s3:GetObject", "data/*", Principal={"AWS": "ann"}))
     alone.orlop("user", "rm", "ann")
+    assert "orlop user release 'ann'" in alone.orlop("user", "add", "ann", check=False).stderr
+    alone.orlop("user", "release", "ann")
     said = alone.orlop("user", "add", "ann").stderr
     assert "ais://data" in said and "object ACLs" in said, said
     assert alone.orlop("user", "add", "bob").stderr == ""

@@ -69,7 +69,7 @@ class Site:
         return self.user(name, "--role", name)
 
     def key(self, name, *options):
-        made = json.loads(self.orlop("--json", "s3", "key", "add", name, *options).stdout)
+        made = json.loads(self.orlop("--json", "s3", "key", "add", name, "--yes", *options).stdout)
         return made["access_key"], made["secret_key"]
 
     def s3(self, key):
@@ -179,7 +179,7 @@ def test_keys_are_narrower_than_their_user_and_expire(site):
     until("the key's end", lambda: site.ask(":".join(brief), "GET", "/v1/objects/narrow/a/o")[0] == 401)
     until("the key's end", lambda: refusal(site.s3(brief).list_buckets) == ("InvalidAccessKeyId", 403))
     assert "has expired" in site.orlop("can", brief[0], "GET", "ais://narrow/a/o", check=False).stderr
-    assert "no role limits this key" in site.orlop("s3", "key", "add", "mistyped").stderr
+    assert "no role limits this key" in site.orlop("s3", "key", "add", "mistyped", "--yes").stderr
 
 
 def test_credentials_end_with_their_user_and_password(site):

@@ -2,12 +2,14 @@
 #define LOG_FOLDER "api"
 #include "api/admin/admin.h"
 #include "api/admin/wire_json.h"
+#include "api/authn/authn.h"
 #include "api/request/access.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
 #include "base/log_limit.h"
 #include "flow/accounts/holders.h"
+#include "flow/accounts/names.h"
 
 struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
 {
@@ -96,6 +98,35 @@ static struct err *apply(void *arg, struct config *c)
         return api__tokens_judge_config(ch->r, asked, ch->admin, c);
 }
 
+/* urls: the new auth.oidc.allowed_iss. Only its first issuer can be the default. */
+static bool is_replaced(const void *urls, const struct issuer *issuer)
+{
+        for (size_t i = 0; i < json_array_size(urls) && (i == 0 || !issuer->is_default); i++)
+                if (str_eq(json_str(json_array_get(urls, i)), issuer->url))
+                        return false;
+        return issuer->name.n == 0;
+}
+
+/* An edit of the configuration cannot change documents, so this tries the change on a copy first. */
+static struct err *before_issuers_change(const struct config_change *ch)
+{
+        AUTO_JSON json_t *urls = NULL;
+        const struct config *now = ch->r->snap->config;
+        struct config *next = config_clone(now);
+        if (next == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = ch->apply(ch, next);
+        const char *list = config_str_at(next, CONFIG_O_AUTH_OIDC_ALLOWED_ISS);
+        bool changes = strcmp(list, config_str_at(now, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)) != 0;
+        if (e == NULL && changes && list[0] != '\0')
+                e = json_parse(str_of(list), SIZE_MAX, &urls);
+        config_free(next);
+        if (e != NULL || !changes || config_str_at(now, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)[0] == '\0')
+                return e;
+        TRY(authn_check_issuer_loss(ch->r, is_replaced, urls));
+        return flow_names_hold_groups(ch->r->node->cluster);
+}
+
 /* The only node's configuration is the cluster's; one of several keeps its own values beside it. */
 static struct err *edit(struct api_req *r, enum config_scope scope, struct err *(*fn)(const struct config_change *ch, struct config *c))
 {
@@ -105,6 +136,7 @@ static struct err *edit(struct api_req *r, enum config_scope scope, struct err *
         TRY(api_param_bool(r, "transient", &transient));
         if (scope == CONFIG_SCOPE_NODE && r->snap->member_count > 1 && !transient)
                 return cluster_config_edit_own(r->node->cluster, apply, &ch);
+        TRY(before_issuers_change(&ch));
         if (scope != CONFIG_SCOPE_NODE)
                 TRY(flow_holders_note_listed(r->node->cluster));
         return cluster_config_edit(r->node->cluster, apply, &ch, transient);

@@ -19,6 +19,9 @@ MUST_CHECK struct err *authn_new(struct str name, struct str password, struct au
 /* Null is fine. */
 void authn_free(struct authn *a);
 
+/* Whether the next login creates that first user. */
+bool authn_makes_first_user(const struct authn *a, struct cluster *c);
+
 /* The body as an object, which r keeps (r->env.doc). MALFORMED. */
 MUST_CHECK struct err *authn_body(struct api_req *r);
 /* Letters and digits, and inside also what is in `more`. */
@@ -42,6 +45,22 @@ MUST_CHECK struct err *authn_make_user(struct token_keys *k, struct cluster *c, 
 /* Makes a new key for tokens, and has the configuration name it, where it names none or the last one: so do programs
  * that know no users take its tokens. At the leader. */
 MUST_CHECK struct err *authn_make_key(struct token_keys *k, struct cluster *c);
+
+/* INVALID: no user can have this name. */
+MUST_CHECK struct err *authn_check_user_name(struct str name);
+/* EXISTS: a new user or key of this name would get the rights of a removed user. */
+MUST_CHECK struct err *authn_check_name_unused(struct api_req *r, struct str name);
+
+/* ---- admins.c ---- */
+
+struct issuer;
+/* Whether an enabled local user is an administrator. */
+MUST_CHECK struct err *authn_has_local_admin(struct cluster *c, bool *ret);
+/* FORBIDDEN: the issuers for which `leaves` holds may have the only administrators. */
+MUST_CHECK struct err *authn_check_issuer_loss(struct api_req *r, bool (*leaves)(const void *arg, const struct issuer *issuer),
+                                               const void *arg);
+/* As api__check_first_account() for the user in the request's body, unless that is an administrator with a password. */
+MUST_CHECK struct err *authn_check_first_user(struct api_req *r);
 
 /* ---- handlers, by file; items[2] is what the path names ---- */
 

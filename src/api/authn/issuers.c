@@ -244,17 +244,9 @@ static struct err *release_groups(struct cluster *c, const struct issuer *issuer
         return NULL;
 }
 
-static struct err *has_local_admin(struct cluster *c, bool *ret)
+static bool has_name(const void *name, const struct issuer *issuer)
 {
-        AUTO_JSON json_t *users = NULL, *disabled = NULL;
-        const char *name;
-        json_t *user;
-        TRY(users_all(c, USERS_USER, &users));
-        TRY(users_all(c, USERS_DISABLED, &disabled));
-        *ret = false;
-        json_object_foreach (users, name, user)
-                *ret = *ret || (users_is_admin(user) && json_object_get(disabled, name) == NULL);
-        return NULL;
+        return str_eq(*(const struct str *)name, issuer->name);
 }
 
 struct err *authn_issuer_remove(struct api_req *r)
@@ -271,12 +263,7 @@ struct err *authn_issuer_remove(struct api_req *r)
                 return err_new(ERR_INVALID,
                                "auth.oidc.allowed_iss would still admit %s: remove it there first",
                                url.p);
-        bool has_admin = false;
-        TRY(has_local_admin(c, &has_admin));
-        if (!has_admin && issuer.admin_group.n > 0 &&
-            strcmp(api__tokens_source(r->api->tokens, r->snap), "configuration") == 0)
-                return err_new(ERR_FORBIDDEN, "this issuer may have the only administrators: first "
-                                              "run `orlop user add NAME --admin`");
+        TRY(authn_check_issuer_loss(r, has_name, &r->items[2]));
         TRY(users_check_own(c, USERS_ISSUER, r->items[2]));
         TRY(authn_check_own_where(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(authn_check_own_where(c, USERS_S3KEY, "user", str_starts, prefix));

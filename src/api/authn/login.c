@@ -178,12 +178,17 @@ static struct err *ask_for_first(struct api_req *r)
         return api__ask(r, "POST", STR("/v1/authn/users"), str_of(text), &ask, 1);
 }
 
+bool authn_makes_first_user(const struct authn *a, struct cluster *c)
+{
+        return a->password.n > 0 && !users_any(c, USERS_USER);
+}
+
 /* While nobody can log in, the first who does may be the one of the environment. */
 static struct err *make_first(struct api_req *r)
 {
         const struct authn *a = r->api->authn;
         struct cluster *c = r->node->cluster;
-        if (a->password.n == 0 || users_any(c, USERS_USER))
+        if (!authn_makes_first_user(a, c))
                 return NULL;
         TRY(cluster_is_leader(c) ? authn_make_user(r->api->token_keys, c, a->name, a->password, json_pack("[s]", USERS_ADMIN_ROLE)) :
                                    ask_for_first(r));

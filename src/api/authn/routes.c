@@ -116,6 +116,8 @@ static struct err *run(struct api_req *r, const struct row *row)
                 effects_note_name(r, user ? "iam:CreateUser" : "iam:CreateRole",
                                   json_str(json_get_nocase(r->env.doc, user ? "id" : "name")));
         }
+        if (row->fn == authn_user_add && !r->internal)
+                TRY(authn_check_first_user(r));
         if (row->fn == authn_name_release) {
                 TRY(authn_body(r));
                 effects_note_name(r, "iam:ReleaseName", json_str(json_object_get(r->env.doc, "name")));

@@ -6,11 +6,13 @@
 #include "api/request/effects.h"
 #include "api/request/policies.h"
 #include "api/request/reply.h"
+#include "api/request/tokens.h"
 #include "api/users/disabled.h"
 #include "api/users/external.h"
 #include "api/users/last_use.h"
 #include "api/users/people.h"
 #include "api/users/s3_keys.h"
+#include "etl/etl.h"
 #include "flow/accounts/holders.h"
 #include "flow/accounts/mark.h"
 #include "flow/accounts/names.h"
@@ -222,6 +224,8 @@ struct err *authn_whoami(struct api_req *r)
         if (g != NULL && g->external != NULL)
                 jw_cstr(&w, "login", people_name(r->node->cluster, r->arena, str_of(g->user)));
         jw_bool(&w, "asked", g != NULL);
+        if (api__would_lock_out(r))
+                jw_bool(&w, "needs_first_admin", true);
         jw_bool(&w, "admin", g == NULL || g->admin);
         jw_bool(&w, "etl", api_may(r, NULL, STR_NONE, ACCESS_ADMIN) || api_role_defines_etls(r));
         jw_uint(&w, "feature_level", r->snap->feature_level);
@@ -250,13 +254,53 @@ struct err *authn_whoami(struct api_req *r)
 
 /* ---- changes ---- */
 
+struct err *authn_check_user_name(struct str name)
+{
+        if (name.n <= NAME_MOST && authn_is_plain(name, "+=,.@_-"))
+                return NULL;
+        return err_new(ERR_INVALID, "user name \"" STR_FMT "\" is invalid: expecting 1 to %d letters and digits, "
+                                    "and characters of +=,.@_- inside", STR_ARG(name), NAME_MOST);
+}
+
+/* The note of a removed user whose name is neither in use again nor released; otherwise null. */
+static struct err *find_reserved(struct cluster *c, struct str name, json_t **ret)
+{
+        AUTO_JSON json_t *note = NULL;
+        bool exists;
+        TRY(users_has(c, USERS_USER, name, &exists));
+        TRY(users_get(c, USERS_REMOVED, name, &note));
+        *ret = !exists && json_object_get(note, "released") == NULL ? json_incref(note) : NULL;
+        return NULL;
+}
+
+struct err *authn_check_name_unused(struct api_req *r, struct str name)
+{
+        AUTO_JSON json_t *note = NULL;
+        AUTO_BUF struct buf places = BUF_INIT;
+        struct etl_record *etls;
+        unsigned n;
+        TRY(find_reserved(r->node->cluster, name, &note));
+        if (note == NULL)
+                return NULL;
+        TRY(flow_names_rights_of(r->node->cluster, name, &places));
+        TRY(etl_record_list(r->node->etl, r->arena, &etls, &n));
+        for (unsigned i = 0; i < n; i++)
+                if (str_eq(etls[i].owner, name))
+                        buf_printf(&places, "the ETL " STR_FMT ", ", STR_ARG(etls[i].name));
+        TRY(buf_err(&places));
+        if (places.n == 0)
+                return NULL;
+        return err_new(ERR_EXISTS,
+                       "the name " STR_FMT " is reserved for a removed user: choose another name, or run `orlop user release '" STR_FMT
+                       "'` to pass on their rights in %.*s",
+                       STR_ARG(name), STR_ARG(name), (int)(places.n - strlen(", ")), buf_cstr(&places));
+}
+
 static struct err *make_user(struct token_keys *k, struct cluster *c, struct str name, struct str password, json_t *roles, json_t *policy)
 {
         AUTO_JSON json_t *own = roles != NULL ? roles : json_array(), *known = NULL;
         char text[PASSWORD_TEXT_MAX];
-        if (name.n > NAME_MOST || !authn_is_plain(name, "+=,.@_-"))
-                return err_new(ERR_INVALID, "user name \"" STR_FMT "\" is invalid: expecting 1 to %d letters and digits, "
-                                            "and characters of +=,.@_- inside", STR_ARG(name), NAME_MOST);
+        TRY(authn_check_user_name(name));
         TRY(users_get(c, USERS_USER, name, &known));
         if (known != NULL)
                 return err_new(ERR_EXISTS, "user " STR_FMT " already exists", STR_ARG(name));
@@ -307,6 +351,7 @@ struct err *authn_user_add(struct api_req *r)
         if (policy != NULL)
                 TRY(policies_check_identity(r, policy));
         TRY(people_check_own_policy(r->node->cluster, policy, NULL));
+        TRY(authn_check_name_unused(r, name));
         TRY(read_roles(r, &roles));
         TRY(make_user(r->api->token_keys, r->node->cluster, name, password, roles, policy));
         bool again;
@@ -455,7 +500,18 @@ struct err *authn_name_release(struct api_req *r)
         struct str name = json_str(json_object_get(r->env.doc, "name"));
         if (str_ends(name, STR(":")))
                 TRY(flow_names_check_release(r->node, (struct str){ name.p, name.n - 1 }));
-        TRY(flow_holders_release(r->node->cluster, name));
+        AUTO_JSON json_t *note = NULL;
+        TRY(find_reserved(r->node->cluster, name, &note));
+        if (note != NULL) {
+                AUTO_JSON json_t *released = json_copy(note);
+                if (json_object_set_new(released, "released", json_true()) != 0)
+                        return err_static(ERR_NO_MEMORY);
+                TRY(users_swap(r->node->cluster, USERS_REMOVED, name, note, released));
+        }
+        struct err *e = flow_holders_release(r->node->cluster, name);
+        if (note == NULL || err_code(e) != ERR_NOT_FOUND)
+                TRY(e);
+        err_free(e);
         api_reply_empty(r, 200);
         return NULL;
 }

@@ -7,6 +7,7 @@
 #include "api/backup/backup.h"
 #include "api/request/ask.h"
 #include "api/request/reply.h"
+#include "api/request/tokens.h"
 #include "flow/accounts/accounts.h"
 #include "flow/accounts/issuers.h"
 #include "flow/accounts/names.h"
@@ -157,6 +158,17 @@ static struct err *store_accounts(struct node *n, json_t *saved, const json_t *h
         return flow_accounts_add(n, batch);
 }
 
+static bool has_credentials(json_t *documents)
+{
+        const char *key;
+        json_t *doc;
+        json_object_foreach (documents, key, doc)
+                if (str_starts(str_of(key), STR(USER_DOC)) || str_starts(str_of(key), STR("user/")) ||
+                    str_starts(str_of(key), STR("authn/removed:")))
+                        return true;
+        return false;
+}
+
 struct err *api__backup_state_put(struct api_req *r)
 {
         struct wanted {
@@ -179,6 +191,8 @@ struct err *api__backup_state_put(struct api_req *r)
         unsigned made = 0, kept = 0;
         struct json_w w;
         TRY(api_value(r, fields, ARRAY_LEN(fields), "restore-state", &in));
+        if (has_credentials(in.documents))
+                TRY(api__check_first_account(r));
         json_object_del(in.config, "auth");
         static const char *const tls[] = { "use_https",     "server_crt",      "server_key",
                                            "client_ca_tls", "client_auth_tls", "pub" };

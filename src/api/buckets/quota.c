@@ -269,6 +269,45 @@ static struct err *update(struct api_req *r, struct str key)
         return cluster_doc_swap(r->node->cluster, key, old, json_object_size(doc) > 0 ? str_of(text) : STR_NONE);
 }
 
+/* EXISTS: this document gives a bucket to the user. */
+static struct err *find_owner(void *user, struct str key, struct str body)
+{
+        AUTO_JSON json_t *doc = NULL;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        const json_t *owner = json_object_get(doc, str_starts(key, STR(LIMITS_DOC)) ? "user" : "owner");
+        return str_eq(json_str(owner), *(struct str *)user) ? err_static(ERR_EXISTS) : NULL;
+}
+
+/* A user's quota for size and objects counts only the buckets that they own. */
+static struct err *covers_nothing(struct api_req *r, struct str key, bool *ret)
+{
+        *ret = false;
+        if (!str_starts(key, STR(LIMITS_DOC LIMITS_USER)) || (json_integer_value(json_object_get(r->env.value, "bytes")) == 0 &&
+                                                              json_integer_value(json_object_get(r->env.value, "objects")) == 0))
+                return NULL;
+        struct str user = str_skip(key, strlen(LIMITS_DOC LIMITS_USER));
+        struct err *e = cluster_doc_each(r->node->cluster, STR(LIMITS_DOC), find_owner, &user);
+        if (e == NULL)
+                e = cluster_doc_each(r->node->cluster, STR(BUCKET_CONFIG_DOC), find_owner, &user);
+        *ret = e == NULL;
+        if (err_code(e) != ERR_EXISTS)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+static struct err *reply_covers_nothing(struct api_req *r)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct json_w w;
+        api__json(r, &w, &b);
+        jw_object(&w, NULL);
+        jw_cstr(&w, "warning", "the user owns no bucket, so the limit of size and objects covers nothing yet. To limit a shared "
+                               "bucket, give that bucket a quota: orlop quota set ais://BUCKET");
+        jw_object_end(&w);
+        return api_reply_json(r, &b);
+}
+
 struct err *api__quota_set(struct api_req *r)
 {
         char key[300];
@@ -283,6 +322,10 @@ struct err *api__quota_set(struct api_req *r)
         while (cluster_doc_retry(r->node->cluster, &tries, &e));
         TRY(e);
         api__buckets_spread(r);
+        bool idle;
+        TRY(covers_nothing(r, str_of(key), &idle));
+        if (idle)
+                return reply_covers_nothing(r);
         api_reply_empty(r, 200);
         return NULL;
 }

@@ -4,10 +4,12 @@
 #include "api/objects/conditions.h"
 
 #include "api/objects/edit.h"
+#include "api/request/access.h"
 #include "api/request/write_headers.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/condition.h"
 #include "flow/object/etag.h"
+#include "meta/edit.h"
 
 #define MATCH STR("If-Match")
 #define NONE_MATCH STR("If-None-Match")
@@ -44,6 +46,24 @@ struct err *api__check_conditions(struct api_req *r)
                 return err_new(ERR_INVALID,
                                "If-Match or If-None-Match is empty: expecting \"*\" or ETags");
         return NULL;
+}
+
+static bool has_etag(struct api_req *r, struct str header)
+{
+        struct str list;
+        for (unsigned i = 0; http_req_header_next(r->rq, header, &i, &list);)
+                if (!str_eq(list, STR("*")))
+                        return true;
+        return false;
+}
+
+struct err *api__permit_conditions(struct api_req *r)
+{
+        struct str edit = api_param(r, "edit-if");
+        bool compares = has_etag(r, MATCH) || has_etag(r, NONE_MATCH) ||
+                        str_eq(r->env.action, STR("delete-if")) ||
+                        (edit.n > 0 && !str_eq(edit, STR(EDIT_ABSENT)) && !str_eq(edit, STR("any")));
+        return r->of_object && compares ? api_permit(r, &r->bck, ACCESS_GET) : NULL;
 }
 
 /* Whether a line of this header names the object. */

@@ -16,5 +16,7 @@ MUST_CHECK struct err *api__explain_condition(struct api_req *r, struct err *e);
 MUST_CHECK struct err *api__delete_on_condition(struct api_req *r);
 /* False if If-Range names another object, so that the whole object is sent instead of the range. */
 bool api__range_applies(struct api_req *r, const struct obj_meta *m);
+/* A change that depends on an ETag tells whether the ETag is right, so it requires the permission to read. FORBIDDEN. */
+MUST_CHECK struct err *api__permit_conditions(struct api_req *r);
 
 #endif

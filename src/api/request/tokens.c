@@ -33,6 +33,7 @@
 #include "auth/token.h"
 #include "backend/proxy.h"
 #include "base/digest.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cluster/buckets.h"
@@ -80,6 +81,9 @@ struct tokens {
         _Atomic uint64_t fingerprints[2]; /* of the file's keys */
         char *secret;         /* null: that of the configuration */
         atomic_bool always;   /* the native port is beyond loopback: no configuration opens it */
+        bool insecure;        /* keys and users do not close the native API */
+        atomic_bool closed;   /* they have done so; nothing but a restart with --insecure opens it again */
+        char *root;           /* "ACCESS-KEY:SECRET" of the environment; null: none */
         atomic_bool s3_always; /* the same for the S3 port */
         bool s3_needs_tokens; /* and no access key existed when the node started */
         struct arena arena;   /* of `proxies` */
@@ -219,6 +223,9 @@ void api__tokens_free(struct tokens *t)
         if (t->secret != NULL)
                 explicit_bzero(t->secret, strlen(t->secret));
         free(t->secret);
+        if (t->root != NULL)
+                explicit_bzero(t->root, strlen(t->root));
+        free(t->root);
         free(t);
 }
 
@@ -260,9 +267,79 @@ struct last_use *api__tokens_uses(const struct tokens *t)
         return t->uses;
 }
 
+/* Whether the operator has set up tokens, and so has said who the administrators are. */
+static bool is_configured(const struct tokens *t, const struct snapshot *s)
+{
+        return t->file != NULL || config_bool_at(s->config, CONFIG_O_AUTH_CLIENT_AUTH_REQUIRED);
+}
+
 bool api__tokens_asked(const struct tokens *t, const struct snapshot *s)
 {
-        return t->file != NULL || t->always || config_bool_at(s->config, CONFIG_O_AUTH_CLIENT_AUTH_REQUIRED);
+        return t->closed || t->always || is_configured(t, s);
+}
+
+/* ---- keys and users close the native API ---- */
+
+struct err *api__tokens_set_own(struct tokens *t, const struct api_options *o, bool has_credentials)
+{
+        t->insecure = o->insecure;
+        t->closed = has_credentials && !o->insecure;
+        if (o->s3_access.n == 0 || o->insecure)
+                return NULL;
+        size_t size = o->s3_access.n + o->s3_secret.n + 2;
+        if ((t->root = malloc(size)) == NULL)
+                return err_static(ERR_NO_MEMORY);
+        snprintf(t->root, size, STR_FMT ":" STR_FMT, STR_ARG(o->s3_access), STR_ARG(o->s3_secret));
+        return NULL;
+}
+
+void api__tokens_follow_accounts(struct tokens *t, struct cluster *c)
+{
+        if (!t->insecure && !t->closed && users_ever_existed(c))
+                t->closed = true;
+}
+
+bool api_closed_by_credentials(const struct api *a)
+{
+        return a->tokens->closed;
+}
+
+bool api__tokens_may_close(const struct tokens *t, const struct snapshot *s)
+{
+        return !t->insecure && !api__tokens_asked(t, s);
+}
+
+bool api__tokens_depend_on_accounts(const struct tokens *t, const struct snapshot *s)
+{
+        return api__tokens_asked(t, s) && t->file == NULL && (t->root == NULL || is_configured(t, s));
+}
+
+/* Whether this is the environment's key, at a node where that key is the administrator. */
+static bool is_root(const struct api_req *r, struct str token)
+{
+        const struct tokens *t = r->api->tokens;
+        return t->root != NULL && !is_configured(t, r->snap) && token.n == strlen(t->root) &&
+               hash_equal_ct(token.p, t->root, token.n);
+}
+
+static json_t *describe_root(void)
+{
+        return json_pack("{s:s, s:b, s:b}", "sub", USERS_ROOT, "admin", 1, AUTH_CLAIM_KEY, 1);
+}
+
+/* As in S3, the key ends with the user of its name. */
+static struct err *root_grant(struct cluster *c, struct str pair, struct auth_grant **ret)
+{
+        AUTO_JSON json_t *description = describe_root(), *removed = NULL;
+        const struct str access = str_cut(&pair, ':');
+        const json_t *key;
+        size_t i;
+        TRY(credentials_check_enabled(c, STR(USERS_ROOT)));
+        TRY(users_get(c, USERS_REMOVED, STR(USERS_ROOT), &removed));
+        json_array_foreach (json_object_get(removed, "keys"), i, key)
+                if (str_eq(json_str(key), access))
+                        return err_new(ERR_UNAUTHORIZED, "the user of this access key was removed");
+        return credentials_grant(c, description, ret);
 }
 
 bool api__tokens_s3_asked(const struct tokens *t, const struct snapshot *s)
@@ -287,12 +364,15 @@ void api__tokens_require(struct tokens *t, bool native, bool s3)
 
 const char *api__tokens_source(const struct tokens *t, const struct snapshot *s)
 {
-        return t->file != NULL ? "file" : api__tokens_asked(t, s) ? "configuration" : "none";
+        if (t->file != NULL)
+                return "file";
+        return is_configured(t, s) ? "configuration" : api__tokens_asked(t, s) ? "credentials" : "none";
 }
 
 bool api_asks_tokens(struct api *a)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(a->node->cluster);
+        api__tokens_follow_accounts(a->tokens, a->node->cluster);
         return api__tokens_asked(a->tokens, s);
 }
 
@@ -495,6 +575,8 @@ struct err *api__bearer_judge(struct api_req *r, struct str token, struct auth_g
 {
         if (str_find(token, ':') < 0) /* no JSON Web Token has one */
                 return api__token_judge(r, token, ret);
+        if (is_root(r, token))
+                return root_grant(r->node->cluster, token, ret);
         return users_key_grant(r->node->cluster, r->node->master_keys, token, ret);
 }
 
@@ -646,6 +728,8 @@ struct err *api__describe_bearer(struct api_req *r, json_t **ret)
         struct str token = token_of(r->rq->head);
         AUTO_JSON json_t *own_key = NULL, *roles = json_array();
         struct auth_parts p;
+        if (is_root(r, token))
+                return (*ret = describe_root()) != NULL ? NULL : err_static(ERR_NO_MEMORY);
         if (str_find(token, ':') >= 0)
                 return describe_key(r, str_cut(&token, ':'), ret);
         if (r->grant->external != NULL) {
@@ -703,6 +787,21 @@ bool api__tokens_is_admin(struct api_req *r)
         auth_grant_unref(g);
         rules_unref(rules);
         return admin;
+}
+
+bool api__would_lock_out(struct api_req *r)
+{
+        return api__tokens_may_close(r->api->tokens, r->snap) && !api__tokens_is_admin(r);
+}
+
+struct err *api__check_first_account(struct api_req *r)
+{
+        if (!api__would_lock_out(r))
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "the first user or key makes this node require credentials, which would "
+                       "lock you out, so nothing was changed: first run `orlop user add root "
+                       "--admin` and `orlop login root --save`");
 }
 
 struct err *api__tokens_judge_opening(struct api_req *r)

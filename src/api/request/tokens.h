@@ -3,6 +3,7 @@
  *
  * Tokens are asked for when the configuration says so (auth.client_auth_required), or when this
  * node was given a key of its own (--token-key), which then takes the place of the configuration's.
+ * Keys and users have the same effect, except with --insecure (docs/design/access.md).
  * A request that another node has sent here by a signed redirect, or has passed on, was permitted
  * there: access bits in the redirect (may) say what. Tokens that were good are remembered for one
  * state of the cluster: every change of configuration or of revoked tokens is a new one. Threads:
@@ -12,6 +13,7 @@
 
 #include "api/request/request.h"
 
+struct api_options;
 struct issuer;
 struct tokens;
 /* file: a key (os/signing_key.h), mode 0600; null: none. Borrowed for t's life. FORBIDDEN, INVALID,
@@ -23,6 +25,14 @@ void api__tokens_free(struct tokens *t);
 void api__tokens_follow(struct tokens *t, const struct config *c);
 /* Whether everybody is asked for a token. Loops. */
 bool api__tokens_asked(const struct tokens *t, const struct snapshot *s);
+/* Takes --insecure and the environment's key. has_credentials: the node's own options have keys or users. */
+MUST_CHECK struct err *api__tokens_set_own(struct tokens *t, const struct api_options *o, bool has_credentials);
+/* Closes the native API if the cluster has keys or users. Call it after each change of the cluster metadata. */
+void api__tokens_follow_accounts(struct tokens *t, struct cluster *c);
+/* Whether the native API is open, and the first user or key will close it. */
+bool api__tokens_may_close(const struct tokens *t, const struct snapshot *s);
+/* Whether credentials are required, and neither --token-key nor the environment's key makes an administrator. */
+bool api__tokens_depend_on_accounts(const struct tokens *t, const struct snapshot *s);
 /* See api_always_ask(). s3_keys: an access key exists. */
 void api__tokens_always(struct tokens *t, bool native, bool s3, bool s3_keys);
 /* Makes the ports for which this is true require credentials from now on. Any thread. */
@@ -31,7 +41,8 @@ void api__tokens_require(struct tokens *t, bool native, bool s3);
 bool api__tokens_s3_asked(const struct tokens *t, const struct snapshot *s);
 /* Whether r may switch auth.client_auth_required off. FORBIDDEN: a port of this node beyond loopback depends on it. */
 MUST_CHECK struct err *api__tokens_judge_opening(struct api_req *r);
-/* Where the key of tokens comes from: "file", "configuration", or "none". */
+/* Where the key of tokens comes from: "file" or "configuration". Otherwise "credentials" if keys or users have closed the
+ * node, or "none". */
 const char *api__tokens_source(const struct tokens *t, const struct snapshot *s);
 /* Whether a configuration that r makes out of one that asked for tokens or did not may hold: there
  * is a key, and who begins to ask has a token of an administrator himself, so that nobody locks
@@ -39,6 +50,10 @@ const char *api__tokens_source(const struct tokens *t, const struct snapshot *s)
 MUST_CHECK struct err *api__tokens_judge_config(struct api_req *r, bool asked, bool admin, const struct config *c);
 /* Whether r has a token of an administrator, by what is configured now. Worker. */
 bool api__tokens_is_admin(struct api_req *r);
+/* Whether a first user or key would close this node, and the request has no administrator's token. */
+bool api__would_lock_out(struct api_req *r);
+/* INVALID in that case. */
+MUST_CHECK struct err *api__check_first_account(struct api_req *r);
 
 /* Finds out who asks: sets r->grant or r->may. UNAUTHORIZED. Worker. */
 MUST_CHECK struct err *api__identify(struct api_req *r);

@@ -218,14 +218,43 @@ static struct err *judge_bypass(struct s3_req *q, const struct place *at)
         return judge(q, at, (struct auth_action){ .rights = ACCESS_ADMIN, .name = "s3:BypassGovernanceRetention" });
 }
 
+/* A change that depends on an ETag tells whether the ETag is right, so it requires the permission to read. */
+static struct err *judge_etag(struct s3_req *q, const struct place *at, struct str etag)
+{
+        struct auth_decision d;
+        if (etag.n == 0 || str_eq(etag, STR("*")) || q->open)
+                return NULL;
+        TRY(decide(q, at, s3_action_of(S3_OP_GET_OBJECT, at->version.n > 0), &d));
+        if (auth_is_yes(d.reason))
+                return NULL;
+        q->r->why_not = auth_reason_text(d.reason);
+        return s3_refuse(q, S3_ACCESS_DENIED, "Access Denied: a condition on the ETag requires s3:GetObject");
+}
+
+static struct err *judge_conditions(struct s3_req *q, const struct place *at)
+{
+        enum s3_op op = q->t.op;
+        if (op == S3_OP_RENAME_OBJECT) {
+                const struct place from = { .bucket = at->bucket, .key = q->t.rename_source };
+                TRY(judge_etag(q, &from, s3_header(q, "x-amz-rename-source-if-match")));
+                TRY(judge_etag(q, &from, s3_header(q, "x-amz-rename-source-if-none-match")));
+        } else if (op != S3_OP_PUT_OBJECT && op != S3_OP_COPY_OBJECT && op != S3_OP_COMPLETE_UPLOAD &&
+                   op != S3_OP_DELETE_OBJECT) {
+                return NULL;
+        }
+        TRY(judge_etag(q, at, s3_header(q, "if-none-match")));
+        return judge_etag(q, at, s3_header(q, "if-match"));
+}
+
 /* ---- requests ---- */
 
-struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str version)
+struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str version, struct str etag)
 {
         const struct place at = { .bucket = q->r->bucket, .key = key, .version = version };
         if (key.n > S3_KEY_MAX)
                 return s3_refuse(q, S3_KEY_TOO_LONG, NULL);
         TRY(judge(q, &at, s3_action_of(S3_OP_DELETE_OBJECT, version.p != NULL)));
+        TRY(judge_etag(q, &at, etag));
         return judge_bypass(q, &at);
 }
 
@@ -485,6 +514,7 @@ struct err *s3_authorize(struct s3_req *q)
                 TRY(judge_without_bucket(q, op));
                 return op == S3_OP_CREATE_BUCKET ? judge_first_settings(q) : NULL;
         }
+        TRY(judge_conditions(q, &at));
         if (op == S3_OP_RENAME_OBJECT)
                 return judge_rename(q, &at);
         if (op == S3_OP_COPY_OBJECT || op == S3_OP_UPLOAD_PART_COPY)

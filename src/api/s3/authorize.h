@@ -10,8 +10,8 @@
 /* Whether q's user may do what q asks for. AccessDenied. After s3_find_bucket(). */
 MUST_CHECK struct err *s3_authorize(struct s3_req *q);
 /* Whether he may delete this object of q's bucket; with a version: that one, permanently.
- * AccessDenied. */
-MUST_CHECK struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str version);
+ * etag: the request's condition, or empty. AccessDenied. */
+MUST_CHECK struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str version, struct str etag);
 
 /* Whether an operation is refused although its action is allowed for this reason. Access logs are written to another
  * bucket, and replication uses the nodes' credentials. */

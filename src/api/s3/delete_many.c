@@ -287,7 +287,7 @@ static void authorize_entry(struct s3_req *q, const struct s3_delete_key *k,
                                             .bypass = s3_lock_bypass(q) };
         if (k->key.n > OBJECT_NAME_MAX) /* there is no such object */
                 return;
-        x->err = s3_authorize_delete(q, k->key, k->version_id);
+        x->err = s3_authorize_delete(q, k->key, k->version_id, k->etag);
         x->refusal = q->fault.code;
         q->fault.code = S3_OK;
         if (x->err == NULL)

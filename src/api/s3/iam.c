@@ -196,6 +196,7 @@ static struct err *get_user(struct call *c)
 static struct err *create_user(struct call *c)
 {
         AUTO_JSON json_t *user = json_pack("{s:I}", "since", (json_int_t)(date_now_ns() / NS_PER_SEC));
+        TRY(authn_check_name_unused(c->q->r, user_name(c)));
         TRY(authn_make_user(c->q->r->api->token_keys, c->cluster, user_name(c), STR_NONE, NULL));
         return write_one(c, "User", write_user, user_name(c), user);
 }

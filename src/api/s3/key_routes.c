@@ -3,7 +3,7 @@
  *
  *   GET    /v1/orlop/s3-keys           all keys, without their secrets
  *   POST   /v1/orlop  "add-s3-key"     name: the user; value: {access_key, secret_key, display_name, policy,
- *                                      expires_in}, each may be left out
+ *                                      expires_in}, each may be left out. ?unrestricted=true: see check_owner()
  *   POST   /v1/orlop  "rotate-s3-key"  name: the access key; value: {grace}, in nanoseconds
  *   POST   /v1/orlop  "disable-s3-key", "enable-s3-key"   name: the access key
  *   DELETE /v1/orlop/s3-keys/ACCESS    that key signs nothing any more
@@ -152,6 +152,11 @@ static struct err *check(struct str user, const struct wanted *w)
         if (w->secret.n < SECRET_LEAST || w->secret.n > S3_SECRET_MAX)
                 return err_new(ERR_INVALID, "a secret key has %d to %d characters", SECRET_LEAST, S3_SECRET_MAX);
         return w->display.n <= S3_USER_MAX ? NULL : err_new(ERR_INVALID, "a display name has at most %d characters", S3_USER_MAX);
+}
+
+struct err *api__s3_key_check(struct str user, struct str access, struct str secret)
+{
+        return check(user, &(struct wanted){ .access = access, .secret = secret });
 }
 
 /* What the document of a key says besides the secret. */
@@ -358,6 +363,25 @@ static struct str named_user(const struct api_req *r)
                        : r->env.name;
 }
 
+/* A name that is no user may be a typing mistake, or may have been a removed user's. */
+static struct err *check_owner(struct api_req *r, struct str name, const struct wanted *w)
+{
+        struct cluster *c = r->node->cluster;
+        bool known, unrestricted;
+        TRY(api_param_bool(r, "unrestricted", &unrestricted));
+        TRY(users_has(c, USERS_USER, name, &known));
+        if (known || str_find(name, ':') >= 0 || (r->grant != NULL && r->grant->external != NULL && str_eq(name, str_of(r->grant->user))))
+                return NULL;
+        TRY(flow_holders_check_user(c, name));
+        TRY(authn_check_name_unused(r, name));
+        if (w->policy != NULL || unrestricted || r->api->s3_require_user || !(users_any(c, USERS_USER) || users_any(c, USERS_GROUPS)))
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "user " STR_FMT " does not exist, so this key would have full control of every bucket that has no owner: "
+                       "correct the name, add the user, give the key a policy, or ask for such a key with --yes (?unrestricted=true)",
+                       STR_ARG(name));
+}
+
 struct err *api__s3_key_add(struct api_req *r)
 {
         static const struct json_field fields[] = {
@@ -387,6 +411,7 @@ struct err *api__s3_key_add(struct api_req *r)
                                "choose a key's ID, secret or display name",
                                people_name(r->node->cluster, r->arena, str_of(r->grant->user)));
         TRY(check_count(r, OWN_KEYS_MAX));
+        TRY(check_owner(r, user, &w));
         return create(r, user, w);
 }
 
@@ -472,6 +497,8 @@ struct err *api__s3_key_request(struct api_req *r)
                                                                            : "iam:UpdateAccessKey",
                                   named_user(r));
         TRY(permit(r));
+        if (!r->internal && str_eq(r->env.action, STR("add-s3-key")))
+                TRY(api__check_first_account(r));
         TRY(api__relay_primary(r, &done));
         if (done)
                 return NULL;
@@ -492,12 +519,14 @@ struct listing {
         const json_t *times; /* null: without details */
 };
 
-static void describe(const struct listing *l, struct str access, const json_t *doc)
+static void describe(const struct listing *l, struct str access, const json_t *doc, bool unrestricted)
 {
         struct json_w *j = l->j;
         jw_object(j, NULL);
         jw_str(j, "access_key", access);
         write_about(j, doc);
+        if (unrestricted)
+                jw_bool(j, "unrestricted", true);
         if (l->times != NULL && last_use_of(l->times, access) != 0)
                 jw_int(j, "last_used", last_use_of(l->times, access));
         if (l->times != NULL && json_object_get(doc, "external") != NULL)
@@ -511,7 +540,7 @@ static struct err *write_key(void *arg, struct str key, struct str body)
 {
         AUTO_JSON json_t *doc = NULL;
         TRY(json_parse(body, SIZE_MAX, &doc));
-        describe(arg, str_skip(key, sizeof(S3_KEY_DOC) - 1), doc);
+        describe(arg, str_skip(key, sizeof(S3_KEY_DOC) - 1), doc, true);
         return NULL;
 }
 
@@ -538,7 +567,7 @@ struct err *api__s3_key_list(struct api_req *r)
                 TRY(cluster_doc_each(r->node->cluster, STR(S3_KEY_DOC), write_key, &l));
         json_object_foreach (his, access, doc)
                 if (all || is_own(r, doc))
-                        describe(&l, str_of(access), doc);
+                        describe(&l, str_of(access), doc, false);
         jw_array_end(&j);
         jw_object_end(&j);
         return api_reply_json(r, &b);

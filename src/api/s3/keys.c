@@ -1,7 +1,7 @@
 /* api/s3/keys.c: who may sign: access keys of the environment and a file, which hold for this node,
  * and of the cluster's state (documents "s3key/<access key>"), which hold for all.
  *
- * While there is no key at all, S3 asks nobody who he is, as the native API: the daemon listens on
+ * While there is no key or user at all, S3 asks nobody who he is, as the native API: the daemon listens on
  * loopback alone then, or was told --insecure. */
 #define LOG_FOLDER "api"
 #include "api/s3/keys.h"
@@ -47,7 +47,7 @@ static struct err *add(struct s3_keys *k, struct str access, struct str secret, 
         memset(&list[k->n], 0, sizeof(list[0]));
         if (access.n == 0 || secret.n == 0 || !str_copy(list[k->n].access, sizeof(list[0].access), access) ||
             !str_copy(list[k->n].secret, sizeof(list[0].secret), secret) ||
-            !str_copy(list[k->n].user, sizeof(list[0].user), user.n > 0 ? user : STR("main")))
+            !str_copy(list[k->n].user, sizeof(list[0].user), user.n > 0 ? user : STR(USERS_ROOT)))
                 return err_new(ERR_INVALID, "an access key, its secret and its user must have 1 to %d characters each", S3_USER_MAX);
         str_copy(list[k->n].display, sizeof(list[0].display), display);
         k->n++;
@@ -73,7 +73,7 @@ static struct err *add_item(struct s3_keys *k, json_t *item)
                 return err_new(ERR_INVALID, "\"user\" is empty");
         for (size_t i = 0; i < k->n; i++) {
                 const struct s3_key *old = &k->list[i];
-                bool same = str_eq(values[1], str_of(old->secret)) && str_eq(values[2].n > 0 ? values[2] : STR("main"), str_of(old->user));
+                bool same = str_eq(values[1], str_of(old->secret)) && str_eq(values[2].n > 0 ? values[2] : STR(USERS_ROOT), str_of(old->user));
                 if (str_eq(values[0], str_of(old->access)) && !same)
                         return err_new(ERR_INVALID, "its access key was given before, with another secret or user");
         }

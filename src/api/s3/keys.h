@@ -52,6 +52,8 @@ MUST_CHECK struct err *api__s3_keys_write_secret(const struct s3_keys *k, struct
 
 /* ---- key_routes.c: requests that change and show the keys of the state ---- */
 
+/* INVALID: no stored key can have this user, ID or secret. */
+MUST_CHECK struct err *api__s3_key_check(struct str user, struct str access, struct str secret);
 /* See there. */
 MUST_CHECK struct err *api__s3_key_add(struct api_req *r);
 MUST_CHECK struct err *api__s3_key_request(struct api_req *r);

@@ -152,3 +152,17 @@ bool users_any(struct cluster *c, enum users_kind kind)
         err_free(cluster_doc_first(c, str_of(prefixes[kind]), &a, &key, &body));
         return key.p != NULL;
 }
+
+bool users_ever_existed(struct cluster *c)
+{
+        const char *const kinds[] = { "user/", prefixes[USERS_USER], prefixes[USERS_REMOVED] };
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 0, 0);
+        for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+                struct str key = STR_NONE, body;
+                AUTO_ERR struct err *e = cluster_doc_first(c, str_of(kinds[i]), &a, &key, &body);
+                if (e != NULL || key.p != NULL)
+                        return true;
+        }
+        return false;
+}

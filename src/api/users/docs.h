@@ -8,6 +8,7 @@
 
 #define REVOKED_DOC "revoked/" /* of tokens; the body is when the revocation ends, in Unix seconds */
 #define USERS_S3KEY_DOC "authn/s3key:"
+#define USERS_ROOT "main" /* the name of the key in a node's environment */
 
 enum users_kind {
         USERS_USER,    /* {password, since, roles: [NAME…], policy} */
@@ -43,5 +44,7 @@ MUST_CHECK struct err *users_remove_items(struct cluster *c, enum users_kind kin
                                           bool (*matches)(struct str item, struct str text), struct str text);
 /* Whether there is a document of this kind; false also where that can not be known. */
 bool users_any(struct cluster *c, enum users_kind kind);
+/* Whether the cluster has or had a local user or an access key; true also where that cannot be known. */
+bool users_ever_existed(struct cluster *c);
 
 #endif

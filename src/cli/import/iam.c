@@ -339,6 +339,16 @@ static void report_list(struct import *m, enum import_list list, const json_t *e
         }
 }
 
+static struct err *check_not_locked_out(struct import *m, const json_t *want)
+{
+        AUTO_JSON json_t *me = NULL;
+        TRY(import_call(m, (struct orlop_call){ .method = "GET", .path = "/v1/authn/whoami" }, NULL, &me));
+        if (!json_is_true(json_object_get(me, "needs_first_admin")) || json_object_size(json_object_get(want, "users")) == 0)
+                return NULL;
+        return err_new(ERR_INVALID, "the first user makes the cluster require credentials, which would lock you out, so nothing was changed: "
+                                    "first run `orlop user add root --admin` and `orlop login root --save`");
+}
+
 struct err *import_iam(struct import *m, const char *path)
 {
         AUTO_BUF struct buf zip = BUF_INIT;
@@ -349,6 +359,7 @@ struct err *import_iam(struct import *m, const char *path)
         m->minio = true;
         p.want = want;
         TRY_WRAP(read_cluster(&p), "read the cluster's users");
+        TRY(check_not_locked_out(m, want));
         TRY(check_removals(&p));
         choose_mark(&p);
         bool cut_over = false;

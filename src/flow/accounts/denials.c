@@ -239,6 +239,8 @@ struct err *flow_denials_hold_issuer(struct cluster *c, const struct issuer *iss
 {
         AUTO_JSON json_t *names = NULL;
         char prefix[128];
+        if (issuer->is_default)
+                TRY(flow_names_hold_groups(c));
         if (issuer->reserves)
                 return search(c, issuer, hold);
         snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(issuer->name));

@@ -30,7 +30,7 @@ struct str flow_denials_without_path(struct str name);
 MUST_CHECK struct err *flow_denials_release_groups(struct cluster *c, json_t *ended,
                                                    const char *key, json_t *doc, bool *ret_changed);
 /* Before an issuer is removed: reserves its name (holders.h) if a policy restricts one of its people, or if an ACL
- * from before feature level 8 may name one. */
+ * from before feature level 8 may name one. The default issuer also keeps the groups without a prefix. */
 MUST_CHECK struct err *flow_denials_hold_issuer(struct cluster *c, const struct issuer *issuer);
 /* Reserves the names of the issuers whose people an arriving setting or account restricts. Arguments as for flow_names_hold(). */
 MUST_CHECK struct err *flow_denials_hold(struct cluster *c, json_t *theirs, struct str from,

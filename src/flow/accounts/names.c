@@ -463,13 +463,30 @@ static struct err *hold_policy(const struct holding *h, struct str text)
         return gives && reads_names(text) ? hold_everybody(h) : NULL;
 }
 
+/* An object's ACL cannot be found later, so it leaves a record for a local user too. */
+static struct err *hold_local_user(struct cluster *c, struct str name)
+{
+        AUTO_ARENA struct arena a;
+        struct str body;
+        arena_init(&a, 512, 0);
+        struct str key = str_printf(&a, USER_DOC STR_FMT, STR_ARG(name));
+        if (key.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(cluster_doc_get(c, key, &a, &body));
+        return body.p != NULL ? flow_holder_put(c, HELD_USER, name, json_true(), STR_NONE) : NULL;
+}
+
 struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, struct str from, struct str acl)
 {
         const struct holding h = { c, theirs, from };
         struct str rest = s3_acl_of_text(acl).grants;
-        for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);)
-                if (g.to == S3_TO_USER)
-                        TRY(hold_user(&h, g.user));
+        for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);) {
+                if (g.to != S3_TO_USER)
+                        continue;
+                TRY(hold_user(&h, g.user));
+                if (theirs == NULL)
+                        TRY(hold_local_user(c, g.user));
+        }
         return NULL;
 }
 
@@ -547,6 +564,7 @@ struct err *flow_names_hold_person(struct cluster *c, struct str id)
 struct heir {
         struct str name;
         struct buf *buckets;
+        bool all; /* also deleted buckets that can be restored, and policies that read names */
 };
 
 static struct err *list_rights(void *arg, const struct bucket_rights *b)
@@ -555,7 +573,7 @@ static struct err *list_rights(void *arg, const struct bucket_rights *b)
         const char *kind;
         json_t *list;
         char text[192];
-        if (bck_is_removed(&b->bucket->bck))
+        if (bck_is_removed(&b->bucket->bck) && !h->all)
                 return NULL;
         bool named = str_eq(member_text(b->config, "owner"), h->name);
         struct str rest = s3_acl_of_text(member_text(b->config, "grants")).grants;
@@ -567,14 +585,56 @@ static struct err *list_rights(void *arg, const struct bucket_rights *b)
                         for (size_t k = 0; policy_item(list, k) != NULL; k++)
                                 named = named ||
                                         str_eq(user_in(json_str(policy_item(list, k))), h->name);
-        if (named)
+        for (size_t i = 0; h->all && !named && policy_item(statements, i) != NULL; i++)
+                named = allows(policy_item(statements, i)) && reads_names(member_text(b->config, "policy"));
+        if (named && bck_is_removed(&b->bucket->bck))
+                buf_printf(h->buckets, "the deleted bucket %s, ", b->bucket->bck.name);
+        else if (named)
                 buf_printf(h->buckets, "%s, ", bck_text(&b->bucket->bck, text));
         return buf_err(h->buckets);
 }
 
 struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out)
 {
-        return flow__rights_each_bucket(c, list_rights, &(struct heir){ user, out });
+        return flow__rights_each_bucket(c, list_rights, &(struct heir){ user, out, false });
+}
+
+struct err *flow_names_rights_of(struct cluster *c, struct str user, struct buf *out)
+{
+        AUTO_JSON json_t *holder = NULL, *homes = json_object();
+        TRY(flow__rights_each_bucket(c, list_rights, &(struct heir){ user, out, true }));
+        TRY(flow__rights_add_role_homes(c, homes));
+        TRY(flow_holder_get(c, HELD_USER, user, &holder));
+        if (json_object_size(homes) > 0)
+                buf_adds(out, STR("home folders, "));
+        if (holder != NULL)
+                buf_adds(out, STR("ACLs, "));
+        return buf_err(out);
+}
+
+static struct err *find_plain_group(void *names, struct str key, struct str body)
+{
+        AUTO_JSON json_t *role = NULL;
+        const json_t *group;
+        size_t i;
+        (void)key;
+        TRY(json_parse(body, SIZE_MAX, &role));
+        json_array_foreach (json_object_get(role, "groups"), i, group)
+                if (!has_url(json_str(group)) && issuer_of(names, json_str(group)) == NULL)
+                        return err_static(ERR_EXISTS);
+        return NULL;
+}
+
+struct err *flow_names_hold_groups(struct cluster *c)
+{
+        AUTO_JSON json_t *own = NULL;
+        TRY(flow_names_of(c, true, &own));
+        const json_t *issuer = group_of(own, STR(""));
+        struct err *e = issuer != NULL ? cluster_doc_each(c, STR(ROLE_DOC), find_plain_group, own) : NULL;
+        if (err_code(e) != ERR_EXISTS)
+                return e;
+        err_free(e);
+        return flow_holder_put(c, HELD_GROUPS, STR(""), issuer, STR_NONE);
 }
 
 struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from)

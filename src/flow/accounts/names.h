@@ -40,6 +40,10 @@ MUST_CHECK struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, st
 MUST_CHECK struct err *flow_names_hold_person(struct cluster *c, struct str id);
 /* Appends "BUCKET, " for each bucket whose owner, ACL or policy gives rights to this user. */
 MUST_CHECK struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out);
+/* Appends "PLACE, " for everything that may give rights to a local user of this name, without a role. */
+MUST_CHECK struct err *flow_names_rights_of(struct cluster *c, struct str user, struct buf *out);
+/* Before the default issuer may be removed or replaced: reserves the groups without a prefix for it, if a role has any. */
+MUST_CHECK struct err *flow_names_hold_groups(struct cluster *c);
 /* Gives the names that only this source has reserved the meaning that they now have there. */
 MUST_CHECK struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from);
 /* What names mean at a replica's source, as it last said; null if it has not. The caller json_decref()s. */

@@ -24,23 +24,24 @@ const NewKey = ({ access_key: access, secret_key: secret, warning, expires }) =>
     <${DoneButton} />
   <//>`;
 
-async function create({ user, hours, policy }) {
+async function create({ user, hours, policy, unlimited }) {
   const value = { expires_in: hours ? hours * 3600e9 : undefined, policy: parsePolicy(policy) };
-  return JSON.parse((await act('POST', 'orlop', 'add-s3-key', value, user)).responseText);
+  const body = { action: 'add-s3-key', value, name: user };
+  return JSON.parse((await call('POST', 'orlop', { query: unlimited ? { unrestricted: true } : {}, body })).responseText);
 }
 
 function AddKey({ first }) {
   const users = Object.keys(useLoad(async () => (isAdmin() ? get('authn/users') : {}), [], { once: true }).data ?? {});
   function run(values) {
     const unknown = users.length && !users.includes(values.user) && ![session.value.me.user, session.value.me.login].includes(values.user);
-    if (unknown && !values.policy?.trim() && !values.unlimited) {
-      throw new Error(`There is no user ${values.user}. Correct the name, add a policy, or allow a key without a user.`);
+    if (unknown && !values.unlimited) {
+      throw new Error(`There is no user ${values.user}. Correct the name, or allow a key without a user.`);
     }
     return create(values);
   }
   return html`
     <${Action} title="Create an access key" submit="Create" run=${run} then=${key => open(NewKey, key)}
-      command=${({ user, hours, policy }) => command('orlop s3 key add', isAdmin() && (user || 'USER'), hours && ['--expires', `${hours}h`], policy?.trim() && ['--policy', 'policy.json'])}>
+      command=${({ user, hours, policy, unlimited }) => command('orlop s3 key add', isAdmin() && (user || 'USER'), hours && ['--expires', `${hours}h`], policy?.trim() && ['--policy', 'policy.json'], unlimited && '--yes')}>
       ${first && !session.value.me.asked && html`<${Notice} tone="warn">Once the cluster has a key, S3 refuses clients without one.<//>`}
       <div class="fields">
         ${isAdmin() && html`<${Field} label="User" name="user" list="users" required />`}
@@ -49,7 +50,7 @@ function AddKey({ first }) {
       <datalist id="users">${users.map(user => html`<option value=${user} />`)}</datalist>
       <${Field} label="Policy (optional)" name="policy" rows="4" hint="The key may do what its user may do. A policy narrows that." />
       ${users.length > 0 && html`
-        <${Check} name="unlimited">Allow a key without a user<small>It has full control of every bucket that has no owner.</small><//>`}
+        <${Check} name="unlimited">Allow a key without a user<small>Without a policy, it has full control of every bucket that has no owner.</small><//>`}
     <//>`;
 }
 
@@ -92,7 +93,8 @@ const COLUMNS = [
     title: 'User',
     cell: key => html`
       <div class="badges">
-        <${Name} text=${key.login ?? key.user} />${key.policy && html`<${Badge}>Policy<//>`}${key.disabled && html`<${Badge} tone="warn">Disabled<//>`}
+        <${Name} text=${key.login ?? key.user} />${key.policy && html`<${Badge}>Policy<//>`}
+        ${key.unrestricted && html`<${Badge} tone="warn">No user<//>`}${key.disabled && html`<${Badge} tone="warn">Disabled<//>`}
       </div>`,
   },
   { title: 'Last used', class: 'optional muted', cell: key => (key.last_used ? time(fromNanoseconds(key.last_used)) : '–') },

@@ -103,7 +103,7 @@ export function Users() {
     : html`<${Empty} icon="user" title="No users yet">A user signs in with a password and has the permissions of their roles.<//>`);
   return html`
     <${Page} title="Users" actions=${add}>
-      ${!session.value.me.asked && html`<${Notice}>This cluster does not require a sign-in. Users and roles take effect once auth.client_auth_required is set.<//>`}
+      ${!session.value.me.asked && html`<${Notice}>This cluster does not require a sign-in. The first user must be an administrator, and makes it require one, except on nodes with --insecure.<//>`}
       <${Card} flush><${Loaded} result=${users}>${show}<//><//>
     <//>`;
 }

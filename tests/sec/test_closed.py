@@ -1,0 +1,160 @@
+"""A node that has keys or users requires credentials everywhere, and nobody is locked out or gains a right by that."""
+
+import contextlib
+import http.server
+import json
+import pathlib
+import subprocess
+import threading
+
+import pytest
+
+from lib import tokens
+from lib.orlop import BINARY, Cluster, Node, free_port, until
+from lib.releases import released
+from lib.signer import Request
+from lib.wire import Wire
+
+KEY = {"ORLOP_ACCESS_KEY": "root-key", "ORLOP_SECRET_KEY": "its long secret"}
+MINIO = {"MINIO_ROOT_USER": "root-key", "MINIO_ROOT_PASSWORD": "its long secret"}
+PAIR, TOKEN_KEY = "root-key:its long secret", "k" * 40
+FILES = {
+    "config": {"cluster": {"backend": {"hf": {}}, "space": {"lowwm": "70"}}, "loops": 1},
+    "keys": [{"user": "app", "access_key": "root-key", "secret_key": "its long secret"}],
+    "users": {"users": [{"name": "app", "access_key": "root-key", "secret_key": "its long secret"}]},
+    "failing": {"users": [{"name": "app", "roles": ["absent"]}]},
+}
+# options, environment; whether the native API and S3 are closed, PAIR is an administrator, and the log misses one
+SETUPS = {
+    "no credentials": ([], {}, False, False, False, False),
+    "key in the environment": ([], KEY, True, True, True, False),
+    "MinIO's variables": ([], MINIO, True, True, True, False),
+    "key file": (["--s3-keys", "keys"], {}, True, True, False, True),
+    "provisioned users": (["--provision", "users"], {}, True, True, False, True),
+    "no user is created": (["--provision", "failing"], {}, True, True, False, True),
+    "tokens": (["--token-key", "token"], {}, True, True, False, False),
+    "tokens and a key": (["--token-key", "token"], KEY, True, True, False, False),
+    "insecure": (["--insecure"], KEY, False, True, False, False),
+}
+
+
+@pytest.fixture
+def orlop(tmp_path):
+    def run(node, *words, status=0, stdin="", **env):
+        done = subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", node.url, *map(str, words)], input=stdin,
+                              env={"HOME": str(tmp_path), **env}, capture_output=True, text=True, check=False)
+        assert (done.returncode == 0) == (status == 0), (words, done.stdout, done.stderr)
+        return done.stdout if status == 0 else done.stderr
+    return run
+
+
+@pytest.fixture(scope="module")
+def hub():
+    """A hub without repositories."""
+    class Missing(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(404)
+            self.send_header("X-Error-Code", "RepoNotFound")
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Missing) as server:
+        server.url = f"http://127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def ask(port, path, token=None, method="GET"):
+    with Wire(port) as w:
+        status, _, body = w.request(method, path, None, {"Authorization": f"Bearer {token}"} if token else {})
+    return status, body
+
+
+@pytest.mark.parametrize("name", SETUPS)
+def test_an_anonymous_client(name, tmp_path, orlop, hub):
+    options, env, native, s3, root, warns = SETUPS[name]
+    for file, content in {**FILES, "token": None}.items():
+        (tmp_path / file).touch(0o600)
+        (tmp_path / file).write_text(json.dumps(content) if content else TOKEN_KEY)
+    options = [tmp_path / word if (tmp_path / word).exists() else word for word in options]
+    s3_port, gateway_s3 = free_port(), free_port()
+    options += ["--config", tmp_path / "config"]
+    with Node(args=[*options, "--s3-listen", f"127.0.0.1:{s3_port}"], env={**env, "HF_ENDPOINT": hub.url}, closes=True) as node, \
+            Node([], args=["--role", "gateway", "--endpoint", node.url, "--s3-listen", f"127.0.0.1:{gateway_s3}"]) as gateway:
+        admin = PAIR if root else tokens.token(TOKEN_KEY, "root", 600, admin=True) if "--token-key" in options else ""
+        if admin or not native:
+            orlop(node, "bucket", "create", "ais://private", **(env if root else {"ORLOP_TOKEN": admin}))
+            orlop(node, "put", "-", "ais://private/o", stdin="data", ORLOP_TOKEN=admin)
+            assert orlop(node, "cat", "ais://private/o", ORLOP_TOKEN=admin) == "data"
+        until("the gateway", lambda: ask(gateway.port, "/v1/objects/private/o")[0] != 503)
+        for port in node.port, gateway.port:
+            assert ask(port, "/v1/objects/private/o")[0] == (401 if native else 200)
+        for port, path in (s3_port, "/private/o"), (gateway_s3, "/private/o"), (node.port, "/s3/private/o"):
+            assert ask(port, path.removesuffix("private/o") if warns else path)[0] == (403 if s3 else 200)
+        assert ask(node.port, "/ui/")[0] == 200, "the console's files are public"
+        assert ask(node.port, "/v1/authn/whoami")[0] == (401 if native else 200), "the console asks for a sign-in"
+        assert (b"requires an Orlop token" in ask(node.port, "/hf/api/models/a/b")[1]) == native
+        status, metrics = ask(node.port, "/metrics")
+        assert status == 200 and (b"private" in metrics) != native
+        assert ask(node.port, "/v1/health")[0] == 200
+        if native:
+            assert ask(node.port, "/v1/objects/private/o", method="DELETE")[0] == 401
+            orlop(node, "s3", "key", "add", "app", status=1)
+            assert (ask(node.port, "/v1/authn/users", PAIR)[0] == 200) == root
+            assert ask(node.port, "/v1/authn/users", PAIR + "x")[0] == 401
+        elif s3:
+            assert ask(s3_port, "/private/o", PAIR)[0] == 403, "--insecure opens nothing more"
+        assert ("restart it with --token-key" in node.log()) == warns and "its long secret" not in node.log()
+
+
+def test_the_first_user_closes_a_cluster_and_locks_nobody_out(tmp_path, orlop):
+    with Node(env=KEY, closes=True) as source:
+        orlop(source, "user", "add", "ann", **KEY)
+        orlop(source, "bucket", "create", "ais://saved", **KEY)
+        orlop(source, "backup", "--all", tmp_path / "backup", **KEY)
+    with Cluster(0, 0, both=3, closes=True, faults=False) as c:
+        nodes = [m.node for m in c.members]
+        for words in (["user", "add", "ann"], ["user", "add", "root", "--admin", "--no-password"], ["s3", "key", "add", "app"],
+                      ["restore", "--state", tmp_path / "backup"]):
+            for node in nodes[:2]:
+                assert "lock you out" in orlop(node, *words, status=1)
+        assert json.loads(ask(nodes[0].port, "/v1/authn/whoami")[1])["needs_first_admin"]
+        assert orlop(nodes[0], "ls") == ""
+        orlop(nodes[1], "user", "add", "root", "--admin", "--password-file=-", stdin="a password")
+        assert [ask(node.port, "/v1/authn/users")[0] for node in nodes] == [401] * 3
+        token = orlop(nodes[2], "login", "root", "--password-file=-", stdin="a password").strip()
+        orlop(nodes[0], "restore", "--state", tmp_path / "backup", ORLOP_TOKEN=token)
+        assert "ann" in orlop(nodes[0], "user", "ls", ORLOP_TOKEN=token)
+
+
+def test_the_key_of_the_environment_ends_with_its_user(orlop):
+    with Node(env=KEY, closes=True) as node:
+        orlop(node, "config", "set", "auth.client_auth_required=true", status=1, **KEY)  # it would no longer be an administrator
+        orlop(node, "user", "add", "main", **KEY)
+        orlop(node, "user", "rm", "main", **KEY)
+        assert ask(node.port, "/v1/authn/users", PAIR)[0] == ask(node.port, "/v1/authn/users")[0] == 401
+
+
+def test_a_rolling_upgrade_cuts_off_no_node(orlop):
+    c = Cluster(0, 0, both=3, closes=True)
+    for m in c.members:
+        m.binary, m.env = released("b0e1722c"), dict(KEY)
+    with contextlib.closing(c.start()):
+        c.rebalanced()
+        orlop(c.members[0].node, "bucket", "create", "ais://data", **KEY)
+        for number, upgraded in enumerate(c.members):
+            assert upgraded.stop() == 0
+            upgraded.binary = BINARY
+            upgraded.start()
+            until("all nodes", lambda: all(m.ready() for m in c.members))
+            for m in c.members:
+                name = f"{number}-{m.name}"
+                orlop(m.node, "bucket", "create", f"ais://b{name}", **KEY)
+                for i in range(4):
+                    orlop(m.node, "put", "-", f"ais://data/{name}-{i}", stdin=name, **KEY)
+                    assert orlop(m.node, "cat", f"ais://data/{name}-{i}", **KEY) == name
+                    assert Request(m.node.url, "GET", f"/s3/data/{name}-{i}").sign(*KEY.values()).send()[2] == name.encode()
+                assert (ask(m.port, "/v1/cluster?what=smap")[0] == 401) == (m.binary == BINARY)
+        orlop(c.members[1].node, "cp", "-r", "ais://data", "ais://b0-both0", **KEY)
+        assert len(orlop(c.members[2].node, "ls", "ais://b0-both0", **KEY).splitlines()) == 36
