@@ -105,15 +105,18 @@ static struct err *export_certificate(const json_t *entry)
 /* The key that a node takes from the same variables. A token, a saved login and a certificate come first. */
 static struct err *export_key(void)
 {
-        bool minio = !profiles_variable("ORLOP_ACCESS_KEY") && !profiles_variable("ORLOP_SECRET_KEY");
+        bool minio =
+                !profiles_variable("ORLOP_ACCESS_KEY") && !profiles_variable("ORLOP_SECRET_KEY");
         const char *access = profiles_variable(minio ? "MINIO_ROOT_USER" : "ORLOP_ACCESS_KEY"),
                    *secret = profiles_variable(minio ? "MINIO_ROOT_PASSWORD" : "ORLOP_SECRET_KEY");
         AUTO_BUF struct buf pair = BUF_INIT;
-        if (!access || !secret || profiles_token_variable() || profiles_variable("ORLOP_CERT") || profiles_variable("AIS_CRT"))
+        if (!access || !secret || profiles_token_variable() || profiles_variable("ORLOP_CERT") ||
+            profiles_variable("AIS_CRT"))
                 return NULL;
         buf_printf(&pair, "%s:%s", access, secret);
         TRY(buf_err(&pair));
-        return setenv("ORLOP_TOKEN", buf_cstr(&pair), 1) == 0 ? NULL : err_sys(errno, "ORLOP_TOKEN");
+        return setenv("ORLOP_TOKEN", buf_cstr(&pair), 1) == 0 ? NULL
+                                                              : err_sys(errno, "ORLOP_TOKEN");
 }
 
 struct err *cli_profile_apply(const struct cli_args *a)

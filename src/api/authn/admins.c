@@ -48,7 +48,8 @@ static struct err *has_admin_group(struct cluster *c, const struct issuer_list *
         return NULL;
 }
 
-struct err *authn_check_issuer_loss(struct api_req *r, bool (*leaves)(const void *arg, const struct issuer *issuer),
+struct err *authn_check_issuer_loss(struct api_req *r,
+                                    bool (*leaves)(const void *arg, const struct issuer *issuer),
                                     const void *arg)
 {
         AUTO_ISSUERS struct issuer_list all = { .n = 0 };

@@ -586,7 +586,8 @@ static struct err *list_rights(void *arg, const struct bucket_rights *b)
                                 named = named ||
                                         str_eq(user_in(json_str(policy_item(list, k))), h->name);
         for (size_t i = 0; h->all && !named && policy_item(statements, i) != NULL; i++)
-                named = allows(policy_item(statements, i)) && reads_names(member_text(b->config, "policy"));
+                named = allows(policy_item(statements, i)) &&
+                        reads_names(member_text(b->config, "policy"));
         if (named && bck_is_removed(&b->bucket->bck))
                 buf_printf(h->buckets, "the deleted bucket %s, ", b->bucket->bck.name);
         else if (named)
@@ -630,7 +631,8 @@ struct err *flow_names_hold_groups(struct cluster *c)
         AUTO_JSON json_t *own = NULL;
         TRY(flow_names_of(c, true, &own));
         const json_t *issuer = group_of(own, STR(""));
-        struct err *e = issuer != NULL ? cluster_doc_each(c, STR(ROLE_DOC), find_plain_group, own) : NULL;
+        struct err *e =
+                issuer != NULL ? cluster_doc_each(c, STR(ROLE_DOC), find_plain_group, own) : NULL;
         if (err_code(e) != ERR_EXISTS)
                 return e;
         err_free(e);
