@@ -11,7 +11,9 @@ struct job_counts {
         uint64_t objects, bytes, out_objects, out_bytes, in_objects, in_bytes;
 };
 
+/* Returns the counts of a snapshot. */
 struct job_counts job__counts_of_snap(const struct job_snap *s);
+/* Sets the counts of a snapshot, and leaves its other members unchanged. */
 void job__counts_to_snap(const struct job_counts *c, struct job_snap *s);
 /* An object without the counts that are 0. The caller json_decref()s. Null if memory is short. */
 json_t *job__counts_json(const struct job_counts *c);

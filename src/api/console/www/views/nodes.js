@@ -37,7 +37,7 @@ function votersWithout(node, others, leaves) {
   return `Once this node has stopped, ${spare < 0 ? 'the voters have no majority, and the whole cluster stops' : 'the loss of one more voter stops the whole cluster'}.`;
 }
 
-// What happens to copies and voters while the node is in maintenance, or after it has left.
+// Describes the copies and voters that remain while the node is in maintenance, or after it has left.
 function Consequences({ id, leaves }) {
   function show({ nodes, report }) {
     const [node, others] = [nodes.find(one => one.id === id), nodes.filter(one => one.id !== id)];
