@@ -50,7 +50,8 @@ const struct cli_option cli__replication_set_options[] = {
 const struct cli_option cli__replication_resync_options[] = {
         { 0, "dry-run", NULL, "only list the differences, as verify does", CLI_NOTHING },
         { 0, "allow-loss", NULL,
-          "also destroy the versions and locks that the source lacks and has no record of deleting",
+          "also destroy the versions and locks that the source lacks and has no record of deleting; "
+          "at another S3 service, this deletes no object",
           CLI_NOTHING },
         { 0 },
 };

@@ -1,5 +1,10 @@
 """Neither a change of the options nor the source's own clean-up deletes what an archive has."""
 
+import pytest
+
+from archive import EXPIRE_ALL
+from lib.node import until
+
 NAMES = [f"step-{i}" for i in range(4)]
 
 
@@ -39,3 +44,38 @@ def test_set_does_not_flatten_rules_from_s3(admin, bucket, replicate):
     replicate("--bandwidth=1MiB")
     assert "--reset" in admin.orlop("replication", "set", bucket, f"s3://{bucket}", "--prefix=x", status=1).stderr
     assert options(admin, bucket) == {**before, "bandwidth": 1 << 20}
+
+
+@pytest.mark.parametrize("versioned", [False, True])
+def test_only_the_deletes_of_clients_reach_the_cloud(admin, bucket, cloud, replicate, versioned):
+    def expire():
+        admin.orlop("job", "start", "lifecycle", f"ais://{bucket}", "--wait", status=None)  # it may be running already
+        return not s3.list_objects_v2(Bucket=bucket, Prefix="step-")["KeyCount"]
+
+    def archived():
+        admin.orlop("replication", "wait", bucket)
+        return sorted(cloud.names(bucket))
+
+    s3 = admin.s3()
+    if versioned:
+        s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    write(s3, bucket, "deleted", "deleted-later", *NAMES)
+    replicate()
+    s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [{**EXPIRE_ALL["Rules"][0], "Filter": {"Prefix": "step-"}}]})
+    until("the expiry", expire, every=0.5)
+    s3.delete_object(Bucket=bucket, Key="deleted")
+    assert archived() == ["deleted-later", *NAMES]
+
+    replicate("--max-backlog=1")
+    admin.orlop("replication", "resync", bucket, "--allow-loss")
+    assert archived() == ["deleted-later", *NAMES]
+    admin.orlop("replication", "verify", bucket)
+
+    cloud.fail()
+    s3.delete_object(Bucket=bucket, Key="deleted-later")
+    for _ in range(3):
+        write(s3, bucket, "deleted-later")
+        s3.delete_object(Bucket=bucket, Key="deleted-later")
+    until("the dropped backlog", lambda: admin.json("replication", "show", bucket, status=None)["comparing"], every=0.5)
+    cloud.recover()
+    assert archived() == NAMES

@@ -39,7 +39,7 @@ def test_expiry_waits_for_the_end_of_an_outage(admin, bucket, cloud, replicate, 
     admin.orlop("replication", "wait", bucket)
     until("the expiry", lambda: not left_after("lifecycle", admin, bucket), every=0.5)
     admin.orlop("replication", "wait", bucket)
-    assert sorted(cloud.names(bucket)) == (NAMES if options else [])
+    assert sorted(cloud.names(bucket)) == NAMES
     assert admin.json("replication", "show", bucket)["held_objects"] == 0
 
 
@@ -55,7 +55,7 @@ def test_a_refused_object_stays_alone(admin, bucket, cloud, replicate):
 
 def test_a_copy_that_the_cloud_has_lost_is_sent_again(admin, bucket, cloud, replicate):
     write(s3 := admin.s3(), bucket)
-    replicate("--no-deletes")
+    replicate()
     del cloud.objects[f"{bucket}/step-3"]
     s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration=EXPIRE_ALL)
     until("the expiry", lambda: not left_after("lifecycle", admin, bucket), every=0.5)
@@ -85,7 +85,7 @@ def test_eviction_waits_for_the_end_of_an_outage(cloud, monkeypatch):
 
         port = cluster.members[0].port
         orlop(port, "bucket", "create", "ais://idle", "-p", "lru.enabled=true")
-        orlop(port, "replication", "set", "ais://idle", "s3://idle", "--no-deletes")
+        orlop(port, "replication", "set", "ais://idle", "s3://idle")
         orlop(port, "replication", "wait", "ais://idle")
         cloud.fail()
         for name in NAMES:
@@ -96,6 +96,7 @@ def test_eviction_waits_for_the_end_of_an_outage(cloud, monkeypatch):
         assert left() == NAMES
         cloud.recover()
         until("the eviction", lambda: not left(), every=0.5)
+        orlop(port, "replication", "wait", "ais://idle")
         assert sorted(cloud.names("idle")) == NAMES
 
 
@@ -112,7 +113,7 @@ def test_the_cleanup_of_empty_objects_waits_for_the_end_of_an_outage(cloud, monk
 
         port = cluster.members[0].port
         orlop(port, "bucket", "create", "ais://empty")
-        orlop(port, "replication", "set", "ais://empty", "s3://empty", "--no-deletes", "--prefix=step")
+        orlop(port, "replication", "set", "ais://empty", "s3://empty", "--prefix=step")
         orlop(port, "replication", "wait", "ais://empty")
         cloud.fail()
         for name in "not-selected", *NAMES:
@@ -122,4 +123,5 @@ def test_the_cleanup_of_empty_objects_waits_for_the_end_of_an_outage(cloud, monk
         assert w.names("empty") == NAMES
         cloud.recover()
         until("the cleanup", lambda: "not been replicated" not in clean(), every=0.5)
+        orlop(port, "replication", "wait", "ais://empty")
         assert (w.names("empty"), sorted(cloud.names("empty"))) == ([], NAMES)

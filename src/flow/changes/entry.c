@@ -2,14 +2,15 @@
 #include "flow/changes/entry.h"
 
 #define FORMAT 1u
-enum { FLAG_PENDING = 1, FLAG_VERSIONED = 2 };
+enum { FLAG_PENDING = 1, FLAG_VERSIONED = 2, FLAG_EVICTED = 4 };
 
 void flow__entry_encode(const struct change_entry *e, struct buf *ret)
 {
         const struct object_change *c = &e->change;
+        bool evicted = c->cause.via == VIA_EVICTION;
         const uint64_t numbers[] = {
-                FORMAT,     (e->pending ? FLAG_PENDING : 0u) | (c->versioned ? FLAG_VERSIONED : 0u),
-                c->kind,    c->cause.via,
+                FORMAT,     (e->pending ? FLAG_PENDING : 0u) | (c->versioned ? FLAG_VERSIONED : 0u) | (evicted ? FLAG_EVICTED : 0u),
+                c->kind,    evicted ? VIA_PLAIN : c->cause.via,
                 e->made.hlc, e->made.node,
                 c->bid,     (uint64_t)c->when_ns,
                 c->version, c->sequence,
@@ -42,7 +43,7 @@ struct err *flow__entry_decode(struct str bytes, struct change_entry *ret)
         e.made.node = (uint32_t)node;
         c->versioned = (flags & FLAG_VERSIONED) != 0;
         c->kind = (enum change_kind)kind;
-        c->cause.via = (enum change_via)via;
+        c->cause.via = (flags & FLAG_EVICTED) != 0 ? VIA_EVICTION : (enum change_via)via;
         c->when_ns = (int64_t)when;
         *ret = e;
         return NULL;

@@ -61,6 +61,7 @@ struct changed_name {
         enum change_kind kind;
         uint64_t version; /* as in struct object_change */
         uint64_t time;    /* of the change; 0: the entry only asks to compare the name */
+        bool expired;     /* a lifecycle rule or an eviction has made the change */
         enum { NAME_DONE, NAME_SOON, NAME_LATER } outcome; /* out: the entry is deleted, read by the next pass, or within a minute */
 };
 static inline bool change_kind_deletes(enum change_kind kind)

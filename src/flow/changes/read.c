@@ -382,6 +382,7 @@ static struct err *load_names(struct pass *p, struct changed_name *names)
                 }
                 const struct object_change *c = &entry.change;
                 names[p->ntaken] = (struct changed_name){ .name = c->name, .made = made.hlc, .kind = c->kind, .version = c->version };
+                names[p->ntaken].expired = c->cause.via == VIA_LIFECYCLE || c->cause.via == VIA_EVICTION;
                 if (c->when_ns != 0)
                         names[p->ntaken].time = c->sequence != 0 ? c->sequence : made.hlc;
                 p->taken[p->ntaken].key = p->keys[i];

@@ -65,6 +65,7 @@ struct err *flow_delete_if(struct node *n, const struct bucket *b, struct str na
 
 struct err *flow_evict(struct node *n, const struct bucket *b, struct str name, struct stamp stamp)
 {
+        CAUSE_SCOPE(flow_cause_via(VIA_EVICTION));
         struct obj_cond same = { .kind = COND_STAMP, .stamp = stamp };
         if (!bck_is_remote(&b->bck))
                 return flow_delete_if(n, b, name, &same);

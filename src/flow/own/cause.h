@@ -12,7 +12,8 @@ enum change_via {
         VIA_COMPLETION,
         VIA_LIFECYCLE,
         VIA_MAINTENANCE, /* clients see no difference afterwards, so nothing is logged */
-        VIA_REPLICATION  /* by the source of a replica; logged as VIA_PLAIN */
+        VIA_REPLICATION, /* by the source of a replica; logged as VIA_PLAIN */
+        VIA_EVICTION     /* by a job that frees space; logged as VIA_PLAIN with a flag */
 };
 /* All zero: a job. */
 struct change_cause {

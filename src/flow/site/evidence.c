@@ -40,9 +40,22 @@ bool flow__is_explained(const struct site_evidence *e, struct str name, enum sit
         return false;
 }
 
-bool flow__is_evidence(const struct changed_name *c)
+bool flow__is_deleted(const struct site_evidence *e, struct str name, uint64_t born, bool by_marker)
 {
-        return c->kind != CHANGE_WRITE && c->kind != CHANGE_MARKER;
+        for (unsigned i = 0; e != NULL && i < e->n; i++) {
+                const struct changed_name *c = &e->changes[i];
+                if (!str_eq(c->name, name) || c->version == SITE_APPROVED)
+                        continue;
+                if (explains(e, c, HARM_DELETE, born, true) ||
+                    (by_marker && c->kind == CHANGE_MARKER && covers(e, c->time, born)))
+                        return true;
+        }
+        return false;
+}
+
+bool flow__is_evidence(const struct changed_name *c, bool to_orlop)
+{
+        return c->kind != CHANGE_WRITE && (c->kind != CHANGE_MARKER || !to_orlop);
 }
 
 void flow__evidence_pack(const struct changed_name *c, struct buf *ret)

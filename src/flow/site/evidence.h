@@ -27,8 +27,14 @@ enum site_harm {
 bool flow__is_explained(const struct site_evidence *e, struct str name, enum site_harm harm,
                         uint64_t born, bool maybe_null);
 
-/* Whether an entry must outlast a dropped backlog. */
-bool flow__is_evidence(const struct changed_name *c);
+/* Whether an entry says that a version was deleted. by_marker: a later delete marker counts too. An
+ * approval does not count, and a null `e` has no entries. */
+bool flow__is_deleted(const struct site_evidence *e, struct str name, uint64_t born,
+                      bool by_marker);
+
+/* Whether an entry must outlast a dropped backlog. A comparison sends delete markers only to
+ * Orlop. */
+bool flow__is_evidence(const struct changed_name *c, bool to_orlop);
 /* Appends an entry in the packed form of docs/format/change-log.md. */
 void flow__evidence_pack(const struct changed_name *c, struct buf *ret);
 /* Reads the next one. False at the end, or if it is malformed. */

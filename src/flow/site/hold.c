@@ -64,7 +64,7 @@ static struct err *check_delivery(struct node *n, const struct snapshot *s, cons
         if (*ret || flow__gap_is_open(&gap))
                 return NULL;
         const struct s3_replication_rule *rule = s3_replication_rule(&config.rules, name, NULL);
-        *ret = rule != NULL && rule->markers &&
+        *ret = config.to_orlop && rule != NULL && rule->markers &&
                (rule->deletes || bucket_versions(&b->props) == VERSIONS_OFF);
         if (*ret || atomic_load(&hold->unreachable))
                 return NULL;

@@ -145,6 +145,14 @@ struct err *flow__discard_names(void *arg, struct changed_name *names, unsigned 
         return NULL;
 }
 
+/* Another S3 service retains what expires here, so such an entry only asks to compare its name. */
+static void ignore_expiry(const struct running *r, struct changed_name *names, unsigned n)
+{
+        for (unsigned i = 0; !r->config.to_orlop && i < n; i++)
+                if (names[i].expired)
+                        names[i] = (struct changed_name){ .name = names[i].name, .made = names[i].made };
+}
+
 static struct err *pack_evidence(struct running *r, const struct changed_name *names, unsigned n)
 {
         AUTO_BUF struct buf pack = BUF_INIT;
@@ -152,7 +160,7 @@ static struct err *pack_evidence(struct running *r, const struct changed_name *n
         int64_t now = cluster_time_ns(r->stream->node->cluster);
         TRY(flow__unanswered_get(&r->link, &unanswered));
         for (unsigned i = 0; i < n; i++) {
-                if (flow__is_evidence(&names[i]) ||
+                if (flow__is_evidence(&names[i], r->config.to_orlop) ||
                     (names[i].name.n > 0 && flow__unanswered_until(unanswered, &names[i]) > now))
                         flow__evidence_pack(&names[i], &pack);
                 TRY(buf_err(&pack));
@@ -169,6 +177,7 @@ static struct err *pack_evidence(struct running *r, const struct changed_name *n
 static struct err *exchange_for_gap(void *arg, struct changed_name *names, unsigned n)
 {
         struct running *r = arg;
+        ignore_expiry(r, names, n);
         TRY(inherit_entries(r, names, n));
         TRY(pack_evidence(r, names, n));
         TRY(flow__gap_mark(r->stream->node, r->stream->bid, 2 * NS_PER_SEC, (int64_t)names[0].made));
@@ -405,6 +414,7 @@ static struct err *send_names(void *arg, struct changed_name *changed, unsigned 
 
 static struct err *send_page(void *arg, struct changed_name *changed, unsigned n)
 {
+        ignore_expiry(arg, changed, n);
         TRY(inherit_entries(arg, changed, n));
         return send_names(arg, changed, n);
 }

@@ -79,7 +79,7 @@ struct err *flow__site_page_after(const struct site_link *l, struct str after, s
             l->losses->promoted != 0) /* else only the destination's names can lose anything */
                 TRY(flow__transfer_names(l->node, l->bucket, prefix, after, SITE_PAGE,
                                          &p->from_source));
-        if (!l->absent && (l->losses != NULL || replicates_deletes(&l->config->rules)))
+        if (!l->absent && (l->losses != NULL || (l->config->to_orlop && replicates_deletes(&l->config->rules))))
                 TRY(flow__site_kind(l)->names(l, prefix, after, SITE_PAGE, &p->from_destination,
                                               &more_there));
         unsigned here = unpack(&p->from_source, names), count = here + unpack(&p->from_destination, names + here), kept = 0;
@@ -132,6 +132,9 @@ static struct err *check_source(const struct site_link *l, const struct site_nam
                                                               .version = sent->has_id ? sent->born : 0, .time = sent->born }));
                 logged = true;
         }
+        const struct s3_transfer *top = now.list;
+        if (!l->config->to_orlop && now.n > 0 && top->marker && flow__version_find(&name->here, top) == NULL)
+                return flow__site_log(l, &(struct changed_name){ .name = name->name, .kind = CHANGE_MARKER, .time = top->born });
         return logged ? NULL : flow__site_log(l, &(struct changed_name){ .name = name->name });
 }
 

@@ -25,7 +25,7 @@ void flow__site_page_fini(struct site_page *p);
 MUST_CHECK struct err *flow__site_page_of(struct site_page *p, struct str *names, unsigned n);
 /* The entry of a name that is in the page. */
 struct site_name *flow__site_page_find(const struct site_page *p, struct str name);
-/* Fills an empty page with the next names that either side has. */
+/* Fills an empty page with the next names of the source, and those of the destination if it can lose them. */
 MUST_CHECK struct err *flow__site_page_after(const struct site_link *l, struct str after, struct site_page *p);
 /* Sets `found` and `err` of each name. An error is one of the destination as a whole. */
 MUST_CHECK struct err *flow__site_sync(const struct site_link *l, struct site_page *p);

@@ -2,7 +2,8 @@
  *
  * Such a service chooses its own version IDs, so only the current version of a name is replicated. Its copy has a
  * metadata value that says which version, metadata and source bucket it was made from. Only objects whose value names this
- * source are deleted: a bucket that was lost and created again must not empty its old replica. */
+ * source are deleted: a bucket that was lost and created again must not empty its old replica. A delete also
+ * requires a client's delete in the change log, because the service retains what has expired here. */
 #define LOG_FOLDER "flow"
 #include <stdio.h>
 
@@ -598,10 +599,11 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
                 v++;
         if (v == end || v->marker) {
                 bool by_version = v == end && bucket_versions(&l->bucket->props) != VERSIONS_OFF;
-                if (rule == NULL || !f->ours || !(by_version ? rule->deletes : rule->markers))
+                if (rule == NULL || !f->ours || !(by_version ? rule->deletes : rule->markers) ||
+                    !flow__is_deleted(l->evidence, name->name, f->born, rule->markers))
                         return NULL;
                 TRY(find_alias(c, f, &alias, &alias_owns));
-                if (alias.n > 0 || !may_remove(l, name, f))
+                if (alias.n > 0)
                         return NULL;
                 flow__name_differs(name, SITE_EXTRA);
                 return l->dry ? NULL : delete_copy(c);
@@ -609,7 +611,8 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
         if (!flow__site_selects(l->config, name->name, v->born, false, v->pairs))
                 return NULL;
         /* The versions behind a delete marker expire one by one. The newest copy is to outlast them. */
-        if (v != name->here.list && rule != NULL && !rule->deletes && f->ours && f->born > v->born)
+        if (v != name->here.list && rule != NULL && f->ours && f->born > v->born &&
+            !(rule->deletes && flow__is_deleted(l->evidence, name->name, f->born, false)))
                 return NULL;
         for (size_t i = 0; i < ARRAY_LEN(holds); i++) { /* a changed hold needs no upload */
                 TRY(origin_of(c, v, holds[i], &origin));
@@ -632,7 +635,7 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
         return l->dry ? NULL : put_version(c, v, origin);
 }
 
-/* Counts a copy of this source that a comparison would delete, or replace with an older version. */
+/* Counts a copy of this source that a comparison would replace with an older version. */
 static struct err *count_own_loss(struct copying *c, struct site_name *name, const struct found *f)
 {
         if (!f->ours || !is_last_copy(name, f))
