@@ -21,8 +21,6 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
                 return EIO;
         if (!mount__draft_overwrites(f))
                 return mount__store_early(f, path);
-        if (!mount__quota_is_bounded(f->m->quota)) /* the disk is nearly full; scripts for 0.3.0 rely on this */
-                return mount__store(f, path);
         mount__say(f->m,
                    "%s: the data has left the scratch space, and storing the unfinished file would "
                    "replace the old one: wait until its writer closes it, write it under a new "

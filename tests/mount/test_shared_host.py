@@ -80,6 +80,17 @@ def kill(at):
     os.waitid(os.P_PID, PIDS[at], os.WEXITED | os.WNOWAIT)
 
 
+def test_a_full_disk_does_not_replace_an_object_without_a_limit(user, bucket, tmp_path):
+    user.orlop("put", "-", f"ais://{bucket}/model.h5", stdin="old")
+    with attached("-t", "tmpfs", "-o", "size=32m", "none", tmp_path), \
+            mounted(user.env()["ORLOP_ENDPOINT"], bucket, f"--scratch={tmp_path}", env=user.env()) as at:
+        with open(at / "model.h5", "w+b", buffering=0) as f:
+            write(f, DATA[: 48 * MIB], tmp_path)
+            assert outcome(os.pwrite, f.fileno(), b"index", 9 * MIB) == "ENOSPC"
+            assert outcome(f.close) == "ENOSPC"
+    assert user.orlop("cat", f"ais://{bucket}/model.h5").stdout == "old"
+
+
 def test_mounts_take_turns(node, disk):
     """The limit cannot hold the first two parts of each file."""
     opened = threading.Barrier(5)
