@@ -365,8 +365,7 @@ static const struct cli_command commands[] = {
           .options = mv_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_mv },
         { .name = "sync", .synopsis = "SOURCE DESTINATION", .summary = "copy new and changed files between directories and buckets",
           .details = "Each side is a directory or a URI with its scheme. Copies whatever is new or differs in size or\n"
-                     "checksum. If an object has no checksum, a newer copy of the same size counts as up to date,\n"
-                     "with a warning, unless you add --exact.\n"
+                     "checksum. If an object has no comparable checksum, its data is read and compared.\n"
                      "A cloud bucket is always compared with the cloud, so changes made outside Orlop are noticed.",
           .examples = "  orlop sync ./train ais://data/train\n"
                       "  orlop sync ais://data/train ./train --delete --dry-run\n"

@@ -120,7 +120,7 @@ static const struct cli_option sync_options[] = {
         { 0, "delete", NULL, "delete files or objects that exist only at the destination", CLI_NOTHING },
         { 'n', "dry-run", NULL, "only print what would be copied and deleted", CLI_NOTHING },
         { 'f', "force", NULL, "allow --delete when the source is empty", CLI_NOTHING },
-        { 0, "exact", NULL, "read and compare objects that have no comparable checksum", CLI_NOTHING },
+        { 0, "exact", NULL, "read and compare objects that have no comparable checksum (the default)", CLI_NOTHING },
         OPT_JOBS,
         OPT_PROGRESS,
         OPT_FILTER,

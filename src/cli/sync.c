@@ -1,7 +1,7 @@
 /* cli/sync.c: makes one side what the other is: a directory, a bucket, or a part of one.
  *
  * Both sides are listed and sorted by name. What only the source has, or has with another size, is
- * copied; what has the same size is compared by its checksum, on the workers, and by time only where
+ * copied; what has the same size is compared by its checksum, on the workers, and by its data where
  * an object has neither a checksum nor a matching ETag. With --delete, what only the destination has goes last, and only when
  * all else went well: a source that could not be read must not look like an empty one. */
 #include <errno.h>
@@ -27,7 +27,6 @@ struct thing {
         char *name; /* below the side's root; heap */
         char *object; /* the object's name below the root, if its file has another; else null. Heap */
         uint64_t size;
-        int64_t written_s;
         bool chunked;
         char cksum[132]; /* of an object; "" if it has none */
         uint64_t cloud, etag; /* hashes of the cloud that it came from and of its ETag there, by its metadata; 0: none */
@@ -52,9 +51,7 @@ struct sync {
         struct side from, to;
         json_t *planned; /* see cli__plan_path() */
         atomic_uint_fast64_t copied, same, removed, failed;
-        atomic_uint_fast64_t assumed; /* of `same`, those that were compared only by size and time */
-        uint64_t check_from;          /* objects of this size may have spread slices, which a listing does not show */
-        bool exact;
+        uint64_t check_from; /* objects of this size may have spread slices, which a listing does not show */
 };
 
 /* ---- the sides ---- */
@@ -89,11 +86,8 @@ static void side_fini(struct side *s)
 
 static bool add_file(void *arg, const char *path, const char *below, uint64_t size)
 {
-        struct stat st;
-        struct thing *t = side_add(arg, below, size);
-        if (t && stat(path, &st) == 0)
-                t->written_s = st.st_mtim.tv_sec;
-        return t && !cli__interrupted();
+        (void)path;
+        return side_add(arg, below, size) && !cli__interrupted();
 }
 
 static void add_unseen(void *arg, const char *below)
@@ -148,7 +142,6 @@ static bool add_object(void *arg, const struct orlop_entry *e)
                 t->object = strdup(below);
         if (!t || (!t->object && strcmp(name, below) != 0))
                 return s->failed = true, false;
-        t->written_s = cli__when_s(e->modified);
         t->chunked = e->chunked;
         str_copy(t->cksum, sizeof(t->cksum), str_of(e->checksum));
         t->cloud = hash_of_pair(e->custom, STR("source:"));
@@ -245,12 +238,6 @@ static bool file_has_cksum(const char *path, const char *want)
         return false;
 }
 
-/* Only who was written after the other can be its copy; in the same second nobody knows. */
-static bool is_younger(const struct thing *copy, const struct thing *original)
-{
-        return original->written_s > 0 && copy->written_s > original->written_s;
-}
-
 /* A copy in the cluster keeps the ETag of its original in a cloud until it is overwritten. A cloud computes its own ETags. */
 static bool origin_decides(const struct sync *s, const struct thing *from, const struct thing *to)
 {
@@ -306,8 +293,7 @@ static bool has_same_etag(const struct sync *s, const struct thing *from, const 
         const struct side *files = s->from.local ? &s->from : &s->to,
                           *objects = s->from.local ? &s->to : &s->from;
         const struct thing *t = s->from.local ? to : from;
-        if (t->size < PART_MIN &&
-            is_younger(to, from)) /* many small objects are not worth a request each */
+        if (t->size < PART_MIN) /* reading it takes no more requests */
                 return false;
         AUTO_FREE char *path = place_of(files, t->name),
                        *object = cli__join(objects->at.object, t->object ? t->object : t->name);
@@ -323,13 +309,8 @@ static bool has_same_data(struct sync *s, const struct thing *from, const struct
         bool comparable = cksum[0] && (has_file || strlen(cksum) == strlen(other));
         if (!comparable && has_file && has_same_etag(s, from, to))
                 return true;
-        if (!comparable && !s->exact) {
-                if (!has_file && origin_decides(s, from, to))
-                        return from->etag == to->etag;
-                bool same = is_younger(to, from);
-                atomic_fetch_add(&s->assumed, same);
-                return same;
-        }
+        if (!comparable && !has_file && origin_decides(s, from, to))
+                return from->etag == to->etag;
         if (!comparable) {
                 if ((!s->from.local && !digest_of(s, &s->from, from, digests[0])) ||
                     (!s->to.local && !digest_of(s, &s->to, to, digests[1])))
@@ -383,7 +364,7 @@ static int check_unseen(struct sync *s, const struct thing *from)
         if (real && root && !str_starts(str_of(real), str_of(root))) { /* else the file has a second name in the destination */
                 if (stat(real, &st) != 0)
                         return -1;
-                const struct thing to = { .name = from->name, .size = (uint64_t)st.st_size, .written_s = st.st_mtim.tv_sec };
+                const struct thing to = { .name = from->name, .size = (uint64_t)st.st_size };
                 if (S_ISREG(st.st_mode) && is_same(s, from, &to)) {
                         atomic_fetch_add(&s->same, 1);
                         return CLI_OK;
@@ -562,9 +543,6 @@ static void summary(const struct sync *s, uint64_t bytes, int64_t start_ns)
         char count[3][32], size[32], took[32], failed[48] = "";
         struct buf b = BUF_INIT;
         struct json_w w;
-        if (s->assumed > 0)
-                cli__error("warning: %s had no comparable checksum, and only size and time were compared; --exact compares the data",
-                           cli__count(s->assumed, count[0]));
         if (s->failed > 0)
                 snprintf(failed, sizeof(failed), ", %s failed", cli__count(s->failed, count[0]));
         if (!s->cli->json) {
@@ -579,7 +557,6 @@ static void summary(const struct sync *s, uint64_t bytes, int64_t start_ns)
         jw_bool(&w, "dry_run", s->cli->dry);
         jw_uint(&w, "copied", copied);
         jw_uint(&w, "same", same);
-        jw_uint(&w, "same_by_time", s->assumed);
         jw_uint(&w, "removed", removed);
         jw_uint(&w, "failed", s->failed);
         jw_uint(&w, "bytes", bytes);
@@ -668,7 +645,6 @@ int cli__run_sync(struct cli *c, const struct cli_args *a)
         AUTO_JSON json_t *planned = json_object();
         s->cli = c;
         s->planned = planned;
-        s->exact = cli_has(a, "exact");
         orlop_set_latest(c->h, true);
         struct err *e = cli__jobs(a, &jobs);
         if (!e)

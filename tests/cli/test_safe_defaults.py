@@ -1,5 +1,8 @@
 """In a script and with the default options, a command destroys only what it names."""
 
+import os
+import time
+
 import pytest
 
 RUN, NEIGHBORS = ["run1", "run1/a", "run1/d/b"], ["run1-final.pt", "run10/a"]
@@ -56,3 +59,16 @@ def test_a_move_to_a_folder_goes_into_it(user, bucket, tmp_path):
     user.orlop("mv", f"ais://{bucket}/c", f"ais://{bucket}/inbox")
     user.orlop("mv", f"ais://{bucket}/d", f"ais://{bucket}/in")
     assert read(user, bucket) == {"in": b"d", "inbox/a": b"a", "inbox/b": b"b", "inbox/c": b"c", "inbox/first": b"inbox/first"}
+
+
+def test_sync_compares_the_data_of_an_object_without_a_checksum(user, bucket, tmp_path):
+    s3, where = user.s3(), {"Bucket": bucket, "Key": "good/weights"}
+    where["UploadId"] = s3.create_multipart_upload(**where)["UploadId"]
+    part = {"PartNumber": 1, "ETag": s3.upload_part(**where, PartNumber=1, Body=b"good")["ETag"]}
+    s3.complete_multipart_upload(**where, MultipartUpload={"Parts": [part]})
+    write(user, bucket, "serving/weights", data=b"poor")
+    (tmp_path / "weights").write_bytes(b"poor")
+    os.utime(tmp_path / "weights", (time.time() + 3600,) * 2)
+    for to in f"ais://{bucket}/serving", tmp_path:
+        assert [user.json("sync", f"ais://{bucket}/good", to)["copied"] for _ in range(2)] == [1, 0]
+    assert read(user, bucket)["serving/weights"] == (tmp_path / "weights").read_bytes() == b"good"

@@ -98,6 +98,6 @@ def test_sync_recognizes_a_multipart_object(user, bucket, tmp_path, api):
     for modified, sides in (time.time() + 3600, (tmp_path, f"ais://{bucket}")), (1000, (f"ais://{bucket}", tmp_path)):
         os.utime(file, (modified, modified))
         report = user.json("sync", *sides)
-        assert (report["copied"], report["same_by_time"]) == (0, 0)
+        assert (report["copied"], report["same"]) == (0, 1)
     file.write_bytes(data[::-1])
     assert user.json("sync", tmp_path, f"ais://{bucket}")["copied"] == 1
