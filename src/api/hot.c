@@ -99,7 +99,7 @@ static bool redirect_mark(struct str item)
 /* What may stand in a query: a provider, for writes skip_vc=true, for reads a transformation. */
 struct hot_query {
         enum provider provider;
-        bool skip_vc;
+        bool skip_vc, replaces_custom;
         struct str etl, etl_args;
 };
 
@@ -120,6 +120,8 @@ static bool hot_query(struct str query, struct hot_query *ret)
                 struct str item = str_cut(&query, '&');
                 if (str_eq(item, STR("skip_vc=true"))) {
                         ret->skip_vc = true;
+                } else if (str_eq(item, STR("set-new-custom=true"))) {
+                        ret->replaces_custom = true;
                 } else if (str_starts(item, STR("provider=")) && !told) {
                         struct err *e = provider_parse(str_skip(item, 9), &ret->provider);
                         told = e == NULL;
@@ -435,7 +437,7 @@ static enum http_next hot_put(struct api *a, struct http_req *rq, struct http_re
         p->rs = rs;
         p->size = rq->body_mem.n;
         attrs.cksum = str_of(p->cksum);
-        attrs.custom_mode = CUSTOM_MERGE;
+        attrs.custom_mode = query.replaces_custom ? CUSTOM_REPLACE : CUSTOM_MERGE;
         attrs.same_keeps_version = type.n > 0 && !query.skip_vc && !(b->props.features & FEATURE_SKIP_VC);
         if (!flow_room_take_now(a->node, hot_snapshot(rq), b, p->size, &p->room))
                 return HTTP_WORKER;

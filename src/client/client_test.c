@@ -174,7 +174,7 @@ static void test_put(void **state)
         assert_string_equal(info.cksum_value, "77");
         assert_string_equal(info.version, "3");
         assert_int_equal(info.size, 5);
-        assert_sent(0, "PUT /v1/objects/b/a%20b/c%25?provider=ais HTTP/1.1\r\n");
+        assert_sent(0, "PUT /v1/objects/b/a%20b/c%25?provider=ais&set-new-custom=true HTTP/1.1\r\n");
         assert_sent(0, "Ais-Checksum-Type: md5\r\n");
         assert_sent(0, "Ais-Custom-Md: x=y z\r\n");
         assert_sent(0, "Authorization: Bearer secret\r\n");

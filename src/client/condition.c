@@ -26,6 +26,7 @@ static enum orlop_code put(const struct target *t, const struct orlop_source *bo
         AUTO_REPLY struct http_reply *r = NULL;
         native_request(&rq, "PUT", t);
         client__query_add(&rq, "append_type", "replace");
+        client__query_add(&rq, "set-new-custom", "true");
         client__query_add(&rq, "edit-if", t->etag ? t->etag : EDIT_ABSENT);
         for (; custom && *custom; custom++)
                 client__header_add(&rq, "Ais-Custom-Md", *custom);

@@ -42,6 +42,7 @@ enum orlop_code orlop_put(struct orlop *h, const struct orlop_bucket *b, const c
         if (!o)
                 o = &none;
         object_request(&rq, "PUT", b, object);
+        client__query_add(&rq, "set-new-custom", "true");
         if (o->overwrite_unseen)
                 client__query_add(&rq, "skip_vc", "true");
         if (o->cksum_type && o->cksum_value) {

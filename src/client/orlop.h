@@ -256,7 +256,8 @@ struct orlop_put_options {
         const char *const *custom;            /* "key=value", null-terminated list, or null */
         bool overwrite_unseen;                /* do not read the existing object's metadata (skip_vc) */
 };
-/* Stores an object. o and ret_info may be null. ret_info describes what the server stored; its checksum type and value are ""
+/* Stores an object, which gets none of the metadata of the object that it replaces.
+ * o and ret_info may be null. ret_info describes what the server stored; its checksum type and value are ""
  * if the same data was already there. */
 enum orlop_code orlop_put(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct orlop_source *body,
                           const struct orlop_put_options *o, struct orlop_info *ret_info, struct orlop_error *ret_error);

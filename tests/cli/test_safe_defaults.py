@@ -72,3 +72,18 @@ def test_sync_compares_the_data_of_an_object_without_a_checksum(user, bucket, tm
     for to in f"ais://{bucket}/serving", tmp_path:
         assert [user.json("sync", f"ais://{bucket}/good", to)["copied"] for _ in range(2)] == [1, 0]
     assert read(user, bucket)["serving/weights"] == (tmp_path / "weights").read_bytes() == b"good"
+
+
+@pytest.mark.parametrize("data", ["old", "new", "large" * 100_000], ids=len)
+def test_an_upload_replaces_all_metadata(user, bucket, tmp_path, data):
+    def metadata_after(change):
+        s3.put_object(Bucket=bucket, Key="o", Body=b"old", ContentEncoding="gzip", Metadata={"label": "cat"})
+        change()
+        head = s3.head_object(Bucket=bucket, Key="o")
+        return head.get("ContentEncoding"), head["Metadata"]
+
+    s3 = user.s3()
+    (tmp_path / "o").write_text(data)
+    assert metadata_after(lambda: user.orlop("cp", tmp_path / "o", f"ais://{bucket}/o")) == (None, {})
+    assert metadata_after(lambda: user.orlop("put", "-", f"ais://{bucket}/o", "--custom=x-amz-meta-a=b", stdin=data)) == (None, {"a": "b"})
+    assert metadata_after(lambda: write(user, bucket, "o", data=data.encode())) == ("gzip", {"label": "cat"})  # as AIStore's clients expect

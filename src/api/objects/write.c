@@ -49,6 +49,7 @@ static struct err *put_object(struct api_req *r)
         TRY(api__checksum_headers(r, &o.verify, &o.verify_type, &o.verify_value));
         TRY(api__custom_headers(r, &o.has_custom, &o.custom));
         TRY(api_param_bool(r, "skip_vc", &o.skip_vc));
+        TRY(api_param_bool(r, "set-new-custom", &o.custom_replace));
         if (api_param(r, "append_type").p != NULL)
                 TRY(api__replace_condition(r, &o.cond));
         TRY(api__header_condition(r, &o.cond));
