@@ -398,6 +398,7 @@ static const struct cli_command commands[] = {
         { .name = "shard create", .synopsis = "DIR|URI SHARD", .summary = "pack files or objects into shards",
           .details = "SHARD ends in .tar, .tgz, .tar.lz4 or .zip. With %06d in its name, a series is written, numbered from 0.\n"
                      "Files are packed in order of names unless you give --shuffle. Those of one sample (a.jpg, a.json) stay in one shard.\n"
+                     "Nothing is written if names differ only as cat.0.jpg and cat.1.jpg do, or if an earlier series is longer.\n"
                      "TMPDIR (default /var/tmp) needs space for one shard.",
           .examples = "  orlop shard create ./train ais://data/train-%06d.tar --size 1GiB\n"
                       "  orlop shard create ais://data/labels/ ais://data/labels.zip",

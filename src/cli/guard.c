@@ -147,6 +147,17 @@ bool cli__plan_path(json_t *planned, const char *path)
         return true;
 }
 
+void cli__add_argument(struct buf *command, const char *word)
+{
+        static const char plain[] =
+                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:/@._-";
+        const char *quote = word[strspn(word, plain)] != '\0' ? "'" : "";
+        buf_printf(command, " %s", quote);
+        for (const char *p = word; *p != '\0'; p++)
+                buf_adds(command, *p == '\'' ? STR("'\\''") : (struct str){ p, 1 });
+        buf_adds(command, str_of(quote));
+}
+
 bool cli__file_has(const char *path, const char *type, const char *want)
 {
         AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);

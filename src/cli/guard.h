@@ -27,6 +27,8 @@ int cli__check_dry_bucket(const struct cli *c, const struct orlop_bucket *b);
 /* For a dry run: whether a file, or with a final "/" a directory, could be created. Prints why not. `planned` is a JSON
  * object that collects the paths of one command. One thread at a time. */
 bool cli__plan_path(json_t *planned, const char *path);
+/* Appends a space and a word to a command that the user is told to run, quoted for a shell. */
+void cli__add_argument(struct buf *command, const char *word);
 /* Whether a file has this checksum. Any thread. */
 bool cli__file_has(const char *path, const char *type, const char *want);
 

@@ -327,15 +327,10 @@ static int check_time(const struct restore *r, const char *uri)
 /* Appends a command line that a shell can run. */
 static void add_command(const char *uri, int64_t at_ns, bool deletes_newer, struct buf *ret)
 {
-        static const char plain[] =
-                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:/@._-";
-        const char *quote = uri[strspn(uri, plain)] != '\0' ? "'" : "";
         char at[CLI_MOMENT_TEXT];
-        buf_printf(ret, "orlop versions restore -r --at %s%s %s", cli_moment_text(at_ns, at),
-                   deletes_newer ? " --delete" : "", quote);
-        for (const char *p = uri; *p != '\0'; p++)
-                buf_adds(ret, *p == '\'' ? STR("'\\''") : (struct str){ p, 1 });
-        buf_adds(ret, str_of(quote));
+        buf_printf(ret, "orlop versions restore -r --at %s%s", cli_moment_text(at_ns, at),
+                   deletes_newer ? " --delete" : "");
+        cli__add_argument(ret, uri);
 }
 
 static void print_json(const struct restore *r, const char *undo, bool complete)

@@ -3,6 +3,7 @@
  * The whole source is listed and divided first, so that nothing is written if a directory is unreadable or a shard exists.
  * Each shard is built in an unnamed temporary file, and uploaded like any other file. */
 #include <errno.h>
+#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -159,6 +160,44 @@ static const struct member *twin_of(const struct member *m)
         return NULL;
 }
 
+/* Appends the name with a slash in place of each number between or after the dots of its file name.
+ * Returns whether it has such a number. */
+static bool mask_numbers(const char *name, struct buf *ret)
+{
+        struct str sample = sample_of(name);
+        bool any = false;
+        buf_adds(ret, sample);
+        for (const char *dot = name + sample.n, *end; *dot; dot = end) {
+                end = dot + 1 + strcspn(dot + 1, ".");
+                bool number = end > dot + 1 && dot + 1 + strspn(dot + 1, "0123456789") == end;
+                buf_adds(ret, number ? STR("./") : (struct str){ dot, (size_t)(end - dot) });
+                any = any || number;
+        }
+        return any;
+}
+
+/* Readers would take cat.0.jpg and cat.1.jpg for one sample. */
+static struct err *check_numbered(const struct packing *p)
+{
+        AUTO_JSON json_t *seen = json_object();
+        AUTO_BUF struct buf masked = BUF_INIT;
+        for (const struct member *m = p->first; m; m = m->next) {
+                buf_clear(&masked);
+                if (!mask_numbers(m->name, &masked))
+                        continue;
+                TRY(buf_err(&masked));
+                const char *twin = json_string_value(json_object_get(seen, buf_cstr(&masked)));
+                if (twin)
+                        return err_new(ERR_INVALID,
+                                       "%s and %s would become one sample, because a sample's name ends at the first dot. "
+                                       "Rename separate samples as in cat_7.jpg, and parts of one sample as in clip.frame7.jpg",
+                                       twin, m->name);
+                if (json_object_set_new_nocheck(seen, buf_cstr(&masked), json_string_nocheck(m->name)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
 /* It is no error, because a.left.jpg and a.right.jpg are meant to be one sample. */
 static void warn_of_merged_samples(const struct packing *p)
 {
@@ -216,28 +255,70 @@ static void name_shard(const struct packing *p, unsigned i, struct shard_name *r
         orlop_uri_text(&p->to.bucket, ret->object, ret->uri, sizeof(ret->uri));
 }
 
-/* The name after the last one is checked too: readers would take a longer, earlier series for part of this one. */
-static int check_names(const struct packing *p, unsigned count, bool overwrite)
+static int check_absent(const struct packing *p, unsigned count)
 {
-        for (unsigned i = overwrite ? count : 0; i < count + (p->number != NULL); i++) {
+        for (unsigned i = 0; i < count; i++) {
                 struct shard_name name;
                 struct orlop_info info;
                 struct orlop_error e;
                 name_shard(p, i, &name);
                 enum orlop_code code =
                         orlop_head(p->work.cli->h, &p->to.bucket, name.object, &info, &e);
-                if (code && code != ORLOP_NOT_FOUND)
-                        return cli__fail(&e, "head %s", name.uri);
-                if (!code && i < count)
+                if (!code)
                         return cli__fail_err(err_new(ERR_EXISTS,
                                                      "%s exists: use --overwrite to replace shards",
                                                      name.uri));
-                if (!code)
-                        cli__error("warning: %s and any later shards are left from an earlier run; "
-                                   "\"orlop rm\" deletes them",
-                                   name.uri);
+                if (code != ORLOP_NOT_FOUND)
+                        return cli__fail(&e, "head %s", name.uri);
         }
         return CLI_OK;
+}
+
+/* The shards of an earlier series whose numbers this run does not write. */
+struct leftovers {
+        const struct packing *packing;
+        unsigned from;
+        struct buf uris; /* as arguments for a shell */
+};
+
+static bool note_leftover(void *arg, const struct orlop_entry *e)
+{
+        struct leftovers *l = arg;
+        const struct packing *p = l->packing;
+        struct str number = str_skip(str_of(e->name), (size_t)(p->number - p->to.object));
+        struct shard_name name;
+        uint64_t i;
+        if (!str_ends(number, str_of(p->suffix)))
+                return !cli__interrupted();
+        number.n -= strlen(p->suffix);
+        if (!str_u64(number, &i) || i < l->from || i > UINT_MAX)
+                return !cli__interrupted();
+        name_shard(p, (unsigned)i, &name);
+        if (strcmp(name.object, e->name) == 0)
+                cli__add_argument(&l->uris, name.uri);
+        return !cli__interrupted();
+}
+
+/* Readers would take the rest of a longer, earlier series for part of this one. */
+static int check_leftovers(const struct packing *p, unsigned count)
+{
+        struct leftovers l = { p, count, BUF_INIT };
+        struct orlop_error e;
+        char prefix[ORLOP_OBJECT_MAX + 1], uri[ORLOP_OBJECT_MAX + 256];
+        str_copy(prefix, sizeof(prefix), (struct str){ p->to.object, (size_t)(p->number - p->to.object) });
+        enum orlop_code code = orlop_list(p->work.cli->h, &p->to.bucket, prefix, NULL,
+                                          strchr(p->suffix, '/') ? ORLOP_LIST_RECURSIVE : 0, note_leftover, &l, &e);
+        AUTO_BUF struct buf uris = l.uris;
+        if (code)
+                return cli__fail(&e, "list %s", orlop_uri_text(&p->to.bucket, prefix, uri, sizeof(uri)));
+        if (uris.bad)
+                return cli__fail_err(buf_err(&uris));
+        if (uris.n == 0)
+                return CLI_OK;
+        cli__error("no shard was written, because readers would take the rest of an earlier, longer series "
+                   "for part of this one. Choose another name, or delete that rest first:");
+        fprintf(stderr, "orlop rm%s\n", buf_cstr(&uris));
+        return CLI_FAILED;
 }
 
 /* ---- packing ---- */
@@ -319,14 +400,19 @@ static int create(struct packing *p, const struct cli_args *a)
                 cli__error("%s: there is nothing to pack", a->pos[0]);
                 return CLI_NOT_FOUND;
         }
+        struct err *e = check_numbered(p);
+        if (e)
+                return cli__fail_err(e);
         warn_of_merged_samples(p);
-        struct err *e = cli_has(a, "shuffle") ? shuffle(p) : NULL;
+        e = cli_has(a, "shuffle") ? shuffle(p) : NULL;
         if (e)
                 return cli__fail_err(e);
         divide(p);
         p->work.progress.total = p->last->shard + 1;
         p->work.progress.scanning = false;
-        code = check_names(p, p->last->shard + 1, cli_has(a, "overwrite"));
+        code = cli_has(a, "overwrite") ? CLI_OK : check_absent(p, p->last->shard + 1);
+        if (!code && p->number)
+                code = check_leftovers(p, p->last->shard + 1);
         for (const struct member *m = p->first, *previous = NULL; m && !code;
              previous = m, m = m->next) {
                 struct shard_name name;

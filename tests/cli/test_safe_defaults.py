@@ -1,6 +1,7 @@
 """In a script and with the default options, a command destroys only what it names."""
 
 import os
+import shlex
 import time
 
 import pytest
@@ -87,3 +88,30 @@ def test_an_upload_replaces_all_metadata(user, bucket, tmp_path, data):
     assert metadata_after(lambda: user.orlop("cp", tmp_path / "o", f"ais://{bucket}/o")) == (None, {})
     assert metadata_after(lambda: user.orlop("put", "-", f"ais://{bucket}/o", "--custom=x-amz-meta-a=b", stdin=data)) == (None, {"a": "b"})
     assert metadata_after(lambda: write(user, bucket, "o", data=data.encode())) == ("gzip", {"label": "cat"})  # as AIStore's clients expect
+
+
+def test_shard_create_leaves_no_rest_of_a_longer_series(user, bucket, tmp_path):
+    for i in range(5):
+        (tmp_path / f"{i}.jpg").write_text("picture")
+    create = "shard", "create", tmp_path, f"ais://{bucket}/it's-%02d.tar", "--size=1", "--overwrite"
+    user.orlop(*create)
+    write(user, bucket, "it's-009.tar", "it's-09.zip")  # other series
+    user.orlop("rm", f"ais://{bucket}/it's-02.tar")
+    before = read(user, bucket)
+    remedy = shlex.split(user.orlop(*create, "--include=[34].jpg", status=1).stderr.splitlines()[-1])
+    assert read(user, bucket) == before and remedy[0] == "orlop"
+    user.orlop(*remedy[1:])
+    user.orlop(*create, "--include=[34].jpg")
+    assert list(read(user, bucket)) == ["it's-00.tar", "it's-009.tar", "it's-01.tar", "it's-09.zip"]
+
+
+def test_shard_create_refuses_numbered_files_of_one_sample(user, bucket, tmp_path):
+    def create(*names, status):
+        for name in names:
+            (tmp_path / name).write_text(name)
+        return user.orlop("shard", "create", "--overwrite", tmp_path, f"ais://{bucket}/s.tar", status=status).stderr
+
+    create("a.mp3", "a.mp4", "cat.7.jpg", "cat.7.txt", "clip.frame0.jpg", "clip.frame1.jpg", "dog.8.jpg", status=0)
+    before = read(user, bucket)
+    assert "cat.10.jpg and cat.7.jpg would become one sample" in create("cat.10.jpg", status=2)
+    assert read(user, bucket) == before

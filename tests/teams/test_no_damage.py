@@ -62,7 +62,7 @@ def test_shard_create_warns_of_merged_samples(user, bucket, tmp_path):
         return user.orlop("shard", "create", "--overwrite", tmp_path, f"ais://{bucket}/s.tar").stderr
 
     assert warnings("a.jpg", "a.json", "a.seg.png", "b.jpg") == ""
-    assert "cat.0.jpg and cat.1.jpg become one sample" in warnings("cat.0.jpg", "cat.0.txt", "cat.1.jpg")
+    assert "cat.a.jpg and cat.b.jpg become one sample" in warnings("cat.a.jpg", "cat.a.txt", "cat.b.jpg")
 
 
 def test_shard_create_shuffles_whole_samples(user, bucket, tmp_path):
