@@ -115,3 +115,10 @@ def test_shard_create_refuses_numbered_files_of_one_sample(user, bucket, tmp_pat
     before = read(user, bucket)
     assert "cat.10.jpg and cat.7.jpg would become one sample" in create("cat.10.jpg", status=2)
     assert read(user, bucket) == before
+
+
+def test_a_job_stops_when_its_bucket_becomes_read_only(admin, user, bucket):
+    with user.wire() as w:
+        job = w.expect(w.action("DELETE", f"/v1/buckets/{bucket}", "delete-listrange", {"template": "{0..9999999}"}))[2].decode()
+    admin.orlop("bucket", "props", "set", f"ais://{bucket}", "access=ro")
+    assert "has become read-only" in admin.orlop("job", "wait", job, status=1).stderr

@@ -1,4 +1,4 @@
-"""A job that is running when its destination becomes read-only continues, as the manual says."""
+"""A job that is running when its destination becomes read-only stops."""
 
 import contextlib
 import json
@@ -9,10 +9,10 @@ from double import Blob
 from lib.node import until
 from place import Place
 
-NAMES = [f"name{i:02}" for i in range(20)]
+NAMES = [f"name{i:02}" for i in range(99)]
 
 
-def test_a_running_copy_continues():
+def test_a_running_copy_stops():
     reading, go_on = threading.Event(), threading.Event()
 
     class Held(azure_double.Azure):
@@ -33,11 +33,15 @@ def test_a_running_copy_continues():
         def copy():
             return w.action("POST", place.of("source") + "&bck_to=ais/@%23/frozen/", "copy-bck", {})
 
+        def status():
+            return json.loads(w.expect(w.request("GET", "/v1/cluster?what=status", json.dumps({"id": job})))[2])
+
         job = w.expect(copy())[2].decode()
         until("the job's first read", reading.is_set)
         w.expect(w.action("PATCH", "/v1/buckets/frozen", "set-bprops", {"access": "ro"}))
         assert w.names("frozen") == []
+        until("the stop", lambda: "has become read-only" in status().get("err", ""))
         go_on.set()
-        until("the job's end", lambda: json.loads(w.expect(w.request("GET", "/v1/cluster?what=status", json.dumps({"id": job})))[2])["end_time"])
-        assert w.names("frozen") == NAMES
+        until("the job's end", lambda: status()["end_time"])
+        assert len(w.names("frozen")) < len(NAMES)  # the objects that were in transit can still arrive
         assert b"the bucket is read-only" in w.expect(copy(), 403)[2]

@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "api/buckets/inventory.h"
+#include "api/buckets/job_rights.h"
 #include "api/buckets/jobs.h"
 #include "api/buckets/removed.h"
 #include "api/request/access.h"
@@ -102,6 +103,8 @@ static struct err *follow_copies(struct api_req *r, const struct bucket_props *b
 {
         char id[40] = "";
 
+        if (before->access != after->access)
+                job_rights_wake(r->api);
         api__buckets_spread(r);
         if (before->ec.enabled && !after->ec.enabled)
                 log_err(LOG_INFO, LOG_FOLDER, job_start_ec_off(r->api->jobs, r->bucket, id), "slices of %s", r->bucket->bck.name);

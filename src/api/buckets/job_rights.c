@@ -84,6 +84,24 @@ static struct err *ask_again(struct api_req *r, const json_t *doc, const json_t 
         return err_new(ERR_FORBIDDEN, "no permission for %s: %s", b != NULL ? text : "the cluster", buf_cstr(&rights));
 }
 
+/* Whether a bucket's property `access` now refuses a change that the job makes. */
+static bool is_closed(const struct snapshot *s, const json_t *doc, char ret_why[static WHY_MAX])
+{
+        const json_t *writes = json_object_get(doc, "writes");
+        for (size_t i = 0; i < json_array_size(writes); i++) {
+                const json_t *one = json_array_get(writes, i);
+                uint64_t bid = 0, bits = (uint64_t)json_integer_value(json_object_get(one, "rights"));
+                const struct bucket *b = str_u64(json_str(json_object_get(one, "bid")), &bid) ? snapshot_bucket_by_id(s, bid) : NULL;
+                char text[192];
+                if (b == NULL || (bits & ~b->props.access) == 0)
+                        continue;
+                snprintf(ret_why, WHY_MAX, "%s %s", bck_text(&b->bck, text),
+                         b->props.access == ACCESS_RO ? "has become read-only" : "no longer allows its changes (property access)");
+                return true;
+        }
+        return false;
+}
+
 /* *ret_why is empty if the starter still has every permission. An error means that this is not known. */
 static struct err *judge(struct api *api, const json_t *doc, char ret_why[static WHY_MAX])
 {
@@ -94,7 +112,7 @@ static struct err *judge(struct api *api, const json_t *doc, char ret_why[static
         char cause[128];
         ret_why[0] = '\0';
         arena_init(&arena, 0, 0);
-        if (!api__tokens_asked(api->tokens, s))
+        if (is_closed(s, doc, ret_why) || who == NULL || !api__tokens_asked(api->tokens, s))
                 return NULL;
         struct err *e = api__described_grant(&r, who, &r.grant);
         for (size_t i = 0; e == NULL && i < json_array_size(questions); i++)
@@ -132,15 +150,28 @@ static struct err *add_questions(struct api_req *r, const struct snapshot *s, co
         return NULL;
 }
 
+static struct err *add_writes(const struct api_req *r, json_t *writes)
+{
+        for (const struct api_written *w = r->written; w != NULL; w = w->next) {
+                char bid[24];
+                snprintf(bid, sizeof(bid), "%lu", (unsigned long)w->bid);
+                if (json_array_append_new(writes, json_pack("{s:s, s:I}", "bid", bid, "rights", (json_int_t)w->bits)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
 static struct err *record(struct api_req *r, const char *id)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster); /* it has a destination that was just created */
-        AUTO_JSON json_t *who = NULL, *doc = NULL, *questions = json_array();
+        AUTO_JSON json_t *who = NULL, *doc = NULL, *questions = json_array(), *writes = json_array();
         char key[64];
-        TRY(api__describe_bearer(r, &who));
+        if (r->permitted != NULL)
+                TRY(api__describe_bearer(r, &who));
+        TRY(add_writes(r, writes));
         for (const struct api_permitted *p = r->permitted; p != NULL; p = p->next)
                 TRY(add_questions(r, s, p, questions));
-        doc = json_pack("{s:O, s:O}", "who", who, "questions", questions);
+        doc = json_pack("{s:O*, s:O, s:O}", "who", who, "questions", questions, "writes", writes);
         for (size_t i = 0; i < ARRAY_LEN(context); i++)
                 set_text(doc, context[i].name, api_condition_value(r, context[i].key), r->arena);
         AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
@@ -152,8 +183,8 @@ static struct err *record(struct api_req *r, const char *id)
 
 void job_rights_record(struct api_req *r, const char *id)
 {
-        if (r->permitted != NULL && jobs_is_running(r->api->jobs, id))
-                log_err(LOG_WARN, LOG_FOLDER, record(r, id), "job %s will not stop if its user loses a permission", id);
+        if ((r->permitted != NULL || r->written != NULL) && jobs_is_running(r->api->jobs, id))
+                log_err(LOG_WARN, LOG_FOLDER, record(r, id), "job %s will not stop if its user loses a permission or its bucket becomes read-only", id);
 }
 
 /* ---- owners ---- */
@@ -250,6 +281,11 @@ static struct err *look(void *arg)
         json_object_foreach(all, key, doc)
                 e = err_first(e, look_at(a, key, doc));
         return e;
+}
+
+void job_rights_wake(struct api *a)
+{
+        task_wake(&a->job_rights);
 }
 
 struct err *job_rights_start(struct api *a)

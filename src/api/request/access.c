@@ -530,13 +530,35 @@ struct err *api_check_access(struct api_req *r, const struct bucket *b, uint64_t
         return api__bucket_allows(r, b, bits);
 }
 
+static struct err *add_written(struct api_req *r, uint64_t bid, uint64_t bits)
+{
+        struct api_written *w = arena_new(r->arena, struct api_written);
+        if (w == NULL)
+                return err_static(ERR_NO_MEMORY);
+        *w = (struct api_written){ r->written, bid, bits };
+        r->written = w;
+        return NULL;
+}
+
+/* A bucket with a backend bucket has the restrictions of both. */
+static struct err *note_written(struct api_req *r, const struct bucket *b, uint64_t bits)
+{
+        bits &= ACCESS_PUT | ACCESS_APPEND | ACCESS_DELETE_OBJ | ACCESS_MOVE_OBJ | ACCESS_PROMOTE;
+        if (bits == 0 || r->of_object)
+                return NULL;
+        const struct api_front *front = api_front_of(r, &b->bck);
+        if (front != NULL)
+                TRY(add_written(r, front->bid, bits));
+        return add_written(r, b->bid, bits);
+}
+
 struct err *api__bucket_allows(struct api_req *r, const struct bucket *b, uint64_t bits)
 {
         uint64_t denied = bits & ~b->props.access;
         if (bits & (ACCESS_PUT | ACCESS_APPEND)) /* before an upload or a job begins */
                 TRY(backend_check_writable(&b->bck));
         if (LIKELY(denied == 0))
-                return NULL;
+                return note_written(r, b, bits);
         r->why_not = auth_reason_text(AUTH_CLOSED);
         stat_add(&r->node->stats, STAT_ACL_DENIED_N, 1);
         AUTO_BUF struct buf want = BUF_INIT;

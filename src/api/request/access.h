@@ -19,6 +19,12 @@ struct api_permitted {
         } names[PERMITTED_NAMES_MAX];
 };
 
+/* Changes that a bucket's property `access` has allowed. A job is judged by them again too. */
+struct api_written {
+        struct api_written *next;
+        uint64_t bid, bits;
+};
+
 /* The reason where a redirect says so. */
 #define ACCESS_BY_NODE "another node has permitted it"
 /* Whether who asks may do this to a bucket, or (null) to the cluster: FORBIDDEN. Before anybody

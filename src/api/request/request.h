@@ -69,6 +69,7 @@ struct api_req {
         struct policies_read *policies; /* of buckets, read so far (policies.h) */
         struct effects *effects;     /* what it does beyond what its head says (effects.h); null: nothing so far */
         struct api_permitted *permitted; /* what it was allowed so far, if it may start a job (access.h) */
+        struct api_written *written;     /* the buckets that such a job would change (access.h) */
         bool itself;                 /* a bucket that has another behind it is meant itself */
         bool role_target;            /* errors name t[ID] instead of p[ID] */
         enum api_op op;              /* what it counts as */
