@@ -279,7 +279,8 @@ static bool hot_get_headers(const struct http_head *h, struct str *ret_range)
                 char c = (char)(n.p[0] | 0x20);
                 if (c == 'r' && str_eq_nocase(n, STR("Range")) && ret_range->p == NULL)
                         *ret_range = h->headers[i].value;
-                if ((c == 'o' && str_eq_nocase(n, STR("Origin"))) || (c == 'i' && str_eq_nocase(n, STR("If-Range"))))
+                if ((c == 'o' && str_eq_nocase(n, STR("Origin"))) ||
+                    (c == 'i' && (str_eq_nocase(n, STR("If-Range")) || str_eq_nocase(n, STR("If-Match")))))
                         return false;
                 if (c == 'a' && n.n > 4 && n.p[3] == '-' && str_eq_nocase((struct str){ n.p, 4 }, STR("Ais-")))
                         return false;

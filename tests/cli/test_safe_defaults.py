@@ -122,3 +122,15 @@ def test_a_job_stops_when_its_bucket_becomes_read_only(admin, user, bucket):
         job = w.expect(w.action("DELETE", f"/v1/buckets/{bucket}", "delete-listrange", {"template": "{0..9999999}"}))[2].decode()
     admin.orlop("bucket", "props", "set", f"ais://{bucket}", "access=ro")
     assert "has become read-only" in admin.orlop("job", "wait", job, status=1).stderr
+
+
+def test_ranges_of_two_versions_are_not_joined(cluster, user, bucket, gateway):
+    path = f"/v1/objects/{bucket}/o"
+    for at in *cluster.members, gateway:
+        write(user, bucket, "o", data=b"old-old-")
+        with user.wire(at) as w:
+            wanted = {"If-Match": w.expect(w.request("GET", path))[1]["ETag"], "Range": "bytes=4-"}
+            assert w.request("GET", path, None, wanted)[::2] == (206, b"old-")
+            write(user, bucket, "o", data=b"NEW-NEW-")
+            assert w.request("GET", path, None, {**wanted, "If-Match": "*"})[::2] == (206, b"NEW-")
+            assert [w.request(method, path, None, wanted)[0] for method in ("GET", "HEAD")] == [412, 412]

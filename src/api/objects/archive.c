@@ -1,6 +1,7 @@
 /* api/objects/archive.c: GET of members of a shard: archpath names one, archregx and archmode choose many, which come as a TAR.
  *
  * A member that lies as it is in the object leaves as a range of its file, like any range of an object; others are unpacked as they are sent. */
+#include "api/objects/conditions.h"
 #include "api/objects/objects.h"
 #include "api/request/count.h"
 #include "api/request/request.h"
@@ -254,5 +255,6 @@ struct err *api__archive_send(struct api_req *r, const struct api_archive_query 
 {
         AUTO_SHARD struct flow_shard *s = NULL;
         TRY(flow_shard_open(r->node, r->bucket, r->object, q->mime, r->arena, &s));
+        TRY(api__check_match(r, &s->object.meta));
         return q->path.n > 0 ? send_one(r, &s, q->path) : send_many(r, &s, q);
 }

@@ -1,4 +1,5 @@
-/* api/objects/conditions.h (inside api): If-Match and If-None-Match in native writes and deletes, and If-Range in reads.
+/* api/objects/conditions.h (inside api): If-Match and If-None-Match in native writes and deletes, and If-Match and
+ * If-Range in reads.
  *
  * Each header is "*" or a list of ETags of either API. Workers. */
 #ifndef ORLOP_API_OBJECTS_CONDITIONS_H
@@ -14,6 +15,8 @@ MUST_CHECK struct err *api__header_condition(struct api_req *r, struct obj_cond 
 MUST_CHECK struct err *api__explain_condition(struct api_req *r, struct err *e);
 /* Deletes the object if the headers hold. NOT_FOUND, PRECONDITION, CONFLICT. */
 MUST_CHECK struct err *api__delete_on_condition(struct api_req *r);
+/* For a read of the version m. PRECONDITION: If-Match names another one. */
+MUST_CHECK struct err *api__check_match(struct api_req *r, const struct obj_meta *m);
 /* False if If-Range names another object, so that the whole object is sent instead of the range. */
 bool api__range_applies(struct api_req *r, const struct obj_meta *m);
 /* A change that depends on an ETag tells whether the ETag is right, so it requires the permission to read. FORBIDDEN. */

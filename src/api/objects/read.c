@@ -138,6 +138,7 @@ static struct err *get(struct api_req *r, struct flow_object *o)
 {
         bool partial;
         uint64_t offset, length, size = o->meta.size;
+        TRY(api__check_match(r, &o->meta));
         TRY(judge_range(r, &o->meta, &partial, &offset, &length));
         bool any_holder = !(partial && r->bucket->props.checksum.enable_read_range);
         if (any_holder && api__pass_on(r, &o->meta, length))
@@ -422,6 +423,7 @@ struct err *api__object_head(struct api_req *r)
                 return NULL;
         struct obj_meta m;
         TRY((api__asks_presence(r) ? flow_head_present : flow_head_at_holder)(r->node, r->bucket, r->object, r->arena, &m));
+        TRY(api__check_match(r, &m));
         m = flow_plain_meta(&m);
         if (presence == 5 && m.copies > 0)
                 return err_new(ERR_INVALID, "%s/" STR_FMT " is in the cluster", bck_text(&r->bck, text), STR_ARG(r->object));

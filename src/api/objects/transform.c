@@ -141,6 +141,8 @@ struct err *api__object_get_transformed(struct api_req *r, struct str etl)
                 return err_static(ERR_NO_MEMORY);
         if (http_req_header(r->rq, STR("Range")).n > 0)
                 return err_new(ERR_INVALID, "range of a transformed object - operation not supported");
+        if (http_req_header(r->rq, STR("If-Match")).p != NULL)
+                return err_new(ERR_INVALID, "If-Match cannot be combined with an ETL, whose result has no ETag");
         TRY(api__reserve_held(r, OBJECT_STEP));
         struct etl_result result = { .data = NULL };
         TRY(transform(r, etl, &result));
