@@ -166,7 +166,7 @@ static const struct cli_option bench_options[] = {
         { 0, "api", "API", "native (default), or s3, which requires an access key in the environment", CLI_NOTHING },
         { 0, "s3-endpoint", "URL", "with --api s3: measure a bucket s3://NAME of another store", CLI_NOTHING },
         { 0, "read-only", NULL, "write nothing, and read up to --size of the folder's objects once", CLI_NOTHING },
-        { 0, "yes", NULL, "do not ask before writing to a bucket with other objects or notifications", CLI_NOTHING },
+        { 0, "yes", NULL, "write to a bucket that may have other objects or notifications, without confirmation", CLI_NOTHING },
         OPT_JOBS,
         OPT_DRY_RUN,
         OPT_PROGRESS,

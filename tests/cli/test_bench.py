@@ -78,7 +78,7 @@ def test_a_checkpoint_of_several_parts_through_a_gateway(admin, user, bucket, ga
 
 def test_the_table_and_its_notes(user, bucket):
     user.orlop("put", "-", f"ais://{bucket}/mine/kept", stdin="mine")
-    text = user.orlop("bench", f"ais://{bucket}/mine", *QUICK).stdout
+    text = user.orlop("bench", f"ais://{bucket}/mine", "--yes", *QUICK).stdout
     assert re.match(rf"writing at most .* below ais://{bucket}/mine/orlop-bench-\w+/, with redundancy 3", text)
     assert re.findall(r"^(\w+ \w+) +[\d,]+ ", text, re.M) == TESTS
     assert re.search(r"from the disks: small read \d+%, small batches \d+%, large read \d+%, large reread \d+%, checkpoint read \d+%", text)
@@ -168,7 +168,7 @@ def test_a_user_who_cannot_delete_writes_nothing(admin, bucket):
 
 
 def test_a_user_of_one_folder(admin, bucket):
-    words = ("bench", f"ais://{bucket}/mine", "--only=small", "--size=64KiB", "--time=100ms")
+    words = ("bench", f"ais://{bucket}/mine", "--yes", "--only=small", "--size=64KiB", "--time=100ms")
     folder, advice = f"--prefix={bucket}/mine/=rw", f"--bucket {bucket}=HEAD-BUCKET"
     assert advice in admin.add_user(folder).orlop(*words, status=1).stderr
     admin.add_user(folder, *advice.split()).orlop(*words)

@@ -109,7 +109,8 @@ def test_other_objects_need_consent(admin, user, bucket):
     assert on_a_terminal(user, b"y\n", *words)[0] == 0
     status, screen = on_a_terminal(user, b"", *words, "--yes")
     assert status == 0 and "[y/N]" not in screen
-    assert f"warning: ais://{bucket} has other objects" in user.orlop("bench", *words).stderr
+    before = counters(admin)["put_count"]
+    assert "--yes" in user.orlop("bench", *words, status=1).stderr and counters(admin)["put_count"] == before
 
 
 def test_other_runs_do_not_count(user, colleague, bucket):

@@ -84,7 +84,7 @@ def test_another_store(admin, user, bucket):
     assert list(rows) == S3_TESTS and "room in the bucket is unknown" in errors and errors.count("warning") == 1
     assert_empty(admin, bucket)
     user.orlop("put", "-", f"ais://{bucket}/sample", stdin="x")
-    assert "has other objects" in bench(env, f"s3://{bucket}", endpoint, "--only=small", "--size=16KiB", "--time=1ms")[1]
+    assert "has other objects" in bench(env, f"s3://{bucket}", endpoint, "--only=small", "--size=16KiB", "--time=1ms", status=1)[1]
     for setting, reason in ("versioning", "S3 versioning"), ("object-lock", "Object Lock"):
         admin.orlop("bucket", "settings", "set", f"ais://{bucket}", setting, "on")
         assert reason in bench(env, f"s3://{bucket}", endpoint, *QUICK, status=1)[1]

@@ -109,7 +109,7 @@ static enum finding find_notifications(const struct bench *b)
         return settings != NULL ? FOUND_NONE : FOUND_UNKNOWN;
 }
 
-/* A script that redirects the output, or runs the command in the background, gets no question. */
+/* A script that redirects the output, or runs the command in the background, cannot be asked. */
 static bool has_person(const struct cli *c)
 {
         return c->tty_out && c->tty_err && !c->json && tcgetpgrp(STDIN_FILENO) == getpgrp();
@@ -139,9 +139,9 @@ int bench_check_bystanders(const struct bench *b)
                                    : "may have notifications, which could not be read");
         cli__error("hint: use a bucket of its own, such as a new one from \"orlop bucket create "
                    "ais://bench\"");
-        if (b->cli->dry || cli_has(b->args, "yes") || !has_person(b->cli) ||
-            cli__confirm("Write the test objects there anyway?"))
+        if (b->cli->dry || cli_has(b->args, "yes") ||
+            (has_person(b->cli) && cli__confirm("Write the test objects there anyway?")))
                 return CLI_OK;
-        cli__error("nothing was written");
+        cli__error("nothing was written; --yes writes the test objects there anyway");
         return cli__interrupted() ? CLI_INTERRUPTED : CLI_FAILED;
 }
