@@ -806,13 +806,12 @@ int cli__run_cat(struct cli *c, const struct cli_args *a)
 }
 
 /* Users of mc write "data/b" for "ais://data/b". */
-static void warn_if_scheme_forgotten(const struct cli *c, const char *to)
+static bool lacks_scheme(const struct cli *c, const char *to)
 {
         AUTO_FREE char *props = NULL;
         struct cli_uri u;
-        if (strchr(to, '/') && !orlop_uri_parse(to, &u.bucket, u.object, NULL) && access(u.bucket.name, F_OK) != 0 &&
-            !orlop_bucket_props(c->h, &u.bucket, &props, NULL))
-                cli__error("warning: %s is a local path; a destination in the bucket requires a scheme, like ais://%s", to, to);
+        return strchr(to, '/') && !orlop_uri_parse(to, &u.bucket, u.object, NULL) && access(u.bucket.name, F_OK) != 0 &&
+               !orlop_bucket_props(c->h, &u.bucket, &props, NULL);
 }
 
 static void warn_if_given(const struct cli_args *a, const char *option, const char *where)
@@ -842,8 +841,10 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                 warn_if_given(a, "content-type", "on downloads");
                 warn_if_given(a, "custom", "on downloads");
         }
-        if (remove && !to_remote)
-                warn_if_scheme_forgotten(c, to);
+        if (remove && !to_remote && lacks_scheme(c, to)) {
+                cli__error("nothing was moved: %s is a local path; write ais://%s for an object, or ./%s for a file", to, to, to);
+                return CLI_USAGE;
+        }
         AUTO_JSON json_t *claims = json_object(), *planned = json_object();
         const struct transfer t = { a, remove, a->npos > 2, claims, planned };
         for (unsigned i = 0; i + 1 < a->npos; i++) {

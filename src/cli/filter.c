@@ -80,27 +80,20 @@ static const char *foreign_exclusion(const char *p)
         return NULL;
 }
 
-/* A command that deletes refuses such a pattern, and the others warn. */
-static struct err *doubt(const struct cli_args *a, const char *option, const char *pattern,
-                         const char *why)
+static struct err *foreign(const char *option, const char *pattern, const char *why)
 {
-        int n = (int)strcspn(pattern, "\r\n");
-        if (cli_has(a, "delete") || strcmp(a->command->name, "rm") == 0 ||
-            strcmp(a->command->name, "mv") == 0)
-                return err_new(ERR_INVALID, "--%s '%.*s': %s", option, n, pattern, why);
-        cli__error("warning: --%s '%.*s': %s", option, n, pattern, why);
-        return NULL;
+        return err_new(ERR_INVALID, "--%s '%.*s': %s", option, (int)strcspn(pattern, "\r\n"), pattern, why);
 }
 
-static struct err *add_inclusion(const struct cli_args *a, const char *p, struct cli_filter *f)
+static struct err *add_inclusion(const char *p, struct cli_filter *f)
 {
         TRY(check("include", p));
         f->include[f->includes++] = p;
         if (p[strspn(p, "*/")] != '\0' || !str_ends(str_of(p), STR("/")))
                 return NULL;
-        return doubt(a, "include", p,
-                     "unlike in rsync, this selects all files in all directories; omit it, "
-                     "because patterns match at any depth");
+        return foreign("include", p,
+                       "unlike in rsync, this selects all files in all directories; omit it, "
+                       "because patterns match at any depth");
 }
 
 /* Each call has a shorter pattern. NOLINTNEXTLINE(misc-no-recursion) */
@@ -111,15 +104,15 @@ static struct err *add_exclusion(const struct cli_args *a, struct str text, stru
                 return err_static(ERR_NO_MEMORY);
         TRY(check("exclude", p));
         if (foreign_exclusion(p))
-                TRY(doubt(a, "exclude", p, foreign_exclusion(p)));
+                return foreign("exclude", p, foreign_exclusion(p));
         bool of_etl = strcmp(a->command->name, "etl run") == 0; /* its first argument is no path */
         for (unsigned k = of_etl; k < a->npos; k++)
                 if (k == 0 || k + 1 < a->npos || cli_has(a, "delete"))
                         TRY(check_relative(p, a->pos[k]));
         if (is_everything(p) && f->includes > 0)
-                return doubt(a, "exclude", p,
-                             "after --include, rsync and aws would select less than orlop, where "
-                             "--include alone selects matches at any depth, and whole directories");
+                return foreign("exclude", p,
+                               "after --include, rsync and aws would select less than orlop, where "
+                               "--include alone selects matches at any depth, and whole directories");
         if (is_everything(p) && cli_has(a, "include")) /* aws's form for "only what is included" */
                 return NULL;
         char **more = realloc(f->exclude, (f->excludes + 1) * sizeof(*more));
@@ -161,7 +154,7 @@ struct err *cli_filter_of(const struct cli_args *a, struct cli_filter *ret)
         for (unsigned i = 0; i < a->nset; i++) {
                 const char *option = a->set[i].option->name, *value = a->set[i].value;
                 if (strcmp(option, "include") == 0)
-                        TRY(add_inclusion(a, value, ret));
+                        TRY(add_inclusion(value, ret));
                 else if (strcmp(option, "exclude") == 0)
                         TRY(add_exclusion(a, str_of(value), ret));
                 else if (strcmp(option, "exclude-from") == 0)

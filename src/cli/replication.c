@@ -42,8 +42,7 @@ const struct cli_option cli__replication_set_options[] = {
           CLI_NOTHING },
         { 0, "reset", NULL, "drop the earlier options that this command does not repeat", CLI_NOTHING },
         { 0, "allow-loss", NULL,
-          "start even if that destroys locked versions, writes after a promotion, or most of the "
-          "destination",
+          "start even if that deletes or overwrites data at the destination",
           CLI_NOTHING },
         { 0 },
 };

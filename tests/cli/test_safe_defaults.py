@@ -134,3 +134,19 @@ def test_ranges_of_two_versions_are_not_joined(cluster, user, bucket, gateway):
             write(user, bucket, "o", data=b"NEW-NEW-")
             assert w.request("GET", path, None, {**wanted, "If-Match": "*"})[::2] == (206, b"NEW-")
             assert [w.request(method, path, None, wanted)[0] for method in ("GET", "HEAD")] == [412, 412]
+
+
+@pytest.mark.parametrize("command", [["cp", "-r"], ["put", "-r"], ["sync"]])
+def test_filters_of_other_tools_upload_nothing(user, bucket, tmp_path, command):
+    (tmp_path / "private").mkdir()
+    (tmp_path / "private/key").write_text("secret")
+    for option in "--exclude=private\\", "--exclude=- private", "--include=*/":
+        user.orlop(*command, tmp_path, f"ais://{bucket}/", option, status=2)
+    assert not read(user, bucket)
+
+
+def test_a_move_needs_the_scheme_of_a_bucket(user, bucket, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(user, bucket, "a")
+    assert f"ais://{bucket}/b" in user.orlop("mv", f"ais://{bucket}/a", f"{bucket}/b", status=2).stderr
+    assert read(user, bucket) == {"a": b"a"} and not os.listdir()

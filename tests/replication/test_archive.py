@@ -79,3 +79,13 @@ def test_only_the_deletes_of_clients_reach_the_cloud(admin, bucket, cloud, repli
     until("the dropped backlog", lambda: admin.json("replication", "show", bucket, status=None)["comparing"], every=0.5)
     cloud.recover()
     assert archived() == NAMES
+
+
+def test_set_overwrites_no_object_of_another_writer(admin, bucket, cloud, replicate):
+    for name in NAMES:
+        cloud.objects[f"{bucket}/{name}"] = b"theirs", {"ETag": '"0"'}
+    write(admin.s3(), bucket, NAMES[0])
+    assert "destroy 1 of 4" in admin.orlop("replication", "set", bucket, f"s3://{bucket}", status=1).stderr
+    assert cloud.objects[f"{bucket}/{NAMES[0]}"][0] == b"theirs"
+    replicate("--allow-loss")
+    assert [cloud.objects[f"{bucket}/{name}"][0] for name in NAMES] == [b"weights", *[b"theirs"] * 3]

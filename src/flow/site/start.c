@@ -183,7 +183,9 @@ static struct err *judge(const struct starting *s, const json_t *survey, bool go
         int64_t received = site_number(s->peer, "received");
         bool last_copy = n[LOSS_DESTROYED] > 0 && !going_back && !is_claimed(s) && received != 0 &&
                          s->link.bucket->created_ns > received;
-        if (!most && !last_copy && n[LOSS_LOCKED] == 0 && n[LOSS_PROMOTED] == 0 &&
+        /* Only the demotion of the destination has accepted a loss there. */
+        bool unasked = n[LOSS_DESTROYED] > 0 && (!s->next.to_orlop || is_claimed(s));
+        if (!most && !last_copy && !unasked && n[LOSS_LOCKED] == 0 && n[LOSS_PROMOTED] == 0 &&
             n[LOSS_REVIVED] == 0 && n[LOSS_NEWER] == 0)
                 return NULL;
         return err_new(ERR_INVALID,
