@@ -82,7 +82,8 @@ static const char *foreign_exclusion(const char *p)
 
 static struct err *foreign(const char *option, const char *pattern, const char *why)
 {
-        return err_new(ERR_INVALID, "--%s '%.*s': %s", option, (int)strcspn(pattern, "\r\n"), pattern, why);
+        return err_new(ERR_INVALID, "--%s '%.*s': %s", option, (int)strcspn(pattern, "\r\n"),
+                       pattern, why);
 }
 
 static struct err *add_inclusion(const char *p, struct cli_filter *f)
@@ -110,9 +111,10 @@ static struct err *add_exclusion(const struct cli_args *a, struct str text, stru
                 if (k == 0 || k + 1 < a->npos || cli_has(a, "delete"))
                         TRY(check_relative(p, a->pos[k]));
         if (is_everything(p) && f->includes > 0)
-                return foreign("exclude", p,
-                               "after --include, rsync and aws would select less than orlop, where "
-                               "--include alone selects matches at any depth, and whole directories");
+                return foreign(
+                        "exclude", p,
+                        "after --include, rsync and aws would select less than orlop, where "
+                        "--include alone selects matches at any depth, and whole directories");
         if (is_everything(p) && cli_has(a, "include")) /* aws's form for "only what is included" */
                 return NULL;
         char **more = realloc(f->exclude, (f->excludes + 1) * sizeof(*more));

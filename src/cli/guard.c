@@ -51,12 +51,14 @@ bool cli__in_folder(const char *prefix, const char *name, struct cli_selection *
         return inside;
 }
 
-int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection *s, const char *remedy)
+int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection *s,
+                            const char *remedy)
 {
         char uri[ORLOP_OBJECT_MAX + 256];
         if (s->any || !s->neighbor[0])
                 return CLI_OK;
-        cli__error("%s: no object or folder has this name, and -r does not take partial names; for names such as \"%s\", %s",
+        cli__error("%s: no object or folder has this name, and -r does not take partial names; for "
+                   "names such as \"%s\", %s",
                    orlop_uri_text(&u->bucket, u->object, uri, sizeof(uri)), s->neighbor, remedy);
         return CLI_NOT_FOUND;
 }
@@ -86,7 +88,8 @@ int cli__is_folder(const struct cli *c, const struct cli_uri *u, bool *ret)
         char prefix[ORLOP_OBJECT_MAX + 2], uri[ORLOP_OBJECT_MAX + 256];
         const char *last = cli__basename(u->object);
         *ret = false;
-        if (!last[0] || strcmp(last, ".") == 0 || strcmp(last, "..") == 0 || strlen(u->object) == ORLOP_OBJECT_MAX)
+        if (!last[0] || strcmp(last, ".") == 0 || strcmp(last, "..") == 0 ||
+            strlen(u->object) == ORLOP_OBJECT_MAX)
                 return CLI_OK;
         snprintf(prefix, sizeof(prefix), "%s/", u->object);
         enum orlop_code code = orlop_list(c->h, &u->bucket, prefix, NULL, 0, note_any, ret, &e);

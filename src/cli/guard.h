@@ -17,7 +17,8 @@ struct cli_selection {
 /* Whether a listed name is the object or is in the folder that the prefix names. Notes the answer in `s`. */
 bool cli__in_folder(const char *prefix, const char *name, struct cli_selection *s);
 /* Fails if the listing had only neighbors. `remedy` tells how to select those. Returns an exit code. */
-int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection *s, const char *remedy);
+int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection *s,
+                            const char *remedy);
 /* Whether a URI without a final "/" names a folder. For a user who may not list it, it does not. Returns an exit code. */
 int cli__is_folder(const struct cli *c, const struct cli_uri *u, bool *ret);
 /* Refuses an empty argument, and reports a local destination that looks like a mistyped URI. Returns an exit code. */

@@ -189,10 +189,13 @@ static struct err *check_numbered(const struct packing *p)
                 const char *twin = json_string_value(json_object_get(seen, buf_cstr(&masked)));
                 if (twin)
                         return err_new(ERR_INVALID,
-                                       "%s and %s would become one sample, because a sample's name ends at the first dot. "
-                                       "Rename separate samples as in cat_7.jpg, and parts of one sample as in clip.frame7.jpg",
+                                       "%s and %s would become one sample, because a sample's name "
+                                       "ends at the first dot. "
+                                       "Rename separate samples as in cat_7.jpg, and parts of one "
+                                       "sample as in clip.frame7.jpg",
                                        twin, m->name);
-                if (json_object_set_new_nocheck(seen, buf_cstr(&masked), json_string_nocheck(m->name)) != 0)
+                if (json_object_set_new_nocheck(seen, buf_cstr(&masked),
+                                                json_string_nocheck(m->name)) != 0)
                         return err_static(ERR_NO_MEMORY);
         }
         return NULL;
@@ -305,17 +308,21 @@ static int check_leftovers(const struct packing *p, unsigned count)
         struct leftovers l = { p, count, BUF_INIT };
         struct orlop_error e;
         char prefix[ORLOP_OBJECT_MAX + 1], uri[ORLOP_OBJECT_MAX + 256];
-        str_copy(prefix, sizeof(prefix), (struct str){ p->to.object, (size_t)(p->number - p->to.object) });
+        str_copy(prefix, sizeof(prefix),
+                 (struct str){ p->to.object, (size_t)(p->number - p->to.object) });
         enum orlop_code code = orlop_list(p->work.cli->h, &p->to.bucket, prefix, NULL,
-                                          strchr(p->suffix, '/') ? ORLOP_LIST_RECURSIVE : 0, note_leftover, &l, &e);
+                                          strchr(p->suffix, '/') ? ORLOP_LIST_RECURSIVE : 0,
+                                          note_leftover, &l, &e);
         AUTO_BUF struct buf uris = l.uris;
         if (code)
-                return cli__fail(&e, "list %s", orlop_uri_text(&p->to.bucket, prefix, uri, sizeof(uri)));
+                return cli__fail(&e, "list %s",
+                                 orlop_uri_text(&p->to.bucket, prefix, uri, sizeof(uri)));
         if (uris.bad)
                 return cli__fail_err(buf_err(&uris));
         if (uris.n == 0)
                 return CLI_OK;
-        cli__error("no shard was written, because readers would take the rest of an earlier, longer series "
+        cli__error("no shard was written, because readers would take the rest of an earlier, "
+                   "longer series "
                    "for part of this one. Choose another name, or delete that rest first:");
         fprintf(stderr, "orlop rm%s\n", buf_cstr(&uris));
         return CLI_FAILED;

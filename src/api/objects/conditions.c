@@ -94,7 +94,9 @@ struct err *api__check_match(struct api_req *r, const struct obj_meta *m)
 {
         if (http_req_header(r->rq, MATCH).p == NULL || names(r, MATCH, m))
                 return NULL;
-        return err_new(ERR_PRECONDITION, STR_FMT " has another ETag than If-Match names: read it again from its start",
+        return err_new(ERR_PRECONDITION,
+                       STR_FMT
+                       " has another ETag than If-Match names: read it again from its start",
                        STR_ARG(r->object));
 }
 
