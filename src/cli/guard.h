@@ -9,12 +9,12 @@
 bool cli__claim(struct cli_work *w, json_t *claims, const char *source, const char *destination);
 /* Whether an object is one of the sources of cp or mv. Their last argument is the destination. */
 bool cli__is_source(const struct cli_args *a, const struct orlop_bucket *b, const char *object);
-/* What a listing for -r has found. All zero at first. */
+/* The names that a listing for -r has found. All zero at first. */
 struct cli_selection {
         bool any;                            /* the object of that name, or one in the folder */
         char neighbor[ORLOP_OBJECT_MAX + 1]; /* the first name that only begins with the prefix */
 };
-/* Whether a listed name is the object or is in the folder that the prefix names. Notes the answer in `s`. */
+/* Whether a listed name is the object or is in the folder that the prefix names. Updates `s`. */
 bool cli__in_folder(const char *prefix, const char *name, struct cli_selection *s);
 /* Fails if the listing had only neighbors. `remedy` tells how to select those. Returns an exit code. */
 int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection *s,

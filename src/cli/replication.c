@@ -156,7 +156,7 @@ static struct err *write_wish(const struct cli_args *a, struct json_w *w)
                 jw_bool(w, "existing", false);
         if (cli_has(a, "bandwidth"))
                 jw_uint(w, "bandwidth", bandwidth);
-        /* It is always sent, because a node that would drop the other options refuses the member. */
+        /* This member is always sent, so that a node that would drop the other options refuses the request. */
         jw_bool(w, "reset", cli_has(a, "reset"));
         if (backlog > 0)
                 jw_uint(w, "max_backlog", backlog);

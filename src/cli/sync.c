@@ -293,7 +293,7 @@ static bool has_same_etag(const struct sync *s, const struct thing *from, const 
         const struct side *files = s->from.local ? &s->from : &s->to,
                           *objects = s->from.local ? &s->to : &s->from;
         const struct thing *t = s->from.local ? to : from;
-        if (t->size < PART_MIN) /* reading it takes no more requests */
+        if (t->size < PART_MIN) /* a GET of the data is one request too */
                 return false;
         AUTO_FREE char *path = place_of(files, t->name),
                        *object = cli__join(objects->at.object, t->object ? t->object : t->name);

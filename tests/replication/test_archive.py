@@ -49,7 +49,7 @@ def test_set_does_not_flatten_rules_from_s3(admin, bucket, replicate):
 @pytest.mark.parametrize("versioned", [False, True])
 def test_only_the_deletes_of_clients_reach_the_cloud(admin, bucket, cloud, replicate, versioned):
     def expire():
-        admin.orlop("job", "start", "lifecycle", f"ais://{bucket}", "--wait", status=None)  # it may be running already
+        admin.orlop("job", "start", "lifecycle", f"ais://{bucket}", "--wait", status=None)  # the job may be running already
         return not s3.list_objects_v2(Bucket=bucket, Prefix="step-")["KeyCount"]
 
     def archived():

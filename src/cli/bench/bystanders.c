@@ -109,7 +109,7 @@ static enum finding find_notifications(const struct bench *b)
         return settings != NULL ? FOUND_NONE : FOUND_UNKNOWN;
 }
 
-/* A script that redirects the output, or runs the command in the background, cannot be asked. */
+/* A script that redirects the output, or runs the command in the background, gets no question. */
 static bool has_person(const struct cli *c)
 {
         return c->tty_out && c->tty_err && !c->json && tcgetpgrp(STDIN_FILENO) == getpgrp();
