@@ -7,6 +7,7 @@ import gzip
 import http.server
 import json
 import random
+import tarfile
 import threading
 import time
 
@@ -222,12 +223,15 @@ def test_codings(site, fetch, admin, bucket):
     assert fetch({"a.txt": [file(b"text", {"ETag": '"2"'})]}) == {"a.txt": b"text"} and coding("a.txt") is None
 
 
-def test_webhooks_get_their_urls_as_given(site, cluster, admin, bucket):
+def test_webhooks_get_their_urls_as_given(site, cluster, admin, bucket, tmp_path):
     site.steps[HOOK] = [status(500)]
     rule = {"QueueArn": "arn:aws:sqs:us-east-1::hook", "Events": ["s3:ObjectCreated:*"]}
     admin.s3().put_bucket_notification_configuration(Bucket=bucket, NotificationConfiguration={"QueueConfigurations": [rule]})
     admin.s3().put_object(Bucket=bucket, Key="o", Body=b"data")
     until("both posts", lambda: site.seen[HOOK] and site.seen[AUDIT])
     until("the failure in a log", lambda: any("status 500" in m.log() for m in cluster.members))
-    shown = admin.orlop("doctor", status=None).stdout + "".join(m.log() for m in cluster.members)
-    assert "Zx9secret" not in shown
+    shown = admin.orlop("doctor", "--bundle", tmp_path / "bundle.tar.gz", status=None).stdout
+    with tarfile.open(tmp_path / "bundle.tar.gz") as bundle:
+        shown += "".join(bundle.extractfile(member).read().decode(errors="replace") for member in bundle if member.isfile())
+    assert "webhook" in shown
+    assert "Zx9secret" not in shown + "".join(m.log() for m in cluster.members)
