@@ -32,6 +32,7 @@
 #include "flow/repair/pass.h"
 #include "flow/repair/purge_schedule.h"
 #include "flow/repair/slices.h"
+#include "flow/replica/access_times.h"
 #include "flow/replica/baseline.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/choice.h"
@@ -75,6 +76,8 @@ struct flow_upkeep {
         int64_t repair_ns;
         struct task lost_chunks;
         int64_t lost_chunks_ns;
+        struct task access_times;
+        struct buf unreported_reads;
         struct task sweep;
         struct slice_sweep {
                 int64_t next_ns, settled_ns;
@@ -179,6 +182,12 @@ static struct err *repair_copies(void *arg)
 }
 
 /* Chunks that must stay are looked at again and again, so the task then rests nine times as long as it has worked. */
+static struct err *share_access_times(void *arg)
+{
+        struct node *n = arg;
+        return flow__share_access_times(n, &n->work->upkeep->unreported_reads);
+}
+
 static struct err *free_lost_chunks(void *arg)
 {
         struct node *n = arg;
@@ -290,6 +299,8 @@ static struct err *start_tasks(struct node *n)
                        purge_tombstones, n));
         TRY(task_start(&u->repair, "copy-repair", TEND_EVERY_NS, repair_copies, n));
         TRY(task_start(&u->lost_chunks, "lost-chunks", LOST_CHUNKS_EVERY_NS, free_lost_chunks, n));
+        if (n->store != NULL)
+                TRY(task_start(&u->access_times, "access-times", NS_PER_SEC, share_access_times, n));
         return task_start(&u->sweep, "slice-sweep", TEND_EVERY_NS, sweep_slices, n);
 }
 
@@ -360,6 +371,8 @@ void flow_release_store(struct node *n)
         task_stop(&w->upkeep->repair);
         task_stop(&w->upkeep->lost_chunks);
         task_stop(&w->upkeep->sweep);
+        task_stop(&w->upkeep->access_times);
+        buf_fini(&w->upkeep->unreported_reads);
         flow__bucket_changes_stop(w->upkeep->buckets);
         flow__heat_stop(n);
         flow__target_cache_stop(n);

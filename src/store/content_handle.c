@@ -201,7 +201,10 @@ struct str content_mem(const struct content *c)
 
 void content_touch(struct content *c)
 {
-        atomic_store_explicit(&c->atime_ns, date_latest_ns(), memory_order_relaxed);
+        int64_t now = date_latest_ns(), before = atomic_load_explicit(&c->atime_ns, memory_order_relaxed);
+        atomic_store_explicit(&c->atime_ns, now, memory_order_relaxed);
+        if (UNLIKELY(now - c->record.atime_ns >= ATIME_LAG_NS))
+                content__queue_read(c, before, now);
 }
 
 static bool expired(const struct content *c)

@@ -204,6 +204,9 @@ struct store {
         uint64_t *evicting;     /* store_bucket_evicts(), sorted; under drop_lock */
         _Atomic unsigned nevicting;
         _Atomic int64_t unrecorded_reads_ns[1021]; /* atime.c; buckets that share an entry only evict later */
+        struct mutex reads_lock; /* RANK_LEAF: guards the next two members, which belong to atime.c */
+        struct buf reads;
+        uint64_t reads_lost;
         struct name_changes {
                 struct mutex lock; /* RANK_LEAF */
                 struct list list;  /* struct name_change of names.h */

@@ -229,6 +229,7 @@ struct err *store_open(const struct store_options *o, struct store **ret)
         mutex_init(&s->lock, "store", RANK_STORE);
         mutex_init(&s->move_lock, "store moves", RANK_STORE_MPATH);
         mutex_init(&s->repairs_lock, "space for repairs", RANK_LEAF);
+        mutex_init(&s->reads_lock, "access times", RANK_LEAF);
         mutex_init(&s->drop_lock, "dropped buckets", RANK_LEAF);
         for (size_t i = 0; i < ARRAY_LEN(s->name_changes); i++) {
                 mutex_init(&s->name_changes[i].lock, "changed names", RANK_LEAF);
@@ -315,6 +316,8 @@ void store_close(struct store *s)
         free(s->refetching);
         free(s->evicting);
         mutex_fini(&s->repairs_lock);
+        mutex_fini(&s->reads_lock);
+        buf_fini(&s->reads);
         mutex_fini(&s->drop_lock);
         for (size_t i = 0; i < ARRAY_LEN(s->name_changes); i++)
                 mutex_fini(&s->name_changes[i].lock);

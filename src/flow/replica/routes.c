@@ -2,6 +2,7 @@
  *
  * Routes of the class PEER call no other target. "prefetch", "copy" and "offer" do, and never call each
  * other in a circle: an offer leads to the other two, which only read. Only a rebalance calls "repair". */
+#include "flow/replica/access_times.h"
 #include "flow/replica/routes.h"
 
 #include "flow/own/ask.h"
@@ -313,6 +314,10 @@ const struct rpc_route flow__replica_routes[] = {
           .handle = flow__baseline_serve },
         { RPC_ROUTE(flow__check_spec), .cls = POOL_PEER, .handle = do_check },
         { RPC_ROUTE(flow__last_read_spec), .cls = POOL_PEER, .handle = flow__last_read_serve },
+        { .method = "PUT",
+          .path = ACCESS_TIMES_PATH,
+          .cls = POOL_PEER,
+          .handle = flow__access_times_serve },
         { RPC_ROUTE(flow__update_spec), .cls = POOL_PEER, .handle = do_update },
         { RPC_ROUTE(flow__placeholder_spec), .cls = POOL_PEER, .handle = do_placeholder },
         { RPC_ROUTE(flow__prefetch_spec), .cls = POOL_BACKEND, .handle = do_prefetch },

@@ -541,7 +541,7 @@ WRAPPED(struct err *, task_start,
 {
         static const char *const periodic[] = { "expiry",      "tombstones",   "copy-repair",
                                                 "slice-sweep", "upload-sweep", "space-grants",
-                                                "lost-chunks", "bucket-changes" };
+                                                "lost-chunks", "bucket-changes", "access-times" };
         for (size_t i = 0; i < ARRAY_LEN(periodic); i++)
                 if (strcmp(name, periodic[i]) == 0)
                         return NULL;
