@@ -190,6 +190,7 @@ static const struct cli_option job_start_options[] = {
         { 0, "node", "ID", "the only target of resilver, scrub, cleanup-store or load-lom-cache", CLI_NOTHING },
         OPT_WAIT,
         { 0, "prefix", "TEXT", "only names with this prefix (for rebalance, rechunk and prefetch-listrange)", CLI_NOTHING },
+        { 0, "erase", NULL, "for cleanup-store: also remove the data of deleted objects from the journals and databases", CLI_NOTHING },
         { 0, "lost-disks", NULL, "for cleanup-store: also delete the chunks whose metadata was on a detached disk", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0 },

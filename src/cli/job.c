@@ -5,6 +5,7 @@
 #include "os/clock.h"
 
 #define FLAG_LOST_DISKS 65536u /* of cleanup-store */
+#define FLAG_ERASE 131072u     /* of cleanup-store */
 #define STOP_WAIT_MS 10000u
 
 int cli__job_started(struct cli *c, const struct cli_args *a, const char *what, const char *id)
@@ -41,8 +42,9 @@ static int args_message(const struct cli_args *a, const char *id, const char *ki
                 jw_cstr(&w, "DaemonID", cli_opt(a, "node"));
         if (cli_has(a, "force"))
                 jw_bool(&w, "Force", true);
-        if (cli_has(a, "lost-disks"))
-                jw_int(&w, "flags", FLAG_LOST_DISKS);
+        unsigned flags = (cli_has(a, "lost-disks") ? FLAG_LOST_DISKS : 0) | (cli_has(a, "erase") ? FLAG_ERASE : 0);
+        if (flags != 0)
+                jw_int(&w, "flags", flags);
         if (bucket) {
                 int code = cli__uri_bucket(bucket, &u);
                 if (code)
@@ -97,6 +99,8 @@ static struct err *check_limits(const struct cli_args *a)
         };
         if (cli_has(a, "lost-disks") && !is_kind(a, "cleanup-store") && !is_kind(a, "cleanup"))
                 return err_new(ERR_INVALID, "--lost-disks applies only to cleanup-store");
+        if (cli_has(a, "erase") && !is_kind(a, "cleanup-store") && !is_kind(a, "cleanup"))
+                return err_new(ERR_INVALID, "--erase applies only to cleanup-store");
         for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
                 if (limits[i].ignored && destroys)
                         return err_new(ERR_INVALID, "%s was not started: it covers all %s, and %s cannot limit it", a->pos[0],

@@ -230,6 +230,8 @@ static void handle(void *port, struct http_req *rq, struct http_resp *rs)
         if (e != NULL) {
                 refuse(port, rq, rs, e->code, err_text(e, why, sizeof(why)));
                 log_debug("request %llu: %s", (unsigned long long)rq->id, why);
+        } else {
+                gateway__drop_if_gone(r);
         }
         rs->user = r;
 }

@@ -10,5 +10,7 @@ MUST_CHECK struct err *gateway__read(struct gateway_req *r);
 MUST_CHECK struct err *gateway__count_cached(struct gateway_req *r);
 /* A reader of the gateway's cache, without its `fetch`. It borrows the extent. */
 struct host_reader gateway__reader_of(struct forwarder *g, const struct gateway_extent *x);
+/* After a response that may say that the request's object is gone: deletes its cached files. */
+void gateway__drop_if_gone(struct gateway_req *r);
 
 #endif

@@ -47,6 +47,8 @@ static void read_query(struct str query, struct gateway_subject *s)
 {
         for (struct str key, value; http_query_next(&query, &key, &value);) {
                 s->needs_owner |= is_for_owner(key);
+                s->is_about_part |= is_for_owner(key) && !str_eq(key, STR("versionId")) &&
+                                    !str_eq(key, STR("latest-ver"));
                 if (str_eq(key, STR("provider")) || str_eq(key, STR("namespace")))
                         s->bucket += add_hash(0, value);
                 else if (str_eq(key, STR("versionId")))

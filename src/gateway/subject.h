@@ -17,6 +17,7 @@ struct gateway_subject {
         uint64_t version;  /* the same, but with the version ID if the request has one */
         uint64_t part;     /* the number of an upload's part, or 0 */
         bool needs_owner;  /* no other holder serves this kind of read */
+        bool is_about_part; /* of the object, such as a member, its tags or an upload */
         struct str target; /* the ID of the target that a batch names */
 };
 

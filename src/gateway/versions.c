@@ -102,7 +102,7 @@ bool gateway__version_find(struct gateway_versions *v, uint64_t name, struct kno
         struct shard *shard = shard_of(v, name);
         LOCK_SCOPE(&shard->lock);
         *ret = *slot_locked(shard, name);
-        return name != 0 && ret->name == name;
+        return name != 0 && ret->name == name && ret->size > 0;
 }
 
 void gateway__version_note(struct gateway_versions *v, const struct known_version *x)

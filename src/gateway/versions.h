@@ -23,7 +23,7 @@ MUST_CHECK struct err *gateway__versions_start(struct gateway_versions *v, const
 void gateway__versions_free(struct gateway_versions *v);
 /* False: the name is unknown. */
 bool gateway__version_find(struct gateway_versions *v, uint64_t name, struct known_version *ret);
-/* In a full table, it replaces another name. */
+/* In a full table, it replaces another name. The size 0 makes the name unknown. */
 void gateway__version_note(struct gateway_versions *v, const struct known_version *x);
 
 #endif

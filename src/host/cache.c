@@ -238,6 +238,12 @@ void host_hold_begin(struct host_hold *h, struct host_cache *c, struct host_key 
 }
 
 /* A piece that stayed in memory would never be fetched again, and so never reach a disk. */
+bool host_cache_drop(struct host_cache *c, struct host_key key, uint64_t size)
+{
+        const uint64_t largest = UINT64_C(64) << 40; /* the size may come from a damaged file */
+        return host__disks_drop(c->disks, key, MIN(size, largest));
+}
+
 void host_cache_expect(struct host_cache *c, struct host_key key, uint64_t from, uint64_t to)
 {
         if (to - from > host__disks_limit(c->disks))

@@ -1,7 +1,7 @@
 /* host/cache.h: a cache of remote object data, in memory and on disks (docs/design/reads.md).
  *
  * It knows only keys, byte ranges and a function that fetches. It fetches and retains exactly the
- * bytes that are read. Nothing is ever invalidated: the caller knows which version is current, and
+ * bytes that are read. Nothing has to be invalidated: the caller knows which version is current, and
  * who may read it. No failure of a disk reaches the caller. Threads: workers, unless noted. */
 #ifndef ORLOP_HOST_CACHE_H
 #define ORLOP_HOST_CACHE_H
@@ -58,6 +58,8 @@ bool host_cache_missing(struct host_cache *c, struct host_key key, uint64_t size
 
 /* Has the next read of [from, to) store it on a disk, whatever the eviction policy thinks of it. */
 void host_cache_expect(struct host_cache *c, struct host_key key, uint64_t from, uint64_t to);
+/* Deletes the files of a version in the background. False: a disk cannot do that now. */
+bool host_cache_drop(struct host_cache *c, struct host_key key, uint64_t size);
 /* Whether a value of Cache-Control forbids storing the data (RFC 9111 5.2). Pure. */
 bool host_is_no_store(struct str cache_control);
 

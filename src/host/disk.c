@@ -63,6 +63,7 @@ struct host_disk {
         struct pool_task scan;
         atomic_bool closing;
         struct host_hits *hits;
+        struct host_holds *holds;
         atomic_uint hung_reads, prefetches;
 
         struct mutex lock;    /* guards the members below; a hit reads the atomic ones without it */
@@ -470,6 +471,35 @@ void host__disk_prefetch(struct host_disk *d, const struct host_span *s, bool wi
                 end_prefetch(j);
 }
 
+/* A response in progress keeps the segments on which it relies. */
+static void run_drop(struct pool_task *t)
+{
+        struct job *j = CONTAINER_OF(t, struct job, task);
+        struct host_disk *d = j->disk;
+        for (uint64_t i = 0; i * HOST_SEGMENT < j->span.object_size && !d->closing; i++) {
+                const struct host_key key = { j->span.key.high, j->span.key.low + i };
+                if (!may_have(d, key) || host__is_held(d->holds, key, 0, HOST_SEGMENT))
+                        continue;
+                report(d, remove_file(d, key));
+                LOCK_SCOPE(&d->lock);
+                host__index_forget(current_index_locked(d), key);
+        }
+        end_prefetch(j);
+}
+
+bool host__disk_drop(struct host_disk *d, struct host_key key, uint64_t size)
+{
+        const struct host_span all = { .key = key, .object_size = size };
+        struct job *j = is_usable(d) ? job_new(d, &all, NULL, NULL, run_drop) : NULL;
+        if (j == NULL)
+                return false;
+        d->prefetches++; /* so that a stop waits for it */
+        bool is_taken = pool_submit(d->pool, WRITES, &j->task);
+        if (!is_taken)
+                end_prefetch(j);
+        return is_taken;
+}
+
 /* ---- writing ---- */
 
 static struct err *create_file(const char *path, int *ret_fd)
@@ -744,6 +774,7 @@ struct err *host__disk_new(const struct host_disk_options *o, struct host_disk *
                 return err_static(ERR_NO_MEMORY);
         d->lock_fd = -1;
         d->backlog_max = MIN(o->backlog, BACKLOG_MAX);
+        d->holds = o->holds;
         d->measured = o->measured;
         d->arg = o->arg;
         d->scan.run = run_scan;

@@ -74,6 +74,8 @@ struct host_piece *host__disk_read(struct host_disk *d, struct host_memory *m, s
                                    const unsigned char *secret, struct host_splice *to);
 /* See host_cache_prefetch(). It does nothing if the disk lacks the segment. */
 void host__disk_prefetch(struct host_disk *d, const struct host_span *s, bool with_data);
+/* See host_cache_drop(). */
+bool host__disk_drop(struct host_disk *d, struct host_key key, uint64_t size);
 /* Writes a piece in the background. It may wait for earlier writes. False: it was not admitted. */
 bool host__disk_write(struct host_disk *d, struct host_piece *p, const unsigned char *secret);
 /* Adds the numbers of this moment. */

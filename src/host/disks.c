@@ -114,6 +114,14 @@ void host__disks_prefetch(struct host_disks *all, const struct host_span *s, boo
                 host__disk_prefetch(all->disk[i], s, with_data);
 }
 
+bool host__disks_drop(struct host_disks *all, struct host_key key, uint64_t size)
+{
+        bool is_taken = true;
+        for (unsigned i = 0; i < all->n; i++)
+                is_taken &= host__disk_drop(all->disk[i], key, size);
+        return is_taken;
+}
+
 void host__disks_expect(struct host_disks *all, struct host_key segment)
 {
         for (unsigned i = 0; i < all->n; i++)

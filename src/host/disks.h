@@ -19,6 +19,8 @@ struct host_disk *host__disks_find(struct host_disks *all, const struct host_spa
 struct host_disk *host__disks_choose(struct host_disks *all, const struct host_span *s);
 /* See host_cache_prefetch(). */
 void host__disks_prefetch(struct host_disks *all, const struct host_span *s, bool with_data);
+/* See host_cache_drop(). */
+bool host__disks_drop(struct host_disks *all, struct host_key key, uint64_t size);
 /* host__index_expect() for each disk. */
 void host__disks_expect(struct host_disks *all, struct host_key segment);
 /* The bytes that all disks together may use now. Any thread. */

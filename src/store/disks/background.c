@@ -42,6 +42,8 @@ struct lane {
         unsigned nmends;
         bool trash, drop;
         bool full; /* somebody may wait for the room that trash takes */
+        atomic_bool erasing; /* erase.c compacts the database, so the slow task does not */
+        _Atomic uint64_t asked, quick_done, slow_done; /* see store__work_ticket() */
         /* the quick task's alone */
         struct list discarding;
         uint64_t commits; /* when the records were tended last */
@@ -115,6 +117,26 @@ void background_drop_kick(struct background *b)
                 l->drop = true;
                 task_wake(&l->slow);
         }
+}
+
+bool store__set_erasing(struct mountpath *mp, bool erasing)
+{
+        return atomic_exchange(&lane_of(mp)->erasing, erasing);
+}
+
+uint64_t store__work_ticket(struct mountpath *mp)
+{
+        struct lane *l = lane_of(mp);
+        uint64_t ticket = ++l->asked;
+        task_wake(&l->quick);
+        task_wake(&l->slow);
+        return ticket;
+}
+
+bool store__work_is_done(struct mountpath *mp, uint64_t ticket)
+{
+        struct lane *l = lane_of(mp);
+        return l->quick_done >= ticket && l->slow_done >= ticket;
 }
 
 static bool is_told_locked(const struct lane *lane, const struct obj_key *key)
@@ -245,7 +267,7 @@ static struct err *empty_trash(struct lane *l, struct mountpath *mp)
 /* Returns whether there is more to do. */
 static bool reclaim(struct lane *l, struct mountpath *mp)
 {
-        if (!mountpath_enter(mp))
+        if (l->erasing || !mountpath_enter(mp))
                 return false;
         bool more = reclaim_step(&l->reclaim, mp, l->store->background->work->space(l->store));
         atomic_fetch_add(&mp->reclaim_rests, !more);
@@ -296,10 +318,13 @@ static struct err *quick_step(void *arg)
 {
         struct lane *l = arg;
         _Atomic int64_t *since = &l->store->mp[l->index]->tend_ns;
+        uint64_t asked = l->asked;
         atomic_store(since, clock_mono_ns());
         progress_track(since);
         if (run_queued(l, clock_mono_ns() + TICK_NS))
                 store__trash_kick(l->store);
+        if (list_empty(&l->discarding))
+                l->quick_done = asked;
         if (clock_mono_ns() >= l->tick_ns) {
                 l->tick_ns = clock_mono_ns() + TICK_NS;
                 tick(l, ++l->ticks);
@@ -337,6 +362,7 @@ static struct err *slow_step(void *arg)
         struct lane *l = arg;
         struct mountpath *mp = l->store->mp[l->index];
         struct err *e = NULL;
+        uint64_t asked = l->asked;
         mutex_lock(&l->lock);
         bool drop = l->drop, full = l->full;
         l->trash_left |= l->trash;
@@ -356,6 +382,7 @@ static struct err *slow_step(void *arg)
                 }
                 l->trash_ns = clock_mono_ns() + pause;
         }
+        l->slow_done = asked;
         task_wake_at(&l->slow, l->trash_ns);
         return e;
 }

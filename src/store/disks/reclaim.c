@@ -39,11 +39,16 @@ static uint64_t free_bytes(struct mountpath *mp)
         return fs.avail;
 }
 
-/* A compaction that runs out of space stops the database. Returns false if it might. */
-static bool compact(struct mountpath *mp, enum records_family f, uint64_t dead)
+/* A compaction that runs out of space stops the database. */
+bool reclaim_may_compact(struct mountpath *mp, enum records_family f, uint64_t dead)
 {
         uint64_t tables = records_space(mp->records, f).tables;
-        if (MIN(tables - MIN(tables, dead), COMPACTION_BYTES) >= free_bytes(mp))
+        return MIN(tables - MIN(tables, dead), COMPACTION_BYTES) < free_bytes(mp);
+}
+
+static bool compact(struct mountpath *mp, enum records_family f, uint64_t dead)
+{
+        if (!reclaim_may_compact(mp, f, dead))
                 return false;
         records_compact(mp->records, f, STR_NONE, STR_NONE);
         return true;
@@ -95,6 +100,16 @@ static void close_gaps(struct reclaim *r, struct mountpath *mp)
                 r->gap_due_ns = now + backoff_rest(now - began, 49, GAP_REST_MAX_NS);
 }
 
+uint64_t reclaim_rewrite(struct mountpath *mp)
+{
+        struct records_space small = records_space(mp->records, RECORDS_SMALL);
+        uint64_t spare = free_bytes(mp);
+        spare -= MIN(spare, MIN(small.tables, COMPACTION_BYTES) + records_unflushed(mp->records));
+        /* Each step also rewrites all keys. Under a quota, the free space is less than it seems. */
+        uint64_t wanted = atomic_load(&mp->starved) ? 0 : MIN(spare / 3, MAX(STEP_BYTES, 8 * small.tables));
+        return records_rewrite(mp->records, wanted, small.blobs - small.garbage < spare ? UINT64_MAX : spare);
+}
+
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state)
 {
         bool starved = atomic_load(&mp->starved);
@@ -111,12 +126,7 @@ bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state stat
                 r->to_rewrite = 0;
         if (r->to_rewrite == 0)
                 return false;
-        uint64_t spare = free_bytes(mp);
-        spare -= MIN(spare, MIN(small.tables, COMPACTION_BYTES) + records_unflushed(mp->records));
-        /* Each step also rewrites all keys. Under a quota, the free space is less than it seems. */
-        uint64_t wanted = starved ? 0 : MIN(spare / 3, MAX(STEP_BYTES, 8 * small.tables));
-        uint64_t done = records_rewrite(mp->records, wanted,
-                                        small.blobs - small.garbage < spare ? UINT64_MAX : spare);
+        uint64_t done = reclaim_rewrite(mp);
         r->to_rewrite -= MIN(r->to_rewrite, done);
         return done > 0 && r->to_rewrite > 0;
 }

@@ -16,6 +16,12 @@ void store__discard_waited(struct store *s, struct list *waited);
 void store__close_later(struct content *c);
 /* Asks for a cleaning of trash soon. */
 void store__trash_kick(struct store *s);
+/* Wakes a disk's background tasks, and returns a ticket for the work that they have now. */
+uint64_t store__work_ticket(struct mountpath *mp);
+/* Whether that work has ended: deleted files are in the trash, and dropped buckets are removed. */
+bool store__work_is_done(struct mountpath *mp, uint64_t ticket);
+/* While this is set, the background starts no step of reclaim.h. Returns the previous value. */
+bool store__set_erasing(struct mountpath *mp, bool erasing);
 
 /* What an earlier run left unfinished on a mountpath that was opened, once for each opening. It reads every folder of
  * contents, which takes long on a cold disk: the background calls it while the mountpath serves. cleanup.c */

@@ -129,7 +129,7 @@ void journal_file_name(unsigned index, char name[static 32])
 
 static bool is_free(const struct journal *j, const struct journal_file *f)
 {
-        return f != j->current && f->last <= j->place.flushed;
+        return f != j->current && !f->retired && f->last <= j->place.flushed;
 }
 
 static struct journal_file *oldest_free(struct journal *j)
@@ -167,6 +167,12 @@ static struct err *make_file(struct journal *j, struct journal_file **ret)
         return NULL;
 }
 
+static void close_fd(int *fd)
+{
+        cleanup_fd(fd);
+        *fd = -1;
+}
+
 /* The file that is written to; around the page cache if that is possible. */
 static struct err *open_file(struct journal *j, const struct journal_file *f)
 {
@@ -174,8 +180,8 @@ static struct err *open_file(struct journal *j, const struct journal_file *f)
         struct err *e;
 
         journal_file_name(f->index, name);
-        cleanup_fd(&j->fd);
-        cleanup_fd(&j->direct);
+        close_fd(&j->fd);
+        close_fd(&j->direct);
         TRY(file_open(j->dirfd, name, O_RDWR, 0, &j->fd));
         if (j->no_direct)
                 return NULL;
@@ -214,7 +220,7 @@ static struct err *write_bytes(struct journal *j, const char *p, size_t n, bool 
                         return e;
                 err_free(e); /* opened, but not done */
                 j->no_direct = true;
-                cleanup_fd(&j->direct);
+                close_fd(&j->direct);
         }
         return file_pwrite_full(j->fd, p, n, (int64_t)j->at);
 }
@@ -315,6 +321,44 @@ uint64_t journal_last(const struct journal *j)
 void journal_flushed(struct journal *j, uint64_t number)
 {
         j->place.flushed = MAX(j->place.flushed, number);
+}
+
+struct err *journal_retire(struct journal *j)
+{
+        TRY(journal_sync(j));
+        j->current = NULL;
+        close_fd(&j->fd);
+        close_fd(&j->direct);
+        for (unsigned i = 0; i < j->nfiles; i++)
+                j->file[i].retired = true;
+        return NULL;
+}
+
+bool journal_needs_retired(const struct journal *j)
+{
+        for (unsigned i = 0; i < j->nfiles; i++)
+                if (j->file[i].retired && j->file[i].last > j->place.flushed)
+                        return true;
+        return false;
+}
+
+struct err *journal_delete_retired(struct journal *j)
+{
+        struct err *e = journal_needs_retired(j) ? err_new(ERR_BUSY, "the journal is not flushed") : NULL;
+        unsigned kept = 0;
+        char name[32];
+
+        for (unsigned i = 0; i < j->nfiles; i++) {
+                journal_file_name(j->file[i].index, name);
+                if (e == NULL && j->file[i].retired && (e = file_unlink(j->dirfd, name)) == NULL)
+                        continue;
+                if (j->current == &j->file[i])
+                        j->current = &j->file[kept];
+                j->file[i].retired = false;
+                j->file[kept++] = j->file[i];
+        }
+        j->nfiles = kept;
+        return e != NULL ? e : file_sync(j->dirfd);
 }
 
 void journal_bound(struct journal *j, size_t bytes)

@@ -103,6 +103,12 @@ bool journal_is_broken(const struct journal *j);
 uint64_t journal_last(const struct journal *j);
 /* The database holds all records up to this number, on stable storage: files are free again. */
 void journal_flushed(struct journal *j, uint64_t number);
+/* Syncs the journal and stops using its present files. journal_delete_retired() must follow. */
+MUST_CHECK struct err *journal_retire(struct journal *j);
+/* Whether a retired file has a record that the database does not hold yet. */
+bool journal_needs_retired(const struct journal *j);
+/* Deletes the retired files. BUSY: one is still needed. After an error, the remaining files are used again. */
+MUST_CHECK struct err *journal_delete_retired(struct journal *j);
 /* Takes another file so early that about so many bytes wait for the database at most. */
 void journal_bound(struct journal *j, size_t bytes);
 /* How many files hold records that the database does not. */

@@ -341,6 +341,24 @@ uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most)
         return 0;
 }
 
+struct err *records_replace_journal(struct records *r)
+{
+        return records_sync(r);
+}
+
+struct err *records_ages(struct records *r, struct records_ages *ret)
+{
+        (void)r;
+        *ret = (struct records_ages){ UINT64_MAX, UINT64_MAX, 0 };
+        return NULL;
+}
+
+struct err *records_compact_all(struct records *r, enum records_family f)
+{
+        records_compact(r, f, STR_NONE, STR_NONE);
+        return NULL;
+}
+
 void records_stop_compacting(struct records *r)
 {
         (void)r;

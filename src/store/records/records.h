@@ -157,6 +157,17 @@ uint64_t records_unflushed(struct records *r);
 /* Replaces the oldest blob files by files without garbage, and returns their former size. That is up to `wanted` bytes, or
  * up to `most` for a single file. Slow; background only. */
 uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most);
+/* Flushes everything, and deletes the journal files that exist now. One thread at a time. */
+MUST_CHECK struct err *records_replace_journal(struct records *r);
+/* The numbers in the names of a database's files. A newer file has a higher number. */
+struct records_ages {
+        uint64_t oldest_table, oldest_blob; /* UINT64_MAX: there is none */
+        uint64_t newest;
+};
+/* Reads them from the directory, so a replaced file counts until it is deleted. */
+MUST_CHECK struct err *records_ages(struct records *r, struct records_ages *ret);
+/* Rewrites all tables of a family without the deleted keys. Slow; background only. */
+MUST_CHECK struct err *records_compact_all(struct records *r, enum records_family f);
 /* Before a close: makes running and later calls of records_compact() and records_rewrite() return early. */
 void records_stop_compacting(struct records *r);
 /* To be called every few seconds by one thread: seals the journal, and creates and drops resident records. */

@@ -1083,6 +1083,31 @@ static uint64_t property(struct records *r, enum records_family f, const char *n
         return rocksdb_property_int_cf(r->db, r->cf[f], name, &n) ? 0 : n;
 }
 
+struct err *records_compact_all(struct records *r, enum records_family f)
+{
+        uint64_t errors = property(r, f, "rocksdb.background-errors");
+        rocksdb_compactoptions_t *o = rocksdb_compactoptions_create();
+        rocksdb_compactoptions_set_bottommost_level_compaction(o, FORCE_OPTIMIZED);
+        rocksdb_compact_range_cf_opt(r->db, r->cf[f], o, NULL, 0, NULL, 0);
+        rocksdb_compactoptions_destroy(o);
+        forget_ranges(r, f);
+        if (property(r, f, "rocksdb.background-errors") > errors)
+                return err_new(ERR_IO, "metadata database of %s: a compaction has failed", r->dir);
+        return NULL;
+}
+
+struct err *records_replace_journal(struct records *r)
+{
+        LOCK_SCOPE(&r->write_lock);
+        TRY(journal_retire(r->journal));
+        for (bool tried = false; journal_needs_retired(r->journal) && !r->stop && !(tried && r->flush_error); tried = true) {
+                r->want_flush = true;
+                cond_signal(&r->wake);
+                cond_wait(&r->room, &r->write_lock);
+        }
+        return err_wrap(journal_delete_retired(r->journal), "replace the journal of %s", r->dir);
+}
+
 struct records_space records_space(struct records *r, enum records_family f)
 {
         return (struct records_space){ .tables = property(r, f, "rocksdb.live-sst-files-size"),

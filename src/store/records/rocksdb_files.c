@@ -86,3 +86,24 @@ struct err *records_check_files(struct records *r)
         }
         return NULL;
 }
+
+static struct err *note_age(void *arg, const char *name, unsigned char type)
+{
+        struct records_ages *ages = arg;
+        uint64_t number = strtoull(name, NULL, 10);
+        (void)type;
+        if (str_ends(str_of(name), STR(".sst")))
+                ages->oldest_table = MIN(ages->oldest_table, number);
+        else if (str_ends(str_of(name), STR(".blob")))
+                ages->oldest_blob = MIN(ages->oldest_blob, number);
+        else
+                return NULL;
+        ages->newest = MAX(ages->newest, number);
+        return NULL;
+}
+
+struct err *records_ages(struct records *r, struct records_ages *ret)
+{
+        *ret = (struct records_ages){ UINT64_MAX, UINT64_MAX, 0 };
+        return file_each(AT_FDCWD, r->dir, note_age, ret);
+}

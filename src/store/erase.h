@@ -1,0 +1,12 @@
+/* store/erase.h: removes the data of deleted objects from the files of this node's disks
+ * (docs/design/store.md#erasing). Threads: one worker; it takes as long as rewriting the databases. */
+#ifndef ORLOP_STORE_ERASE_H
+#define ORLOP_STORE_ERASE_H
+
+#include "store/store.h"
+
+/* Covers what was deleted before the call. It erases every disk that it can, and fails if an
+ * attached disk is left, or if `go_on` returns false. BUSY: another erase is running. */
+MUST_CHECK struct err *store_erase(struct store *s, bool (*go_on)(void *arg), void *arg);
+
+#endif
