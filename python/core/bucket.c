@@ -271,10 +271,11 @@ static PyObject *bucket_fetch(PyObject *self, PyObject *args)
         struct orlop_call c = { .method = "GET" };
         struct orlop_error e;
         enum orlop_code code;
-        if (!PyArg_ParseTuple(args, "ss|zz:fetch", &c.path, &c.query, &c.header[0], &c.json))
+        const char *method = NULL;
+        if (!PyArg_ParseTuple(args, "ss|zzs:fetch", &c.path, &c.query, &c.header[0], &c.json, &method))
                 return NULL;
-        if (c.json)
-                c.method = "POST";
+        if (method || c.json)
+                c.method = method ? method : "POST";
         struct target t = { .grown = PyByteArray_FromStringAndSize(NULL, 0) };
         if (!t.grown)
                 return NULL;
@@ -286,7 +287,7 @@ static PyObject *bucket_fetch(PyObject *self, PyObject *args)
         return t.grown;
 }
 
-/* get_many(names, missing_ok=False, etl=None, etl_args=None) -> list of samples */
+/* get_many(names, missing_ok=False, etl=None, etl_args=None[, root]) -> list of samples */
 static PyObject *bucket_get_many(PyObject *self, PyObject *args)
 {
         struct core_bucket *b = (struct core_bucket *)self;
@@ -295,10 +296,10 @@ static PyObject *bucket_get_many(PyObject *self, PyObject *args)
         struct orlop_error e;
         enum orlop_code code;
         PyObject *names, *list = NULL;
-        const char *etl = NULL, *etl_args = NULL;
+        const char *etl = NULL, *etl_args = NULL, *root = NULL;
         int missing_ok = 0;
-        if (!PyArg_ParseTuple(args, "O|pzz:get_many", &names, &missing_ok, &etl, &etl_args) ||
-            !core__items_init(&items, names))
+        if (!PyArg_ParseTuple(args, "O|pzzy:get_many", &names, &missing_ok, &etl, &etl_args, &root) ||
+            !core__items_init(&items, names, root))
                 return NULL;
         if (items.n == 0) {
                 list = PyList_New(0);

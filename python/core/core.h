@@ -48,8 +48,9 @@ struct core_items {
         struct orlop_item *items;
         size_t n;
 };
-/* A name, or a (name, member) pair, each. False: an exception is set. */
-bool core__items_init(struct core_items *x, PyObject *names);
+/* Each is a name, (name, member) or (name, offset, length). `root` may be null, or is put before each name in the
+ * requests; samples keep the given names. False: an exception is set. */
+bool core__items_init(struct core_items *x, PyObject *names, const char *root);
 /* Frees what it holds. */
 void core__items_fini(struct core_items *x);
 

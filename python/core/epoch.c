@@ -127,19 +127,19 @@ PyObject *core__epoch(PyObject *bucket, PyObject *args, PyObject *keywords)
         static char *words[] = { "names", "seed",  "epoch", "rank",       "world",
                                  "start", "batch", "ahead", "missing_ok", "patience",
                                  "skip",  "block", "etl",   "etl_args",   "shuffle",
-                                 "ahead_bytes", "positions", NULL };
+                                 "ahead_bytes", "positions", "root", NULL };
         struct core_bucket *b = (struct core_bucket *)bucket;
         struct orlop_epoch_options o = { .world = 1 };
         unsigned long long seed = 0, number = 0;
         Py_ssize_t start = 0, skip = 0, ahead_bytes = 0;
         int missing_ok = 0, shuffle = 1;
-        const char *etl = NULL, *etl_args = NULL;
+        const char *etl = NULL, *etl_args = NULL, *root = NULL;
         PyObject *names, *positions = NULL, *given_patience = Py_None;
         struct orlop_error e;
-        if (!PyArg_ParseTupleAndKeywords(args, keywords, "O|KKIInIIpOnIzzpnS:epoch", words, &names,
+        if (!PyArg_ParseTupleAndKeywords(args, keywords, "O|KKIInIIpOnIzzpnSy:epoch", words, &names,
                                          &seed, &number, &o.rank, &o.world, &start, &o.batch,
                                          &o.ahead, &missing_ok, &given_patience, &skip, &o.block,
-                                         &etl, &etl_args, &shuffle, &ahead_bytes, &positions))
+                                         &etl, &etl_args, &shuffle, &ahead_bytes, &positions, &root))
                 return NULL;
         bool is_given = given_patience != Py_None;
         double patience = is_given ? PyFloat_AsDouble(given_patience) : 1;
@@ -155,7 +155,7 @@ PyObject *core__epoch(PyObject *bucket, PyObject *args, PyObject *keywords)
         if (!x)
                 return NULL;
         *x = (struct epoch){ .ob_base = x->ob_base, .before = (size_t)start };
-        if (!core__items_init(&x->items, names)) {
+        if (!core__items_init(&x->items, names, root)) {
                 Py_DECREF(x);
                 return NULL;
         }

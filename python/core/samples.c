@@ -187,9 +187,36 @@ static const char *text_of(struct core_items *x, PyObject *o, size_t most)
         return p;
 }
 
+static bool fill_range(struct core_items *x, struct orlop_item *item, PyObject *range)
+{
+        PyObject *name;
+        long long offset, length;
+        if (!PyArg_ParseTuple(range, "OLL;a range is an object, an offset and a length", &name, &offset, &length))
+                return false;
+        if (offset < 0 || length <= 0) {
+                PyErr_SetString(PyExc_ValueError, "a range requires offset >= 0 and length > 0");
+                return false;
+        }
+        *item = (struct orlop_item){ .object = text_of(x, name, ORLOP_OBJECT_MAX), .offset = offset, .length = length };
+        return item->object != NULL;
+}
+
+static bool add_root(struct core_items *x, struct orlop_item *item, const char *root)
+{
+        PyObject *whole = PyBytes_FromFormat("%s%s", root, item->object);
+        if (whole && !x->kept)
+                x->kept = PyList_New(0);
+        bool is_kept = whole && x->kept && PyList_Append(x->kept, whole) == 0;
+        item->object = is_kept ? text_of(x, whole, ORLOP_OBJECT_MAX) : NULL;
+        Py_XDECREF(whole);
+        return item->object != NULL;
+}
+
 static bool fill(struct core_items *x, struct orlop_item *item, PyObject *name)
 {
         PyObject *member = NULL;
+        if (PyTuple_Check(name) && PyTuple_Size(name) == 3 && PyLong_Check(PyTuple_GetItem(name, 1)))
+                return fill_range(x, item, name);
         if (PyTuple_Check(name)) {
                 if (PyTuple_Size(name) != 2) {
                         PyErr_SetString(PyExc_ValueError,
@@ -217,7 +244,7 @@ static bool fill(struct core_items *x, struct orlop_item *item, PyObject *name)
         return !PyErr_Occurred();
 }
 
-bool core__items_init(struct core_items *x, PyObject *names)
+bool core__items_init(struct core_items *x, PyObject *names, const char *root)
 {
         *x = (struct core_items){ .n = 0 };
         if (PyUnicode_Check(names) || PyBytes_Check(names)) {
@@ -235,7 +262,8 @@ bool core__items_init(struct core_items *x, PyObject *names)
                 return false;
         }
         for (size_t i = 0; i < x->n; i++)
-                if (!fill(x, &x->items[i], PyTuple_GetItem(x->names, (Py_ssize_t)i))) {
+                if (!fill(x, &x->items[i], PyTuple_GetItem(x->names, (Py_ssize_t)i)) ||
+                    (root && !add_root(x, &x->items[i], root))) {
                         core__items_fini(x);
                         return false;
                 }

@@ -10,6 +10,7 @@ import time
 from functools import partial
 
 from ._changes import _reports
+from ._changes._copying import Totals
 from ._sets._templates import Form
 from ._tables._csv import DECIMALS, QUOTINGS, TYPES
 from .errors import Invalid, NotFound, TimedOut, Unreachable
@@ -66,7 +67,7 @@ def _add_freeze_arguments(command: argparse.ArgumentParser) -> None:
         type=_form,
         metavar="COLUMN|KEY=TEMPLATE",
         help="also freeze the objects that a table's rows name, as in 'image=images/{file_name}', "
-        "or KEY=SHARD::MEMBER for members of shards; may be repeated (default: as in the previous data set)",
+        "KEY=SHARD::MEMBER for members of shards, or KEY=FILE::OFFSET::LENGTH for ranges; may be repeated (default: as in the previous data set)",
     )
     pinning("--no-objects", action="store_true", help="freeze only the table, although the previous data set has --objects")
     add("--previous", metavar="URI", help="an earlier data set, whose unchanged files are not read again (default: the replaced one)")
@@ -75,7 +76,7 @@ def _add_freeze_arguments(command: argparse.ArgumentParser) -> None:
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m orlop", description="Creates and inspects frozen data sets.")
+    parser = argparse.ArgumentParser(prog="python -m orlop", description="Creates, copies and inspects frozen data sets.")
     commands = parser.add_subparsers(dest="command", required=True)
 
     def command(name: str, summary: str, description: str, example: str) -> argparse.ArgumentParser:
@@ -103,9 +104,23 @@ def _parser() -> argparse.ArgumentParser:
         "Reads all data of a frozen data set, and names what has changed. Exits with 4 if a frozen version is unreadable.",
         "ais://data/v1.frozen",
     )
-    check.add_argument(
-        "--accept-fingerprints", action="store_true", help="accept a copied file without a checksum if its size and three ranges of 4 KiB are equal"
+    copy = command(
+        "copy",
+        "copy a frozen data set with its objects",
+        "Copies a frozen data set and the frozen versions of its objects into a folder, where it no longer needs the original.",
+        "ais://data/v1.frozen ais://archive/v1/",
     )
+    add = copy.add_argument
+    add("name", help="the frozen data set")
+    add("destination", help="a folder in a bucket")
+    add("--table-only", action="store_true", help="copy a table that was frozen without --objects, although its rows seem to name objects")
+    add("--to-endpoint", metavar="URL", help="address of the destination's cluster (default: the source's)")
+    add("--to-token-file", metavar="FILE", help="file with a bearer token for the destination; required for another cluster if ORLOP_TOKEN is set")
+    add("--to-ca-file", metavar="FILE", help="CA certificates to trust for the destination")
+    for each in check, copy:
+        each.add_argument(
+            "--accept-fingerprints", action="store_true", help="accept a copied file without a checksum if its size and three ranges of 4 KiB are equal"
+        )
     diff = command(
         "diff",
         "print how two frozen data sets differ",
@@ -118,7 +133,7 @@ def _parser() -> argparse.ArgumentParser:
     for each in show, check:
         each.add_argument("name", help="the frozen data set")
         each.add_argument("--bucket", metavar="URI", help="where the samples are, such as a copy (default: where training finds them)")
-    for each in freezing, show, check, diff:
+    for each in freezing, show, check, diff, copy:
         each.add_argument("--endpoint", metavar="URL", help="address of the cluster (default: ORLOP_ENDPOINT)")
         each.add_argument("--token-file", metavar="FILE", help="file with a bearer token (default: ORLOP_TOKEN)")
         each.add_argument("--ca-file", metavar="FILE", help="CA certificates to trust (default: ORLOP_CA_FILE)")
@@ -167,12 +182,35 @@ def _freeze(args: argparse.Namespace) -> int:
     return 0
 
 
+def _copy(frozen: Frozen, args: argparse.Namespace) -> int:
+    shown, last = time.monotonic(), Totals()
+
+    def progress(totals: Totals) -> None:
+        nonlocal shown, last
+        last = totals
+        if time.monotonic() > shown + 5:
+            shown = time.monotonic()
+            print(f"{totals.objects:,} objects and {totals.bytes:,} bytes so far", file=sys.stderr)
+
+    to = {"endpoint": args.to_endpoint, "token_file": args.to_token_file, "ca_file": args.to_ca_file}
+    copy = frozen.copy(args.destination, table_only=args.table_only, progress=progress, **to)
+    if args.json:
+        print(json.dumps({"name": copy.uri, "digest": f"{copy.digest:016x}", **last._asdict()}))
+        return 0
+    print(_reports.visible(f"{copy.uri}: {last.objects:,} objects, {last.bytes:,} bytes, {last.present:,} objects were already there"))
+    if frozen.unit in ("rows", "lines") and not frozen._pins:
+        print("It was frozen without --objects, so any objects that its rows name were not copied.")
+    return 0
+
+
 def _run(args: argparse.Namespace) -> int:
     opened = partial(Frozen, endpoint=args.endpoint, token_file=args.token_file, ca_file=args.ca_file)
     if args.command == "show":
         return _reports.show(opened(args.name, bucket=args.bucket), args.listed, args.json)
     if args.command == "check":
         return _reports.check(opened(args.name, bucket=args.bucket, accept_fingerprints=args.accept_fingerprints), args.json)
+    if args.command == "copy":
+        return _copy(opened(args.name, accept_fingerprints=args.accept_fingerprints), args)
     if args.command == "diff":
         return _reports.diff(opened(args.old), opened(args.new), args.summary, args.json)
     return _freeze(args)

@@ -20,8 +20,10 @@ from pathlib import Path
 from typing import Any
 
 from ._client import _login, _streams
-from ._saving import _saves
+from ._saving import _published, _saves
 from ._saving._saves import Save
+from ._sets._frozen_file import SUFFIX
+from ._sets._sample_list import SampleList
 from .bucket import Bucket, locate, locate_object
 from .errors import Changed, Denied, Error, Invalid, NotFound
 
@@ -94,13 +96,21 @@ def mark(where: str, **options: Any) -> None:
     _write_marker(bucket, prefix, files)
 
 
-def download(where: str, to: str | os.PathLike[str], **options: Any) -> str:
+def download(where: str | SampleList, to: str | os.PathLike[str], **options: Any) -> str:
     """Copies a checkpoint into the local folder `to`, under its own name, and returns its path there.
 
-    It replaces local files of the same names. Several ranks may download to one folder at the same time."""
+    It replaces local files of the same names. Several ranks may download to one folder at the same time.
+
+    If `where` is a frozen data set of objects, such as a published model, or its URI, the result is a folder in `to` that is
+    named after its digest. Each file is verified, and only missing or differing files are fetched. It raises Changed if a
+    frozen version no longer exists."""
+    if isinstance(where, SampleList):
+        return str(_published.download(where._with_options(options) if options else where, Path(to)))
     if not where:
         raise Invalid("there is no checkpoint to download: newest() returns None until the job has saved one, so check its result")
     bucket, name = locate_object(where.rstrip("/"), options)
+    if name.endswith(SUFFIX) and name in bucket:
+        return str(_published.download(_published.opened(bucket, name), Path(to)))
     recorded = _recorded_files(bucket, f"{name}/")
     base = name.rpartition("/")[2]
     for rest in [f"/{file}" for file in recorded] or [""]:

@@ -238,7 +238,8 @@ def load(
 
     `objects` makes a table a manifest: a row then has the bytes of the objects that it names. It is a column, a list of
     columns, or a dict from the key in the row to a column, a template such as "wavs/{id}.wav", a pair of those for a shard
-    and a member, or a function of the row. A name is relative to the table's bucket, or is a URI. If the table was
+    and a member, three of those for a file, an offset and a length in bytes, or a function of the row.
+    A name is relative to the table's bucket, or is a URI. If the table was
     frozen with `objects`, that is the default, and the objects are read as they were then. `objects=False` gives only the table.
 
     Folders such as lang=en become columns if `columns` names them, or with `partitions`. `shuffle_bytes` is the memory in

@@ -14,7 +14,7 @@ from functools import partial
 from itertools import chain, islice
 from typing import Any
 
-from ._changes import _succession
+from ._changes import _copying, _succession
 from ._client import _etags, _streams
 from ._client._limits import Pool
 from ._sets import _engines, _indexing, _listing, _reuse, _templates, _versions
@@ -68,6 +68,23 @@ class Frozen(SampleList):
             if isinstance(sample, Bad):
                 raise sample.error
             yield sample
+
+    def copy(
+        self, to: str, *, table_only: bool = False, progress: Callable[[_copying.Totals], object] | None = None, **options: Any
+    ) -> Frozen:
+        """Copies the data set, with the frozen version of each object, into the folder `to`, and returns the copy.
+
+        The copy does not depend on the original. It has the same names, order and splits, and a job resumes on it from a
+        position of the original. Each object is verified, and the list is stored last. A repeated call sends only what is
+        missing. It raises Exists instead of overwriting other data, and Changed if a frozen version no longer exists.
+
+        A table whose rows seem to name objects, but that was frozen without `objects`, requires `table_only`.
+        `progress` is called with a named tuple of the `objects` and `bytes` so far, and of the objects that were already `present`.
+        The `options` are those of `Bucket`, for the destination. Another `endpoint` does not get this data set's options.
+        If the environment has a token, it requires its own `token` or `token_file`."""
+        log = _engines.log_progress("copy: %d objects so far")
+        home, name = _copying.copy(self, to, table_only, progress or (lambda totals: log(totals.objects)), options)
+        return Frozen(f"{home.uri}/{name}", **home._options)
 
     def missing(self) -> Iterator[Name]:
         """The objects that a manifest's rows named, but that did not exist when it was frozen with `objects`."""
@@ -200,7 +217,7 @@ def freeze(
     A folder of shards, tables or tokens is refused if it has both training and test files, or a file beside its compressed copy.
     A pattern such as "ais://data/qa/*" overrides that.
     Of Parquet and tokens, only footers and headers are read, except for Parquet files that replace those of `previous`.
-    The data is not copied, so a warning says if its bucket keeps no versions.
+    The data is not copied (see `Frozen.copy()`), so a warning says if its bucket keeps no versions.
 
     Four arguments describe CSV, and are detected if they are not given. `header` says whether the first row has the column
     names, or it is the names for files without such a row. With a `delimiter`, files may have any name. `quoting` is "double",

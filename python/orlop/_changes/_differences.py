@@ -19,7 +19,7 @@ from typing import IO, Literal, NamedTuple
 from zlib import crc32
 
 from .. import _core
-from .._sets import _engines, _inventory, _sides
+from .._sets import _engines, _inventory, _pins, _sides
 from .._sets._frozen_file import TABLE_UNITS
 from .._sets._sample_list import SampleList
 from .._tables import _formats
@@ -104,7 +104,7 @@ def _compare(kind: str, old: Iterable[Entry], new: Iterable[Entry], most: int) -
 
 def _objects(frozen: SampleList) -> Iterator[Entry]:
     for names, checksums in _inventory.checksummed(frozen):
-        texts = [name if isinstance(name, str) else "/".join(name) for name in names]
+        texts = list(map(_pins.text_of, names))
         yield from zip(texts, checksums, texts)
 
 

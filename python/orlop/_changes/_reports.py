@@ -9,6 +9,7 @@ from itertools import chain, islice
 from posixpath import commonprefix
 
 from .._client._printable import visible
+from .._client._rooted import Rooted
 from .._sets import _inventory
 from .._sets._sample_list import SampleList
 from .._sets._templates import split_uri
@@ -69,7 +70,7 @@ def _folder(name: str) -> str:
 def check(frozen: SampleList, as_json: bool) -> int:
     counts = {"current": 0, "earlier_version": 0, "unreadable": 0}
     missing = len(frozen._pins.missing) if frozen._pins else 0
-    buckets, original = Counter[str](), frozen._frozen_in.uri
+    buckets, original = Counter[str](), "" if isinstance(frozen.bucket, Rooted) else frozen._frozen_in.uri
 
     copy_of, folders = _inventory.original_of(frozen), dict[str, str]()  # the folder that has all objects of each bucket
 
@@ -102,12 +103,12 @@ def check(frozen: SampleList, as_json: bool) -> int:
         if copy_of:
             _print_lines([
                 f"This is a copy of {copy_of}, and still needs the original's objects. "
-                f"To use copied objects, freeze them under a new name with --previous {frozen.uri}."
+                "To make a copy that stands alone, use: python -m orlop copy"
             ])
         elif frozen.bucket.uri == original != frozen._home.uri:
             _print_lines([f"This checked the original data. If {frozen._home.uri} should have a copy, pass --bucket {frozen._home.uri}."])
         if needs_original():
-            _print_lines([f"The copy in {frozen.bucket.uri} still needs {original}, because its rows name objects by URI. Keep that bucket."])
+            _print_lines([f"The copy in {frozen.bucket.uri} still needs {original}, because its rows name objects by URI. Keep that bucket, or use: python -m orlop copy"])
         if frozen.unit in ("rows", "lines") and not frozen._pins:
             print("It was frozen without --objects, so any objects that its rows name were not checked.")
     return FINDINGS if counts["unreadable"] or needs_original() or copy_of else 0

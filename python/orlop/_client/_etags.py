@@ -8,10 +8,12 @@ from xml.etree import ElementTree
 
 from ..bucket import Bucket, Info, _raw
 from ..errors import Denied, Invalid, NotFound
+from ._rooted import resolved
 
 
 def s3_etag(bucket: Bucket, name: str, info: Info) -> str:
     """The ETag of the version that `info` describes. It is empty if that version is gone, or the S3 API refuses the request."""
+    bucket, name = resolved(bucket, name)
     if not re.match(r"ais://[^@#]", bucket.uri):  # The native API returns a cloud's own ETag.
         return info.etag.strip('"')
     path = f"/s3/{bucket.uri.partition('://')[2]}/{quote(_raw(name))}"

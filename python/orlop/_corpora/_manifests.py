@@ -1,15 +1,18 @@
-"""Tables whose rows name objects or members of shards."""
+"""Tables whose rows name objects, members of shards, or ranges of objects."""
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator, Mapping
+import sys
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from itertools import chain, islice
+from numbers import Real
 from typing import Any
 
 from .. import _core
+from .._client._rooted import Rooted, frozen_uri, named_from
 from .._sets import _pins, _renames, _sides
 from .._sets._pins import TextName
 from .._sets._sample_list import SampleList
@@ -26,9 +29,8 @@ from ..errors import Invalid, NotFound
 from . import _splitting
 from ._keys import By
 from ._orders import Order, Reader, Wrapper
+from ._repeats import Read, read_once
 from ._shares import Progress
-
-Read = Callable[[Bucket, list[Any]], Iterator[Any]]  # from names to their objects
 
 _FIRST_WINDOW, _WINDOW = 1024, 8192  # rows whose objects are requested together
 _log = logging.getLogger("orlop")
@@ -40,6 +42,11 @@ class Manifest:
     _table: SampleList | None = None  # Release 0.3.0 pickled none.
 
     def __init__(self, forms: Mapping[str, Form], table: SampleList) -> None:
+        if isinstance(table.bucket, Rooted) and table._pins is None:
+            raise Invalid(
+                f"{table.uri} is a copy of only a table, without the objects that its rows name: "
+                "freeze the original table with `objects`, and copy that data set"
+            )
         self._table, self.columns = table, list[str]()
         self._namers = {key: namer_of(form, self._stored_columns(), self.columns) for key, form in forms.items()}
         self.keys = list(forms)
@@ -108,19 +115,22 @@ class Manifest:
         if type(name) is tuple and len(name) == 2:
             bucket, shard = self._spelled(name[0])
             return bucket, (_text(shard), _text(name[1]))
+        if type(name) is tuple and len(name) == 3:
+            bucket, file = self._spelled(name[0])
+            return bucket, (_text(file), _number(name[1], "an offset", 0), _number(name[2], "a length", 1))
         uri, rest = split_uri(_text(name))
         if not uri:
             return self._bucket, rest.removeprefix("./")
         if uri not in self._others:
-            self._others[uri] = Bucket(uri, **self._bucket._options)
+            self._others[uri] = named_from(self._bucket, uri)
         return self._others[uri], rest
 
     def _located(self, name: object) -> tuple[Bucket, TextName]:
         bucket, rest = self._spelled(name)
-        return bucket, without_dots(rest) if isinstance(rest, str) else (without_dots(rest[0]), rest[1])
+        return bucket, _pins.with_object(rest, without_dots(_pins.object_of(rest)))
 
     def _pin_name(self, bucket: Bucket, name: TextName) -> bytes:
-        return _pins.encode_name("" if bucket is self._bucket else f"{bucket.uri}/", name)
+        return _pins.encode_name("" if bucket is self._bucket else f"{frozen_uri(bucket)}/", name)
 
     def pin_names(self, key: str, row: object) -> list[bytes]:
         """The objects that a row has under one of the `keys`."""
@@ -225,6 +235,14 @@ def _text(name: Any) -> str:
     return str(name)
 
 
+def _number(value: object, what: str, least: int) -> int:
+    """A template gives text, and a column of CSV or Parquet that has nulls can give floats."""
+    is_whole = (isinstance(value, str) and value.isdecimal()) or (isinstance(value, Real) and not isinstance(value, bool) and value % 1 == 0)
+    if not is_whole or not least <= (number := int(value)) < 1 << 62:  # type: ignore[call-overload]
+        raise Invalid(f"a row of the manifest has {value!r:.80} instead of {what}, which is a whole number from {least}")
+    return int(number)
+
+
 class Joined(Wrapper):
     """The rows of a table in their own order, each with its objects."""
 
@@ -243,12 +261,18 @@ class Joined(Wrapper):
         if reader.names_only:
             return self._inner.read(span, deals, reader)
         how = {"verify": True, "etl": None, "etl_args": None, **reader.options, "skip_bad": True}
-        how["ahead_bytes"] = how.get("ahead_bytes", AHEAD_BYTES) // len(self.manifest.keys)
+        memory = how.pop("ahead_bytes", AHEAD_BYTES) // len(self.manifest.keys)
 
-        def current(bucket: Bucket, names: list[Any]) -> Iterator[Any]:
-            return Source.of(bucket, names).read(iter(range(len(names))), **how)
+        def reading(ahead_bytes: int) -> Read:
+            def current(bucket: Bucket, names: list[Any]) -> Iterator[Any]:
+                return Source.of(bucket, names).read(iter(range(len(names))), ahead_bytes=ahead_bytes, **how)
 
-        read = self.manifest.verifying(current) if how["verify"] else current
+            return self.manifest.verifying(current) if how["verify"] else current
+
+        def read(bucket: Bucket, names: list[Any]) -> Iterator[Any]:
+            if how["etl"] or len(set(names)) == len(names):  # An ETL may give each row another result.
+                return reading(memory)(bucket, names)
+            return read_once(reading(memory - memory // 2), memory // 2, bucket, names)
 
         def windows() -> Iterator[Iterator[Any]]:
             rows, n = self._inner.read(span, deals, reader), _FIRST_WINDOW
@@ -260,8 +284,16 @@ class Joined(Wrapper):
 
     def take(self, indexes: list[int]) -> list[Any]:
         def current(bucket: Bucket, names: list[TextName]) -> Iterator[Data | Bad]:
+            try:
+                batch = bucket._core.get_many(names, self.manifest.is_pinned, None, None)
+            except Invalid as e:
+                if e.status != 416:  # A range is beyond the end of its object.
+                    raise
+                yield from read_ahead(bucket, names)
+                return
             # A batch does not say why an object is missing, and a pinned one may have an earlier version.
-            for name, data in zip(names, bucket.get_many(names, missing_ok=self.manifest.is_pinned)):
+            for name, data in zip(names, batch):
                 yield next(read_ahead(bucket, [name])) if data is None else data
 
-        return list(self.manifest.join(self._inner.take(indexes), self.manifest.verifying(current)))
+        read = partial(read_once, self.manifest.verifying(current), sys.maxsize)  # The batch has all objects in memory anyway.
+        return list(self.manifest.join(self._inner.take(indexes), read))

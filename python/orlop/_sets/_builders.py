@@ -17,6 +17,7 @@ from ._frozen_file import (
     FORMAT,
     HISTORY_FORMAT,
     PINS_FORMAT,
+    RANGES_FORMAT,
     START,
     encode,
 )
@@ -150,12 +151,12 @@ class BlockBuilder:
         header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": files}
         number, pins = BLOCK_FORMATS[self._method], b""
         if self.pins:
-            number, header["pins"], pins = max(number, PINS_FORMAT), self.pins.header, self.pins.tables
+            number, header["pins"], pins = max(number, RANGES_FORMAT if self.pins.has_ranges else PINS_FORMAT), self.pins.header, self.pins.tables
         if self._method == 1:
             return encode(number, header | last, pins, self._blocks)
         more = {**self._more, "signatures": len(self.signatures), "keys": len(self._keys), "moved": self.moved}
         header.update(method=self._method, **{key: value for key, value in more.items() if value})
         if history := _encoded(self.history):
-            number, header["history"] = HISTORY_FORMAT, len(history)
+            number, header["history"] = max(number, HISTORY_FORMAT), len(history)
         tables = self.signatures, history, pins, self._keys, bytes(len(self._keys) % 2 * 4), self._blocks, self._memory
         return encode(number, header | last, *tables)

@@ -9,14 +9,14 @@ from functools import lru_cache
 from itertools import chain
 from typing import Literal, NamedTuple
 
+from .._client._rooted import Rooted, folder_of, named_from
 from .._client._streams import PART
 from .._tables import _aliases
 from .._tables._formats import File
-from ..bucket import Bucket
 from ..errors import Changed, Damaged, Denied, Invalid, NotFound
 from . import _engines
 from ._frozen_file import START, verify_stored
-from ._pins import TextName
+from ._pins import TextName, object_of, text_of
 from ._sample_list import SampleList
 from ._source import Bad, as_frozen, read_ahead
 from ._templates import located
@@ -32,9 +32,11 @@ class Finding(NamedTuple):
 
 
 def uri_of(frozen: SampleList, name: TextName) -> str:
-    """A member follows its shard, as in a folder. Only a manifest has names in other buckets."""
-    text = name if isinstance(name, str) else "/".join(name)
-    return text if frozen._pins and "://" in text else f"{frozen.bucket.uri}/{text}"
+    """Only a manifest has names in other buckets."""
+    uri, rest = located(name) if frozen._pins else ("", name)
+    if uri and isinstance(frozen.bucket, Rooted):
+        return f"{frozen.bucket.uri}/{folder_of(uri)}{text_of(rest)}"
+    return f"{uri or frozen.bucket.uri}/{text_of(rest)}"
 
 
 def checksummed(frozen: SampleList) -> Iterator[tuple[list[TextName], list[int]]]:
@@ -79,7 +81,7 @@ def summary(frozen: SampleList) -> dict[str, object]:
     """The properties, and the number of objects or members in each folder and with each extension."""
     folders, extensions = Counter[str](), Counter[str]()
     for name in _names(frozen):
-        folder, _, file = (name if isinstance(name, str) else name[1]).rpartition("/")
+        folder, _, file = (name[1] if isinstance(name, tuple) and len(name) == 2 else object_of(name)).rpartition("/")
         extension = file[file.rfind(".") :] if "." in file else "(none)"
         for counts, key in (folders, f"{folder}/"), (extensions, extension):
             counts[key if key in counts or len(counts) < _MOST_COUNTED else "(others)"] += 1
@@ -111,6 +113,8 @@ def original_of(frozen: SampleList) -> str | None:
     """The URI of the same list in a folder that has the data, if this list is a copy in another folder.
 
     A list does not store its own name, which would change its digest."""
+    if isinstance(frozen.bucket, Rooted):
+        return None
     data = frozen._files[0]["name"] if frozen._has_blocks else frozen._shards[0] if frozen._shards else frozen[0]
     around, start = _folders(data), frozen._map[: START.size]
     for copy in _folders(frozen._name):
@@ -134,7 +138,7 @@ def _check_file(frozen: SampleList, file: File) -> Finding:
 
 
 def _check_objects(frozen: SampleList) -> Iterator[Finding]:
-    opened = lru_cache(None)(lambda uri: Bucket(uri, **frozen.bucket._options) if uri else frozen.bucket)
+    opened = lru_cache(None)(lambda uri: named_from(frozen.bucket, uri) if uri else frozen.bucket)
     for page in checksummed(frozen):
         by_bucket = defaultdict[str, list[tuple[TextName, int, str]]](list)
         for stored, checksum in zip(*page):

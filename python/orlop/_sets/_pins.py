@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from array import array
 from bisect import bisect_left
 from collections.abc import Mapping
@@ -11,7 +12,7 @@ from typing import NamedTuple, TypedDict
 from .. import _core
 from ..bucket import _raw
 
-TextName = str | tuple[str, str]  # an object, or a shard and a member
+TextName = str | tuple[str, str] | tuple[str, int, int]  # an object, a shard and a member, or an object, an offset and a length
 StoredForms = dict[str, str | list[str]]
 
 
@@ -25,16 +26,39 @@ class Header(TypedDict):
 class Encoded(NamedTuple):
     header: Header
     tables: bytes
+    has_ranges: bool
 
 
 def encode_name(prefix: str, name: TextName) -> bytes:
     """`prefix` is empty for a name that is relative to the table's bucket."""
-    return _raw(prefix + (name if isinstance(name, str) else "\0".join(name)))
+    if isinstance(name, str):
+        return _raw(prefix + name)
+    return _raw(prefix + ("\0".join(name) if len(name) == 2 else "{}\0\0{}\0{}".format(*name)))
 
 
 def decode_name(data: bytes) -> TextName:
     name, has_member, member = data.decode("utf-8", "surrogateescape").partition("\0")
+    if found := re.fullmatch(r"\0(\d+)\0(\d+)", member):
+        return name, int(found[1]), int(found[2])
     return (name, member) if has_member else name
+
+
+def text_of(name: TextName) -> str:
+    """For messages and reports. A member follows its shard as in a folder, and a range is written as a slice."""
+    if isinstance(name, str):
+        return name
+    return "/".join(name) if len(name) == 2 else f"{name[0]}[{name[1]}:{name[1] + name[2]}]"
+
+
+def object_of(name: TextName) -> str:
+    return name if isinstance(name, str) else name[0]
+
+
+def with_object(name: TextName, other: str) -> TextName:
+    """The same member or range of another object."""
+    if isinstance(name, str):
+        return other
+    return (other, name[1]) if len(name) == 2 else (other, name[1], name[2])
 
 
 def encode(objects: StoredForms | None, found: Mapping[bytes, int | None], unnamed_rows: int) -> Encoded:
@@ -48,7 +72,7 @@ def encode(objects: StoredForms | None, found: Mapping[bytes, int | None], unnam
         tables += name
     tables += bytes(-len(tables) % 8)
     header = Header(objects=objects, present=len(checksums), missing=len(names) - len(checksums), unnamed_rows=unnamed_rows)
-    return Encoded(header, bytes(tables))
+    return Encoded(header, bytes(tables), any(b"\0\0" in name for name in names))
 
 
 class Pins:

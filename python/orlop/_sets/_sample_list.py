@@ -10,6 +10,7 @@ from typing import Any
 
 from .. import _core, shards
 from .._client import _streams
+from .._client._rooted import Rooted
 from .._tables import _floats, _formats
 from ..bucket import Bucket, Name, locate
 from ..errors import Damaged, Denied, Invalid, NotFound
@@ -46,7 +47,7 @@ class SampleList(Sequence[Name]):
         self._parse(length)
         return self
 
-    def _open(self, home: Bucket, name: str, digest: int | None, bucket: str | None = None, accept_fingerprints: bool = False) -> None:
+    def _open(self, home: Bucket, name: str, digest: int | None, bucket: str | Rooted | None = None, accept_fingerprints: bool = False) -> None:
         self._home, self._name, self._accepts_fingerprints = home, name, accept_fingerprints
         self.uri = f"{home.uri}/{name}"
         with cached(home, name, digest).open("rb") as f:
@@ -56,7 +57,11 @@ class SampleList(Sequence[Name]):
             self._parse(length)
         except (KeyError, TypeError, ValueError) as e:
             raise Damaged(f"{self.uri} is not a valid frozen data set: {e}") from None
-        if bucket is not None:
+        if isinstance(bucket, Rooted):
+            self.bucket = bucket
+        elif isinstance(self._frozen_in, Rooted):
+            self.bucket = self._find_copy(self._frozen_in, bucket)
+        elif bucket is not None:
             self.bucket = Bucket(bucket, **home._options)
         elif self.bucket.uri != home.uri and (found := self._found_in(home)):
             if found == 1 or found > self._found_in(self.bucket):
@@ -64,8 +69,19 @@ class SampleList(Sequence[Name]):
 
     def _with_options(self, options: dict[str, Any]) -> SampleList:
         other = object.__new__(type(self))
-        other._open(locate(self._home, options)[0], self._name, self.digest, self.bucket.uri, self._accepts_fingerprints)
+        own = self.bucket
+        place = Rooted(locate(own.whole, options)[0], own.root) if isinstance(own, Rooted) else own.uri
+        other._open(locate(self._home, options)[0], self._name, self.digest, place, self._accepts_fingerprints)
         return other
+
+    def _find_copy(self, stored: Rooted, bucket: str | None) -> Rooted:
+        """A copy's objects are beside its list if the whole folder was moved or restored, and otherwise where they were written."""
+        whole = self._home if bucket is None else Bucket(bucket, **self._home._options)
+        places = [Rooted(whole, self._name[: self._name.rfind("/") + 1]), Rooted(whole, stored.root), *([] if bucket else [stored])]
+        first, *others = {place.uri: place for place in places}.values()
+        if not others or (found := self._found_in(first)) == 1:
+            return first
+        return max([(found, first), *((self._found_in(place), place) for place in others)], key=lambda pair: pair[0])[1]
 
     def _found_in(self, bucket: Bucket) -> float:
         """The fraction of a few evenly spread samples that a bucket has unchanged."""
@@ -133,7 +149,8 @@ class SampleList(Sequence[Name]):
         if "pins" in header:
             self._pins = Pins(header["pins"], memoryview(self._map)[at:])
             at += self._pins.size
-        self.bucket = self._frozen_in = Bucket(header["bucket"], **self._home._options)
+        place = Bucket(header["bucket"], **self._home._options)
+        self.bucket = self._frozen_in = Rooted(place, str(header["root"])) if "root" in header else place
         if self.unit in BLOCK_UNITS:
             self._parse_blocks(header, at)
             return
@@ -168,10 +185,11 @@ class SampleList(Sequence[Name]):
             yield numbers[at : at + _PAGE]
             self._map.madvise(mmap.MADV_DONTNEED)
 
-    def __getstate__(self) -> tuple[Bucket, str, int, str, bool]:
-        return self._home, self._name, self.digest, self.bucket.uri, self._accepts_fingerprints
+    def __getstate__(self) -> tuple[Bucket, str, int, str | Rooted, bool]:
+        place = self.bucket if isinstance(self.bucket, Rooted) else self.bucket.uri
+        return self._home, self._name, self.digest, place, self._accepts_fingerprints
 
-    def __setstate__(self, state: tuple[Bucket, str, int, str, bool]) -> None:
+    def __setstate__(self, state: tuple[Bucket, str, int, str | Rooted, bool]) -> None:
         self._open(*state)
 
     def __repr__(self) -> str:

@@ -22,7 +22,7 @@ from ..bucket import AHEAD_BYTES, Bucket, Name, _by_position, _raw, locate
 from ..errors import Changed, Error, Invalid, NotFound
 from . import _versions
 from ._listing import listing
-from ._pins import TextName
+from ._pins import TextName, object_of, text_of
 from ._sample_list import SampleList
 
 _WINDOW = 16_384  # samples whose names are looked up at a time
@@ -33,7 +33,7 @@ _NO_NAME = re.compile(r"[\0-\x1f\x7f]|/\.\.?/|^/~/")  # within "/NAME/", as src/
 class Bad(NamedTuple):
     """Stands for a sample that cannot be read, through no fault of the cluster."""
 
-    name: Name
+    name: Name | TextName
     error: Exception
 
 
@@ -53,7 +53,7 @@ def aliased_row(row: _aliases.Aliased) -> dict[str, Any]:
 
 
 class _OldVersion(bytearray):
-    name: Name
+    name: TextName
     position: int
 
 
@@ -73,7 +73,23 @@ def name_of(sample: Any) -> Any:
     return sample.name if hasattr(sample, "name") else f"{sample!r:.100}"
 
 
+def _is_range(name: Any) -> bool:
+    return type(name) is tuple and len(name) == 3 and type(name[1]) is type(name[2]) is int
+
+
+def _beyond_the_end(bucket: Bucket, names: list[Any]) -> dict[Any, Invalid]:
+    """The error for each range that its object is too short for."""
+    ranges, sizes = list(filter(_is_range, names)), {}
+    for file in {name[0] for name in ranges}:
+        with suppress(NotFound):
+            sizes[file] = bucket.info(file).size
+    beyond = (name for name in ranges if name[0] in sizes and name[1] + name[2] > sizes[name[0]])
+    return {name: Invalid(f"{bucket.uri}/{text_of(name)} is beyond the end of the object, which has {sizes[name[0]]} bytes") for name in beyond}
+
+
 def _is_name(name: Any) -> bool:
+    if _is_range(name):
+        return name[1] >= 0 and name[2] > 0 and _is_name(name[0])
     if isinstance(name, tuple):
         member = name[1] if len(name) == 2 else ""
         if member is None or not isinstance(member, (str, bytes)):
@@ -129,7 +145,7 @@ class Source:
         self.has_blocks = isinstance(names, SampleList) and names._has_blocks
 
     @classmethod
-    def of(cls, bucket: Bucket, names: list[Name]) -> Source:
+    def of(cls, bucket: Bucket, names: list[Any]) -> Source:
         """Without the requests that check a program's list."""
         source = cls.__new__(cls)
         source.bucket, source.names, source.has_blocks = bucket, names, False
@@ -139,7 +155,7 @@ class Source:
         """Workers come and go. Only what this process knows of the cluster reaches those of later epochs."""
         with suppress(Error):
             options = {**self.bucket._options, "patience": 0, "timeout": 2}
-            Bucket(self.bucket.uri, **options)._core.fetch("/v1/health", "")
+            Bucket(self.bucket._core.uri, **options)._core.fetch("/v1/health", "")
 
     def warn_of_markers(self) -> None:
         """For data sets whose indexes are those of `names`. Dropping a name would shift labels and splits."""
@@ -216,10 +232,28 @@ class Source:
                 **how,
             )
             with closing(epoch):
-                if checked:
+                if skip_bad and any(map(_is_range, files)):
+                    yield from self._ranges(window, self._checked(window, epoch, how["etl"], how["etl_args"], verify), how)
+                elif checked:
                     yield from self._checked(window, epoch, how["etl"], how["etl_args"], verify)
                 else:
                     yield from epoch
+
+    def _ranges(self, window: list[int], samples: Iterator[Any], how: dict[str, Any]) -> Iterator[Any]:
+        """A range beyond the end of its object fails a whole batch. The sizes then show which of the remaining samples are bad."""
+        rest, names = iter(window), self.names
+        try:
+            for sample in samples:
+                next(rest)
+                yield sample
+            return
+        except Invalid as e:
+            left = list(rest)
+            if e.status != 416 or not (beyond := _beyond_the_end(self.bucket, [names[i] for i in left])):
+                raise
+        others = self.read((i for i in left if names[i] not in beyond), verify=True, skip_bad=True, **how)
+        for i in left:
+            yield Bad(names[i], beyond[names[i]]) if names[i] in beyond else next(others)
 
     def _checked(
         self,
@@ -276,10 +310,9 @@ class Source:
 
 def old_version(bucket: Bucket, name: TextName, checksum: int, frozen: SampleList) -> _OldVersion:
     """Looks for the frozen checksum among the object's versions, which only the S3 API serves."""
-    key, member = name if isinstance(name, tuple) else (name, None)
-    uri = "/".join(filter(None, (bucket.uri, key, member)))
-    for version in _versions.of(bucket, key, f"{uri} was changed or deleted after {frozen.uri} was frozen"):
-        data = _old_member(version, member) if member else version.fetch()
+    uri = f"{bucket.uri}/{text_of(name)}"
+    for version in _versions.of(bucket, object_of(name), f"{uri} was changed or deleted after {frozen.uri} was frozen"):
+        data = part_of(version, name)
         if data is not None and _core.xxh64(data) == checksum:
             old = _OldVersion(data)
             old.name = name
@@ -293,7 +326,7 @@ def old_version(bucket: Bucket, name: TextName, checksum: int, frozen: SampleLis
 Data = _core.Sample | bytearray
 
 
-def read_ahead(bucket: Bucket, names: Sequence[Name]) -> Iterator[Data | Bad]:
+def read_ahead(bucket: Bucket, names: Sequence[Name | TextName]) -> Iterator[Data | Bad]:
     """The objects as they are now."""
     return Source.of(bucket, list(names)).read(iter(range(len(names))), verify=True, skip_bad=True, etl=None, etl_args=None)
 
@@ -306,6 +339,13 @@ def as_frozen(bucket: Bucket, name: TextName, data: Data | Bad, checksum: int, f
         return old_version(bucket, name, checksum, frozen)
     except (Changed, Invalid, NotFound) as e:
         return Bad(name, e)
+
+
+def part_of(version: _versions.Stored, name: TextName) -> bytes | bytearray | memoryview | None:
+    """What a name refers to in one version of its object. None if the version lacks the member."""
+    if isinstance(name, str):
+        return version.fetch()
+    return _old_member(version, name[1]) if len(name) == 2 else version.read(name[1], name[1] + name[2])
 
 
 def _old_member(version: _versions.Stored, name: str) -> memoryview | None:

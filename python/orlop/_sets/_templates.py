@@ -13,14 +13,17 @@ from typing import Literal
 from .._tables._aliases import Aliased
 from .._tables._identity import data_of
 from ..errors import Invalid
-from ._pins import TextName
+from ._pins import TextName, object_of, with_object
 from ._sample_list import SampleList
 
 Namer = Callable[..., object]  # from a row to a name
-Form = str | Namer | Sequence[str | Namer]  # a column, a template, a function, or a pair of them
+Form = str | Namer | Sequence[str | Namer]  # a column, a template, a function, or two or three of them
 ObjectsArgument = str | list[str] | Mapping[str, Form] | Literal[False] | None
 
-_FORMS = 'a column, a template such as "wavs/{id}.wav", a pair of them for a shard and a member, or a function of the row'
+_FORMS = (
+    'a column, a template such as "wavs/{id}.wav", a pair of them for a shard and a member, '
+    "three of them for a file, an offset and a length, or a function of the row"
+)
 _WORD = re.compile(r"[^\W_]+")
 _DOTS = re.compile(r"(?<![^/])\./")
 
@@ -66,11 +69,9 @@ def split_uri(name: str) -> tuple[str, str]:
 
 
 def located(name: TextName) -> tuple[str, TextName]:
-    """Like split_uri(), for an object or a member."""
-    if isinstance(name, str):
-        return split_uri(name)
-    uri, shard = split_uri(name[0])
-    return uri, (shard, name[1])
+    """Like split_uri(), for an object, a member or a range."""
+    uri, rest = split_uri(object_of(name))
+    return uri, with_object(name, rest)
 
 
 def without_dots(name: str) -> str:
@@ -108,12 +109,18 @@ def _paired(shard: Namer, member: Namer, row: dict[str, object]) -> tuple[object
     return shard(row), member(row)
 
 
+def _ranged(file: Namer, offset: Namer, length: Namer, row: dict[str, object]) -> tuple[object, object, object]:
+    return file(row), offset(row), length(row)
+
+
 def namer_of(form: Form, stored: Container[str], columns: list[str]) -> Namer:
     """`stored` has the table's columns. Those that the form uses are appended to `columns`."""
     if callable(form):
         return form
     if isinstance(form, (tuple, list)) and len(form) == 2:
         return partial(_paired, namer_of(form[0], stored, columns), namer_of(form[1], stored, columns))
+    if isinstance(form, (tuple, list)) and len(form) == 3:
+        return partial(_ranged, *(namer_of(part, stored, columns) for part in form))
     if not isinstance(form, str):
         raise Invalid(f"`objects` has {form!r:.80}; expected {_FORMS}")
     try:

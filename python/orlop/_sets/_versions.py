@@ -15,6 +15,7 @@ from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
 
 from .. import _core
+from .._client._rooted import resolved
 from .._client._streams import PART, Version
 from .._tables import _formats
 from .._tables._formats import File
@@ -107,6 +108,7 @@ def _listed(bucket: Bucket, key: str) -> Iterator[Stored]:
 
 def of(bucket: Bucket, key: str, change: str) -> list[Stored]:
     """All versions, the latest first. `change` begins the message for a user who may not list them."""
+    bucket, key = resolved(bucket, key)
     try:
         return list(_listed(bucket, key)) if bucket.uri.startswith("ais:") else []
     except Denied as e:

@@ -11,8 +11,9 @@ import { isTemplate } from '../tables/templates.js';
 import { Cell } from './cell.js';
 
 const START = 24;
-const LAST_FORMAT = 6;
+const LAST_FORMAT = 7;
 const LISTED = 20;
+const RANGE = /\0\0(\d+)\0(\d+)$/;
 const DAMAGED = 'This frozen data set is damaged or truncated.';
 
 const decode = data => new TextDecoder().decode(data);
@@ -36,7 +37,7 @@ async function parse(source, signal) {
   const [format, length] = [fields.getUint32(8, true), fields.getUint32(12, true)];
   if (format > LAST_FORMAT) throw new Error(`This frozen data set has format ${format}, which requires a newer version of Orlop.`);
   const header = JSON.parse(decode(await read(START, length)));
-  const { unit, samples, pins, prefix, shards } = header;
+  const { unit, samples, pins, prefix, shards, root } = header;
   const tables = START + length + 8 * (header.signatures ?? 0) + (header.history ?? 0);
   const files = shards ? [] : header.files;
   const stored = shards ?? files.map(file => file.name);
@@ -53,14 +54,16 @@ async function parse(source, signal) {
   const facts = [
     ['Unit', unit],
     [unit === 'tokens' ? 'Tokens' : 'Samples', count(samples)],
-    ['Frozen in', header.bucket],
+    [root === undefined ? 'Frozen in' : 'Copied to', header.bucket + (root ? `/${root}` : '')],
     ['Size of the files', files.length && bytes(sum(files, file => file.size))],
     ['Columns', [...new Set(files.flatMap(columnsOf))].join(', ')],
     ['Objects named by', pins && (pins.objects ? Object.entries(pins.objects).map(pair => pair.join(': ')).join(', ') : 'a function')],
     ['Rows without a name', pins?.unnamed_rows && count(pins.unnamed_rows)],
     ['Digest', fields.getBigUint64(16, true).toString(16).padStart(16, '0')],
   ];
-  return { bucket: bucketOfUri(header.bucket), facts, lists: lists.filter(list => list.total) };
+  // A copy has its objects below its root, where the templates of its table would not find them.
+  const copied = list => ({ ...list, names: list.names.map(name => root + (pins ? name.replace('://', '/') : name)), links: list.links && {} });
+  return { bucket: bucketOfUri(header.bucket), facts, lists: lists.filter(list => list.total).map(list => (root === undefined ? list : copied(list))) };
 }
 
 export const load = (source, signal) => parse(source, signal).catch(error => {
@@ -71,7 +74,7 @@ function List({ bucket, title, total, names, links, media }) {
   function cell(name) {
     if (links && bucket) return html`<a href=${bucketHref('object', bucket, { key: name, ...links })}><${Name} text=${name} /></a>`;
     if (media && !name.includes('\0')) return html`<${Cell} value=${name} table=${{ bucket, key: '' }} column=${title} />`;
-    return html`<${Name} text=${name.replace('\0', '/')} />`;
+    return html`<${Name} text=${name.replace(RANGE, (_, at, length) => `[${at}:${Number(at) + Number(length)}]`).replace('\0', '/')} />`;
   }
   const heading = `${title}: ${count(total)}${total > names.length ? `, the first ${names.length} shown` : ''}`;
   return html`<div class="sheet rows"><${Table} label=${title} columns=${[{ title: heading, cell }]} rows=${names} /></div>`;
