@@ -424,8 +424,10 @@ void gateway__drop_if_gone(struct gateway_req *r)
         enum http_method method = r->rq->method;
         struct known_version v;
         bool is_gone = method == HTTP_DELETE ? r->rs->status / 100 == 2
-                                             : (method == HTTP_GET || method == HTTP_HEAD) && r->rs->status == 404;
-        if (is_gone && r->subject.object.n > 0 && !r->subject.is_about_part && r->g->o.cache != NULL &&
+                                             : (method == HTTP_GET || method == HTTP_HEAD) &&
+                                                       r->rs->status == 404;
+        if (is_gone && r->subject.object.n > 0 && !r->subject.is_about_part &&
+            r->g->o.cache != NULL &&
             gateway__version_find(r->g->versions, r->subject.version, &v) &&
             host_cache_drop(r->g->o.cache, v.key, v.size))
                 gateway__version_note(r->g->versions, &(struct known_version){ .name = v.name });

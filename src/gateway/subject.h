@@ -13,12 +13,12 @@ struct gateway_subject {
         struct str object;    /* decoded; may be empty */
         uint64_t host_bucket; /* the same two if Host names the bucket; 0: it cannot */
         struct str host_object;
-        uint64_t name;     /* a hash that all APIs give to the same object */
-        uint64_t version;  /* the same, but with the version ID if the request has one */
-        uint64_t part;     /* the number of an upload's part, or 0 */
-        bool needs_owner;  /* no other holder serves this kind of read */
+        uint64_t name;      /* a hash that all APIs give to the same object */
+        uint64_t version;   /* the same, but with the version ID if the request has one */
+        uint64_t part;      /* the number of an upload's part, or 0 */
+        bool needs_owner;   /* no other holder serves this kind of read */
         bool is_about_part; /* of the object, such as a member, its tags or an upload */
-        struct str target; /* the ID of the target that a batch names */
+        struct str target;  /* the ID of the target that a batch names */
 };
 
 /* Its texts are borrowed from the head or the arena. */

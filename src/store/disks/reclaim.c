@@ -106,8 +106,10 @@ uint64_t reclaim_rewrite(struct mountpath *mp)
         uint64_t spare = free_bytes(mp);
         spare -= MIN(spare, MIN(small.tables, COMPACTION_BYTES) + records_unflushed(mp->records));
         /* Each step also rewrites all keys. Under a quota, the free space is less than it seems. */
-        uint64_t wanted = atomic_load(&mp->starved) ? 0 : MIN(spare / 3, MAX(STEP_BYTES, 8 * small.tables));
-        return records_rewrite(mp->records, wanted, small.blobs - small.garbage < spare ? UINT64_MAX : spare);
+        uint64_t wanted =
+                atomic_load(&mp->starved) ? 0 : MIN(spare / 3, MAX(STEP_BYTES, 8 * small.tables));
+        return records_rewrite(mp->records, wanted,
+                               small.blobs - small.garbage < spare ? UINT64_MAX : spare);
 }
 
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state)
