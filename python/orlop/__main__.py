@@ -110,13 +110,12 @@ def _parser() -> argparse.ArgumentParser:
         "Copies a frozen data set and the frozen versions of its objects into a folder, where it no longer needs the original.",
         "ais://data/v1.frozen ais://archive/v1/",
     )
-    add = copy.add_argument
-    add("name", help="the frozen data set")
-    add("destination", help="a folder in a bucket")
-    add("--table-only", action="store_true", help="copy a table that was frozen without --objects, although its rows seem to name objects")
-    add("--to-endpoint", metavar="URL", help="address of the destination's cluster (default: the source's)")
-    add("--to-token-file", metavar="FILE", help="file with a bearer token for the destination; required for another cluster if ORLOP_TOKEN is set")
-    add("--to-ca-file", metavar="FILE", help="CA certificates to trust for the destination")
+    copy.add_argument("name", help="the frozen data set")
+    copy.add_argument("destination", help="a folder in a bucket")
+    copy.add_argument("--table-only", action="store_true", help="copy a table that was frozen without --objects, although its rows seem to name objects")
+    copy.add_argument("--to-endpoint", metavar="URL", help="address of the destination's cluster (default: the source's)")
+    copy.add_argument("--to-token-file", metavar="FILE", help="file with a bearer token for the destination; required for another cluster if ORLOP_TOKEN is set")
+    copy.add_argument("--to-ca-file", metavar="FILE", help="CA certificates to trust for the destination")
     for each in check, copy:
         each.add_argument(
             "--accept-fingerprints", action="store_true", help="accept a copied file without a checksum if its size and three ranges of 4 KiB are equal"

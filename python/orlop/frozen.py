@@ -86,7 +86,7 @@ class Frozen(SampleList):
         home, name = _copying.copy(self, to, table_only, progress or (lambda totals: log(totals.objects)), options)
         return Frozen(f"{home.uri}/{name}", **home._options)
 
-    def missing(self) -> Iterator[Name]:
+    def missing(self) -> Iterator[Name | tuple[str, int, int]]:
         """The objects that a manifest's rows named, but that did not exist when it was frozen with `objects`."""
         if self._pins is None:
             raise Invalid(f"{self.uri} was frozen without `objects`, so it has no list of missing objects")

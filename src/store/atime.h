@@ -18,7 +18,7 @@ struct store_read {
 };
 /* Appends an entry to a list. */
 void store_read_add(struct buf *list, const struct store_read *r);
-/* Takes the next entry, whose name is borrowed. False: the list has ended, or in->bad is set. */
+/* Takes the next entry, whose name is borrowed. False: no entry is left, or in->bad is set. */
 bool store_read_next(struct buf_reader *in, struct store_read *ret);
 /* Takes the list of the reads that have found an access time of a day ago or earlier. The caller
  * frees the list. *ret_lost counts the reads for which it had no room. */

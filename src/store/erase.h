@@ -5,7 +5,7 @@
 
 #include "store/store.h"
 
-/* Covers what was deleted before the call. It erases every disk that it can, and fails if an
+/* Covers the deletes before the call. It erases every disk that it can, and fails if an
  * attached disk is left, or if `go_on` returns false. BUSY: another erase is running. */
 MUST_CHECK struct err *store_erase(struct store *s, bool (*go_on)(void *arg), void *arg);
 

@@ -107,7 +107,7 @@ class _Copier:
     def __init__(self, frozen: SampleList, to: Rooted, is_local: bool) -> None:
         self._frozen, self._to, self._is_local = frozen, to, is_local
         self._places = cache(self._places_of)
-        self.files: dict[str, File] = {}  # what identifies the copy of each file of a table
+        self.files: dict[str, File] = {}  # the checksum, ETag and version of each copied file of a table
 
     def _places_of(self, uri: str) -> tuple[Bucket, Rooted]:
         if not uri:

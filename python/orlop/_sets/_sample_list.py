@@ -32,6 +32,8 @@ _PAGE = 16_384
 class SampleList(Sequence[Name]):
     """What a frozen data set stores. `orlop.Frozen` adds the reading of its samples."""
 
+    bucket: Bucket
+    _frozen_in: Bucket
     _pins: Pins | None = None
     _accepts_fingerprints = False
 

@@ -342,7 +342,7 @@ def as_frozen(bucket: Bucket, name: TextName, data: Data | Bad, checksum: int, f
 
 
 def part_of(version: _versions.Stored, name: TextName) -> bytes | bytearray | memoryview | None:
-    """What a name refers to in one version of its object. None if the version lacks the member."""
+    """The data, member or range that a name refers to in one version. None if the version lacks the member."""
     if isinstance(name, str):
         return version.fetch()
     return _old_member(version, name[1]) if len(name) == 2 else version.read(name[1], name[1] + name[2])

@@ -120,7 +120,8 @@ def namer_of(form: Form, stored: Container[str], columns: list[str]) -> Namer:
     if isinstance(form, (tuple, list)) and len(form) == 2:
         return partial(_paired, namer_of(form[0], stored, columns), namer_of(form[1], stored, columns))
     if isinstance(form, (tuple, list)) and len(form) == 3:
-        return partial(_ranged, *(namer_of(part, stored, columns) for part in form))
+        file, offset, length = (namer_of(part, stored, columns) for part in form)
+        return partial(_ranged, file, offset, length)
     if not isinstance(form, str):
         raise Invalid(f"`objects` has {form!r:.80}; expected {_FORMS}")
     try:

@@ -18,7 +18,7 @@ void store__close_later(struct content *c);
 void store__trash_kick(struct store *s);
 /* Wakes a disk's background tasks, and returns a ticket for the work that they have now. */
 uint64_t store__work_ticket(struct mountpath *mp);
-/* Whether that work has ended: deleted files are in the trash, and dropped buckets are removed. */
+/* Whether that work is complete: deleted files are in the trash, and dropped buckets are removed. */
 bool store__work_is_done(struct mountpath *mp, uint64_t ticket);
 /* While this is set, the background starts no step of reclaim.h. Returns the previous value. */
 bool store__set_erasing(struct mountpath *mp, bool erasing);

@@ -13,7 +13,7 @@ struct journal_file {
         unsigned index;   /* of its name */
         uint64_t segment; /* grows with each use of a file; 0: no use that counts */
         uint64_t last;    /* number of the last record of that use */
-        bool retired;     /* it is about to be deleted, and is not used again */
+        bool retired;     /* the file is about to be deleted, and is not used again */
 };
 struct journal {
         struct journal_place place;

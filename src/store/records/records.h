@@ -164,7 +164,7 @@ struct records_ages {
         uint64_t oldest_table, oldest_blob; /* UINT64_MAX: there is none */
         uint64_t newest;
 };
-/* Reads them from the directory, so a replaced file counts until it is deleted. */
+/* Reads the numbers from the directory, so a replaced file counts until it is deleted. */
 MUST_CHECK struct err *records_ages(struct records *r, struct records_ages *ret);
 /* Rewrites all tables of a family without the deleted keys. Slow; background only. */
 MUST_CHECK struct err *records_compact_all(struct records *r, enum records_family f);

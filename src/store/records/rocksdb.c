@@ -1096,18 +1096,6 @@ struct err *records_compact_all(struct records *r, enum records_family f)
         return NULL;
 }
 
-struct err *records_replace_journal(struct records *r)
-{
-        LOCK_SCOPE(&r->write_lock);
-        TRY(journal_retire(r->journal));
-        for (bool tried = false; journal_needs_retired(r->journal) && !r->stop && !(tried && r->flush_error); tried = true) {
-                r->want_flush = true;
-                cond_signal(&r->wake);
-                cond_wait(&r->room, &r->write_lock);
-        }
-        return err_wrap(journal_delete_retired(r->journal), "replace the journal of %s", r->dir);
-}
-
 struct records_space records_space(struct records *r, enum records_family f)
 {
         return (struct records_space){ .tables = property(r, f, "rocksdb.live-sst-files-size"),

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "os/file.h"
+#include "store/records/journal.h"
 #include "store/records/rocksdb_priv.h"
 
 #define BLOB_FRAME 62u /* the header and footer of a blob file */
@@ -106,4 +107,18 @@ struct err *records_ages(struct records *r, struct records_ages *ret)
 {
         *ret = (struct records_ages){ UINT64_MAX, UINT64_MAX, 0 };
         return file_each(AT_FDCWD, r->dir, note_age, ret);
+}
+
+struct err *records_replace_journal(struct records *r)
+{
+        LOCK_SCOPE(&r->write_lock);
+        TRY(journal_retire(r->journal));
+        for (bool tried = false;
+             journal_needs_retired(r->journal) && !r->stop && !(tried && r->flush_error);
+             tried = true) {
+                r->want_flush = true;
+                cond_signal(&r->wake);
+                cond_wait(&r->room, &r->write_lock);
+        }
+        return err_wrap(journal_delete_retired(r->journal), "replace the journal of %s", r->dir);
 }
