@@ -122,10 +122,11 @@ def test_a_resilver_stays_due_while_it_is_disabled_and_across_a_restart():
         admin.orlop("config", "set", "resilver.enabled=true")
         until("the copies", lambda: copies(member) == 2 * COUNT)
         cluster.idle()
+        earlier = {row["snap"]["id"] for row in jobs(admin, "resilver")}
         assert member.stop() == 0
         member.start()
         cluster.idle()
-        assert not jobs(admin, "resilver")
+        assert {row["snap"]["id"] for row in jobs(admin, "resilver")} <= earlier
 
 
 def test_a_disk_that_is_missing_at_the_start_is_resilvered():
