@@ -44,14 +44,14 @@ static void cut(char *from, const char *to)
         memmove(from, to, strlen(to) + 1);
 }
 
-/* p is where the authority of a link begins. */
+/* p is where the user or host of a link begins. */
 static void cut_user(char *p)
 {
         size_t n = strcspn(p, "/?# ");
         const char *colon = p[0] != '[' ? memchr(p, ':', n) : NULL;
         bool has_password = colon != NULL && colon + 1 + strspn(colon + 1, "0123456789") < p + n;
         const char *at = memrchr(p, '@', n);
-        if (at == NULL && has_password) /* it has a character that should have been escaped */
+        if (at == NULL && has_password) /* the password has a character that should have been escaped */
                 at = strrchr(p, '@');
         if (at != NULL)
                 cut(p, at + 1);

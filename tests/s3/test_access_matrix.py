@@ -141,7 +141,7 @@ def test_a_job_cannot_leave_its_prefix(site):  # noqa: F811
 def test_a_narrow_key_keeps_its_finished_jobs(site):  # noqa: F811
     site.bucket("yard", "a/o", "b/o")
     login = site.member("yara", "--bucket", "yard=rw")
-    starter, wider, other = (":".join(site.key("yara", "--prefix", f"yard/{prefix}=rw")) for prefix in ("a/", "", "b/"))
+    starter, wider, other = (":".join(site.key("yara", *(f"--prefix=yard/{folder}/=rw" for folder in folders))) for folders in ("a", "ac", "b"))
     assert job(site, starter, "DELETE", "delete-listrange", "yard", template="a/") == 200
     assert "delete-listrange" not in kinds_of_jobs(site, other)
     stop = {"action": "stop", "value": {"kind": "delete-listrange"}}

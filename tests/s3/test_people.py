@@ -898,6 +898,37 @@ def test_a_first_issuer_says_that_it_is_not_the_default(alone, issuer, other, tm
     assert "not the default" in add(alone, "partner", other).stderr
 
 
+@pytest.mark.parametrize("by", ["command", "configuration"])
+def test_groups_without_a_prefix_stay_with_their_issuer(alone, issuer, other, by):
+    def use(provider):
+        if by == "configuration":
+            allow_issuers(alone, issuer.cert, provider)
+        else:
+            alone.orlop("issuer", "rm", "corp", check=False)
+            add(alone, "corp", provider)
+        return explain(alone, provider.token("k", aud="orlop", sub="kim", groups=["ml"]))["roles"]
+
+    alone.orlop("role", "add", "readers", "--all", "ro", "--group", "ml")
+    assert [use(provider) for provider in (issuer, other, issuer)] == [["readers"], [], ["readers"]]
+
+
+@pytest.mark.parametrize("by", ["command", "configuration"])
+def test_the_issuer_of_the_only_administrators_stays(issuer, other, by):
+    with Node() as node:
+        site = Site(node.port)
+        site.orlop("role", "add", "bosses", "--all", "su", "--group", "boss")
+        if by == "command":
+            add(site, "corp", issuer, "--admin-group", "root")
+        else:
+            allow_issuers(site, issuer.cert, issuer)
+        site.root = issuer.token("k", aud="orlop", sub="kim", groups=["root"], admin=True)
+        site.orlop("config", "set", "auth.client_auth_required=true")
+        change = ["issuer", "rm", "corp"] if by == "command" else ["config", "set", f"auth.oidc.allowed_iss={json.dumps([other.url])}"]
+        assert "only administrators" in site.orlop(*change, check=False).stderr
+        site.user("root", "--admin")
+        site.orlop(*change)
+
+
 def test_an_issuer_from_before_level_8_keeps_its_name(alone, issuer, other):
     """An object's ACL may name one of its people."""
     earlier = {"authn/issuer:corp": {"url": issuer.url, "audience": ["orlop"], "created": 1, "default": True}}

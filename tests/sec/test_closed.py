@@ -130,7 +130,7 @@ def test_the_first_user_closes_a_cluster_and_locks_nobody_out(tmp_path, orlop):
 
 def test_the_key_of_the_environment_ends_with_its_user(orlop):
     with Node(env=KEY, closes=True) as node:
-        orlop(node, "config", "set", "auth.client_auth_required=true", status=1, **KEY)  # it would no longer be an administrator
+        orlop(node, "config", "set", "auth.client_auth_required=true", status=1, **KEY)  # the key would no longer be an administrator
         orlop(node, "user", "add", "main", **KEY)
         orlop(node, "user", "rm", "main", **KEY)
         assert ask(node.port, "/v1/authn/users", PAIR)[0] == ask(node.port, "/v1/authn/users")[0] == 401

@@ -82,7 +82,7 @@ struct tokens {
         char *secret;         /* null: that of the configuration */
         atomic_bool always;   /* the native port is beyond loopback: no configuration opens it */
         bool insecure;        /* keys and users do not close the native API */
-        atomic_bool closed;   /* they have done so; nothing but a restart with --insecure opens it again */
+        atomic_bool closed;   /* keys or users exist, so the native API requires credentials */
         char *root;           /* "ACCESS-KEY:SECRET" of the environment; null: none */
         atomic_bool s3_always; /* the same for the S3 port */
         bool s3_needs_tokens; /* and no access key existed when the node started */

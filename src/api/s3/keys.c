@@ -1,7 +1,7 @@
 /* api/s3/keys.c: who may sign: access keys of the environment and a file, which hold for this node,
  * and of the cluster's state (documents "s3key/<access key>"), which hold for all.
  *
- * While there is no key or user at all, S3 asks nobody who he is, as the native API: the daemon listens on
+ * While there is no key or user at all, neither API requires credentials: the daemon listens on
  * loopback alone then, or was told --insecure. */
 #define LOG_FOLDER "api"
 #include "api/s3/keys.h"
