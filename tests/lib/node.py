@@ -271,7 +271,8 @@ class Node:
     def _stays_open(self) -> bool:
         """Whether to add --insecure. It must change nothing else, so no address may be beyond loopback or come from a file."""
         words = " ".join([f"--listen={self.host}:0", *map(str, self.args),
-                          *(f"--{name[6:]}={value}" for name, value in self.env.items() if name.startswith("ORLOP_"))])
+                          *(f"--{name[6:]}={value}" for name, value in self.env.items()
+                            if name.startswith("ORLOP_") and name != "ORLOP_ENDPOINT")])  # that one is for clients
         words = words.lower().replace("_", "-")
         listeners = ",".join(re.findall(r"--(?:s3-|authn-)?listen[ =](\S+)", words)).split(",")
         return (not self.closes and self.binary == BINARY and not re.search(r"-(token-key|insecure|local-config|endpoint)\b", words)
