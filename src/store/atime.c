@@ -53,7 +53,7 @@ void content__queue_read(const struct content *c, int64_t before_ns, int64_t now
 {
         int64_t stored_ns = c->record.atime_ns;
         if (c->mp == NULL ||
-            (before_ns - stored_ns) / ATIME_LAG_NS == (now_ns - stored_ns) / ATIME_LAG_NS)
+            (before_ns - stored_ns) / ATIME_REPORT_NS == (now_ns - stored_ns) / ATIME_REPORT_NS)
                 return;
         struct store *s = c->store;
         LOCK_SCOPE(&s->reads_lock);

@@ -9,6 +9,10 @@
 #include "store/store.h"
 
 #define ATIME_LAG_NS (86400 * NS_PER_SEC)
+/* A reported read is stored only if it is this much later than the access time. A mirror copy keeps
+ * its old time, so its reads are reported again whenever it is opened. */
+#define ATIME_SLACK_NS (3600 * NS_PER_SEC)
+#define ATIME_REPORT_NS (ATIME_LAG_NS - ATIME_SLACK_NS)
 #define STORE_READS_MAX ((size_t)16 << 20) /* bytes of a list of reads */
 
 /* An entry of a list of reads (docs/format/replica.md). */
@@ -20,7 +24,7 @@ struct store_read {
 void store_read_add(struct buf *list, const struct store_read *r);
 /* Takes the next entry, whose name is borrowed. False: no entry is left, or in->bad is set. */
 bool store_read_next(struct buf_reader *in, struct store_read *ret);
-/* Takes the list of the reads that have found an access time of a day ago or earlier. The caller
+/* Takes the list of the reads that have found an access time older than ATIME_REPORT_NS. The caller
  * frees the list. *ret_lost counts the reads for which it had no room. */
 struct buf store_take_reads(struct store *s, uint64_t *ret_lost);
 /* Raises the access times of the listed objects that this node has. Workers only. */

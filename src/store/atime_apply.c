@@ -23,7 +23,7 @@ static struct err *plan_raise(struct raising *x, struct mp_set *set, const struc
         struct err *e = mirror__record_get(set, &read->key, false, &b, &r, &x->disks[x->n]);
         if (err_code(e) == ERR_NO_MEMORY)
                 return e;
-        if (e == NULL && r.atime_ns < read->time_ns) {
+        if (e == NULL && r.atime_ns < read->time_ns - ATIME_SLACK_NS) {
                 x->conds[x->n] = (struct obj_cond){ .kind = COND_STAMP, .stamp = r.stamp };
                 x->ops[x->n] = (struct commit_op){ .kind = COMMIT_ATIME,
                                                    .fast = true,

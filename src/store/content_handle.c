@@ -203,7 +203,7 @@ void content_touch(struct content *c)
 {
         int64_t now = date_latest_ns(), before = atomic_load_explicit(&c->atime_ns, memory_order_relaxed);
         atomic_store_explicit(&c->atime_ns, now, memory_order_relaxed);
-        if (UNLIKELY(now - c->record.atime_ns >= ATIME_LAG_NS))
+        if (UNLIKELY(now - c->record.atime_ns >= ATIME_REPORT_NS))
                 content__queue_read(c, before, now);
 }
 
