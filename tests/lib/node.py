@@ -275,7 +275,7 @@ class Node:
                             if name.startswith("ORLOP_") and name != "ORLOP_ENDPOINT")])  # that one is for clients
         words = words.lower().replace("_", "-")
         listeners = ",".join(re.findall(r"--(?:s3-|authn-)?listen[ =](\S+)", words)).split(",")
-        return (not self.closes and self.binary == BINARY and not re.search(r"-(token-key|insecure|local-config|endpoint)\b", words)
+        return (not self.closes and not re.search(r"-(token-key|insecure|local-config|endpoint)\b", words)
                 and all(address.startswith(("127.", "[::1]", "localhost:")) for address in listeners))
 
     def start(self, timeout: float = PATIENCE) -> Node:
