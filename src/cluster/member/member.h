@@ -261,7 +261,7 @@ MUST_CHECK struct err *cluster__migration_listen(struct many *m, unsigned member
 /* That error again, if it has occurred. */
 MUST_CHECK struct err *cluster__migration_check(struct many *m);
 /* The error that names a member with an earlier release, and the steps of the upgrade. */
-MUST_CHECK struct err *cluster__migration_refusal(const char *member);
+MUST_CHECK struct err *cluster__migration_refusal(struct cluster *c, const char *member);
 
 /* ---- moved.c ---- */
 

@@ -40,7 +40,7 @@ struct err *cluster_migration_poll(struct cluster *c, bool *ret_done)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         *ret_done = !snapshot_needs_migration(s);
         if (no_primary == NULL && !*ret_done)
-                return cluster__migration_refusal(s->primary->member);
+                return cluster__migration_refusal(c, s->primary->member);
         if (!*ret_done)
                 clock_sleep_ns(NS_PER_SEC / 10);
         return NULL;
