@@ -107,6 +107,8 @@ def test_a_removed_issuers_rights_pass_on_only_by_release(old, issuer, other, ho
     allow_issuers(old, issuer.cert, other)
     assert old.ask(id_token(other, "leo", sub="corp:leo"), "GET", path)[0] == 403
     allow_issuers(old, issuer.cert)
+    if how == "home":  # the role's group has no prefix, and stays with the replaced default issuer
+        old.orlop("user", "release", other.url)
     old.orlop("user", "release", "corp:")
     add(old, "corp", issuer)
     add(old, "partner", other)
@@ -122,6 +124,8 @@ def test_plain_names_pass_on_only_by_release(old, issuer, other, how):
     allow_issuers(old, issuer.cert, other)
     assert old.ask(leo(other), "GET", path)[0] == 403
     allow_issuers(old, issuer.cert, issuer)
+    if how == "home":  # the role's group has no prefix, and stays with the replaced default issuer
+        old.orlop("user", "release", other.url)
     assert how == "pattern" or explain(old, id_token(issuer, "mia", sub="mia"))["user"] == "mia"
     assert "orlop user release" in str(explain(old, leo(issuer))["hints"])
     old.orlop("user", "release", "*" if how == "pattern" else "leo")
