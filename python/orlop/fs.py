@@ -32,12 +32,13 @@ from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 
 from . import _core
 from ._client import _fs_bulk, _presign, _streams
-from ._client._fs_bulk import AWAY, Plan, chunks, each
+from ._client._fs_bulk import AWAY, Plan, Uploads, chunks, each, literal_start, transfer
 from .bucket import _PAGE, Bucket, Entry, _raw, join_endpoints
 from .errors import Changed, Denied, Error, Invalid, NotFound
 
 _ABSENT = (FileNotFoundError, IsADirectoryError)
 _BATCH, _SMALL = 128, 1 << 20  # objects in one get-batch request; the largest that get() puts there
+_WHOLE = 16 << 20  # put() and get() transfer files up to this size in parallel, each in one request
 _MODES = ("rb", "wb", "ab", "xb")
 _IN_MEMORY = (
     64 << 20
@@ -139,17 +140,17 @@ class OrlopFileSystem(AbstractFileSystem):
         )
         return found if detail else sorted(e["name"] for e in found)
 
-    def _list(self, bucket: str, name: str) -> list[dict[str, Any]]:
+    def _list(self, bucket: str, name: str, begins: str = "") -> list[dict[str, Any]]:
         b = self._bucket(bucket)
         prefix = name + "/" if name else ""
         found = [
             _directory(f"{bucket}/{e.name.rstrip('/')}")
             if e.is_dir or e.name.endswith("/")
             else _file(bucket, e, modified)
-            for e, modified in _listing(b, prefix, recursive=False)
+            for e, modified in (_level(b, prefix, begins) if begins else _listing(b, prefix, recursive=False))
             if e.name != prefix
         ]
-        if found or not name:
+        if found or begins or not name:
             folders = {entry["name"] for entry in found if entry["type"] == "directory"}
             return [entry for entry in found if entry["size"] or entry["type"] == "directory" or entry["name"] not in folders]
         info = self.info(f"{bucket}/{name}")
@@ -220,10 +221,17 @@ class OrlopFileSystem(AbstractFileSystem):
         withdirs: bool = False,
         detail: bool = False,
         _marked: set[str] | None = None,
+        _begins: str = "",
         **kwargs: Any,
     ) -> Any:
         """Everything below a path, by one recursive listing."""
         bucket, name = self._split(path)
+        if bucket and _begins and maxdepth == 1:  # glob() needs only the names with this beginning
+            entries = []
+            with suppress(FileNotFoundError):
+                entries = self._list(bucket, name, _begins)
+            level = {e["name"]: e for e in entries if withdirs or e["type"] == "file"}
+            return level if detail else sorted(level)
         if not bucket or (maxdepth is not None and maxdepth <= 1):
             return super().find(path, maxdepth, withdirs, detail, **kwargs)
         top = f"{bucket}/{name}" if name else bucket
@@ -231,7 +239,7 @@ class OrlopFileSystem(AbstractFileSystem):
         found: dict[str, dict[str, Any]] = {}
         empty = True
         try:
-            for e, modified in _listing(self._bucket(bucket), prefix, recursive=True):
+            for e, modified in _listing(self._bucket(bucket), prefix + _begins, recursive=True):
                 empty = False
                 *folders, file = e.name[len(prefix) :].split("/")
                 if file and (maxdepth is None or len(folders) < maxdepth):
@@ -245,14 +253,31 @@ class OrlopFileSystem(AbstractFileSystem):
                         del found[folder]  # An empty object does not hide a folder, but a bulk call must copy or delete the object.
                     if withdirs:
                         found.setdefault(folder, _directory(folder))
-            if empty and name:
+            if empty and name and not _begins:
                 found[top] = self.info(top)
-            elif withdirs:
+            elif withdirs and not _begins:
                 found[top] = _directory(top)
         except FileNotFoundError:
             if not empty:  # the bucket was deleted during the listing
                 raise
         return {n: found[n] for n in sorted(found)} if detail else sorted(found)
+
+    def glob(self, path: str, maxdepth: int | None = None, **kwargs: Any) -> Any:
+        return super().glob(path, maxdepth, _begins=literal_start(path), **kwargs)
+
+    def du(
+        self, path: str, total: bool = True, maxdepth: int | None = None, withdirs: bool = False, **kwargs: Any
+    ) -> Any:
+        found = self.find(path, maxdepth, withdirs, detail=True, **kwargs)
+        if withdirs and found:  # an object counts even if a folder has the same name
+            found[min(found)] = {}
+            if maxdepth == 1:
+                found.update(self.find(path, 1, detail=True))
+        sizes = {name: (entry or self.info(name))["size"] for name, entry in found.items()}
+        return sum(sizes.values()) if total else sizes
+
+    def sizes(self, paths: Any) -> list[int]:
+        return each(self.size, paths)
 
     def modified(self, path: str) -> datetime:
         b, name = self._object(path)
@@ -360,6 +385,11 @@ class OrlopFileSystem(AbstractFileSystem):
         callback.set_size(len(plan.pairs))
         for some in chunks(plan.pairs, _BATCH):
             each(plan.kind, (p for p, _ in some if p not in plan.known))
+            files = {os.path.realpath(local) for _, local in some if isinstance(local, (str, os.PathLike))}
+            if not kwargs and len(files) == len(some):  # otherwise the order matters
+                medium = {p for p, _ in some if plan.kind(p) == "file" and _SMALL < plan.size(p) <= _WHOLE}
+                transfer(self._get_whole, (pair for pair in some if pair[0] in medium), callback)
+                some = [pair for pair in some if pair[0] not in medium]
             small = [p for p, _ in some if not kwargs and plan.kind(p) == "file" and plan.size(p) <= _SMALL]
             data = dict(zip(small, self.cat_ranges(small, None, None, on_error="raise"), strict=True))
             for path, local in callback.wrap(some):
@@ -370,6 +400,47 @@ class OrlopFileSystem(AbstractFileSystem):
                         os.makedirs(local, exist_ok=True)
                     else:
                         self.get_file(path, local, callback=child, **kwargs)
+
+    def _get_whole(self, path: str, local: Any, callback: Any) -> None:
+        b, name = self._object(path)
+        _write_local(local, b.get(name), callback)
+
+    def put(
+        self,
+        lpath: Any,
+        rpath: Any,
+        recursive: bool = False,
+        callback: Any = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **kwargs: Any,
+    ) -> None:
+        plan = Uploads(self)
+        plan.put(lpath, rpath, recursive=recursive, maxdepth=maxdepth)
+        callback.set_size(len(plan.pairs))
+        whole = {}
+        # The order matters if two files have one destination.
+        if not kwargs and not self._intrans and len({path for _, path in plan.pairs}) == len(plan.pairs):
+            whole = {
+                path: local
+                for local, path in plan.pairs
+                if os.path.isdir(local)
+                or (self._split(path)[1] and os.path.isfile(local) and os.path.getsize(local) <= _WHOLE)
+            }
+        for bucket in {self._split(path)[0] for path in whole}:
+            self._create_if_absent(bucket)
+        transfer(self._put_whole, ((local, path) for path, local in whole.items()), callback)
+        for local, path in callback.wrap(pair for pair in plan.pairs if pair[1] not in whole):
+            with callback.branched(local, path) as child:
+                self.put_file(local, path, callback=child, **kwargs)
+
+    def _put_whole(self, local: Any, path: str, callback: Any) -> None:
+        if os.path.isdir(local):  # directories need no creation
+            return
+        with open(local, "rb") as f:
+            data = f.read()
+        callback.set_size(len(data))
+        self.pipe_file(path, data)
+        callback.relative_update(len(data))
 
     def pipe(self, path: Any, value: Any = None, **kwargs: Any) -> None:
         if isinstance(path, dict):
@@ -640,7 +711,20 @@ def _listing(bucket: Bucket, prefix: str, recursive: bool) -> Iterator[tuple[Ent
         after = page[-1][0]
 
 
-def _write_local(path: str | os.PathLike[str], data: bytes, callback: Any) -> None:
+def _level(bucket: Bucket, folder: str, begins: str) -> list[tuple[Entry, str]]:
+    """At least those entries of a folder whose names have this beginning.
+
+    The cluster takes a prefix that is the whole name of a folder as that folder, so such a prefix is shortened."""
+    for length in range(len(begins), 0, -1):
+        prefix = folder + begins[:length]
+        if not bucket._has_prefix(prefix + "/"):
+            found = list(_listing(bucket, prefix, recursive=False))
+            if not any(e.name.startswith(prefix + "/") for e, _ in found):  # unless it was created meanwhile
+                return found
+    return list(_listing(bucket, folder, recursive=False))
+
+
+def _write_local(path: str | os.PathLike[str], data: bytes | bytearray, callback: Any) -> None:
     os.makedirs(os.path.dirname(path) or ".", exist_ok=True)
     callback.set_size(len(data))
     with open(path, "wb") as f:
@@ -659,7 +743,7 @@ class _Piece(NamedTuple):
 
 
 class _ProportionalCache(BaseCache):
-    """Reads ahead an eighth of what was read in sequence so far, so that little is wasted when the reader seeks."""
+    """Doubles the read-ahead while reads are sequential, and starts small again when the reader seeks."""
 
     name = "proportional"
     _SMALLEST, _PIECES = 2048, 4
@@ -672,15 +756,32 @@ class _ProportionalCache(BaseCache):
         at, stop = start or 0, self.size if stop is None else min(stop, self.size)
         parts = []
         while at < stop:
-            cached = (p for p in self._pieces if 0 <= at - p.start < len(p.data))
-            piece = next(cached, None) or self._load(at, stop)
+            piece = self._piece(at, stop)
             parts.append(piece.data[at - piece.start : stop - piece.start])
             at += len(parts[-1])
         return b"".join(parts)
 
+    def until(self, at: int, byte: bytes) -> bytes:
+        """The data from `at` up to and including this byte, or to the end of the file."""
+        line = []
+        while at < self.size:
+            piece = self._piece(at, at + 1)
+            end = piece.data.find(byte, at - piece.start) + 1
+            line.append(piece.data[at - piece.start : end or None])
+            if end:
+                break
+            at += len(line[-1])
+        return b"".join(line)
+
+    def _piece(self, at: int, stop: int) -> _Piece:
+        for piece in reversed(self._pieces):
+            if 0 <= at - piece.start < len(piece.data):
+                return piece
+        return self._load(at, stop)
+
     def _load(self, start: int, stop: int) -> _Piece:
         run = max((p.run for p in self._pieces if p.start + len(p.data) == start), default=0)
-        stop = max(stop, start + min(max(run // 8, self._SMALLEST), self.blocksize))
+        stop = max(stop, start + min(max(run, self._SMALLEST), self.blocksize))
         data = self.fetcher(start, min([stop, *(p.start for p in self._pieces if p.start > start)]))
         piece = _Piece(start, data, run + len(data))
         if len(data) <= self.blocksize:
@@ -698,6 +799,10 @@ class _Reader(AbstractBufferedFile):
             self.cache = _ProportionalCache(self.blocksize, version.read, self.size)
 
     def readuntil(self, char: bytes = b"\n", blocks: int | None = None) -> bytes:
+        if len(char) == 1 and not self.closed and isinstance(self.cache, _ProportionalCache):
+            line = self.cache.until(self.loc, char)
+            self.loc += len(line)
+            return line
         # fsspec reads a whole block for each line. It misses a longer separator that spans two reads.
         return bytes(super().readuntil(char, blocks or (2048 if len(char) == 1 else None)))
 

@@ -400,11 +400,70 @@ def test_markers_are_folders(node, fs, tmp_path):
     assert not fs.exists("fs/n")
 
 
-def test_bulk_calls_take_few_requests(node, fs, tmp_path):
-    def requests():
+@pytest.fixture
+def requests(node):
+    """Counts the node's requests so far."""
+
+    def count():
         text = node.wire().request("GET", "/metrics")[2].decode()
         return sum(map(int, re.findall(r"^orlop_http_requests_total\S* (\d+)$", text, re.M)))
 
+    return count
+
+
+def test_glob_and_du_agree_with_fsspec(node, fs, monkeypatch):
+    names = "a", "ab", "ab/c", "abc/d/e", "ac/", "ad", "ad/x", "b/ab", "b/c"
+    wire = node.wire()
+    for name in names:
+        wire.expect(wire.request("PUT", f"/s3/fs/glob/{name}", b"" if name in ("ac/", "ad") else name.encode()))
+    patterns = "a*", "ab*", "ac*", "b*", "a*/", "a?", "a[bc]*", "a*/*", "ab*/**", "*b", "b/a*", "a/x*", "z*", "z*/*", "ab"
+    for pattern in "fs/gl*", "fs/gl*/a*", "no-bucket/a*", "f*/glob", *(f"ais://fs/glob/{p}" for p in patterns):
+        for how in {}, {"withdirs": False}, {"maxdepth": 1}, {"detail": True}:
+            assert fs.glob(pattern, **how) == fsspec.AbstractFileSystem.glob(fs, pattern, **how), (pattern, how)
+    for path in "fs/glob", "fs/glob/a", "fs/glob/b", "fs/none":
+        for how in itertools.product((False, True), (None, 1, 2), (False, True)):
+            assert fs.du(path, *how) == fsspec.AbstractFileSystem.du(fs, path, *how), (path, how)
+    listed, listing = [], orlop.fs._listing
+    monkeypatch.setattr(orlop.fs, "_listing", lambda b, prefix, **how: listed.append(prefix) or listing(b, prefix, **how))
+    assert fs.glob("fs/glob/b/a*") == list(fs.cat("fs/glob/b/a*")) == ["fs/glob/b/ab"]
+    assert listed == ["glob/b/a"] * 2
+
+
+def test_put_and_get_of_a_folder(fs, requests, tmp_path, monkeypatch):
+    monkeypatch.setattr(orlop.fs, "_WHOLE", 2 << 20)
+    files = {f"{i % 5}/{i}": b"%d" % i for i in range(50)} | {f"m{i}": bytes([i]) * (i << 19) for i in range(6)}
+    for name, data in files.items():
+        (tmp_path / "up" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "up" / name).write_bytes(data)
+    before, sent, received = requests(), fsspec.Callback(), fsspec.Callback()
+    fs.put(str(tmp_path / "up"), "created/up", recursive=True, callback=sent)
+    assert fs.du("created/up") == sum(map(len, files.values()))
+    assert requests() - before < len(files) + 20
+    assert fs.sizes([f"created/up/{name}" for name in files]) == list(map(len, files.values()))
+    fs.get("created/up", str(tmp_path / "down"), recursive=True, callback=received)
+    assert {name: (tmp_path / "down" / name).read_bytes() for name in files} == files
+    assert sent.value == sent.size == received.value == received.size == len(files) + 6
+    fs.put([str(tmp_path / "up/m5"), str(tmp_path / "up/0/0")], ["created/last"] * 2)
+    fs.get(["created/last", "created/up/m3"], [str(tmp_path / "last")] * 2)
+    assert fs.cat("created/last") == b"0" and (tmp_path / "last").read_bytes() == files["m3"]
+    with contextlib.suppress(KeyError), fs.transaction:
+        fs.put(str(tmp_path / "up/0"), "created/never", recursive=True)
+        raise KeyError
+    assert not fs.exists("created/never")
+    fs.rm("created", recursive=True)
+
+
+@pytest.mark.parametrize("mode", ["r", "rb"])
+def test_lines_take_few_requests(fs, requests, mode):
+    lines = [b"x" * (i % 3000) + b"\n" for i in range(2500)] + [b"no end"]
+    fs.pipe("fs/lines", b"".join(lines))
+    before = requests()
+    with fs.open("fs/lines", mode) as file:
+        assert [line if mode == "rb" else line.encode() for line in file] == lines
+    assert requests() - before <= 15
+
+
+def test_bulk_calls_take_few_requests(fs, requests, tmp_path):
     files = {f"fs/bulk/<{i}&": b"%05d" % i for i in range(100)}
     fs.pipe(files)
     ranges = list(itertools.product((None, 0, 2, 5, 9, -2), (None, 0, 3, 99, -1)))

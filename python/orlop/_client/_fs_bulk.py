@@ -6,6 +6,7 @@ import base64
 import hashlib
 import itertools
 import os
+import re
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -42,14 +43,23 @@ class Plan(AbstractFileSystem):
         self.marked: set[str] = set()  # the folders that have a marker
 
     def find(
-        self, path: str, maxdepth: int | None = None, withdirs: bool = False, detail: bool = False, **_: Any
+        self,
+        path: str,
+        maxdepth: int | None = None,
+        withdirs: bool = False,
+        detail: bool = False,
+        _begins: str = "",
+        **_: Any,
     ) -> Any:
         if self.known.get(path, {}).get("type") == "file":
             found = {path: self.known[path]}
         else:
-            found = self._fs.find(path, maxdepth, withdirs, True, _marked=self.marked)
+            found = self._fs.find(path, maxdepth, withdirs, True, _marked=self.marked, _begins=_begins)
         self.known.update(found)
         return found if detail else list(found)
+
+    def glob(self, path: str, maxdepth: int | None = None, **kwargs: Any) -> Any:
+        return super().glob(path, maxdepth, _begins=literal_start(path), **kwargs)
 
     def info(self, path: str, **_: Any) -> dict[str, Any]:
         path = self._strip_protocol(path)
@@ -76,6 +86,21 @@ class Plan(AbstractFileSystem):
         self.pairs.append((self._strip_protocol(rpath), lpath))
 
 
+class Uploads(Plan):
+    """The plan of put(). Its destination is a folder even if an empty object has the same name."""
+
+    def isdir(self, path: str) -> bool:
+        return bool(self._fs.isdir(path))
+
+    def put_file(self, lpath: Any, rpath: str, *_: Any, **__: Any) -> None:
+        self.pairs.append((lpath, self._strip_protocol(rpath)))
+
+
+def literal_start(pattern: str) -> str:
+    """The text between the first wildcard and the slash before it."""
+    return re.split(r"[*?[]", pattern, maxsplit=1)[0].rpartition("/")[2]
+
+
 def chunks(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
     return (items[i : i + size] for i in range(0, len(items), size))
 
@@ -87,6 +112,20 @@ def each(call: Callable[[T], R], items: Iterable[T]) -> list[R]:
         return [call(item) for item in items]
     with Pool(_THREADS, thread_name_prefix="orlop-fs") as pool:
         return [result for some in chunks(items, _KEYS) for result in pool.map(call, some)]
+
+
+def transfer(call: Callable[[Any, Any, Any], None], pairs: Iterable[tuple[Any, Any]], callback: Any) -> None:
+    """Calls call(source, destination, the file's callback) in parallel, and counts the files in fsspec's callback."""
+    lock = threading.Lock()
+
+    def one(pair: tuple[Any, Any]) -> None:
+        with lock:
+            callback.relative_update(1)
+            branch = callback.branched(*pair)
+        with branch as child:
+            call(*pair, child)
+
+    each(one, pairs)
 
 
 def s3_path(bucket: Bucket) -> str | None:
