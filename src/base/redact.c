@@ -51,7 +51,8 @@ static void cut_user(char *p)
         const char *colon = p[0] != '[' ? memchr(p, ':', n) : NULL;
         bool has_password = colon != NULL && colon + 1 + strspn(colon + 1, "0123456789") < p + n;
         const char *at = memrchr(p, '@', n);
-        if (at == NULL && has_password) /* the password has a character that should have been escaped */
+        if (at == NULL &&
+            has_password) /* the password has a character that should have been escaped */
                 at = strrchr(p, '@');
         if (at != NULL)
                 cut(p, at + 1);

@@ -179,9 +179,9 @@ static int open_repository(struct warming *x, const struct cli_args *a, struct a
         struct str revision = str_percent_encode(arena, name.revision, false);
         struct str tree = str_printf(arena, "/hf/api/%s/" STR_FMT "/tree/" STR_FMT, kind,
                                      STR_ARG(name.repo), STR_ARG(revision));
-        x->folder = str_printf(arena, "/hf/%s" STR_FMT "/resolve/" STR_FMT "/",
-                               hub_file_prefix(str_of(kind)), STR_ARG(name.repo),
-                               STR_ARG(revision));
+        x->folder =
+                str_printf(arena, "/hf/%s" STR_FMT "/resolve/" STR_FMT "/",
+                           hub_file_prefix(str_of(kind)), STR_ARG(name.repo), STR_ARG(revision));
         x->hub_prefix = name.path;
         int code = tree.p ? add_hub_token(x, a, arena) : cli__fail_err(err_static(ERR_NO_MEMORY));
         return code ? code : cli__get_json(&x->cli, tree.p, "recursive=true", NULL, NULL, &x->tree);

@@ -96,7 +96,8 @@ static void on_slow_phase(void *waiter)
                 err_free(http_req_send_processing(
                         w->rq)); /* a lost caller is noticed with the response */
         else if (http_req_accepts_interim(w->rq))
-                schedule(w, http_req_interim_due_ns(w->rq) - clock_mono_ns(), HTTP_INTERIM_EVERY_NS);
+                schedule(w, http_req_interim_due_ns(w->rq) - clock_mono_ns(),
+                         HTTP_INTERIM_EVERY_NS);
 }
 
 void api__waiter_begin(struct api_waiter *w, struct api_req *r)

@@ -156,6 +156,7 @@ static struct err *fetch_cluster(struct bundle *b, const json_t *nodes)
                 struct orlop_call call;
         } files[] = {
                 { "cluster.json", { .path = "/v1/orlop/cluster" } },
+                { "gateways.json", { .path = "/v1/gateways" } },
                 { "buckets.json", { .path = "/v1/daemon", .query = "what=bmd" } },
                 { "jobs.json", { .path = "/v1/cluster", .query = "what=qryxstats", .json = "{}" } },
                 { "metrics.txt", { .path = "/metrics" } },
@@ -177,7 +178,6 @@ static struct err *fill(struct bundle *b, json_t *documents)
                 (void)snprintf(name, sizeof(name), "%s.json", key);
                 TRY(add_json(b, name, document));
         }
-        TRY(fetch(b, "gateways.json", &(struct orlop_call){ .path = "/v1/gateways" }));
         if (machines != NULL)
                 TRY(fetch_cluster(b, json_object_get(machines, "nodes")));
         if (b->nmissing > 0)

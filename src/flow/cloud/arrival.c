@@ -41,13 +41,16 @@
 #define CLAIM_WAIT_NS (300 * NS_PER_SEC) /* others may be moving a large content */
 #define LOOK_NS (200 * NS_PER_MS)        /* how often who waits is asked whether he still does */
 #define FOLLOWED ((uint64_t)256 * 1024)  /* objects from this size on */
-#define READER_WAIT_NS (500 * NS_PER_MS)  /* for the claim; after a short write, the object is cached */
+#define READER_WAIT_NS                                                                             \
+        (500 * NS_PER_MS) /* for the claim; after a short write, the object is cached */
 #define TRIES 3u
 #define RETAINED_MAX 256u /* each may have open files; half of them are for large objects */
 #define RETAINED_LARGE ((uint64_t)16 << 20)
-#define AHEAD ((uint64_t)2 << 20)        /* waiting for more bytes than this takes longer than another request */
-#define NEAR ((uint64_t)64 << 20)        /* what came so few bytes ago, or within */
-#define NEAR_PART 16u                    /* this part of the machine's memory, is still there as it came: its checksums need no look */
+#define AHEAD                                                                                      \
+        ((uint64_t)2 << 20) /* waiting for more bytes than this takes longer than another request */
+#define NEAR ((uint64_t)64 << 20) /* what came so few bytes ago, or within */
+#define NEAR_PART                                                                                  \
+        16u /* this part of the machine's memory, is still there as it came: its checksums need no look */
 
 enum state { ASKING, COMING, STORING, ENDED };
 struct flow_arrival {
@@ -60,10 +63,10 @@ struct flow_arrival {
         const struct bucket *bucket; /* of snap */
         struct flow_claim claim;
         struct flow_fetch_options how;
-        bool optional;     /* a full cache may refuse the copy */
-        bool by_reader;    /* the leader can read from the cloud instead */
+        bool optional;       /* a full cache may refuse the copy */
+        bool by_reader;      /* the leader can read from the cloud instead */
         atomic_bool blocked; /* the wait for the claim is longer than readers accept */
-        uint64_t reserved; /* in the cache */
+        uint64_t reserved;   /* in the cache */
         struct cloud_read *in;
         int64_t begun_ns;
         struct pool_task task;
@@ -72,16 +75,17 @@ struct flow_arrival {
         struct mutex lock; /* RANK_FLOW; guards all below */
         struct cond moved;
         enum state state;
-        bool shown; /* somebody has been told what it is */
+        bool shown;              /* somebody has been told what it is */
         bool watched, cancelled; /* see blob.h */
         struct arena arena;
         struct obj_meta meta;
         struct cache_fill fill;
         bool writing;     /* the put has its turn, and nobody reads it back; */
         unsigned reading; /* so many want to */
-        int source, file; /* the put's file, or -1, and our own descriptor of it for who follows; -1: nobody has asked */
+        int source,
+                file; /* the put's file, or -1, and our own descriptor of it for who follows; -1: nobody has asked */
         uint64_t arrived, in_file;
-        struct content *content; /* for who was following when it ended */
+        struct content *content;   /* for who was following when it ended */
         struct flow_object pinned; /* keeps the slices of `content` */
         bool uncached;             /* all data has arrived intact, but the copy was not stored */
         enum err_code code;
@@ -137,7 +141,8 @@ static void close_follower(void *follower)
         free(f);
 }
 
-static struct err *new_arrival(struct node *n, const struct bucket *b, struct str name, struct flow_arrival **ret)
+static struct err *new_arrival(struct node *n, const struct bucket *b, struct str name,
+                               struct flow_arrival **ret)
 {
         struct flow_arrival *v = calloc(1, sizeof(*v) + name.n);
         if (v == NULL)
@@ -169,8 +174,7 @@ static struct list *list_of(struct node *n, const struct obj_key *key)
 static struct flow_arrival *find_locked(const struct list *list, uint64_t bid, struct str name,
                                         uint64_t born)
 {
-        LIST_FOREACH(at, list)
-        {
+        LIST_FOREACH (at, list) {
                 struct flow_arrival *v = LIST_ENTRY(at, struct flow_arrival, link);
                 if (v->bucket->bid == bid && str_eq(v->name, name) &&
                     (born != 0 ? v->retained == born : !v->landed))
@@ -180,7 +184,8 @@ static struct flow_arrival *find_locked(const struct list *list, uint64_t bid, s
 }
 
 /* *ret_mine: there was none, and the caller does the work. */
-static struct err *join(struct node *n, const struct bucket *b, struct str name, struct flow_arrival **ret, bool *ret_mine)
+static struct err *join(struct node *n, const struct bucket *b, struct str name,
+                        struct flow_arrival **ret, bool *ret_mine)
 {
         struct obj_key key = { b->bid, name };
         struct list *list = list_of(n, &key);
@@ -216,7 +221,8 @@ struct leader {
 static bool is_unwanted(void *leader)
 {
         const struct leader *l = leader;
-        return l->cause.stopped != NULL && l->cause.stopped(l->cause.stopped_arg) && is_alone(l->arrival);
+        return l->cause.stopped != NULL && l->cause.stopped(l->cause.stopped_arg) &&
+               is_alone(l->arrival);
 }
 
 /* The end of the leader's job must not fail other readers. */
@@ -256,9 +262,14 @@ static struct err *is_here(struct flow_arrival *v, bool *ret)
 static struct err *describe(struct flow_arrival *v, const struct backend_object *o)
 {
         bool told = o->cksum.n > 0;
-        v->meta = (struct obj_meta){ .size = o->size, .mtime_ns = o->mtime_ns, .atime_ns = date_latest_ns(), .custom = str_arena(&v->arena, o->custom),
-                                     .cksum_type = told ? o->cksum_type : o->noted_type, .cksum = str_arena(&v->arena, told ? o->cksum : o->noted) };
-        return v->meta.custom.p != NULL && v->meta.cksum.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        v->meta = (struct obj_meta){ .size = o->size,
+                                     .mtime_ns = o->mtime_ns,
+                                     .atime_ns = date_latest_ns(),
+                                     .custom = str_arena(&v->arena, o->custom),
+                                     .cksum_type = told ? o->cksum_type : o->noted_type,
+                                     .cksum = str_arena(&v->arena, told ? o->cksum : o->noted) };
+        return v->meta.custom.p != NULL && v->meta.cksum.p != NULL ? NULL
+                                                                   : err_static(ERR_NO_MEMORY);
 }
 
 static struct err *reserve(struct flow_arrival *v, uint64_t size)
@@ -300,7 +311,8 @@ static struct err *begin(struct flow_arrival *v)
                                        .born = v->meta.born,
                                        .seen_in = snapshot_owners_epoch(v->snap) };
         /* Another type would take a second checksum, and a noted one can be outdated. */
-        if (!b->props.checksum.validate_cold_get && (o->cksum_type != b->props.checksum.type || o->cksum.n == 0))
+        if (!b->props.checksum.validate_cold_get &&
+            (o->cksum_type != b->props.checksum.type || o->cksum.n == 0))
                 v->fill.of.cksum = STR_NONE;
         TRY(flow__fill_begin(&v->fill));
         LOCK_SCOPE(&v->lock);
@@ -328,7 +340,8 @@ static struct err *take(struct flow_arrival *v, struct str piece)
         v->in_file = there;
         v->arrived += e == NULL ? piece.n : 0;
         cond_broadcast(&v->moved);
-        return e == NULL && v->cancelled ? err_new(ERR_CANCELLED, "the blob download was stopped") : e;
+        return e == NULL && v->cancelled ? err_new(ERR_CANCELLED, "the blob download was stopped")
+                                         : e;
 }
 
 /* sum may be null. */
@@ -371,13 +384,15 @@ static void open_copy(struct flow_arrival *v)
         struct obj_key key = { v->bucket->bid, v->name };
         struct str tag = STR("ETag");
         struct content *c;
-        struct err *e = v->shown ? store_open_object(v->node->store, &key, &c) : err_static(ERR_NOT_FOUND);
+        struct err *e =
+                v->shown ? store_open_object(v->node->store, &key, &c) : err_static(ERR_NOT_FOUND);
         if (e != NULL) {
                 err_free(e);
                 return;
         }
         const struct obj_meta *m = content_meta(c);
-        if (m->size == v->meta.size && str_eq(store_custom_get(m->custom, tag), store_custom_get(v->meta.custom, tag)))
+        if (m->size == v->meta.size &&
+            str_eq(store_custom_get(m->custom, tag), store_custom_get(v->meta.custom, tag)))
                 v->content = c;
         else
                 content_unref(c);
@@ -390,7 +405,8 @@ static struct err *finish(struct flow_arrival *v)
         mutex_lock(&v->lock);
         v->state = v->state == COMING ? STORING : v->state;
         mutex_unlock(&v->lock);
-        stat_remote(&v->node->stats, v->bucket->bid, STAT_REMOTE_GET_N, v->meta.size, clock_mono_ns() - v->begun_ns);
+        stat_remote(&v->node->stats, v->bucket->bid, STAT_REMOTE_GET_N, v->meta.size,
+                    clock_mono_ns() - v->begun_ns);
         struct err *e = flow__fill_commit(&v->fill);
         v->uncached = err_code(e) == ERR_NO_SPACE || flow__cache_is_bypassed(v->bucket, e);
         if (e != NULL && e->code != ERR_PRECONDITION)
@@ -426,7 +442,11 @@ static struct err *bring(struct flow_arrival *v)
                         e = finish(v);
                 bool passes = err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_PRECONDITION;
                 if (!undo(v) || !passes || v->uncached || i == TRIES || flow_cause_is_stopped())
-                        return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_UNAVAILABLE, "the object changed in the cloud while it was being read") : e;
+                        return err_code(e) == ERR_PRECONDITION
+                                       ? err_recode(e, ERR_UNAVAILABLE,
+                                                    "the object changed in the cloud while it was "
+                                                    "being read")
+                                       : e;
                 err_free(e);
                 TRY(begin(v));
         }
@@ -435,7 +455,8 @@ static struct err *bring(struct flow_arrival *v)
 static struct err *claim(struct flow_arrival *v)
 {
         for (int64_t deadline = clock_mono_ns() + CLAIM_WAIT_NS;;) {
-                struct err *e = flow__claim(v->node, v->bucket->bid | BID_CLOUD, v->name, clock_mono_ns() + READER_WAIT_NS, &v->claim);
+                struct err *e = flow__claim(v->node, v->bucket->bid | BID_CLOUD, v->name,
+                                            clock_mono_ns() + READER_WAIT_NS, &v->claim);
                 v->blocked = e != NULL;
                 if (e == NULL || clock_mono_ns() >= deadline)
                         return e;
@@ -484,13 +505,17 @@ static struct err *outcome(const struct flow_arrival *v)
 {
         if (v->archived)
                 return backend_archived_error(v->text);
-        return v->code != ERR_NONE ? err_with_wait(err_new(v->code, "%s", v->text), v->wait_s) : NULL;
+        return v->code != ERR_NONE ? err_with_wait(err_new(v->code, "%s", v->text), v->wait_s)
+                                   : NULL;
 }
 
 /* Takes e, the result of a reader's wait. Other nodes know NO_SPACE as the request to read from the cloud. */
 static struct err *for_reader(struct err *e)
 {
-        return err_code(e) == ERR_BUSY ? err_recode(e, ERR_NO_SPACE, "the object is not cached while it is being changed") : e;
+        return err_code(e) == ERR_BUSY
+                       ? err_recode(e, ERR_NO_SPACE,
+                                    "the object is not cached while it is being changed")
+                       : e;
 }
 
 bool flow__arrival_is_blocked(const struct err *e)
@@ -500,13 +525,15 @@ bool flow__arrival_is_blocked(const struct err *e)
         return err_code(e) == ERR_BUSY;
 }
 
-static struct err *wait_end(struct flow_arrival *v, const struct flow_fetch_options *o, bool is_reader)
+static struct err *wait_end(struct flow_arrival *v, const struct flow_fetch_options *o,
+                            bool is_reader)
 {
         mutex_lock(&v->lock);
         while (v->state != ENDED) {
                 (void)cond_wait_until(&v->moved, &v->lock, clock_mono_ns() + LOOK_NS);
                 mutex_unlock(&v->lock);
-                if ((o != NULL && o->go_on != NULL && !o->go_on(o->arg, 0)) || flow_cause_is_stopped())
+                if ((o != NULL && o->go_on != NULL && !o->go_on(o->arg, 0)) ||
+                    flow_cause_is_stopped())
                         return err_static(ERR_CANCELLED);
                 if (is_reader && v->blocked)
                         return err_static(ERR_BUSY);
@@ -528,7 +555,8 @@ static struct err *do_all(struct flow_arrival *v)
         return e;
 }
 
-static struct err *await(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, bool is_reader)
+static struct err *await(struct node *n, const struct bucket *b, struct str name,
+                         const struct flow_fetch_options *o, bool is_reader)
 {
         for (;;) {
                 struct flow_arrival *v;
@@ -548,7 +576,8 @@ static struct err *await(struct node *n, const struct bucket *b, struct str name
         }
 }
 
-struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o)
+struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct str name,
+                               const struct flow_fetch_options *o)
 {
         return await(n, b, name, o, false);
 }
@@ -567,7 +596,9 @@ static bool is_blob(const struct flow_arrival *v)
 
 struct flow_arrival *flow_blob_take(const struct flow_object *o)
 {
-        const struct follower *f = o->reader.ops != NULL && o->reader.ops->close == close_follower ? o->reader.arg : NULL;
+        const struct follower *f = o->reader.ops != NULL && o->reader.ops->close == close_follower
+                                           ? o->reader.arg
+                                           : NULL;
         struct flow_arrival *v = f != NULL ? f->arrival : NULL;
         if (v == NULL || !is_blob(v))
                 return NULL;
@@ -582,14 +613,16 @@ struct flow_arrival *flow_blob_take(const struct flow_object *o)
         return v;
 }
 
-struct err *flow_blob_watch(struct flow_arrival *v, bool (*go_on)(void *arg, uint64_t bytes), void *arg)
+struct err *flow_blob_watch(struct flow_arrival *v, bool (*go_on)(void *arg, uint64_t bytes),
+                            void *arg)
 {
         for (uint64_t told = 0;;) {
                 mutex_lock(&v->lock);
                 if (v->state != ENDED)
                         (void)cond_wait_until(&v->moved, &v->lock, clock_mono_ns() + LOOK_NS);
                 bool ended = v->state == ENDED;
-                uint64_t arrived = MAX(told, ended && v->code == ERR_NONE ? v->meta.size : v->arrived);
+                uint64_t arrived =
+                        MAX(told, ended && v->code == ERR_NONE ? v->meta.size : v->arrived);
                 mutex_unlock(&v->lock);
                 bool wanted = go_on(arg, arrived - told);
                 told = arrived;
@@ -671,12 +704,14 @@ static struct err *catch_up(struct flow_arrival *v, bool can_bypass, bool *ret_c
         return *ret_coming ? NULL : outcome(v);
 }
 
-static struct err *follow(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, struct flow_arrival **ret)
+static struct err *follow(struct node *n, const struct bucket *b, struct str name,
+                          const struct flow_fetch_options *o, struct flow_arrival **ret)
 {
         struct flow_arrival *v;
         bool mine, coming;
         /* A range from the cloud cannot be validated. */
-        bool can_bypass = flow_is_cache(b) && o != NULL && !(o->partial && b->props.checksum.validate_cold_get);
+        bool can_bypass = flow_is_cache(b) && o != NULL &&
+                          !(o->partial && b->props.checksum.validate_cold_get);
         TRY(join(n, b, name, &v, &mine));
         if (mine && o != NULL) {
                 v->how = *o;
@@ -711,7 +746,9 @@ static struct err *select_arriving(struct flow_object *o, uint64_t offset, uint6
                 return NULL;
         TRY(flow__cold_range_open(v->node, v->bucket, v->name, &v->meta, &range));
         AUTO_ERR struct err *refused = flow_object_select(&range, offset, length);
-        flow_object_close(refused != NULL ? &range : o); /* after a refusal, the fetch still brings these bytes */
+        flow_object_close(refused != NULL
+                                  ? &range
+                                  : o); /* after a refusal, the fetch still brings these bytes */
         if (refused == NULL)
                 *o = range;
         return NULL;
@@ -761,8 +798,11 @@ static struct err *read_rest(struct follower *f, uint64_t offset, void *p, size_
         if (v->content != NULL && content_meta(v->content)->layout == 0)
                 return content_read(v->content, offset, p, n);
         if (f->rest.reader.ops == NULL) {
-                TRY(v->content != NULL ? open_slices(v, &f->rest) : flow__cold_range_open(v->node, v->bucket, v->name, &v->meta, &f->rest));
-                TRY(flow_object_select(&f->rest, offset, f->until > offset ? f->until - offset : 0));
+                TRY(v->content != NULL ? open_slices(v, &f->rest)
+                                       : flow__cold_range_open(v->node, v->bucket, v->name,
+                                                               &v->meta, &f->rest));
+                TRY(flow_object_select(&f->rest, offset,
+                                       f->until > offset ? f->until - offset : 0));
         }
         return flow_object_next(&f->rest, offset, p, n, ret_n);
 }
@@ -797,7 +837,8 @@ static const struct flow_reader_ops ops = { .next = read_arriving,
                                             .file = arriving_file,
                                             .close = close_follower };
 
-struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, struct flow_object *ret)
+struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct str name,
+                               const struct flow_fetch_options *o, struct flow_object *ret)
 {
         struct follower *f = calloc(1, sizeof(*f));
         if (f == NULL)
