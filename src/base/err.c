@@ -88,6 +88,9 @@ static enum err_code err_code_of_errno(int errnum)
                 return ERR_NO_SPACE;
         case ENOMEM:
                 return ERR_NO_MEMORY;
+        case EMFILE:
+        case ENFILE:
+                return ERR_OVERLOAD; /* ERR_IO would count as damage, and against the disk */
         default:
                 return ERR_IO;
         }

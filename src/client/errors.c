@@ -55,6 +55,7 @@ static enum orlop_code code_of_err(enum err_code code)
                 return ORLOP_INVALID;
         case ERR_CLOSED:
         case ERR_IO:
+        case ERR_OVERLOAD:  /* no file descriptor is free */
         case ERR_NOT_FOUND: /* of a host name */
         case ERR_MALFORMED: /* not HTTP */
         case ERR_HEADERS_TOO_LARGE:

@@ -87,6 +87,11 @@ static void on_listener(struct loop_fd *w, uint32_t events)
                         pause_accept(lp, lp->server->listeners[l->index].internal);
                         return;
                 }
+                if (!lp->server->listeners[l->index].internal &&
+                    net__descriptors_are_scarce(lp->server, w->fd)) {
+                        pause_accept(lp, false);
+                        return;
+                }
                 int fd = accept4(w->fd, (struct sockaddr *)&ss, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
                 if (fd < 0) {
                         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)

@@ -189,6 +189,7 @@ void net__conn_free_dead(struct net_loop *lp)
                 struct conn *c = LIST_ENTRY(lp->dead.next, struct conn, link);
                 list_remove(&c->link);
                 net__count(&lp->count[CONN_CLOSED], (uint64_t)-1);
+                net__descriptors_release(c);
                 if (c->counted)
                         net__addrs_remove(s->addrs, &c->addr);
                 free(c->who);

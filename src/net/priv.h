@@ -164,6 +164,7 @@ struct conn {
         bool cold_ok;         /* no worker was free: read a cold file on the loop */
         bool writable;        /* the socket became writable while a worker had it */
         bool told_due, told_gone; /* PENDING: on_wake was called */
+        bool long_body;           /* the last response is counted in http_server.long_bodies */
         bool lean;            /* NET_UNSENT is in force */
         unsigned char place;  /* of its client among those that take turns */
         bool proxy;           /* it comes from a trusted proxy */
@@ -251,6 +252,8 @@ struct http_server {
         struct net_addrs *addrs;
         struct str trusted_proxies;
         atomic_uint open;
+        atomic_uint long_bodies; /* descriptors.c */
+        uint64_t files;          /* RLIMIT_NOFILE */
         _Atomic int64_t late_ns; /* how long requests wait for the processor, before a worker begins: turns.c */
         _Atomic int64_t short_until_ns; /* the processor is taken to be short so long */
         atomic_bool stopping;
@@ -264,6 +267,14 @@ struct http_server {
 /* Starts and stops taking connections on this loop. */
 struct err *net__accept_start(struct net_loop *lp);
 void net__accept_stop(struct net_loop *lp);
+
+/* descriptors.c: any thread that owns the connection. */
+/* Before a response is sent: replaces it by a refusal, or makes it the connection's last, if descriptors are scarce. */
+void net__descriptors_admit(struct conn *c);
+/* Whether new clients must wait. `any_fd` is an open descriptor. */
+bool net__descriptors_are_scarce(const struct http_server *s, int any_fd);
+/* Ends the count of the connection's last response. */
+void net__descriptors_release(struct conn *c);
 
 /* addrs.c: connections per client address. Any thread. */
 struct net_addrs *net__addrs_new(void);

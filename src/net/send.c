@@ -293,6 +293,7 @@ void net__answer_prepare(struct conn *c)
                 net__refuse(c, ERR_INTERNAL, "the response could not be built", 0, true);
         if (UNLIKELY(rs->taker && (!x->body.ended || atomic_load(&c->lp->server->stopping))))
                 net__refuse(c, ERR_CLOSED, "no upgrade now", 503, true);
+        net__descriptors_admit(c);
         if (x->body.chunked && !x->body.ended && !x->body.failed && !x->body.expect && !rs->close)
                 (void)net__drop_chunks(x);
         x->keep = x->rq.head->keep_alive && !rs->close && body_permits_keep(&x->body) &&

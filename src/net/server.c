@@ -24,10 +24,12 @@ static void set_default_ns(int64_t *v, int64_t def)
                 *v = def;
 }
 
-static void fill_limits(struct http_limits *l, bool internal)
+static void fill_limits(struct http_server *s, bool internal)
 {
+        struct http_limits *l = &s->limits;
         struct rlimit nofile = { 1024, 1024 };
         (void)getrlimit(RLIMIT_NOFILE, &nofile);
+        s->files = nofile.rlim_cur;
         if (l->small_body == 0)
                 l->small_body = (size_t)64 * 1024;
         set_default_ns(&l->head_timeout_ns, 30 * NS_PER_SEC);
@@ -210,7 +212,7 @@ struct err *http_server_new(const struct http_server_options *o, struct http_ser
         s->app = o->app;
         s->limits = o->limits;
         s->trusted_proxies = o->trusted_proxies;
-        fill_limits(&s->limits, all_internal(o));
+        fill_limits(s, all_internal(o));
         s->pool = o->pool;
         s->nloops = (o->loops ? o->loops : sysinfo_cpus()) + o->reserved_loop;
         mutex_init(&s->lock, "net.server", RANK_NET);

@@ -12,6 +12,7 @@ enum limit {
         LIMIT_THREADS,
         LIMIT_MEMORY,
         LIMIT_UPLOADS,
+        LIMIT_DOWNLOADS,
         LIMIT_FORMS,
         LIMIT_STREAMS,
         LIMIT_CHUNK_SYNCS,

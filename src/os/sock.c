@@ -89,8 +89,8 @@ static struct err *connect_begin(const struct addrinfo *ai, struct pollfd *ret)
         AUTO_FD int fd = socket(ai->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         int on = 1;
 
-        if (fd < 0)
-                return err_sys(errno, "socket");
+        if (fd < 0) /* ERR_IO tells callers that nothing was sent, also after EMFILE */
+                return err_recode(err_sys(errno, "socket"), ERR_IO, "connect");
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
         if (connect(fd, ai->ai_addr, ai->ai_addrlen) != 0 && errno != EINPROGRESS && errno != EINTR)
                 return err_sys(errno, "connect");

@@ -183,7 +183,7 @@ static void take(struct many *m, const struct feed_item *i)
                 if (!e)
                         break;
                 enum err_code code = err_code(e);
-                bool again = code == ERR_NO_MEMORY || code == ERR_IO;
+                bool again = code == ERR_NO_MEMORY || code == ERR_OVERLOAD || code == ERR_IO;
                 if (!again) {
                         m->broken = true;
                         cluster__gate_revoke(&m->c->gate);

@@ -57,6 +57,7 @@ struct slice_reader {
         uint64_t computes_until;   /* not 0: it computes a slice of this target up to this offset */
         struct column *column;     /* the last one, or null */
         bool exact;                /* a column is being read */
+        bool lean; /* a target is overloaded, so nothing stays open between two reads */
         /* While decoding: */
         struct ec_codec *codec;
         unsigned char *pieces; /* `width` of them, EC_UNIT apart */
@@ -68,7 +69,7 @@ struct slice_reader {
 static uint64_t slice_end(const struct slice_reader *r, unsigned slice)
 {
         /* In a gap, a longer request could fail on a later one. */
-        if (r->exact || r->in[slice].state == IN_GAP)
+        if (r->exact || r->lean || r->in[slice].state == IN_GAP)
                 return 0;
         if (r->computes_until > 0)
                 return r->computes_until;
@@ -94,6 +95,12 @@ static void close_input(struct input *in)
                 content_unref(in->content);
         in->content = NULL;
         in->ahead = (struct read_ahead){ .end = 0 };
+}
+
+static void close_inputs(struct slice_reader *r)
+{
+        for (unsigned i = 0; i < r->width; i++)
+                close_input(&r->in[i]);
 }
 
 static void assign(struct slice_reader *r, struct input *in, const struct snapshot *s, const struct cluster_member *m)
@@ -248,6 +255,13 @@ static bool read_slice(struct slice_reader *r, unsigned slice, uint64_t from, vo
                 disconnect(in);
                 e = try_slice(r, slice, from, p, length);
         }
+        if (err_code(e) == ERR_OVERLOAD &&
+            !r->lean) { /* a target admits short ranges when it refuses long ones */
+                err_free(e);
+                r->lean = true;
+                close_input(in);
+                e = try_slice(r, slice, from, p, length);
+        }
         if (in->state != COMPLETE)
                 in->state = e == NULL ? PARTIAL : IN_GAP;
         if (e == NULL)
@@ -295,8 +309,12 @@ static void request_all(struct slice_reader *r, const struct wanted *list, unsig
                 ASSERT(c->in->stream == NULL);
                 if (c->err == NULL)
                         c->err = rpc_await(rpc, &c->in->peer, &c->rq, c->started, &c->in->stream);
-                if (c->err != NULL)
+                if (err_code(c->err) == ERR_OVERLOAD) { /* read_slice() asks again, for less */
+                        r->lean = true;
+                        err_free(c->err);
+                } else if (c->err != NULL) {
                         give_up(r, c->in, c->err);
+                }
                 buf_fini(&c->target);
         }
 }
@@ -352,8 +370,12 @@ static struct err *gather(struct slice_reader *r, const struct position *at, uin
                 if ((unsigned)__builtin_popcount(have) == r->data)
                         break;
                 if (r->surveys >= 2)
-                        return err_new(ERR_UNAVAILABLE, "only %d of the %u slices that are required can be read: targets are "
-                                       "down or damaged, or the object was replaced meanwhile", __builtin_popcount(have), r->data);
+                        return err_new(ERR_UNAVAILABLE,
+                                       "only %d of the %u slices that are required can be read: "
+                                       "targets are "
+                                       "%s, or the object was replaced meanwhile",
+                                       __builtin_popcount(have), r->data,
+                                       r->lean ? "overloaded" : "down or damaged");
                 TRY(survey(r));
         }
         *ret = have;
@@ -540,19 +562,24 @@ static struct err *read_slices(void *reader, uint64_t offset, void *p, size_t le
                 step = MIN(length - done, (size_t)at.left);
                 TRY(read_piece(r, &at, (char *)p + done, step));
         }
+        if (r->lean)
+                close_inputs(r);
         return NULL;
 }
 
 static struct err *select_slices(struct flow_object *o, uint64_t offset, uint64_t length)
 {
-        return select_range(o->reader.arg, offset, length);
+        struct slice_reader *r = o->reader.arg;
+        TRY(select_range(r, offset, length));
+        if (r->lean)
+                close_inputs(r);
+        return NULL;
 }
 
 static void close_slices(void *reader)
 {
         struct slice_reader *r = reader;
-        for (unsigned i = 0; i < r->width; i++)
-                close_input(&r->in[i]);
+        close_inputs(r);
         flow__unpin(r->node, &r->pin);
         stop_decoding(r);
         flow__segments_fini(&r->segments);

@@ -103,7 +103,9 @@ struct err *records__read_error(struct records *r, enum records_family f, char *
                 atomic_store(&r->bad_reads, BAD_READS_MAX);
         else if (f != RECORDS_SMALL && strstr(text, strerror_r(EIO, (char[64]){ 0 }, 64)))
                 atomic_fetch_add(&r->bad_reads, 1);
-        return engine_error(text, r->dir, doing);
+        bool lacks_files = strstr(text, "Too many open files") != NULL;
+        struct err *e = engine_error(text, r->dir, doing);
+        return lacks_files ? err_recode(e, ERR_OVERLOAD, "no file descriptor is free") : e;
 }
 
 bool records_damaged(const struct records *r)
