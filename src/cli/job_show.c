@@ -10,6 +10,7 @@
 
 #define POLL_FIRST_NS (20 * NS_PER_MS)
 #define POLL_MAX_NS (400 * NS_PER_MS)
+#define RECHECK_MS 50
 
 int cli__job_query(struct cli *c, const struct cli_args *a, const char *id, json_t **ret)
 {
@@ -306,7 +307,13 @@ int cli__job_wait(struct cli *c, const struct cli_args *a, const char *id, int64
         struct orlop_error error;
         int64_t deadline = timeout_ns ? clock_mono_ns() + timeout_ns : INT64_MAX;
         cli__progress_init(c, a, &progress);
-        int code = follow(c, a, id, deadline, &progress);
+        enum orlop_code outcome = ORLOP_OK;
+        int code;
+        /* A job whose parts have finished runs again if the set of targets changes before its end is recorded. */
+        while ((code = follow(c, a, id, deadline, &progress)) == CLI_OK &&
+               (outcome = orlop_job_wait(c->h, id, RECHECK_MS, &error)) == ORLOP_TIMEOUT &&
+               clock_mono_ns() < deadline)
+                continue;
         cli__progress_end(&progress);
         if (code == CLI_INTERRUPTED &&
             strcmp(c->command, "job wait") == 0) /* it may be another user's */
@@ -315,7 +322,7 @@ int cli__job_wait(struct cli *c, const struct cli_args *a, const char *id, int64
                 cli__error("job %s is still running; \"orlop job stop %s\" stops it", id, id);
         if (code)
                 return code;
-        if (!orlop_job_wait(c->h, id, 1, &error))
+        if (outcome == ORLOP_OK)
                 return CLI_OK;
         if (error.code == ORLOP_TIMEOUT) {
                 cli__error("%s", error.message);

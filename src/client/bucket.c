@@ -6,6 +6,7 @@
 #include "client/priv.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "os/random.h"
 
 #define POLL_FIRST_NS (20 * NS_PER_MS)
 #define POLL_MAX_NS (500 * NS_PER_MS)
@@ -23,6 +24,13 @@ static enum orlop_code bucket_act(struct orlop *h, const char *method, const str
                 client__uname(&uname, to, NULL);
                 const char *text = buf_cstr(&uname);
                 client__query_add(&rq, "bck_to", text ? text : "");
+        }
+        if (strcmp(action, "copy-bck") ==
+            0) { /* a retry then finds the job that an earlier attempt has started */
+                char key[23];
+                random_id(key, sizeof(key) - 1);
+                client__header_add(&rq, "Idempotency-Key", key);
+                rq.idempotent = rq.has_key = true;
         }
         client__envelope(&body, action, "", value);
         rq.body = buf_str(&body);

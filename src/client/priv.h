@@ -64,6 +64,7 @@ struct client_request {
         const struct orlop_source *source;
         bool has_query;
         bool idempotent; /* may be repeated when its outcome is unknown; GET and HEAD always are */
+        bool has_key; /* an Idempotency-Key makes the request idempotent; a working endpoint is found first */
         bool deletes;    /* NOT_FOUND after an unknown outcome counts as success */
         bool no_wait;    /* other endpoints are tried, but the caller does the waiting and repeating */
         bool no_limit_wait; /* the caller waits for a rate limit, so status 429 is returned at once */

@@ -481,7 +481,8 @@ enum orlop_code client__send(struct orlop *h, struct client_request *rq, struct 
         struct http_reply *r = NULL;
         enum orlop_code code = ORLOP_OK;
         client__endpoint_fail_back(h);
-        if (!is_idempotent(rq) && (h->patience_ms > 0 || client__endpoints_count(h->endpoints) > 1))
+        if ((!is_idempotent(rq) || rq->has_key) &&
+            (h->patience_ms > 0 || client__endpoints_count(h->endpoints) > 1))
                 code = find_endpoint(h, &error);
         if (!code)
                 code = send_with_retries(h, rq, &r, &error);

@@ -202,7 +202,8 @@ static struct err *copy_options(struct api_req *r, const struct copy_msg *m, str
                                           .synchronize = m->synchronize,
                                           .latest = m->latest || m->synchronize ||
                                                     bucket_is_cache(r->bucket),
-                                          .limits = m->sel.limits };
+                                          .limits = m->sel.limits,
+                                          .key = http_req_header(r->rq, STR("Idempotency-Key")) };
         if (str_starts(r->env.action, STR("etl-")) && m->id.n == 0)
                 return err_new(ERR_INVALID, STR_FMT ": \"id\" names no ETL", STR_ARG(r->env.action));
         TRY(transform_options(r, m, &ret->transform));

@@ -37,8 +37,11 @@ bool api__is_own(const struct api_req *r, const struct cluster_node *n)
 bool api__goes_along(struct str name)
 {
         /* who asks is judged there again */
-        static const char *const names[] = { "Accept", "Content-Type", "Range", "Authorization",
-                                             "X-Amz-Security-Token", "User-Agent", "Referer", "Orlop-Edit" };
+        static const char *const names[] = {
+                "Accept",        "Content-Type",         "Range",
+                "Authorization", "X-Amz-Security-Token", "User-Agent",
+                "Referer",       "Orlop-Edit",           "Idempotency-Key"
+        };
         for (size_t i = 0; i < ARRAY_LEN(names); i++)
                 if (str_eq_nocase(name, str_of(names[i])))
                         return true;

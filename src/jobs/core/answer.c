@@ -7,6 +7,7 @@
 #include "jobs/core/ask.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/running.h"
 #include "jobs/core/snap_json.h"
 #include "jobs/core/supervisor.h"
 
@@ -50,6 +51,17 @@ static struct err *stop(struct jobs *js, struct str message, struct buf *out)
 }
 
 /* A query; answers {"snaps": [...]}. */
+/* A part that fails because its node is stopping does not end the job (supervisor.c). */
+static void hide_interruption(struct jobs *js, struct job_snap *part)
+{
+        if (!part->aborted || !cluster_is_ending(js->node->cluster) ||
+            !jobs_is_running(js, part->id))
+                return;
+        part->aborted = part->idle = false;
+        part->end_ns = 0;
+        part->err[0] = part->abort_err[0] = '\0';
+}
+
 static struct err *query(struct jobs *js, struct str message, struct buf *out)
 {
         AUTO_JSON json_t *doc = NULL;
@@ -66,8 +78,10 @@ static struct err *query(struct jobs *js, struct str message, struct buf *out)
         jw_init(&w, out, false);
         jw_object(&w, NULL);
         jw_array(&w, "snaps");
-        for (unsigned i = 0; i < n; i++)
+        for (unsigned i = 0; i < n; i++) {
+                hide_interruption(js, &snaps[i]);
                 jobs__snap_write(&w, &snaps[i]);
+        }
         jw_array_end(&w);
         jw_object_end(&w);
         return buf_err(out);

@@ -132,6 +132,25 @@ static struct err *query_here(struct jobs *js, const struct job_query *q, struct
         return NULL;
 }
 
+/* Whether a job looks finished by the reports of only some targets, and this node does not have its document yet. */
+static bool needs_document(struct jobs *js, const struct job_query *q,
+                           const struct job_target_snaps *all, unsigned n)
+{
+        const struct job_snap *part = NULL;
+        unsigned parts = 0;
+
+        for (unsigned i = 0; i < n && q->id.n > 0; i++) {
+                if (all[i].n == 0)
+                        continue;
+                part = &all[i].snaps[0];
+                parts++;
+                if (!part->idle)
+                        return false;
+        }
+        return part && parts < n && part->kind->change == JOB_CHANGE_AGAIN &&
+               part->kind->trait != JOB_ASKED && !jobs__doc_exists(js, part->id);
+}
+
 struct err *jobs_query_all(struct jobs *js, const struct job_query *q, struct arena *a, struct job_target_snaps **ret,
                            unsigned *ret_n)
 {
@@ -160,6 +179,8 @@ struct err *jobs_query_all(struct jobs *js, const struct job_query *q, struct ar
         }
         jobs__answers_free(answers, n);
         TRY(e);
+        if (needs_document(js, q, all, n))
+                TRY(cluster_sync(js->node->cluster, clock_mono_ns() + SYNC_TIMEOUT_NS));
         TRY(jobs__add_outcomes(js, snap, q, all, n));
         *ret = all;
         *ret_n = n;

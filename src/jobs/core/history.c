@@ -44,6 +44,19 @@ static bool reports(const struct job_target_snaps *t, const char *id)
         return false;
 }
 
+/* A running job has no part while its targets have only just restarted. It must not look unknown then. */
+static void stand_in(struct history *h, const struct job_doc *d, struct missing_part *part)
+{
+        if (h->n == 0 || h->q->id.n == 0 || d->plan->node[0] != '\0' ||
+            job__plan_moves_all(d->plan))
+                return;
+        for (unsigned i = 0; i < h->n; i++)
+                if (reports(&h->all[i], d->plan->id))
+                        return;
+        part->target = 0;
+        buf_add(&h->missing, part, sizeof(*part));
+}
+
 static struct err *find_missing(void *arg, struct job_doc *d)
 {
         struct history *h = arg;
@@ -54,6 +67,8 @@ static struct err *find_missing(void *arg, struct job_doc *d)
         job__doc_snap(d, &part.snap);
         if (!jobs__matches(&part.snap, h->q, h->kind))
                 return NULL;
+        if (d->state == JOB_DOC_RUNNING)
+                stand_in(h, d, &part);
         json_object_foreach (d->counts, target, stored) {
                 struct job_counts counts;
 

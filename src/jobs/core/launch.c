@@ -14,6 +14,7 @@
 
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "flow/cloud/repeat.h"
 #include "jobs/core/ask.h"
@@ -30,6 +31,8 @@
 #include "os/random.h"
 
 #define ID_LEN 10 /* wire: 9 to 11 characters */
+#define KEYED_LEN 8 /* characters of an ID that follow from an idempotency key */
+#define KEYED_RANDOM_LEN 3
 #define RUNNING_MAX 256
 #define ON_DEMAND_MAX 4096 /* beside those: clients start an archive job for each shard */
 #define START_TIMEOUT_MAX_NS (3600 * NS_PER_SEC)
@@ -295,6 +298,53 @@ struct err *jobs__launch(struct jobs *js, struct job_plan *plan, char ret_id[sta
         TRY(e);
         memcpy(ret_id, id, sizeof(id));
         return NULL;
+}
+
+/* ---- repeated requests ---- */
+
+/* The rest of the ID is random, because targets remember the parts of a start that has failed. */
+static struct err *set_keyed_prefix(struct job_plan *p, struct str key)
+{
+        static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+        AUTO_BUF struct buf b = BUF_INIT;
+        unsigned char digest[HASH_SHA256_BYTES];
+        char src[192], dst[192], keyed[KEYED_LEN + 1] = "";
+
+        buf_printf(&b, "%s %s %s ", p->kind->name, bck_text(&p->src, src), bck_text(&p->dst, dst));
+        buf_adds(&b, flow_cause().user);
+        TRY(buf_err(&b));
+        hash_hmac_sha256(key.p, key.n, b.p, b.n, digest);
+        for (unsigned i = 0; i < KEYED_LEN; i++)
+                keyed[i] = letters[digest[i] % (sizeof(letters) - 1)];
+        snprintf(p->id, sizeof(p->id), "%s%s",
+                 p->kind->work->id_prefix ? p->kind->work->id_prefix : "", keyed);
+        return NULL;
+}
+
+static struct err *note_id(void *id, struct job_doc *d)
+{
+        memcpy(id, d->plan->id, sizeof(d->plan->id));
+        return NULL;
+}
+
+struct err *jobs__launch_once(struct jobs *js, struct job_plan *plan, struct str key,
+                              char ret_id[static 40])
+{
+        char earlier[sizeof(plan->id)] = "";
+
+        if (key.n == 0 || !js->peers)
+                return jobs__launch(js, plan, ret_id);
+        struct err *e = set_keyed_prefix(plan, key);
+        if (!e)
+                e = jobs__doc_each_with(js, str_of(plan->id), true, note_id, earlier);
+        if (e || earlier[0] != '\0') {
+                job__plan_free(plan);
+                TRY(e);
+                memcpy(ret_id, earlier, sizeof(earlier));
+                return NULL;
+        }
+        random_id(plan->id + strlen(plan->id), KEYED_RANDOM_LEN);
+        return jobs__launch(js, plan, ret_id);
 }
 
 /* ---- starts that several kinds share ---- */

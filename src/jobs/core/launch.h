@@ -14,6 +14,10 @@ bool jobs__has_peers(const struct jobs *js);
  * also on error. Errors as jobs_start(); NOT_PRIMARY for kinds that the leader must start;
  * UNAVAILABLE. */
 MUST_CHECK struct err *jobs__launch(struct jobs *js, struct job_plan *plan, char ret_id[static 40]);
+/* The same, unless the cluster has a job that this user has started with the same key, kind and buckets.
+ * ret_id is then that job's. An empty key matches no job. */
+MUST_CHECK struct err *jobs__launch_once(struct jobs *js, struct job_plan *plan, struct str key,
+                                         char ret_id[static 40]);
 /* Fails as jobs__launch() would now if other jobs of the cluster exclude one of this kind. */
 MUST_CHECK struct err *jobs__check_start(struct jobs *js, const char *kind, const struct bck *src,
                                          const struct bck *dst);

@@ -56,6 +56,7 @@ struct job_copy_options {
         struct job_transform_options transform; /* like `etl`, it is in the plan's args */
         bool latest; /* ask the cloud, if the source lives in one, whether what lies here is still the object */
         struct job_limits limits;
+        struct str key; /* the request's Idempotency-Key, or empty. Not kept with a plan */
 };
 
 struct job_promote_options {

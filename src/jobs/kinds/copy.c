@@ -304,6 +304,7 @@ static struct err *keep_options(struct job_plan *p, const struct job_copy_option
                 return err_static(ERR_NO_MEMORY);
         p->copy = *o;
         p->copy.extensions = ext;
+        p->copy.key = STR_NONE;
         p->under = job_copy_prefix(o, job__names_prefix(p->names), &p->arena);
         if (!p->under.p)
                 return err_static(ERR_NO_MEMORY);
@@ -380,7 +381,7 @@ struct err *job_start_copy(struct jobs *js, bool list, const struct bucket *from
         snprintf(p->ctlmsg, sizeof(p->ctlmsg), "%s%.40s%scp %.60s=>%.60s, %.60s%s", o->etl.n ? "etl " : "", o->etl.n ? p->copy.etl.p : "",
                  o->etl.n ? ": " : "", bck_text(&from->bck, src),
                  bck_text(&to->bck, dst), job_names_text(sel, text), o->dry_run ? ", dry-run" : "");
-        return jobs__launch(js, p, ret_id);
+        return jobs__launch_once(js, p, o->key, ret_id);
 }
 
 #define COPY_WORK .part = copy, .recounts = true, .stores = true, .needs_all_objects = true
