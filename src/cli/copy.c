@@ -5,11 +5,15 @@
 #include <unistd.h>
 
 #include "base/pattern.h"
+#include "cli/ahead.h"
 #include "cli/guard.h"
 #include "cli/output.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
+
+#define CAT_AHEAD 16u                     /* objects */
+#define CAT_AHEAD_BYTES ((size_t)4 << 20) /* of each */
 
 /* What the sources of one command share. */
 struct transfer {
@@ -18,6 +22,7 @@ struct transfer {
         bool several;   /* sources: the destination is a directory, and their names can clash */
         json_t *claims; /* see cli__claim() */
         json_t *planned; /* see cli__plan_path() */
+        const struct cli_fetched *fetched; /* cat: the object, if it was read ahead */
 };
 
 /* A step of a dry run. */
@@ -270,7 +275,7 @@ static int download_to_stdout(struct download *d, const struct orlop_get_options
         struct orlop_info source;
         int code = note_source(d, d->from.object, &source);
         if (!code)
-                code = cli__get_stdout(&d->work, o, &d->from.bucket, d->from.object);
+                code = cli__get_stdout(&d->work, o, &d->from.bucket, d->from.object, d->t.fetched);
         return !code && d->t.remove ? remove_source(d, d->from.object, &source) : code;
 }
 
@@ -795,14 +800,42 @@ int cli__run_get(struct cli *c, const struct cli_args *a)
         return code ? code : download(c, &t, a->pos[0], a->npos > 1 ? a->pos[1] : ".");
 }
 
+struct cat {
+        const struct cli *cli;
+        const struct cli_args *args;
+        struct orlop_get_options options;
+};
+
+static bool fits_ahead(void *arg, const struct orlop_info *info, uint64_t length)
+{
+        (void)arg;
+        (void)info;
+        return length <= CAT_AHEAD_BYTES;
+}
+
+static void fetch_for_cat(void *arg, size_t i, struct cli_fetched *ret)
+{
+        const struct cat *cat = arg;
+        struct cli_uri u;
+        if (orlop_uri_parse(cat->args->pos[i], &u.bucket, u.object, NULL) || !u.object[0])
+                ret->code = ORLOP_CANCELLED; /* download() reports it */
+        else
+                ret->code = orlop_get(cat->cli->h, &u.bucket, u.object, &cat->options, cli_fetched_write, ret, NULL, &ret->error);
+}
+
 int cli__run_cat(struct cli *c, const struct cli_args *a)
 {
-        for (unsigned i = 0; i < a->npos; i++) {
-                int code = download(c, &(struct transfer){ .args = a }, a->pos[i], "-");
-                if (code)
-                        return code;
-        }
-        return CLI_OK;
+        struct cat cat = { .cli = c, .args = a };
+        struct err *e = get_options(a, &cat.options);
+        if (e)
+                return cli__usage(a, e);
+        cat.options.on_info = fits_ahead;
+        struct cli_ahead *ahead = c->etl || c->etl_args ? NULL : cli_ahead_start(a->npos, CAT_AHEAD, CAT_AHEAD_BYTES, fetch_for_cat, &cat);
+        int code = CLI_OK;
+        for (unsigned i = 0; i < a->npos && !code; i++)
+                code = download(c, &(struct transfer){ .args = a, .fetched = cli_ahead_next(ahead) }, a->pos[i], "-");
+        cli_ahead_end(ahead);
+        return code;
 }
 
 /* Users of mc write "data/b" for "ais://data/b". */
@@ -846,7 +879,7 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                 return CLI_USAGE;
         }
         AUTO_JSON json_t *claims = json_object(), *planned = json_object();
-        const struct transfer t = { a, remove, a->npos > 2, claims, planned };
+        const struct transfer t = { a, remove, a->npos > 2, claims, planned, NULL };
         for (unsigned i = 0; i + 1 < a->npos; i++) {
                 int code = to_remote ? remote(c, &t, a->pos[i], to) : download(c, &t, a->pos[i], to);
                 if (code)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/ahead.h"
 #include "cli/output.h"
 #include "cli/priv.h"
 #include "cli/settings.h"
@@ -131,14 +132,24 @@ static int get_into(struct sink *s, const struct orlop_get_options *how, const s
         return orlop_get(s->work->cli->h, b, object, &o, sink_write, s, NULL, &error) ? get_failed(s, &error, b, object, path) : CLI_OK;
 }
 
-int cli__get_stdout(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object)
+static int write_fetched(struct sink *s, const struct cli_fetched *f, const struct orlop_bucket *b, const char *object)
+{
+        atomic_fetch_add(&s->work->progress.bytes_total, f->data.n);
+        bool written = sink_write(s, f->data.p, f->data.n);
+        if (!written && !s->failed)
+                return CLI_INTERRUPTED;
+        return written && !f->code ? CLI_OK : get_failed(s, &f->error, b, object, "standard output");
+}
+
+int cli__get_stdout(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object,
+                    const struct cli_fetched *fetched)
 {
         struct sink s = { .work = w, .fd = STDOUT_FILENO, .main_thread = true, .add_total = true };
         int64_t start = clock_mono_ns();
         fflush(stdout);
         atomic_store(&w->progress.scanning, false);
         atomic_fetch_add(&w->progress.total, 1);
-        int code = get_into(&s, o, b, object, "standard output");
+        int code = fetched ? write_fetched(&s, fetched, b, object) : get_into(&s, o, b, object, "standard output");
         cli__work_done(w, code == CLI_OK, start);
         return code;
 }

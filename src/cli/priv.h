@@ -242,8 +242,10 @@ int cli__put_part(struct cli_work *w, struct cli_item *item);
 int cli__get_file(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object, const char *path);
 /* Adds --etl and --etl-args to the query of a read. */
 void cli__etl_query(const struct cli *c, struct buf *query);
-/* Writes an object to stdout. */
-int cli__get_stdout(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object);
+struct cli_fetched;
+/* Writes an object to stdout. `fetched` (ahead.h) is its response if it was read ahead, and otherwise null. */
+int cli__get_stdout(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object,
+                    const struct cli_fetched *fetched);
 
 /* ---- whole transfers, shared by put, get, cp, mv ---- */
 

@@ -8,9 +8,13 @@
 #include <unistd.h>
 
 #include "base/pattern.h"
+#include "cli/delete_page.h"
 #include "cli/guard.h"
 #include "cli/priv.h"
+#include "cli/s3_call.h"
 #include "os/clock.h"
+
+#define PAGE_LEAST 32u /* fewer objects are deleted singly, which takes no longer */
 
 struct removal {
         struct cli *cli;
@@ -25,6 +29,8 @@ struct removal {
         int64_t until_s;    /* with by_age, objects that were written later stay */
         atomic_bool absent; /* an object did not exist */
         atomic_bool absent_folder; /* and its name ends in "/" */
+        enum { PAGES_UNTRIED, PAGES_USED, PAGES_UNUSABLE } pages;
+        struct cli_page page; /* listed, and not yet deleted */
 };
 
 static int remove_item(struct cli_work *w, struct cli_item *item)
@@ -43,7 +49,8 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
         enum orlop_code code = w->cli->dry ? orlop_head(w->cli->h, b, item->from, &info, &e) : orlop_remove(w->cli->h, b, item->from, &e);
         if (!code && w->cli->dry)
                 cli__would(w->cli, "remove", NULL, orlop_uri_text(b, item->from, uri, sizeof(uri)));
-        bool ok = !code || (code == ORLOP_NOT_FOUND && r->force && !strstr(e.tcode, "Bck"));
+        bool was_in_page = item->shared != NULL; /* that request may have deleted it */
+        bool ok = !code || (code == ORLOP_NOT_FOUND && (r->force || was_in_page) && !strstr(e.tcode, "Bck"));
         if (code == ORLOP_NOT_FOUND)
                 atomic_store(&r->absent, true);
         if (code == ORLOP_NOT_FOUND && str_ends(str_of(item->from), STR("/")))
@@ -70,11 +77,42 @@ static bool is_meant(struct removal *r, const struct orlop_entry *e)
         return true;
 }
 
+static bool remove_singly(struct removal *r, const char *name, uint64_t size, bool was_in_page)
+{
+        char bucket[256];
+        orlop_uri_text(&r->u.bucket, NULL, bucket, sizeof(bucket));
+        struct cli_item item = { .from = (char *)(uintptr_t)name, .to = bucket, .size = size, .shared = was_in_page ? r : NULL };
+        return cli__work_add(&r->work, &item);
+}
+
+/* The main thread sends one page at a time, so Ctrl-C stops after that page. An object that the page has not deleted gets
+ * its own request, which reports the precise error. */
+static bool remove_page(struct removal *r)
+{
+        const struct orlop_bucket *b = &r->u.bucket;
+        if (r->pages == PAGES_UNTRIED && r->page.n >= PAGE_LEAST)
+                r->pages = strcmp(b->provider, "ais") == 0 && !b->namespace_[0] && cli_s3_is_unique(r->cli, b) ? PAGES_USED : PAGES_UNUSABLE;
+        int64_t start = clock_mono_ns();
+        bool go_on = !cli__interrupted(), sent = go_on && r->pages == PAGES_USED && r->page.n > 0;
+        if (sent && !cli_page_delete(r->cli, b, &r->page))
+                r->pages = PAGES_UNUSABLE;
+        for (const struct cli_page_key *key = r->page.keys; key < r->page.keys + r->page.n; key++) {
+                if (key->deleted) {
+                        cli__work_done(&r->work, true, start);
+                        atomic_fetch_add(&r->work.progress.bytes, key->size);
+                } else if (go_on) {
+                        go_on = remove_singly(r, key->name, key->size, sent);
+                }
+        }
+        r->page.n = 0;
+        cli__progress_tick(&r->work.progress);
+        return go_on && !cli__interrupted();
+}
+
 static bool remove_found(void *arg, const struct orlop_entry *e)
 {
         struct removal *r = arg;
         char uri[ORLOP_OBJECT_MAX + 256];
-        struct cli_item item = { .from = (char *)(uintptr_t)e->name, .to = uri, .size = e->size };
         if (!is_meant(r, e))
                 return true;
         atomic_fetch_add(&r->work.progress.total, 1);
@@ -83,8 +121,13 @@ static bool remove_found(void *arg, const struct orlop_entry *e)
                 cli__would(r->cli, "remove", NULL, orlop_uri_text(&r->u.bucket, e->name, uri, sizeof(uri)));
                 return !cli__interrupted();
         }
-        orlop_uri_text(&r->u.bucket, NULL, uri, sizeof(uri));
-        return cli__work_add(&r->work, &item);
+        if (r->pages == PAGES_UNUSABLE || !cli_page_accepts(e->name))
+                return remove_singly(r, e->name, e->size, false);
+        struct cli_page_key *key = &r->page.keys[r->page.n++];
+        str_copy(key->name, sizeof(key->name), str_of(e->name));
+        key->size = e->size;
+        key->deleted = false;
+        return r->page.n < CLI_PAGE_KEYS ? !cli__interrupted() : remove_page(r);
 }
 
 /* Lists what is meant; prints failures. */
@@ -142,6 +185,7 @@ static int remove_many(struct removal *r, const char *text)
         int code = allowed(r, text);
         if (!code)
                 code = each_meant(r, remove_found, r);
+        (void)remove_page(r); /* the work queue has noted a failure */
         if (!code)
                 code = cli__check_partial_name(&r->u, &r->selection, "replace -r with --glob, and append ** to the URI");
         if (!code && r->undated) {

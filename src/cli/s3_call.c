@@ -23,11 +23,15 @@ static bool is_no_namesake(void *arg, const struct orlop_bucket *other)
         return strcmp(b->name, other->name) != 0 || cli__same_bucket(b, other);
 }
 
-bool cli_s3_reaches(const struct cli *c, const struct orlop_bucket *b)
+bool cli_s3_is_unique(const struct cli *c, const struct orlop_bucket *b)
 {
         struct orlop_bucket wanted = *b;
-        return !b->namespace_[0] && (strcmp(b->provider, "ais") == 0 ||
-                                     !orlop_bucket_list(c->h, NULL, is_no_namesake, &wanted, NULL));
+        return !orlop_bucket_list(c->h, NULL, is_no_namesake, &wanted, NULL);
+}
+
+bool cli_s3_reaches(const struct cli *c, const struct orlop_bucket *b)
+{
+        return !b->namespace_[0] && (strcmp(b->provider, "ais") == 0 || cli_s3_is_unique(c, b));
 }
 
 struct str cli_s3_path(struct arena *a, const struct orlop_bucket *b, struct str object)

@@ -13,6 +13,8 @@ struct cli_s3_key {
 struct cli_s3_key cli_s3_key_of_environment(void);
 /* Whether the bucket's name means this bucket in S3, which knows no providers and namespaces. */
 bool cli_s3_reaches(const struct cli *c, const struct orlop_bucket *b);
+/* Whether no other bucket has this name, so that S3 cannot take it for another even if this one is destroyed. */
+bool cli_s3_is_unique(const struct cli *c, const struct orlop_bucket *b);
 /* "/s3/BUCKET/OBJECT", encoded. */
 struct str cli_s3_path(struct arena *a, const struct orlop_bucket *b, struct str object);
 /* Adds a signature to the call's query, unless the key is empty. */

@@ -1,6 +1,7 @@
 /* cli/backup/save_unit.c: one unit of a backup: its contents into the vault, then its list. */
 #include <stdlib.h>
 
+#include "cli/ahead.h"
 #include "cli/backup/calls.h"
 #include "cli/backup/pack.h"
 #include "cli/backup/save.h"
@@ -8,6 +9,7 @@
 
 #define TRIES 6u /* at a cluster that does not answer, some 20 s */
 #define RECORD_MAX ((size_t)1 << 20)
+#define AHEAD_BYTES ((size_t)1 << 20) /* the largest object that is read ahead */
 
 int save__fatal(struct saving *s, int code)
 {
@@ -182,15 +184,11 @@ static bool on_bytes(void *arg, const void *p, size_t n)
         return !cli__interrupted() && !r->err;
 }
 
-/* Reads one version once. *ret_err: what is wrong on our side. */
-static enum orlop_code read_once(struct saving *s, struct packer *p, struct list *l,
-                                 struct list_entry *e, struct err **ret_err,
-                                 struct orlop_error *error)
+static enum orlop_code request(const struct saving *s, const struct list_entry *e,
+                               bool (*write)(void *arg, const void *p, size_t n), void *arg,
+                               struct orlop_error *error)
 {
         AUTO_BUF struct buf path = BUF_INIT, query = BUF_INIT;
-        struct reading r = {
-                .saving = s, .packer = p, .list = l, .e = e, .line = { .limit = RECORD_MAX }
-        };
         char version[64] = "{}";
         bool id = json_is_true(json_object_get(e->record, "id"));
         if (s->versions && id)
@@ -206,9 +204,24 @@ static enum orlop_code read_once(struct saving *s, struct packer *p, struct list
                                          .query = buf_cstr(&query),
                                          .action = "backup-read",
                                          .value = version };
-        enum orlop_code code = call.path && call.query ? orlop_call_stream(s->cli->h, &call, NULL,
-                                                                           on_bytes, &r, error)
-                                                       : ORLOP_NO_MEMORY;
+        return call.path && call.query
+                       ? orlop_call_stream(s->cli->h, &call, NULL, write, arg, error)
+                       : ORLOP_NO_MEMORY;
+}
+
+/* Reads one version once, unless it was `fetched` ahead. *ret_err: what is wrong on our side. */
+static enum orlop_code read_once(struct saving *s, struct packer *p, struct list *l,
+                                 struct list_entry *e, const struct cli_fetched *fetched,
+                                 struct err **ret_err, struct orlop_error *error)
+{
+        struct reading r = {
+                .saving = s, .packer = p, .list = l, .e = e, .line = { .limit = RECORD_MAX }
+        };
+        enum orlop_code code = fetched ? fetched->code : request(s, e, on_bytes, &r, error);
+        if (fetched && code)
+                *error = fetched->error;
+        else if (fetched)
+                r.err = take(&r, buf_str(&fetched->data));
         if (!code && !r.err)
                 r.err = r.begun ? packer_end(p)
                                 : err_new(ERR_MALFORMED, "the response has no metadata record");
@@ -225,7 +238,7 @@ static bool may_pass(enum orlop_code code)
 
 /* *ret_gone: it does not exist any more, or can not be read, which was told. */
 static int read_entry(struct saving *s, struct packer *p, struct list *l, struct list_entry *e,
-                      bool *ret_gone)
+                      const struct cli_fetched *fetched, bool *ret_gone)
 {
         struct orlop_error error = { .code = ORLOP_OK };
         struct err *err = NULL;
@@ -234,9 +247,10 @@ static int read_entry(struct saving *s, struct packer *p, struct list *l, struct
         int64_t start = clock_mono_ns();
         struct backoff retry = { .first_ns = 300 * NS_PER_MS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES,
                                  .cancelled = cli__cancels_pause };
-        do
-                code = read_once(s, p, l, e, &err, &error);
-        while (!err && may_pass(code) && !cli__interrupted() && !atomic_load(&s->fatal) && backoff_wait(&retry));
+        do {
+                code = read_once(s, p, l, e, fetched, &err, &error);
+                fetched = NULL;
+        } while (!err && may_pass(code) && !cli__interrupted() && !atomic_load(&s->fatal) && backoff_wait(&retry));
         if (cli__interrupted()) {
                 err_free(err);
                 return save__fatal(s, CLI_INTERRUPTED);
@@ -262,15 +276,51 @@ static int read_entry(struct saving *s, struct packer *p, struct list *l, struct
         return CLI_OK;
 }
 
+static bool is_new(const struct list_entry *e)
+{
+        return !e->placed && e->size > 0;
+}
+
+struct small_entries {
+        const struct saving *saving;
+        struct list_entry *v; /* copies, because read_new() moves the list's entries */
+};
+
+static void fetch_small(void *arg, size_t i, struct cli_fetched *ret)
+{
+        const struct small_entries *small = arg;
+        ret->code = request(small->saving, &small->v[i], cli_fetched_write, ret, &ret->error);
+}
+
+/* The units in progress share the run's number of jobs. */
+static struct cli_ahead *read_ahead(struct saving *s, const struct list *l,
+                                    struct small_entries *small)
+{
+        size_t n = 0;
+        if (!small->v)
+                return NULL;
+        for (size_t i = 0; i < l->n; i++)
+                if (is_new(&l->e[i]) && l->e[i].size <= AHEAD_BYTES)
+                        small->v[n++] = l->e[i];
+        unsigned units = atomic_load(&s->busy);
+        return cli_ahead_start(n, s->threads / MAX(units, 1u), AHEAD_BYTES + RECORD_MAX,
+                               fetch_small, small);
+}
+
 /* Reads what is not placed; entries that are gone leave the list. */
 static int read_new(struct saving *s, struct packer *p, struct list *l)
 {
+        AUTO_FREE struct list_entry *copies = calloc(l->n + 1, sizeof(*copies));
+        struct small_entries small = { s, copies };
+        struct cli_ahead *ahead = read_ahead(s, l, &small);
         size_t kept = 0;
         int code = CLI_OK;
         for (size_t i = 0; i < l->n; i++) {
                 bool gone = false;
-                if (!code && !atomic_load(&s->fatal) && !l->e[i].placed && l->e[i].size > 0)
-                        code = read_entry(s, p, l, &l->e[i], &gone);
+                if (!code && !atomic_load(&s->fatal) && is_new(&l->e[i]))
+                        code = read_entry(s, p, l, &l->e[i],
+                                          l->e[i].size <= AHEAD_BYTES ? cli_ahead_next(ahead) : NULL,
+                                          &gone);
                 else
                         atomic_fetch_add(&s->work.progress.done, 1);
                 if (gone) {
@@ -280,6 +330,7 @@ static int read_new(struct saving *s, struct packer *p, struct list *l)
                         l->e[kept++] = l->e[i];
                 }
         }
+        cli_ahead_end(ahead);
         l->n = kept;
         return code ? code : atomic_load(&s->fatal);
 }
