@@ -154,7 +154,7 @@ def test_tries_that_advance_do_not_count(site, fetch):
 
 def test_versions_are_never_joined(site, fetch):
     weak, today = {"ETag": 'W/"1"', **DATE}, {"Last-Modified": email.utils.formatdate(time.time() + 3600, usegmt=True)}
-    site.steps |= {"/v1": [file(headers=DATE, pieces=3)], "/v2": [file(NEW, DATE)]}
+    site.steps |= {"/v1": [file(headers=DATE, pieces=3)], "/v2": [file(NEW, DATE)], "/v3": [file(pieces=3)], "/v4": [file(NEW)]}
     steps = {
         "ignores-if-range": [file(pieces=3), file(NEW, {"ETag": '"2"'}, obeys="Range")],
         "ignores-range": [file(pieces=3), file(NEW, obeys=None)],
@@ -162,12 +162,22 @@ def test_versions_are_never_joined(site, fetch):
         "other-range": [file(NEW, pieces=3), file(NEW, shift=-1)],
         "other-coding": [file(headers={**TAG, "Content-Encoding": "br"}, pieces=3), file(NEW)],
         "other-path": [status(302, {"Location": path}) for path in ("/v1", "/v2")],
+        "other-path-same-tag": [status(302, {"Location": path}) for path in ("/v3", "/v4")],
         "shorter": [file(pieces=3), status(416), file(NEW)],
         "weak-tag": [file(headers=weak, pieces=3), file(NEW, weak, obeys="Range")],
         "weak-date": [file(headers=today, pieces=3), file(NEW, today, obeys="Range")],
         "no-validator": [file(headers={}, pieces=3), file(NEW, {}, obeys="Range")],
     }
     assert not wrong(fetch(steps), NEW)
+
+
+def test_a_refused_range_starts_again(fetch):
+    def whole_or(code):
+        return lambda request: (status(code) if request.headers["Range"] else file())(request)
+
+    results = fetch({"gone": [file(pieces=3), status(404)], **{str(code): [file(pieces=3), whole_or(code)] for code in (400, 403, 412, 501)}})
+    assert "404" in results.pop("gone")
+    assert not wrong(results, OLD)
 
 
 def test_hopeless_downloads_end(site, fetch):

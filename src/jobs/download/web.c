@@ -99,6 +99,12 @@ static bool is_final(int status)
         return (status >= 400 && status <= 407) || status == 410;
 }
 
+/* Some servers refuse a range instead of ignoring it. They may still send the whole file. */
+static bool refuses_range(int status)
+{
+        return is_final(status) || status == 412 || status == 416 || status == 501;
+}
+
 static int64_t patience_left_ns(const struct web_file *w)
 {
         return w->progress_ns + w->link.stall_ns - clock_mono_ns();
@@ -166,7 +172,7 @@ static struct err *ask(struct web_file *w, struct setback *ret)
                         return e;
                 }
                 int status = http_reply_status(w->reply);
-                if (status == 200 || (w->at > 0 && (status == 206 || status == 416)))
+                if (status == 200 || (w->at > 0 && (status == 206 || refuses_range(status))))
                         return NULL;
                 struct str location = header(w->reply, "Location");
                 if (!http_is_redirect(status) && status != 303)
@@ -224,7 +230,8 @@ static struct err *ask_until_answered(struct web_file *w)
         }
 }
 
-/* Whether the response continues the version at w->at. A date identifies a version only of one path. */
+/* Whether the response continues the version at w->at. An ETag or a date identifies a version only
+ * of one path: nginx gives the same ETag to all files of one size and time. */
 static bool continues(const struct web_file *w, int64_t *ret_total)
 {
         const struct web_version *v = &w->version;
@@ -235,7 +242,7 @@ static bool continues(const struct web_file *w, int64_t *ret_total)
                first == w->at && (w->total < 0 || *ret_total == w->total) &&
                str_eq(header(w->reply, "ETag"), v->tag) && str_eq(coding_of(w->reply), v->coding) &&
                (str_eq(date, v->date) || (v->tag.n > 0 && date.n == 0)) &&
-               (v->tag.n > 0 || w->reply_path == w->path);
+               w->reply_path == w->path;
 }
 
 /* Takes the reason, and returns it. */
