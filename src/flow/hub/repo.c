@@ -100,19 +100,19 @@ static struct err *permit(struct hub_repo *r, struct str repo)
 }
 
 /* The repository may have become private since it was last checked, and a token that still reads it may have filled the cache. */
-static struct err *permit_again(struct hub_repo *r)
+static struct err *permit_again(struct hub_repo *r, struct str repo, const struct hub_document *d)
 {
         bool latest = r->caller.latest;
         r->caller.latest = true;
-        struct err *e = permit(r, r->id);
+        struct err *e = permit(r, repo);
         r->caller.latest = latest;
-        bool lapsed = (r->revision->checked_ns - r->permitted_ns) / 2 > option(r->node, CONFIG_O_HUB_REVALIDATE);
+        bool lapsed = (d->checked_ns - r->permitted_ns) / 2 > option(r->node, CONFIG_O_HUB_REVALIDATE);
         if (e != NULL || !r->as_public || !lapsed)
                 return e;
         /* It was fetched after the last public permission had lapsed, and the hub does not renew that. */
         if (r->caller.token.n > 0)
-                return permit_token(r, r->id, false);
-        return err_new(ERR_UNAVAILABLE, "the hub does not confirm that " STR_FMT " is still public; send a token", STR_ARG(r->id));
+                return permit_token(r, repo, false);
+        return err_new(ERR_UNAVAILABLE, "the hub does not confirm that " STR_FMT " is still public; send a token", STR_ARG(repo));
 }
 
 struct err *flow_hub_check_level(const struct snapshot *s, const struct bck *b)
@@ -169,7 +169,7 @@ static struct err *select_revision(struct hub_repo *r, struct str revision)
         if (!r->granted && r->refusal == ERR_NONE && !str_eq(r->id, r->name)) /* the old name may belong to somebody else by now */
                 TRY(permit(r, r->id));
         if (r->as_public && !info->is_public && r->revision->checked_ns > r->permitted_ns)
-                TRY(permit_again(r));
+                TRY(permit_again(r, r->id, r->revision));
         if (r->refusal != ERR_NONE && !info->is_public)
                 return not_retained(r);
         return is_commit || r->caller.offline ? NULL : store_as_commit(r);
@@ -270,6 +270,12 @@ struct err *flow_hub_api(struct hub_repo *r, struct str rest, bool brief, struct
         ask.request.brief = brief;
         ask.pinned = r->pinned;
         TRY(get_document(r, &ask, &d));
+        /* Unlike a revision, the list of branches does not say whether the repository was public. */
+        if (r->revision == NULL && r->as_public && d->checked_ns > r->permitted_ns) {
+                TRY(permit_again(r, r->name, d));
+                if (r->refusal != ERR_NONE)
+                        return not_retained(r);
+        }
         buf_adds(ret, buf_str(&d->body));
         return buf_err(ret);
 }
