@@ -362,8 +362,8 @@ static struct err *read_flags(struct settings *s, int argc, char **argv, bool on
                 bool inlined = str_find(value, '=') >= 0;
                 struct str name = str_cut(&value, '=');
                 const struct setting *t = find(name);
-                if (t == NULL)
-                        return err_new(ERR_INVALID, "unknown option %s (see --help)", argv[i]);
+                if (t == NULL) /* the value can be a secret */
+                        return err_new(ERR_INVALID, "unknown option %.*s (see --help)", (int)strcspn(argv[i], "="), argv[i]);
                 if (t->kind == SET_TEXT && !inlined) {
                         if (++i == argc)
                                 return err_new(ERR_INVALID, "option --%s requires a value: %s", t->name, t->arg);

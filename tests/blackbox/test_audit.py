@@ -7,11 +7,13 @@ import json
 import os
 import re
 import signal
+import subprocess
 import threading
 
 import pytest
 
 from conftest import IS_ORLOP
+from lib.node import BINARY
 from lib.orlop import Node, free_port, until
 from lib.signer import Request
 from lib.tokens import token
@@ -150,6 +152,12 @@ def test_to_a_server():
     once = dict.fromkeys(x["object"] for x in said if "object" in x)  # some may come again
     assert list(once) == [*map(str, range(50)), "last"]
     collector.server.shutdown()
+
+
+@pytest.mark.parametrize("mistake", [["--audit", "htps://logs/?key=Zx9secret"], ["--audti=https://logs/?key=Zx9secret"]])
+def test_a_mistyped_option_shows_no_query(mistake, tmp_path):
+    done = subprocess.run([BINARY, "--check", *mistake, tmp_path], capture_output=True, text=True, check=False)
+    assert done.returncode == 2 and mistake[0][:7] in done.stderr and "Zx9secret" not in done.stderr, done
 
 
 def test_required(tmp_path):

@@ -361,10 +361,11 @@ struct err *audit_check(const char *to)
         if (is_server(to))
                 return err_wrap(audit_hook_check(to), "--audit URL");
         if (!str_copy(copy, sizeof(copy), str_of(to)))
-                return err_new(ERR_INVALID, "--audit %s: the path is too long", to);
+                return err_new(ERR_INVALID, "--audit: the path is too long");
         struct str name = str_of(basename(copy));
-        if (name.n <= 4 || !str_ends(name, STR(".log")))
-                return err_new(ERR_INVALID, "--audit %s: expecting a file whose name ends in .log", to);
+        if (name.n <= 4 || !str_ends(name, STR(".log"))) /* a mistyped URL can have a secret in its query */
+                return err_new(ERR_INVALID, "--audit %.*s: expecting a file whose name ends in .log, or an http[s]:// URL",
+                               (int)strcspn(to, "?"), to);
         return NULL;
 }
 
