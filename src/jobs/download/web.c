@@ -241,8 +241,7 @@ static bool continues(const struct web_file *w, int64_t *ret_total)
                web_content_range(header(w->reply, "Content-Range"), &first, ret_total) &&
                first == w->at && (w->total < 0 || *ret_total == w->total) &&
                str_eq(header(w->reply, "ETag"), v->tag) && str_eq(coding_of(w->reply), v->coding) &&
-               (str_eq(date, v->date) || (v->tag.n > 0 && date.n == 0)) &&
-               w->reply_path == w->path;
+               (str_eq(date, v->date) || (v->tag.n > 0 && date.n == 0)) && w->reply_path == w->path;
 }
 
 /* Takes the reason, and returns it. */
