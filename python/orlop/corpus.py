@@ -125,7 +125,8 @@ class Corpus:
         names its first object. Equal rows thus stay together. For Parquet, this call reads
         the table. Above 4 GiB of Parquet or 100 million other rows, the default is `run=1`, with a warning.
         If each version is frozen with `previous`, moved objects keep their sides, and so do edited rows that a unique column
-        identifies. After such an edit of Parquet, this call raises Invalid. A warning says if other samples may have moved.
+        identifies. After such an edit of Parquet, this call raises Invalid. It also raises if a rewritten file could not be compared,
+        as in a bucket without versioning. A warning says if other samples may have moved.
 
         Samples with the same `by` stay together. It is a column such as "id" or "speaker", a list of columns, or a function
         of the row, the object's name, or a member's (shard, name). This call then reads the table; columns are read once per

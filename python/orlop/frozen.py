@@ -215,7 +215,7 @@ def freeze(
     or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
     `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jpg".
     A folder of shards, tables or tokens is refused if it has both training and test files, or a file beside its compressed copy.
-    A pattern such as "ais://data/qa/*" overrides that.
+    A folder of objects is refused if it has subfolders such as train/ and val/. A pattern such as "ais://data/qa/*" overrides that.
     Of Parquet and tokens, only footers and headers are read, except for Parquet files that replace those of `previous`.
     The data is not copied (see `Frozen.copy()`), so a warning says if its bucket keeps no versions.
 

@@ -133,7 +133,7 @@ def test_every_sample_keeps_its_side_or_the_user_is_told(node, bucket, caplog, k
         except orlop.Invalid as refusal:
             told = str(refusal)
             keeping, _, redrawing = told.partition("For a new model only")
-            is_edit = kind == "parquet" and "rows were edited" in told
+            is_edit = (kind == "parquet" and "rows were edited" in told) or (not has_versions and "could not compare" in told)
             assert ("pass by=" in keeping) == (is_edit or ("add_column" in day and kind != "txt")), told
             for columns in re.findall(r"by=(\[.*?\])", keeping):
                 after = project.sides(version, by=ast.literal_eval(columns))
@@ -241,16 +241,28 @@ def test_a_column_that_numbers_the_rows_does_not_identify_them(bucket, with_vers
         held_out_ids(version)
 
 
-@pytest.mark.parametrize("kind,why", [("jsonl", "1 rows are gone and 1 are new"), ("parquet", "could not be compared")])
-def test_one_corrected_label_is_reported_also_on_later_days(bucket, caplog, kind, why):
+@pytest.mark.parametrize("name", ["a", "a2"])
+@pytest.mark.parametrize("kind", ["jsonl", "csv", "parquet"])
+def test_one_corrected_label_without_the_earlier_file_is_refused_also_on_later_days(bucket, caplog, kind, name):
     """The file keeps its size, and the label is outside the ranges of its fingerprint."""
     unit, write = TABLES[kind]
-    for label in 0, 1:
-        frozen(bucket, unit, {"a": write({"n": n, "label": label * (n == 500)} for n in range(2000))})
-    corpus = load(frozen(bucket, unit, {"b": write([{"n": -1, "label": 0}])}))
-    assert corpus.split([1, 1], by="n") and "`by` uses, which freeze() could not compare" in caplog.text
-    caplog.clear()
-    assert corpus.split([1, 1]) and why in caplog.text
+    expected = held_out_ids(frozen(bucket, unit, {f"a.{kind}": write(labelled(range(2000)))}))
+    bucket.delete(f"f/a.{kind}")
+    frozen(bucket, unit, {f"{name}.{kind}": write(labelled(range(2000), [500]))})
+    later = frozen(bucket, unit, {f"b.{kind}": write(labelled([-1]))})
+    with pytest.raises(orlop.Invalid, match="was replaced.*turn on versioning") as refusal:
+        held_out_ids(later)
+    advised = ast.literal_eval(re.search(r"by=(\[.*?\])", str(refusal.value))[1])
+    assert held_out_ids(later, by=advised) | {-1, 500} == expected | {-1, 500}
+    assert "`by` uses, which freeze() could not compare" in caplog.text
+
+
+@pytest.mark.parametrize("kind", ["jsonl", "parquet"])
+def test_dropping_the_oldest_file_and_adding_one_is_not_refused(bucket, kind):
+    unit, write = TABLES[kind]
+    expected = held_out_ids(frozen(bucket, unit, {"a": write(labelled(range(50))), "b": write(labelled(range(50, 100)))}))
+    bucket.delete("f/a")
+    assert held_out_ids(frozen(bucket, unit, {"c": write(labelled(range(100, 150)))})) & set(range(100)) == expected - set(range(50))
 
 
 @pytest.mark.parametrize("kind", ["jsonl", "parquet", "csv"])

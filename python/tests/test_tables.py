@@ -67,6 +67,16 @@ def test_another_encoding_is_refused_until_it_is_named(bucket, monkeypatch, enco
         assert list(load(frozen(bucket, unit, {"a": line.encode(encoding)}, unit, encoding=encoding))) == [{"text": text}]
 
 
+@pytest.mark.parametrize("unit,name", [("rows", "a.csv"), ("text", "a")])
+def test_a_file_in_utf8_is_not_read_in_another_encoding(bucket, unit, name):
+    text = "text\nпривет\n"
+    expected = list(load(frozen(bucket, unit, {name: text.encode("cp1251"), f"b{name}": b"text\nhello\n"}, encoding="cp1251")))
+    for given in {"encoding": "cp1251"}, {}:
+        with pytest.raises(orlop.Invalid, match=f'f/{name} is valid UTF-8.*encoding="utf-8"'):
+            frozen(bucket, unit, {name: text.encode()}, **given)
+    assert list(load(frozen(bucket, unit, {}, encoding="utf-8"))) == expected and {"text": "привет"} in expected
+
+
 def test_a_wrong_encoding_is_refused(bucket):
     for encoding, message in ("ascii", "line 3 is not valid ascii"), ("hex", "encoding must be"), ("none", "encoding must be"):
         with pytest.raises(orlop.Invalid, match=message):
@@ -281,6 +291,15 @@ def test_a_folder_of_spark(bucket, unit, write, caplog):
     assert next(iter(load(table))) == {"n": 1, "title": "t"}
     with pytest.raises(orlop.Invalid, match="no column 'titel'"):
         load(table, columns=["titel"])
+
+
+def test_objects_for_evaluation_beside_those_for_training_are_refused(bucket):
+    classes = {f"train2017/{label}/0.jpg": b"" for label in ("test_tube", "train", "valley")}
+    assert len(frozen(bucket, "objects", classes)) == 3
+    with pytest.raises(orlop.Invalid, match=f"'f/train2017/' and 'f/val2017/'.*freeze {bucket.uri}/f/\\*$"):
+        frozen(bucket, "objects", {"val2017/train/0.jpg": b""})
+    for where, count in ("f/*", 4), ("f/train2017", 3), ("f/val2017", 1):
+        assert len(orlop.freeze(f"{bucket.uri}/{where}", f"{bucket.uri}/{count}.frozen", **bucket._options)) == count
 
 
 def test_a_file_beside_its_compressed_copy_is_refused(bucket):

@@ -11,6 +11,7 @@ from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import suppress
 from functools import cache, partial
 from itertools import pairwise
+from posixpath import dirname
 from typing import Any
 
 from .. import shards
@@ -143,19 +144,42 @@ def _compared(earlier: SampleList, table: SampleList, old: frozenset[str], new: 
     return Compared(earlier, table, old, new)
 
 
-def _follow_edits(earlier: SampleList, table: SampleList, compare: Compare) -> int:
-    """Gives edited rows their earlier keys if `table` stores keys, and returns the number of these rows."""
-    if is_split_by_values(earlier) and is_split_by_values(table) and columns_of(earlier._files) == columns_of(table._files):
-        with suppress(*_NOT_COMPARABLE):
-            from . import _edits  # which requires NumPy
+def _follow_edits(earlier: SampleList, table: SampleList, compare: Compare) -> int | None:
+    """Gives edited rows their earlier keys if `table` stores keys. Returns the number of these rows, or None if it is unknown."""
+    if not (is_split_by_values(earlier) and is_split_by_values(table) and columns_of(earlier._files) == columns_of(table._files)):
+        return 0
+    try:
+        from . import _edits  # which requires NumPy
 
-            old, new = _differing(earlier, table), _differing(table, earlier)
-            return _edits.follow(earlier, table, old, new, compare(old, new).origins())
-    return 0
+        old, new = _differing(earlier, table), _differing(table, earlier)
+        return _edits.follow(earlier, table, old, new, compare(old, new).origins())
+    except ImportError:  # Not even the keys were compared, so the files may only have grown.
+        return None if of_files(earlier, table) else 0
+    except _NOT_COMPARABLE:
+        return None
 
 
-def _of_default_split(earlier: SampleList, table: SampleList, edits: str | None, followed: int) -> dict[str, str]:
+def _rewritten(earlier: SampleList, table: SampleList) -> str | None:
+    """An earlier file that has a new version, under any name. A file that was dropped while others arrived is not one."""
+    old, new = _differing(earlier, table), _differing(table, earlier)
+    if old & new:
+        return min(old & new)
+    if earlier._keys and table._keys:
+        modulus = max(len(earlier._keys), len(table._keys)) // _COMPARED_KEYS + 1
+        before = _keys(earlier, old, modulus)
+        return min(old) if len(before & _keys(table, new, modulus)) > len(before) / 10 else None
+    # Spark replaces all files of a folder, and gives them new names.
+    replaced = set(map(dirname, new)) - {dirname(file["name"]) for file in earlier._files if file["name"] not in old}
+    return min((name for name in old if dirname(name) in replaced), default=None)
+
+
+def _of_default_split(earlier: SampleList, table: SampleList, edits: str | None, followed: int | None) -> dict[str, str]:
     """The reasons that concern a split by all columns, after _follow_edits()."""
+    if followed is None and len(columns_of(table._files)) > 1 and (name := _rewritten(earlier, table)):
+        return {
+            "refused": f"{name!r} was replaced since {earlier.uri}, and freeze() could not compare its versions to follow edited rows. "
+            "That requires NumPy, at most 10 million values, and the earlier file: turn on versioning before you overwrite a table"
+        }
     if followed and not table._keys:
         return {"refused": f"{followed} rows were edited since {earlier.uri}, and a table without stored keys, such as Parquet, cannot follow them"}
     if not (followed or "rows" in earlier._moved):

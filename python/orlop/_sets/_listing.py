@@ -56,7 +56,7 @@ def objects(bucket: Bucket, where: str) -> tuple[str, Iterator[Entry]]:
     """The objects to freeze, and a prefix of all their names. A prefix that exists is not taken for a pattern."""
     patterns = shards.expand(where)
     if not where.endswith("*") and (("*" not in where and patterns == [where]) or bucket._has_prefix(where)):
-        return where, listing(bucket, where)
+        return where, _folders.of_one_split(bucket.uri, where, listing(bucket, where))
     prefix = re.split(r"[*{]", where)[0]
     if len(patterns) == 1:
         return prefix, _matching(bucket, patterns[0])

@@ -54,7 +54,7 @@ def unfollowed_edits(frozen: SampleList) -> str | None:
 
 
 def check_edits(frozen: SampleList) -> None:
-    """For a split by all columns. It raises if rows were edited for certain, and warns if they may have been."""
+    """For a split by all columns. It raises if rows were edited or a rewritten file was not compared, and warns of other doubts."""
     if why := frozen._moved.get("refused"):
         raise Invalid(
             f"split() would give rows of {frozen.uri} other sides than in an earlier data set, because {why}. To keep the sides of "

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Container
+from collections.abc import Container, Iterable, Iterator
 from posixpath import commonprefix, splitext
 from typing import Any
 from urllib.parse import unquote
 
+from ..bucket import Entry
 from ..errors import Invalid
 
 _NOT_SHARDS = (".md", ".txt", ".json", ".csv", ".parquet", ".idx", ".yaml", ".gitattributes")
@@ -22,6 +23,7 @@ _LEFT_OUT = {
 _ARRAYS = {".npy", ".bin", ".raw"}
 _SPARK_MARKER = re.compile(r"(^|/)_(SUCCESS|started|committed|metadata|common_metadata)([_.][^/]*)?$|_\$folder\$$")
 _SPLIT = re.compile(r"(?<![a-z])(train|test|validation|valid|val|dev|eval)(?:ing)?(?![a-z])")
+_SPLIT_FOLDER = re.compile(r"(train|test|validation|valid|val|dev|eval)(?:ing)?[-_]?(?:\d+|set|data|images)?")
 _TOKENIZED = re.compile(r"\.tokens/[0-9a-f]{16}/\d+(-[0-9a-f]{16})?\.npy$")
 _NULL_PARTITION = "__HIVE_DEFAULT_PARTITION__"
 
@@ -63,6 +65,27 @@ def _check_mixture(bucket: str, prefix: str, names: list[str]) -> None:
             slash = "/" if names[0].startswith(f"{prefix}/") else ""
             raise Invalid(f"{problem}. To take all files, freeze {where}{slash}*")
         _log.warning("%s", problem)
+
+
+def of_one_split(bucket: str, prefix: str, entries: Iterable[Entry]) -> Iterator[Entry]:
+    """Passes on the objects of a folder, and refuses it if it has a subfolder such as train/ beside one such as val/.
+
+    Only whole names of folders count, because classes have names such as "train" and "test_tube"."""
+    folder, found = "", dict[str, dict[bool, str]]()  # by their parent, and by whether they are for training
+    for entry in entries:
+        if folder != (folder := entry.name.rpartition("/")[0]):
+            parts = folder.split("/")
+            for i, part in enumerate(parts):
+                if split := _SPLIT_FOLDER.fullmatch(part.lower()):
+                    siblings = found.setdefault("/".join(parts[:i]), {})
+                    siblings[split[1] == "train"] = "/".join(parts[: i + 1]) + "/"
+                    if len(siblings) == 2:
+                        slash = "/" if entry.name.startswith(f"{prefix}/") else ""
+                        raise Invalid(
+                            f"{bucket}/{prefix} has both {siblings[True]!r} and {siblings[False]!r}, so evaluation data would be trained on: "
+                            f"freeze one of these folders. To take all objects, freeze {bucket}/{prefix}{slash}*"
+                        )
+        yield entry
 
 
 def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: Container[str], is_delimited: bool) -> list[str]:

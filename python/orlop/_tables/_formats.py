@@ -166,11 +166,28 @@ def _compression(version: Version) -> str | None:
     return "gzip" if magic.startswith(b"\x1f\x8b") else None
 
 
+def _refuse_utf8(version: Version, compression: str | None, encoding: str) -> None:
+    """Most encodings decode any bytes, so they would garble UTF-8 without an error. Their own text is hardly ever valid UTF-8."""
+    is_ascii = True
+    try:
+        for text in codecs.iterdecode((piece for piece, _ in _text(version, compression, 0, version.size)), "utf-8"):
+            is_ascii &= text.isascii()
+    except UnicodeDecodeError:
+        return
+    if not is_ascii:
+        raise Invalid(
+            f"{version.uri} is valid UTF-8, which the encoding {encoding} would garble: "
+            'convert the files that are not UTF-8, and pass encoding="utf-8" (--encoding)'
+        )
+
+
 def codec_of(version: Version, encoding: str | None) -> str | None:
     """The steps that turn a file into UTF-8, such as "gzip+cp1251". A byte order mark overrides `encoding`."""
     compression = _compression(version)
     pieces = _text(version, compression, 0, version.size) if compression else [(version.read(0, 4), 0)]
     start = bytes(islice(chain.from_iterable(piece for piece, _ in pieces), 4))
+    if encoding is not None and not encoding.startswith("utf-") and not start.startswith(tuple(mark for mark, _ in _MARKS)):
+        _refuse_utf8(version, compression, encoding)
     encoding = next((name for mark, name in _MARKS if start.startswith(mark)), encoding)
     if encoding is None and b"\0" in start:
         raise Invalid(f"{version.uri}, line 1 has zero bytes, as UTF-16 without a byte order mark has: {ENCODING_ADVICE}")
