@@ -138,7 +138,7 @@ void archive_index_member(const struct archive_index *ix, uint32_t i, struct arc
 
         *ret = (struct archive_member){ .name = name_at(ix, i), .size = get(m + 8, 8), .offset = get(m, 8), .mode = (uint32_t)get(m + 42, 2) };
         ret->mtime_s = (int64_t)get(m + 24, 8);
-        ret->plain = m[44] == HOW_PLAIN && (f == ARCHIVE_TAR || f == ARCHIVE_ZIP);
+        ret->plain = m[44] == HOW_PLAIN && f == ARCHIVE_TAR; /* only a reader verifies the CRC of a ZIP's member */
 }
 
 bool archive_index_checksum(const struct archive_index *ix, uint32_t i, uint32_t *ret)

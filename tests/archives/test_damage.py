@@ -62,14 +62,18 @@ def test_a_damaged_header_between_two_files_is_not_the_end(user, bucket):
     assert "damaged" in sort(user, bucket, "a.tgz", 1)
 
 
-def test_a_sort_verifies_the_stored_members_of_a_zip(user, bucket):
+def test_the_stored_members_of_a_zip_are_verified(user, bucket):
     out, w = io.BytesIO(), user.wire()
     with zipfile.ZipFile(out, "w") as archive:
         archive.writestr("0.jpg", PICTURE)
+        archive.writestr("1.jpg", FILES["1.jpg"])
     bad = flipped(out.getvalue())
     assert zipfile.ZipFile(io.BytesIO(bad)).testzip() == "0.jpg"
     w.expect(w.put(bucket, "a.zip", bad))
     assert "checksum" in sort(user, bucket, "a.zip", 1)
+    status, _, body = w.request("GET", f"/v1/objects/{bucket}/a.zip?archpath=0.jpg")
+    assert status == 500 and b"checksum" in body
+    assert w.request("GET", f"/v1/objects/{bucket}/a.zip?archpath=1.jpg")[2] == FILES["1.jpg"]
 
 
 @pytest.mark.parametrize("size", [30000, 59904 + 100], ids=["in data", "in a header"])
