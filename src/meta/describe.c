@@ -74,6 +74,9 @@ static const struct row rows[] = {
         UNUSED_KEY("chunks.", TUNING),
         USED("config_version", "Number that grows with every change of the configuration."),
         USED("created", "When the bucket was created, in Unix nanoseconds."),
+        USED("distributed_sort.default_max_mem_usage",
+             "The memory at which a sort spills to disk, unless its request has max_mem_usage: a size, or a "
+             "percentage of --memory. A sort never takes more than 25%."),
         USED("distributed_sort.duplicated_records",
              "What a sort does when two shards contain the same record."),
         USED("distributed_sort.missing_shards", "What a sort does when an input shard is missing."),

@@ -2,6 +2,7 @@
  * process. */
 #include "store/scratch.h"
 #include "store/content/content_priv.h"
+#include "store/disks/reservation.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
 
@@ -94,6 +95,18 @@ struct err *store_spill_open(struct store_spill *f, int *ret_fd)
                 return err_sys(errno, "open a scratch file on %s", f->mp->path);
         *ret_fd = fd;
         return NULL;
+}
+
+struct err *store_spill_write(struct store_spill *f, int fd, const void *p, size_t n,
+                              uint64_t offset)
+{
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_CLIENT };
+        if (mountpath_enter(f->mp)) { /* a disk that has left has no other writers */
+                struct err *e = reservation_cover(&space, f->mp, n);
+                mountpath_leave(f->mp);
+                TRY(e);
+        }
+        return file_pwrite_full(fd, p, n, (int64_t)offset);
 }
 
 /* The caller closes the descriptor without the lock, because that can wait for the disk. */

@@ -14,6 +14,9 @@ struct store_spill;
 MUST_CHECK struct err *store_spill_new(struct store *s, struct store_spill **ret);
 /* A descriptor for one read or write, which the caller closes. MOUNTPATH_NOT_FOUND: the disk has left. */
 MUST_CHECK struct err *store_spill_open(struct store_spill *f, int *ret_fd);
+/* Writes through such a descriptor, within the space that clients may use. NO_SPACE, IO. */
+MUST_CHECK struct err *store_spill_write(struct store_spill *f, int fd, const void *p, size_t n,
+                                         uint64_t offset);
 /* Deletes the file. Call it before the store is closed. Null is fine. */
 void store_spill_free(struct store_spill *f);
 /* Inside store: deletes the files of a disk that leaves. */

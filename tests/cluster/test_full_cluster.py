@@ -2,11 +2,13 @@
 
 import concurrent.futures
 import contextlib
+import gzip
 import json
 import os
 import random
 import re
 import shutil
+import tarfile
 import threading
 
 import pytest
@@ -304,6 +306,24 @@ def test_a_mirror_job_waits_for_space(full_cluster):
     c.finish()
     until("all copies", lambda: sum(len(list(path.glob("orlop/content/??/*"))) for path in c.cluster.targets[0].dirs) == 60)
     until("a healthy cluster", lambda: c.admin.orlop("health", status=None).returncode == 0)
+
+
+def test_a_sort_unpacks_no_more_than_clients_may_write(full_cluster):
+    """A dry run writes only the scratch file. The larger shard would fit on a disk, but not below space.out_of_space."""
+    c = full_cluster(2300)
+    c.add_bucket("data", ["redundancy=1"], [])
+    sizes = {"small.tgz": 10 * MIB, "large.tgz": 100 * MIB}
+    with c.admin.wire() as w:
+        for name, size in sizes.items():
+            member = tarfile.TarInfo("zeros")
+            member.size = size
+            w.expect(w.put("data", name, gzip.compress(member.tobuf() + bytes(size + 1024), 1)))
+    c.fill(c.cluster.targets[0], [0, 0])
+    sort = "shard", "sort", "--dry-run"
+    assert "out of space" in c.admin.orlop(*sort, "ais://data/large.tgz", "ais://data/out-{0..9}.tar", status=1).stderr
+    until("the release of the space", lambda: all(disk.free() > disk.mark - 5 * MIB for disk in c.all_disks()))
+    c.admin.orlop(*sort, "ais://data/small.tgz", "ais://data/out-{0..9}.tar")
+    assert c.reserved() == 0
 
 
 @pytest.mark.own_cluster

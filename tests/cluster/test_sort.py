@@ -134,6 +134,15 @@ def test_a_shuffle_keeps_its_order(admin, bucket, given):
     assert runs > 16 and spilled == in_memory
 
 
+def test_the_default_limit_of_memory_is_a_setting(admin, bucket, given):
+    admin.orlop("config", "set", "distributed_sort.default_max_mem_usage=1KiB")
+    try:
+        assert sort(admin, bucket, max_mem_usage="")[1] > 16
+        assert sort(admin, bucket, max_mem_usage="80%")[1] == 0
+    finally:
+        admin.orlop("config", "set", "distributed_sort.default_max_mem_usage=80%")
+
+
 def test_a_key_map_fills_several_shards_at_once(admin, bucket, given):
     w = admin.wire()
     w.expect(w.put(bucket, "map", b"[0-4]\\.\tout-low-%d\n[5-8]\\.\tout-high-%d\n"))

@@ -35,6 +35,7 @@ void dsort__unref(struct dsort *d)
                 content_unref(d->contents[i]);
         if (d->scratch >= 0)
                 close(d->scratch);
+        store_spill_free(d->scratch_file);
         if (d->info)
                 dsort__info_free(d->info);
         dsort_cursor_fini(&d->records);
@@ -112,7 +113,8 @@ static struct err *fill(struct dsort *d, struct jobs *js, const struct job_plan 
         TRY(find_targets(d));
         TRY(dsort_output_init(&d->found, jobs__node(js), FLOW_SPOOL_MEMORY));
         flow_scratch_key_init(jobs__node(js), &d->scratch_key);
-        return store_scratch(jobs__node(js)->store, &d->scratch);
+        TRY(store_spill_new(jobs__node(js)->store, &d->scratch_file));
+        return store_spill_open(d->scratch_file, &d->scratch);
 }
 
 static struct err *make(struct jobs *js, const struct job_plan *p, struct dsort **ret)
@@ -415,6 +417,9 @@ static struct err *add_defaults(struct jobs *js, json_t *spec)
         for (size_t i = 0; i < ARRAY_LEN(defaults) && !failed; i++)
                 if (json_str(json_object_get(given, defaults[i].key)).n == 0)
                         failed = json_object_set_new(given, defaults[i].key, json_string(config_str_at(snap->config, defaults[i].option)));
+        if (!failed && json_str(json_object_get(spec, "max_mem_usage")).n == 0)
+                failed = json_object_set_new(spec, "max_mem_usage",
+                                             json_string(config_str_at(snap->config, CONFIG_O_DSORT_DEFAULT_MAX_MEM_USAGE)));
         return failed ? err_static(ERR_NO_MEMORY) : NULL;
 }
 

@@ -19,6 +19,7 @@
 #include "jobs/dsort/spill.h"
 #include "meta/selection.h"
 #include "os/thread.h"
+#include "store/scratch.h"
 
 /* ---- spec.c: what is asked for. Pure ---- */
 
@@ -160,7 +161,8 @@ struct dsort {
         uint64_t life;   /* of this part: random */
         uint64_t *lives; /* of all targets, as the work says; set before shards are written */
         /* Where the bytes of this target's records are: source 0 is what was unpacked, i is contents[i - 1]. */
-        int scratch;
+        struct store_spill *scratch_file;
+        int scratch; /* its descriptor, which stays open if its disk leaves */
         struct scratch_key scratch_key;
         _Atomic uint64_t scratch_size;
         struct mutex lock;         /* rank LEAF */

@@ -112,7 +112,8 @@ static struct err *take_bytes(struct reading *r, struct dsort_member *m, bool co
                         buf_add(&r->content, r->piece, n);
                 if (copy) {
                         TRY(flow_scratch_crypt(&r->d->scratch_key, at + done, r->piece, n));
-                        TRY(file_pwrite_full(r->d->scratch, r->piece, n, (int64_t)(at + done)));
+                        TRY_WRAP(store_spill_write(r->d->scratch_file, r->d->scratch, r->piece, n, at + done),
+                                 "write a temporary file of the sort");
                 }
         }
         return buf_err(&r->content);
