@@ -71,7 +71,7 @@ def of_one_split(bucket: str, prefix: str, entries: Iterable[Entry]) -> Iterator
     """Passes on the objects of a folder, and refuses it if it has a subfolder such as train/ beside one such as val/.
 
     Only whole names of folders count, because classes have names such as "train" and "test_tube"."""
-    folder, found = "", dict[str, dict[bool, str]]()  # by their parent, and by whether they are for training
+    folder, found = "", dict[str, dict[bool, str]]()  # the folders, by parent and by use for training
     for entry in entries:
         if folder != (folder := entry.name.rpartition("/")[0]):
             parts = folder.split("/")

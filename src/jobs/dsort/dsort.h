@@ -162,7 +162,7 @@ struct dsort {
         uint64_t *lives; /* of all targets, as the work says; set before shards are written */
         /* Where the bytes of this target's records are: source 0 is what was unpacked, i is contents[i - 1]. */
         struct store_spill *scratch_file;
-        int scratch; /* its descriptor, which stays open if its disk leaves */
+        int scratch; /* a descriptor of that file, which stays open if the disk leaves */
         struct scratch_key scratch_key;
         _Atomic uint64_t scratch_size;
         struct mutex lock;         /* rank LEAF */
