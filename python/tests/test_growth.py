@@ -242,7 +242,7 @@ def test_freezing_one_per_cent_more_reads_at_most_three(node, bucket, unit, writ
 
 
 @pytest.mark.parametrize("unit", ["lines", "objects"])
-def test_tokenizing_reuses_unchanged_files(node, bucket, monkeypatch, caplog, unit):
+def test_tokenizing_reuses_unchanged_files(node, bucket, with_versions, monkeypatch, caplog, unit):
     monkeypatch.setattr(_tokenizing, "TASK_BYTES", 1 << 20)
     monkeypatch.setattr(orlop._corpora._blocks, "_OBJECTS_PER_BLOCK", 1)
     left_out = -1
