@@ -287,6 +287,26 @@ static PyObject *bucket_fetch(PyObject *self, PyObject *args)
         return t.grown;
 }
 
+/* header(path, query, name) -> str: a header of the response to a HEAD, or "" */
+static PyObject *bucket_header(PyObject *self, PyObject *args)
+{
+        struct core_bucket *b = (struct core_bucket *)self;
+        struct orlop_call c = { .method = "HEAD" };
+        struct orlop_reply *reply = NULL;
+        struct orlop_error e;
+        enum orlop_code code;
+        const char *name;
+        if (!PyArg_ParseTuple(args, "sss:header", &c.path, &c.query, &name))
+                return NULL;
+        WAITING(code = orlop_call(b->h, &c, &reply, &e));
+        if (code)
+                return core__raise(&e);
+        const char *value = orlop_reply_header(reply, name);
+        PyObject *text = PyUnicode_FromString(value ? value : "");
+        orlop_reply_free(reply);
+        return text;
+}
+
 /* get_many(names, missing_ok=False, etl=None, etl_args=None[, root]) -> list of samples */
 static PyObject *bucket_get_many(PyObject *self, PyObject *args)
 {
@@ -621,9 +641,11 @@ static PyObject *bucket_copy(PyObject *self, PyObject *args)
         struct orlop_error e;
         enum orlop_code code;
         PyObject *other;
-        if (!PyArg_ParseTuple(args, "yO!y:copy", &from, Py_TYPE(self), &other, &to))
+        int if_absent = 0;
+        if (!PyArg_ParseTuple(args, "yO!y|p:copy", &from, Py_TYPE(self), &other, &to, &if_absent))
                 return NULL;
-        WAITING(code = orlop_copy(b->h, &b->b, from, &((struct core_bucket *)other)->b, to, &e));
+        const struct orlop_bucket *into = &((struct core_bucket *)other)->b;
+        WAITING(code = if_absent ? orlop_copy_if_absent(b->h, &b->b, from, into, to, &e) : orlop_copy(b->h, &b->b, from, into, to, &e));
         return none_or(code, &e);
 }
 
@@ -714,6 +736,7 @@ static PyMethodDef methods[] = {
         { "get_into", bucket_get_into, METH_VARARGS, "get_into(object, offset, buffer) -> tuple" },
         { "huge_pages", bucket_huge_pages, METH_VARARGS, "huge_pages(buffer)" },
         { "token", bucket_token, METH_NOARGS, "token() -> str" },
+        { "header", bucket_header, METH_VARARGS, "header(path, query, name) -> str" },
         { "fetch", bucket_fetch, METH_VARARGS, "fetch(path, query) -> bytearray" },
         { "upload_begin", core__upload_begin, METH_VARARGS, "upload_begin(object) -> upload" },
         { "upload_part", core__upload_part, METH_VARARGS, "upload_part(upload, number, buffer)" },
@@ -735,7 +758,7 @@ static PyMethodDef methods[] = {
         { "same", bucket_same, METH_VARARGS, "same(bucket) -> bool" },
         { "remove", bucket_remove, METH_VARARGS, "remove(object)" },
         { "rename", bucket_rename, METH_VARARGS, "rename(object, to)" },
-        { "copy", bucket_copy, METH_VARARGS, "copy(object, bucket, to)" },
+        { "copy", bucket_copy, METH_VARARGS, "copy(object, bucket, to, if_absent=False)" },
         { "create", bucket_create, METH_VARARGS, "create(properties)" },
         { "destroy", bucket_destroy, METH_NOARGS, "destroy()" },
         { NULL, NULL, 0, NULL },

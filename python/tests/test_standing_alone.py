@@ -15,6 +15,7 @@ from test_copies import ROWS, command, node, upload_in_parts  # noqa: F401 (node
 import orlop
 from lib.orlop import Node, scratch
 from orlop.__main__ import main
+from orlop._changes import _copying
 from orlop._client import _streams
 from orlop.checkpoints import download
 from orlop.corpus import load
@@ -34,7 +35,9 @@ FILES = {
 @pytest.fixture(scope="module")
 def other_site():
     root = scratch("orlop-python-")
-    with Node([root / "disk"]) as started:
+    (keys := root / "keys").touch(0o600)
+    keys.write_text("ab" * 32 + "\n")
+    with Node([root / "disk"], args=["--s3-seal-keys", keys]) as started:
         yield started
     shutil.rmtree(root)
 
@@ -66,6 +69,14 @@ def empty(bucket):
     bucket.create()
 
 
+def replace_some(bucket):
+    for i, name in enumerate(name for name in bucket.names() if name != "f.frozen"):
+        if i % 2 == 0 or name in ("video", "shard.tar"):
+            bucket.put(name, b"replaced")
+        elif i % 4 == 1:
+            bucket.delete(name)
+
+
 def manifest(bucket):
     other = orlop.Bucket(f"{bucket.uri}-other", **bucket._options).create()
     table = [{"own": f"p/{n}", "uri": f"{other.uri}/p/{n}", "member": f"0-{n % 9}.a", "at": 3 * n} for n in range(20)]
@@ -84,11 +95,7 @@ def test_a_copy_needs_no_original(node, bucket, archive, unit, tmp_path, capsys)
     keep_versions(node, bucket)
     original, other = manifest(bucket) if unit == "manifest" else (frozen(bucket, unit, FILES[unit]), None)
     expected = seen_by_a_job(original)
-    for i, name in enumerate(name for name in bucket.names() if name != "f.frozen"):
-        if i % 2 == 0 or name in ("video", "shard.tar"):
-            bucket.put(name, b"replaced")
-        elif i % 4 == 1:
-            bucket.delete(name)
+    replace_some(bucket)
     copy = original.copy(f"{archive.uri}/v 1", **archive._options)
     empty(bucket)
     if other:
@@ -140,6 +147,56 @@ def test_a_second_run_sends_what_is_missing(node, bucket, archive, capsys):  # n
     assert archive.get(f"v2/{original[0]}") == b"a colleague's data" and archive.names("v3/") == ["v3/f.frozen"]
 
 
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_an_object_that_appears_meanwhile_is_kept(node, bucket, archive, is_replaced, monkeypatch):  # noqa: F811
+    keep_versions(node, bucket)
+    original, send = frozen(bucket, "objects", {"a": b"frozen"}), _copying._Copier._send
+    if is_replaced:
+        bucket.put("f/a", b"replaced")
+
+    def send_too_late(self, source, to, name):
+        archive.put(to.root + name, b"frozen" if to.root == "equal/" else b"a colleague's data")
+        return send(self, source, to, name)
+
+    monkeypatch.setattr(_copying._Copier, "_send", send_too_late)
+    with pytest.raises(orlop.Exists, match="other data"):
+        original.copy(f"{archive.uri}/other", **archive._options)
+    assert archive.names() == ["other/f/a"] and archive.get("other/f/a") == b"a colleague's data"
+    assert list(map(bytes, original.copy(f"{archive.uri}/equal", **archive._options).read())) == [b"frozen"]
+
+
+def test_a_source_that_is_replaced_meanwhile(node, bucket, archive, monkeypatch):  # noqa: F811
+    keep_versions(node, bucket)
+    original, send = frozen(bucket, "objects", {"a": b"frozen"}), _copying._Copier._send
+
+    def send_too_late(*arguments):
+        bucket.put("f/a", b"replaced")
+        return send(*arguments)
+
+    monkeypatch.setattr(_copying._Copier, "_send", send_too_late)
+    original.copy(f"{archive.uri}/v1", **archive._options)
+    assert archive.get("v1/f/a") == b"frozen"
+
+
+@pytest.mark.parametrize("algorithm, default", [("AES256", None), ("aws:kms", None), ("AES256", "aws:kms")])
+def test_earlier_versions_stay_encrypted(other_site, bucket, algorithm, default):
+    source, to = (orlop.Bucket(bucket.uri + end, endpoint=other_site.url).create() for end in ("", "-to"))
+    header = "x-amz-server-side-encryption"
+    keep_versions(other_site, source)
+    with other_site.wire() as w:
+        if default:
+            rule = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": default}}]}
+            w.expect(w.action("PUT", f"/v1/settings/{to.uri[6:]}", "set-setting", rule, "encryption"))
+        for name in "current", "earlier":
+            w.expect(w.request("PUT", f"/s3/{source.uri[6:]}/f/{name}", name.encode(), {header: algorithm}))
+        original = frozen(source, "objects", {})
+        source.put("f/earlier", b"replaced")
+        original.copy(f"{to.uri}/v1")
+        for name in "current", "earlier":
+            _, headers, data = w.expect(w.request("GET", f"/s3/{to.uri[6:]}/v1/f/{name}"))
+            assert (headers.get(header), data) == (default or algorithm, name.encode())
+
+
 def test_a_moved_folder_reads_its_own_objects(node, bucket):  # noqa: F811
     expected = seen_by_a_job(original := frozen(bucket, "objects", FILES["objects"]))
     original.copy(f"{bucket.uri}/v1")
@@ -159,6 +216,13 @@ def test_what_cannot_stand_alone_is_refused(node, bucket):  # noqa: F811
     assert list(load(copy)) == [{"image": "cat.jpg"}]
     with pytest.raises(orlop.Invalid, match="only a table"):
         load(copy, objects="image")
+
+
+def test_a_missing_bucket_is_named(bucket):
+    table, other = manifest(bucket)
+    other.destroy()
+    with pytest.raises(orlop.NotFound, match=other.uri):
+        list(load(table))
 
 
 def test_another_cluster_does_not_get_the_token(bucket, other_site, monkeypatch):
@@ -217,15 +281,27 @@ def test_a_download_has_only_the_frozen_data(node, bucket, tmp_path):  # noqa: F
         download(frozen(bucket, "text", FILES["text"], "t"), tmp_path)
 
 
-def test_samples_resume_on_a_copy(bucket, archive):
+@pytest.mark.parametrize("unit", [*FILES, "manifest"])
+def test_samples_resume_on_a_copy_and_after_a_restore(node, other_site, bucket, unit, tmp_path):  # noqa: F811
     from orlop.torch import Samples  # which imports PyTorch
 
-    original = frozen(bucket, "objects", FILES["objects"])
-    batches = iter(job := Samples(original, batch_size=4, seed=5))
+    def job(data):
+        return Samples(data, batch_size=4, seed=5, decode=plain, collate=list, window=4 if unit == "tokens" else None)
+
+    keep_versions(node, bucket)
+    original, other = manifest(bucket) if unit == "manifest" else (frozen(bucket, unit, FILES[unit]), None)
+    batches = iter(first := job(original))
     next(batches)
-    job.advance()
-    state, rest = job.state_dict(), list(batches)
-    copy = original.copy(f"{archive.uri}/v1", **archive._options)
-    empty(bucket)
-    (resumed := Samples(copy, batch_size=4, seed=5)).load_state_dict(state)
-    assert len(rest) > 5 and list(resumed) == rest
+    first.advance()
+    state, rest = json.dumps(first.state_dict()), list(batches)
+    replace_some(bucket)
+    archive = orlop.Bucket(f"{bucket.uri}-archive", endpoint=other_site.url).create()
+    copy = original.copy(f"{archive.uri}/v1", endpoint=other_site.url)
+    sources = [bucket, other] if other else [bucket]
+    command(node, "backup", *(source.uri for source in sources), tmp_path / "backup", "--no-state")
+    for source in sources:
+        empty(source)
+    command(other_site, "restore", tmp_path / "backup")
+    for data in copy, orlop.Frozen(original.uri, endpoint=other_site.url):
+        (resumed := job(data)).load_state_dict(json.loads(state))
+        assert len(rest) > 3 and list(resumed) == rest

@@ -144,7 +144,7 @@ enum orlop_code orlop_rename(struct orlop *h, const struct orlop_bucket *b, cons
 
 /* `ret` null: the server is not asked to leave anything out. */
 static enum orlop_code copy(struct orlop *h, const struct orlop_bucket *from, const char *from_object, const struct orlop_bucket *to,
-                            const char *to_object, struct orlop_copied *ret, struct orlop_error *ret_error)
+                            const char *to_object, bool if_absent, struct orlop_copied *ret, struct orlop_error *ret_error)
 {
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf uname = BUF_INIT;
@@ -154,6 +154,8 @@ static enum orlop_code copy(struct orlop *h, const struct orlop_bucket *from, co
         if (!text)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         client__query_add(&rq, "object_to", text);
+        if (if_absent)
+                client__header_add(&rq, "If-None-Match", "*");
         if (h->latest)
                 client__query_add(&rq, "latest-ver", "true");
         rq.idempotent = true;
@@ -176,14 +178,20 @@ static enum orlop_code copy(struct orlop *h, const struct orlop_bucket *from, co
 enum orlop_code orlop_copy(struct orlop *h, const struct orlop_bucket *from, const char *from_object, const struct orlop_bucket *to,
                            const char *to_object, struct orlop_error *ret_error)
 {
-        return copy(h, from, from_object, to, to_object, NULL, ret_error);
+        return copy(h, from, from_object, to, to_object, false, NULL, ret_error);
+}
+
+enum orlop_code orlop_copy_if_absent(struct orlop *h, const struct orlop_bucket *from, const char *from_object,
+                                     const struct orlop_bucket *to, const char *to_object, struct orlop_error *ret_error)
+{
+        return copy(h, from, from_object, to, to_object, true, NULL, ret_error);
 }
 
 enum orlop_code orlop_copy_what_fits(struct orlop *h, const struct orlop_bucket *from, const char *from_object,
                                      const struct orlop_bucket *to, const char *to_object, struct orlop_copied *ret,
                                      struct orlop_error *ret_error)
 {
-        return copy(h, from, from_object, to, to_object, ret, ret_error);
+        return copy(h, from, from_object, to, to_object, false, ret, ret_error);
 }
 
 enum orlop_code orlop_set_custom(struct orlop *h, const struct orlop_bucket *b, const char *object, const char *const *custom, bool replace,

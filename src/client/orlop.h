@@ -301,6 +301,10 @@ enum orlop_code orlop_rename(struct orlop *h, const struct orlop_bucket *b, cons
 /* Copies inside the cluster. */
 enum orlop_code orlop_copy(struct orlop *h, const struct orlop_bucket *from, const char *from_object, const struct orlop_bucket *to,
                            const char *to_object, struct orlop_error *ret_error);
+/* Like orlop_copy(), but replaces nothing. CONFLICT with status 412: the destination exists, possibly because this call has
+ * stored it and was repeated after a lost response. UNSUPPORTED: a node has a release before 0.8.0. */
+enum orlop_code orlop_copy_if_absent(struct orlop *h, const struct orlop_bucket *from, const char *from_object,
+                                     const struct orlop_bucket *to, const char *to_object, struct orlop_error *ret_error);
 /* The outcome of orlop_copy_what_fits(). */
 struct orlop_copied {
         uint64_t bytes;

@@ -120,6 +120,23 @@ def test_one_of_several_native_writers_wins(wires, bucket):
             condition = {"If-Match": replies[winner][1]["ETag"]}
 
 
+def test_a_native_copy_if_absent(wires, bucket):
+    path, absent = f"/v1/objects/{bucket}/", {"If-None-Match": "*"}
+    for size in 10, 300_000:
+        wires[0].expect(wires[0].request("PUT", path + "first", b"1" * size))
+        wires[0].expect(wires[0].request("PUT", path + "second", b"2" * size))
+        for i, w in enumerate(wires * 3):
+            name = f"copy-{size}-{i}"
+            query = f"?object_to=ais/@%23/{bucket}/{name}"
+            w.expect(w.request("PUT", path + "first" + query, None, absent))
+            w.expect(w.request("PUT", path + "second" + query, None, absent), 412)
+            w.expect(w.request("PUT", path + name + query, None, absent), 412)
+            w.expect(w.request("PUT", path + "second" + query, None, {"If-None-Match": '"0"'}), 501)
+            for other in "&what-fits=true", "&etl_name=x", "&append_type=append", "&archpath=a":
+                w.expect(w.request("PUT", path + "second" + query + other, None, absent), 501)
+            assert read(w, path + name) == b"1" * size
+
+
 def test_other_native_changes_obey_or_refuse(wires, bucket):
     path, false = f"/v1/objects/{bucket}/o", {"If-Match": '"0"'}
     wires[0].expect(wires[0].request("PUT", path, DATA))

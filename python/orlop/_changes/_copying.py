@@ -29,10 +29,12 @@ from .._sets._templates import located
 from .._tables import _formats
 from .._tables._formats import File
 from ..bucket import Bucket, _raw, join_endpoints, locate
-from ..errors import Changed, Damaged, Exists, Invalid, NotFound
+from ..errors import Changed, Damaged, Denied, Error, Exists, Invalid, NotFound
 
 _THREADS = 8
 _SAMPLED_ROWS = 100
+_ENCRYPTION = "x-amz-server-side-encryption"
+_KEY_ID = f"{_ENCRYPTION}-aws-kms-key-id"
 _TOKEN_VARIABLES = "ORLOP_TOKEN", "AIS_AUTHN_TOKEN", "AIS_AUTHN_TOKEN_FILE"
 _OBJECT_NAME = re.compile(
     r"(?i)(ais|s3|gs|az|oc)://\S+|(?!\w+://)\S{1,1024}\.(jpe?g|png|webp|gif|bmp|tiff?|wav|flac|mp3|ogg|opus|m4a|mp4|mkv|webm|avi|mov|npy|npz|tar)"
@@ -101,6 +103,23 @@ def _streamed(source: Readable, store: Callable[[Iterable[bytes]], object]) -> i
         return checksum.result()
 
 
+def _encrypts_by_default(bucket: Bucket) -> bool:
+    with suppress(Denied, NotFound):
+        return _versions._setting(bucket, "encryption").find(".//{*}SSEAlgorithm") is not None
+    return False
+
+
+def _copy_version(source: _versions.Stored, to: Bucket, key: str) -> None:
+    """Only S3 copies an earlier version. Unlike the native API, it keeps the source's encryption only if the request names it."""
+    path, query = f"{_versions._path(source.bucket)}/{quote(_raw(source.key))}", urlencode({"versionId": source.id})
+    headers = [f"x-amz-copy-source: {path.removeprefix('/s3/')}?{query}", "If-None-Match: *"]
+    if (algorithm := source.bucket._core.header(path, query, _ENCRYPTION)) and not _encrypts_by_default(to):
+        headers.append(f"{_ENCRYPTION}: {algorithm}")
+        if key_id := source.bucket._core.header(path, query, _KEY_ID):
+            headers.append(f"{_KEY_ID}: {key_id}")
+    to._core.fetch(f"{_versions._path(to)}/{quote(_raw(key))}", "", "\r\n".join(headers), None, "PUT")
+
+
 class _Copier:
     """Each of its tasks copies one object, and returns its Totals. They run on several threads."""
 
@@ -116,15 +135,18 @@ class _Copier:
         return source, Rooted(self._to.whole, self._to.root + folder_of(frozen_uri(source)))
 
     def _send(self, source: Readable, to: Rooted, name: str) -> int | None:
-        """Returns the XXH64 of the data if it has passed through this process."""
+        """Returns the XXH64 of the data if it has passed through this process. If the name is taken, the error has status 412."""
         bucket, key = resolved(to, name)
         if self._is_local and isinstance(source, Version):
             origin, old = resolved(source._bucket, source._name)
-            origin._core.copy(_raw(old), bucket._core, _raw(key))
-            source._confirm()
+            origin._core.copy(_raw(old), bucket._core, _raw(key), True)
+            try:
+                source._confirm()
+            except Changed:  # The nodes may have copied the new version.
+                bucket.delete(key, missing_ok=True)
+                raise
         elif self._is_local and isinstance(source, _versions.Stored) and re.match(r"ais://[^@#]", bucket.uri):
-            old = f"{source.bucket.uri.partition('://')[2]}/{quote(_raw(source.key))}?{urlencode({'versionId': source.id})}"
-            bucket._core.fetch(f"{_versions._path(bucket)}/{quote(_raw(key))}", "", f"x-amz-copy-source: {old}", None, "PUT")
+            _copy_version(source, bucket, key)
         elif source.size <= _streams.PART:
             bucket.put(key, data := source.read(0, source.size), if_absent=True)
             return _core.xxh64(data)
@@ -132,25 +154,31 @@ class _Copier:
             return _streamed(source, partial(bucket.put, key, if_absent=True))
         return None
 
+    def _present(self, to: Rooted, name: str, check: Check) -> Version:
+        if not check(present := Version(to, name)):
+            raise Exists(f"{present.uri} exists with other data than {self._frozen.uri} needs: delete it, or choose another folder")
+        return present
+
     def _copy(self, to: Rooted, name: str, find: Callable[[], Readable], check: Check, known: int | None = None) -> tuple[Version, bool]:
         """The verified copy, and whether it was there before. `known` is the XXH64 that a table has for the file."""
         with suppress(NotFound):
-            present = Version(to, name)
-            if not check(present):
-                raise Exists(f"{present.uri} exists with other data than {self._frozen.uri} needs: delete it, or choose another folder")
-            return present, True
+            return self._present(to, name, check), True
         source = find()
         try:
-            sent = self._send(source, to, name)
-        except Changed:  # The source was replaced meanwhile, so the nodes may have copied the new version.
-            if self._is_local:
-                to.whole.delete(to.root + name, missing_ok=True)
-            sent = self._send(source := find(), to, name)
+            try:
+                sent = self._send(source, to, name)
+            except Changed:  # The source was replaced meanwhile.
+                sent = self._send(source := find(), to, name)
+        except Error as e:
+            if e.status == 501 and self._is_local:
+                raise Invalid(f"the nodes cannot copy to {to.uri}/{name}, which requires release 0.8.0 on all of them: {e}") from e
+            if e.status != 412:
+                raise
+            return self._present(to, name, check), True
         copy = Version(to, name)
         expected = next((each for each in (known, sent, _objects.stated_checksum(source)) if each is not None), None)
         if not (check(copy) if expected is None else _objects.checksum(copy) == expected):
-            to.whole.delete(to.root + name)
-            raise Damaged(f"{copy.uri} differed from the frozen data after it was copied, and was deleted: repeat the copy")
+            raise Damaged(f"{copy.uri} differs from the frozen data after it was copied: unless another program has written it, delete it and repeat the copy")
         return copy, False
 
     def _object(self, uri: str, name: str, check: Check) -> Totals:

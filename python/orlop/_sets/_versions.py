@@ -111,6 +111,9 @@ def of(bucket: Bucket, key: str, change: str) -> list[Stored]:
     bucket, key = resolved(bucket, key)
     try:
         return list(_listed(bucket, key)) if bucket.uri.startswith("ais:") else []
+    except NotFound as e:  # S3's message names no bucket.
+        e.args = (f"{change}, and the versions in {bucket.uri} cannot be listed: {e}",)
+        raise
     except Denied as e:
         with suppress(NotFound):
             bucket.info(key)  # raises if the token itself is refused now

@@ -37,10 +37,20 @@ static bool obeys(struct api_req *r)
                api_param(r, "edit-if").p == NULL;
 }
 
+bool api__is_copy_if_absent(struct api_req *r)
+{
+        static const char *const others[] = { "uploadId",     "partNumber", "append_type",
+                                              "archpath",     "what-fits",  "etl_name",
+                                              "etl_pipeline", "etl_args",   NULL };
+        return r->of_object && r->rq->method == HTTP_PUT && api_param(r, "object_to").p != NULL &&
+               str_eq(http_req_header(r->rq, NONE_MATCH), STR("*")) && !has_any_param(r, others);
+}
+
 struct err *api__check_conditions(struct api_req *r)
 {
         const struct http_head *h = r->rq->head;
-        TRY(api__refuse_conditions(h, obeys(r) ? OBEYS_ETAGS : 0));
+        unsigned of_copy = api__is_copy_if_absent(r) ? OBEYS_IF_NONE_MATCH : 0;
+        TRY(api__refuse_conditions(h, obeys(r) ? OBEYS_ETAGS : of_copy));
         struct str match = http_head_find(h, MATCH), none = http_head_find(h, NONE_MATCH);
         if ((match.p != NULL && match.n == 0) || (none.p != NULL && none.n == 0))
                 return err_new(ERR_INVALID,

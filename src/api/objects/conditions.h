@@ -9,6 +9,8 @@
 
 /* At each node on the request's way: refuses the conditions that this change would not obey. NOT_IMPLEMENTED, INVALID. */
 MUST_CHECK struct err *api__check_conditions(struct api_req *r);
+/* Whether the request is a plain copy with "If-None-Match: *", which refers to its destination. */
+bool api__is_copy_if_absent(struct api_req *r);
 /* What the headers require at the commit. *ret stays as it is without them. PRECONDITION. */
 MUST_CHECK struct err *api__header_condition(struct api_req *r, struct obj_cond *ret);
 /* Takes the result of that commit. It also fails after a change that keeps the ETag: that is CONFLICT, not PRECONDITION. */

@@ -97,6 +97,8 @@ static struct err *copy_object(struct api_req *r, struct str uname)
         struct flow_copy_loss lost = { .tags = false };
         if (api__object_is_transformed(r))
                 TRY(api__object_copy_transformed(r, to, name, &bytes));
+        else if (api__is_copy_if_absent(r))
+                TRY(flow_copy_if_absent(r->node, r->bucket, r->object, to, name, &bytes));
         else if (to->bid != r->bucket->bid || !str_eq(name, r->object))
                 TRY(what_fits ? flow_copy_what_fits(r->node, r->bucket, r->object, to, name, &bytes, &lost)
                               : flow_copy(r->node, r->bucket, r->object, to, name, &bytes));

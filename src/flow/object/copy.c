@@ -139,7 +139,7 @@ static struct err *write_what_fits(struct node *n, const struct bucket *to, stru
 }
 
 static struct err *copy(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
-                        struct str to_name, uint64_t *ret_bytes, struct flow_copy_loss *loss)
+                        struct str to_name, struct obj_cond cond, uint64_t *ret_bytes, struct flow_copy_loss *loss)
 {
         CAUSE_SCOPE(flow_cause_via(VIA_COPY));
         AUTO_ARENA struct arena a;
@@ -152,6 +152,7 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
         struct err *e = encrypted ? adapt_encryption(n, from, from_name, to, &src, &adapted) : NULL;
         struct flow_put_options o = { .size = (int64_t)src.meta.size,
                                       .custom = encrypted ? buf_str(&adapted) : src.meta.custom,
+                                      .cond = cond,
                                       .has_custom = true,
                                       .custom_replace = true };
         struct flow_source source = flow__source_of(&src);
@@ -184,14 +185,20 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
 struct err *flow_copy(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
                       struct str to_name, uint64_t *ret_bytes)
 {
-        return copy(n, from, from_name, to, to_name, ret_bytes, NULL);
+        return copy(n, from, from_name, to, to_name, (struct obj_cond){ .kind = COND_NONE }, ret_bytes, NULL);
+}
+
+struct err *flow_copy_if_absent(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
+                                struct str to_name, uint64_t *ret_bytes)
+{
+        return copy(n, from, from_name, to, to_name, (struct obj_cond){ .kind = COND_ABSENT }, ret_bytes, NULL);
 }
 
 struct err *flow_copy_what_fits(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
                                 struct str to_name, uint64_t *ret_bytes, struct flow_copy_loss *ret_loss)
 {
         *ret_loss = (struct flow_copy_loss){ .tags = false };
-        return copy(n, from, from_name, to, to_name, ret_bytes, ret_loss);
+        return copy(n, from, from_name, to, to_name, (struct obj_cond){ .kind = COND_NONE }, ret_bytes, ret_loss);
 }
 
 /* While versioning is suspended, a write replaces the version "null". */

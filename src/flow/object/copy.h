@@ -14,6 +14,10 @@ struct flow_copy_loss {
 MUST_CHECK struct err *flow_copy_what_fits(struct node *n, const struct bucket *from, struct str from_name,
                                            const struct bucket *to, struct str to_name, uint64_t *ret_bytes,
                                            struct flow_copy_loss *ret_loss);
+/* As flow_copy(). PRECONDITION: the destination exists, and stays as it is. */
+MUST_CHECK struct err *flow_copy_if_absent(struct node *n, const struct bucket *from,
+                                           struct str from_name, const struct bucket *to,
+                                           struct str to_name, uint64_t *ret_bytes);
 /* Copies a version (0: "null") to a new current version, without its ACL and locks. On any node. NOT_FOUND, also for a
  * delete marker. EXISTS: versioning is suspended, and the copy would replace the version "null". */
 MUST_CHECK struct err *flow_restore_version(struct node *n, const struct bucket *b, struct str name, uint64_t id);
