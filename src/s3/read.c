@@ -179,8 +179,8 @@ enum s3_code s3_read_complete(struct arena *a, struct str text, struct s3_comple
 
 /* ---- Tagging ---- */
 
-/* Letters, digits, blanks and + - = . _ : / @ of ASCII, and whatever is not ASCII; counted in characters. */
-static bool tag_text_ok(struct str s, size_t most)
+/* Allows letters, digits, blanks and + - = . _ : / @ of ASCII, and whatever is not ASCII. `most` counts characters. */
+static enum s3_code check_tag_text(const char *what, struct str s, size_t most, struct s3_fault *f)
 {
         size_t chars = 0;
         for (size_t i = 0; i < s.n; chars++) {
@@ -188,18 +188,19 @@ static bool tag_text_ok(struct str s, size_t most)
                 size_t len = str_utf8_len(str_skip(s, i));
                 bool letter = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c >= 0x80;
                 if (len == 0 || c == '\0' || (!letter && strchr(" +-=._:/@", c) == NULL))
-                        return false;
+                        return s3_fault_set(f, S3_INVALID_TAG,
+                                            "The %s you have provided is invalid: \"%.*s\" "
+                                            "(letters, digits, blanks and + - = . _ : / @ are "
+                                            "allowed)",
+                                            what, (int)MIN(s.n, 120u), s.p);
                 i += len;
         }
-        return chars <= most;
-}
-
-static enum s3_code bad_tag(struct s3_fault *f, const char *what, struct str text)
-{
-        return s3_fault_set(f, S3_INVALID_TAG,
-                            "The %s you have provided is invalid: \"%.*s\" (letters, "
-                            "digits, blanks and + - = . _ : / @ are allowed)",
-                            what, (int)MIN(text.n, 120u), text.p);
+        if (chars > most)
+                return s3_fault_set(f, S3_INVALID_TAG,
+                                    "The %s you have provided is too long: it has %zu characters, "
+                                    "and the limit is %zu",
+                                    what, chars, most);
+        return S3_OK;
 }
 
 static enum s3_code check_tags(const struct s3_tags *t, unsigned most, struct s3_fault *f)
@@ -207,11 +208,14 @@ static enum s3_code check_tags(const struct s3_tags *t, unsigned most, struct s3
         if (t->n > most)
                 return s3_fault_set(f, S3_INVALID_TAG, "There can be at most %u tags", most);
         for (unsigned i = 0; i < t->n; i++) {
-                if (t->tags[i].key.n == 0 || !tag_text_ok(t->tags[i].key, 128) ||
-                    str_starts(t->tags[i].key, STR("aws:")))
-                        return bad_tag(f, "TagKey", t->tags[i].key);
-                if (!tag_text_ok(t->tags[i].value, 256))
-                        return bad_tag(f, "TagValue", t->tags[i].value);
+                if (t->tags[i].key.n == 0)
+                        return s3_fault_set(f, S3_INVALID_TAG, "A TagKey cannot be empty");
+                if (str_starts(t->tags[i].key, STR("aws:")))
+                        return s3_fault_set(f, S3_INVALID_TAG,
+                                            "A TagKey cannot begin with \"aws:\", which is reserved");
+                if (check_tag_text("TagKey", t->tags[i].key, 128, f) != S3_OK ||
+                    check_tag_text("TagValue", t->tags[i].value, 256, f) != S3_OK)
+                        return S3_INVALID_TAG;
                 for (unsigned j = 0; j < i; j++)
                         if (str_eq(t->tags[i].key, t->tags[j].key))
                                 return s3_fault_set(f, S3_INVALID_TAG,

@@ -100,6 +100,21 @@ static void fault_of(struct s3_req *q, const struct err *e)
                 log_limited(LOG_WARN, e->code, "request %s: %s " STR_FMT ": %s", q->id, s3_op_name(q->t.op), STR_ARG(q->r->rq->path), text);
 }
 
+/* Whether a person has opened a presigned URL. Browsers accept XHTML when they open a page, and S3 clients do not ask for it. */
+static bool is_opened_link(const struct http_req *rq)
+{
+        return rq->method == HTTP_GET && str_find_str(rq->query, STR("Signature=")) >= 0 &&
+               str_find_str(http_req_header(rq, STR("Accept")), STR("application/xhtml+xml")) >= 0;
+}
+
+static void write_link_error(struct buf *b, const struct s3_fault *f)
+{
+        buf_printf(b,
+                   "This link has expired or does not work. Ask its sender for a new one.\n\n"
+                   "%s: %s\n",
+                   s3_code_name(f->code), f->text[0] != '\0' ? f->text : s3_code_text(f->code));
+}
+
 void s3_reply_err(struct s3_req *q, struct err *e)
 {
         struct http_resp *rs = q->r->rs;
@@ -122,11 +137,15 @@ void s3_reply_err(struct s3_req *q, struct err *e)
                 http_resp_mem(rs, STR_NONE, NULL, NULL);
                 return;
         }
-        if (q->sts)
+        bool as_text = rs->status >= 400 && rs->status <= 404 && is_opened_link(q->r->rq);
+        if (as_text)
+                write_link_error(&b, &q->fault);
+        else if (q->sts)
                 s3_sts_error_xml(&b, q);
         else
                 s3_error_xml(&b, &q->fault, q->t.bucket, q->t.key, q->r->rq->path, str_of(q->id), STR("orlop"));
-        http_resp_head_raw(rs, STR("Content-Type: application/xml\r\n"));
+        http_resp_head_raw(rs, as_text ? STR("Content-Type: text/plain; charset=utf-8\r\n")
+                                       : STR("Content-Type: application/xml\r\n"));
         struct str body = str_arena(q->r->arena, buf_str(&b));
         http_resp_mem(rs, body.p != NULL ? body : STR_NONE, NULL, NULL);
 }
