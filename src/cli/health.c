@@ -94,7 +94,8 @@ static void print_repair(const json_t *repair)
         const char *state = json_is_true(json_object_get(repair, "waiting"))   ? "waiting for space"
                             : json_is_true(json_object_get(repair, "running")) ? "running"
                                                                                : "not running";
-        printf("repair: %s objects left, %s", cli__count(left, count), state);
+        printf("repair: %s object%s left, %s", cli__count(left, count), left == 1 ? "" : "s",
+               state);
         if (seconds > 0)
                 printf(", about %s", cli__elapsed((int64_t)seconds * NS_PER_SEC, time));
         putchar('\n');
@@ -224,8 +225,10 @@ json_t *cli__health_loss(struct cli *c, const char *node)
         bool more = cli__number(totals, "unchecked") > 0;
         for (size_t i = 0; i < json_array_size(buckets); i++)
                 more = more || json_is_true(json_object_get(json_array_get(buckets, i), "incomplete"));
-        cli__say(c, "Without node%s %s, %s objects are unavailable%s.\n", str_find(str_of(node), ',') >= 0 ? "s" : "", node,
-                 cli__count(cli__number(totals, "unavailable"), count),
+        uint64_t unavailable = cli__number(totals, "unavailable");
+        cli__say(c, "Without node%s %s, %s %s unavailable%s.\n",
+                 str_find(str_of(node), ',') >= 0 ? "s" : "", node, cli__count(unavailable, count),
+                 unavailable == 1 ? "object is" : "objects are",
                  more ? ", and possibly more that could not be counted" : "");
         for (size_t i = 0; i < json_array_size(buckets); i++) {
                 json_t *row = json_array_get(buckets, i);

@@ -123,7 +123,9 @@ void cli__job_text(const struct cli_job *j, int64_t now_s, char *buf, size_t siz
         char a[32], b[32], c[32], d[32];
         int64_t end = j->running > 0 ? now_s : j->end_s, s = MAX(end - j->start_s, 1);
         uint64_t total = j->running > 0 && j->counted == j->parts ? MAX(j->total_objects, j->objects) : 0;
-        size_t n = (size_t)snprintf(buf, size, "%s%s%s objects", cli__count(j->objects, a), total ? " of " : "", total ? cli__count(total, b) : "");
+        size_t n = (size_t)snprintf(buf, size, "%s%s%s object%s", cli__count(j->objects, a),
+                                    total ? " of " : "", total ? cli__count(total, b) : "",
+                                    MAX(total, j->objects) == 1 ? "" : "s");
         if (j->bytes > 0 && n < size)
                 n += (size_t)snprintf(buf + n, size - n, ", %s, %s/s", cli__bytes(j->bytes, c), cli__bytes(j->bytes / (uint64_t)s, d));
         if (total > 0 && j->objects > 0 && n < size)

@@ -501,7 +501,10 @@ static void add_buckets(struct report *r)
                 if (!bck_is_removed(&snapshot_bucket_at(r->snap, i)->bck))
                         add_bucket(r, snapshot_bucket_at(r->snap, i), &roll);
         for (size_t i = 0; i < ARRAY_LEN(bad); i++)
-                if (r->totals[bad[i].class] > 0)
+                if (r->totals[bad[i].class] == 1)
+                        say(r->problems, "1 object %s %s",
+                            r->options->without != NULL ? "would be" : "is", bad[i].text);
+                else if (r->totals[bad[i].class] > 0)
                         say(r->problems, "%llu objects %s %s", (unsigned long long)r->totals[bad[i].class],
                             r->options->without != NULL ? "would be" : "are", bad[i].text);
         if (r->delay_ns > 0)
@@ -509,9 +512,10 @@ static void add_buckets(struct report *r)
                     (long long)((r->delay_ns + NS_PER_SEC - 1) / NS_PER_SEC));
         if (r->totals[CENSUS_UNCHECKED] > 0)
                 say(r->notes,
-                    "%llu objects were not checked; the next report begins with them, and a longer "
+                    "%llu %s not checked; the next report begins there, and a longer "
                     "--scan-time checks more",
-                    (unsigned long long)r->totals[CENSUS_UNCHECKED]);
+                    (unsigned long long)r->totals[CENSUS_UNCHECKED],
+                    r->totals[CENSUS_UNCHECKED] == 1 ? "object was" : "objects were");
 }
 
 static void add_refusals(const json_t *row, json_t *warnings)
@@ -559,6 +563,14 @@ static json_t *add_majority(struct report *r)
         return majority;
 }
 
+static bool has_one_voter(const struct report *r)
+{
+        unsigned voters = 0;
+        for (size_t i = 0; i < json_array_size(r->nodes); i++)
+                voters += json_is_true(json_object_get(json_array_get(r->nodes, i), "voter"));
+        return voters == 1;
+}
+
 static json_t *repair_of(const struct report *r)
 {
         uint64_t left = r->totals[CENSUS_DEGRADED] + r->totals[CENSUS_AT_RISK];
@@ -594,6 +606,9 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         if (bare)
                 say(warnings, "the loss of one more voter would stop the whole cluster, whatever "
                               "the redundancy of its buckets: bring back the missing proxies");
+        else if (r.serving && s->member_count > 1 && has_one_voter(&r))
+                say(notes, "only the primary votes, so its loss would stop the whole cluster: "
+                           "it takes three proxies to survive the loss of any one");
         if (detailed) {
                 report_domains(a->node->cluster, s, notes);
                 TRY(shares_warn(s, warnings));
