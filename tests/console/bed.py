@@ -1,5 +1,6 @@
 """A cluster of three nodes that requires tokens, with users and data; and a browser tab on a console."""
 
+import io
 import json
 import os
 import pathlib
@@ -7,6 +8,7 @@ import re
 import subprocess
 import tempfile
 import urllib.parse
+import zipfile
 
 import axe_playwright_python
 from playwright.sync_api import expect
@@ -150,6 +152,13 @@ class Tab:
         with self.page.expect_download() as started:
             click()
         return started.value.suggested_filename, started.value.path().read_bytes()
+
+    def unzipped(self):
+        """Submits the dialog for a ZIP file, and returns that file's name and members."""
+        name, data = self.download(lambda: self.dialog.get_by_role("button", name="Download", exact=True).click())
+        expect(self.dialog).to_have_count(0)
+        archive = zipfile.ZipFile(io.BytesIO(data))
+        return name, {member: archive.read(member) for member in archive.namelist()}
 
     def check(self, name):
         """The view has loaded, fits the window's width, and axe finds no violation."""

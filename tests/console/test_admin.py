@@ -259,6 +259,7 @@ def test_restricted_user(tabs, bed, tmp_path):
     alice.open("buckets").click("Count objects")
     expect(alice.row("landscapes")).to_contain_text("24")
     expect(alice.row("teams").get_by_role("cell").nth(1)).to_have_text("–")
+    alice.sees("you may list only a part of it")
     expect(alice.row("checkpoints")).to_have_count(0)
 
     alice.open("object", bucket="landscapes", key="shards/train-000.tar").sees("30 samples", "coast at dusk")

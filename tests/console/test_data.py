@@ -265,6 +265,7 @@ def test_etl_beside_its_input(admin, bed, tabs):
     admin.click("Transform", "link")
     expect(admin.main.locator("pre")).to_contain_text(["pictures of hills", "PICTURES OF HILLS"])
     admin.check("etl")
+    assert "PICTURES OF HILLS" in bed.orlop(*admin.main.locator(".command code").text_content().split()[1:])
     admin.fill({"ETL": "failing"})
     admin.sees("This could not be loaded")
     for member in bed.cluster.members:  # the owner and the others

@@ -108,6 +108,8 @@ def test_outage(tabs):
         text = tab.main.inner_text()
         assert set(re.findall(r"\d of 3\b(?![.\d])", text)) == {"1 of 3"} and not re.search("Healthy|is safe|can make", text), text
         tab.check("outage-overview")
+        tab.open("jobs").sees("The cluster is unavailable", "cannot list jobs")
+        tab.open().sees("1 of 3")
         first.kill()
         tab.sees("This is unavailable", "cannot be reached")
         expect(tab.main).not_to_contain_text("1 of 3")

@@ -83,6 +83,13 @@ def test_a_failed_copy_says_so(tab, root, many):
     expect(row).to_contain_text(re.compile("ais://many → ais://small.*quota", re.S))
 
 
+def test_one_object_is_singular(root):
+    root.orlop("mb", "lone")
+    root.orlop("put", "-", "ais://lone/x", stdin="x")
+    root.orlop("bucket", "cp", "ais://lone", "ais://lone-copy", "--wait")
+    assert re.search(r" 1 object, .*ais://lone ", root.orlop("job", "ls").stdout)
+
+
 def test_a_finished_job_keeps_its_count(tab, root, many):
     def counted():
         expect(tab.open("jobs").row(job)).to_contain_text(re.compile(r"Done\s*60 objects"))
@@ -116,6 +123,7 @@ def test_the_overview_shows_the_copies_that_exist(tab, root, many):
     node = next(m for m in members if not m["primary"] and m["port"] != root.cluster.members[0].cluster_port)
     card = tab.main.locator("section").filter(has_text=node["id"])
     tab.open().sees("Your data is safe", "3 of 3 nodes in service")
+    assert "whole cluster" not in root.orlop("health").stdout + tab.main.inner_text()
     tab.open("nodes")
     card.get_by_role("button", name="Maintenance…").click()
     tab.sees("Objects will have at most 2 copies", "the loss of one more voter stops the whole cluster")
@@ -134,3 +142,6 @@ def test_the_overview_shows_the_copies_that_exist(tab, root, many):
     expect(card).to_have_count(0)
     expect(tab.main.locator("dd").filter(has_text="Voter")).to_have_count(1)
     has_two_copies("2 of 2 nodes in service", "If it fails, the whole cluster stops")
+    said = "the primary votes, so its loss would stop the whole cluster"
+    tab.sees(said)
+    assert said in root.orlop("health").stdout

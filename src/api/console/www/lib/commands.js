@@ -1,4 +1,4 @@
-// The commands for uploads, versions, tags and the S3 settings of buckets.
+// The commands for uploads, folders, versions, tags and the S3 settings of buckets.
 import { command } from './format.js';
 
 const uri = (bucket, key) => `${bucket.uri}/${key}`;
@@ -30,9 +30,22 @@ function upload(bucket, prefix, paths) {
 
 const lifecycle = (bucket, rules) => setting(bucket, 'lifecycle', rules.length > 0 && JSON.stringify({ Rules: rules }));
 
+// For actions that have no orlop command.
+const aws = (start, ...words) => command(`aws ${start}`, words, '--endpoint-url', `${location.origin}/s3`);
+
+// orlop ends a tag's key at the first "=", and takes a word that begins with "-" for an option.
+function setTags(bucket, key, tags) {
+  if (tags.some(([name]) => name.includes('='))) {
+    return aws('s3api put-object-tagging', '--bucket', bucket.name, `--key=${key}`, '--tagging', JSON.stringify({ TagSet: tags.map(([Key, Value]) => ({ Key, Value })) }));
+  }
+  return command(`orlop tags ${tags.length ? 'set' : 'rm'}`, uri(bucket, key), tags.some(([name]) => name.startsWith('-')) && '--', tags.map(tag => tag.join('=')));
+}
+
 export const commands = {
   upload,
-  setTags: (bucket, key, tags) => command(`orlop tags ${tags.length ? 'set' : 'rm'}`, uri(bucket, key), tags.map(tag => tag.join('='))),
+  setTags,
+  newFolder: (bucket, key) => aws('s3api put-object', '--bucket', bucket.name, `--key=${key}`),
+  deleteLocked: bucket => aws('s3 rb', `s3://${bucket.name}`),
   restoreVersion: (bucket, key, id) => command('orlop versions restore', uri(bucket, key), id),
   deleteVersion: (bucket, key, id) => command('orlop versions rm', uri(bucket, key), id),
   versioning: (bucket, status) => setting(bucket, 'versioning', status === 'Enabled' ? 'on' : 'suspended'),

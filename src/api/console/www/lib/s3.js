@@ -1,4 +1,5 @@
 // The S3 API at /s3. Any node serves it without redirects.
+import { plural } from './format.js';
 import { ApiError, encode, queryString, request } from './http.js';
 import { presign } from './presign.js';
 import { authorization, checkSession, credentials, session } from './session.js';
@@ -96,7 +97,7 @@ export async function head(bucket, key, signal) {
 export async function deleteMany(bucket, keys, signal) {
   const xml = tag('Delete', [tag('Quiet', true), ...keys.map(key => tag('Object', [tag('Key', key)]))]);
   const errors = children(await callXml('POST', bucket, undefined, { query: { delete: '' }, xml, signal }), 'Error');
-  if (errors.length) throw new Error(`${errors.length} of ${keys.length} objects were not deleted. ${text(errors[0], 'Key')}: ${text(errors[0], 'Message')}`);
+  if (errors.length) throw new Error(`${errors.length} of ${plural(keys.length, 'object')} could not be deleted. ${text(errors[0], 'Key')}: ${text(errors[0], 'Message')}`);
 }
 
 export async function getTags(bucket, key) {

@@ -1,5 +1,6 @@
 // Creating a folder, and downloading folders as a ZIP file.
 import { html, useLayoutEffect, useMemo } from '../vendor/preact.js';
+import { commands } from '../lib/commands.js';
 import { bytes, command, count, plural, sum, visible } from '../lib/format.js';
 import { AS_STORED } from '../lib/links.js';
 import { bucketHref } from '../lib/route.js';
@@ -28,7 +29,7 @@ export function NewFolder({ bucket, prefix }) {
   }
   return html`
     <${Action} title="New folder" submit="Create" done="Folder created" run=${run} then=${key => (location.hash = bucketHref('browse', bucket, { prefix: key }))}
-      command=${({ name }) => command('aws s3api put-object --bucket', bucket.name, '--key', keyOf(name || 'NAME'), '--endpoint-url', `${location.origin}/s3`)}>
+      command=${({ name }) => commands.newFolder(bucket, keyOf(name || 'NAME'))}>
       <${Field} label="Name" name="name" required />
     <//>`;
 }

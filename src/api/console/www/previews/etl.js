@@ -1,7 +1,6 @@
 // The result of an ETL beside its input.
 import { html, useState } from '../vendor/preact.js';
 import { bytes, command } from '../lib/format.js';
-import { encode } from '../lib/http.js';
 import { get } from '../lib/native.js';
 import { session } from '../lib/session.js';
 import { resultSource } from '../lib/source.js';
@@ -15,13 +14,12 @@ import { Preview } from './preview.js';
 function Comparison({ source, names }) {
   const [etl, setEtl] = useState(names?.[0] ?? '');
   const result = useLoad(async signal => (etl ? resultSource(source, etl, signal) : null), [source.id, etl], { once: true });
-  const path = `${encode(source.bucket.name)}/${encode(source.key)}?provider=${source.bucket.provider}&etl_name=${encode(etl || 'NAME')}`;
   return html`
     <${Card}>
       <div class="fields">
         <${Field} label="ETL" options=${names?.map(name => [name, name])} onChange=${event => setEtl(event.target.value.trim())}
           hint=${names ? undefined : 'The ETLs could not be listed. Type a name and press Enter.'} />
-        <${Command} text=${command('curl -L', `${location.origin}/v1/objects/${path}`)} />
+        <${Command} text=${command('orlop get', `${source.bucket.uri}/${source.key}`, '-', '--etl', etl || 'NAME')} />
       </div>
     <//>
     <div class="columns">

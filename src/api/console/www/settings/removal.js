@@ -1,5 +1,6 @@
 // Deleting a bucket.
 import { html } from '../vendor/preact.js';
+import { commands } from '../lib/commands.js';
 import { bytes, command, plural } from '../lib/format.js';
 import { act, get, summarize } from '../lib/native.js';
 import { go } from '../lib/route.js';
@@ -25,7 +26,7 @@ function DeleteBucket({ bucket, props }) {
 // Only S3 deletes a bucket with Object Lock.
 const DeleteLocked = ({ bucket }) => html`
   <${Action} title="Delete the bucket" submit="Delete bucket" danger confirm=${bucket.name} done="Bucket deleted" then=${() => go('buckets')}
-    run=${() => call('DELETE', bucket)} command=${() => command('aws s3 rb', `s3://${bucket.name}`, '--endpoint-url', `${location.origin}/s3`)}>
+    run=${() => call('DELETE', bucket)} command=${() => commands.deleteLocked(bucket)}>
     <${Notice} tone="warn">This bucket has Object Lock, so it can be deleted only when it has no objects and no versions. Its settings are lost.<//>
   <//>`;
 

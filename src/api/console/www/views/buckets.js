@@ -108,6 +108,7 @@ export function Buckets() {
         order=${order} onOrder=${next => setPlace({ order: next, page: 0 })} />
       <${Pager} page=${page} more=${rows.length > (page + 1) * PAGE} onPage=${next => setPlace({ page: next })}>
         ${filter && `${rows.length} of `}${plural(all.length, 'bucket')}
+        ${sizes.data && rows.some(row => !sizes.data.has(row.uri)) && ' · A bucket with “–” is not counted: you may list only a part of it, or it is in a namespace.'}
       <//>`;
   }
   return html`

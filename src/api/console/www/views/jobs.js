@@ -2,7 +2,7 @@
 import { html } from '../vendor/preact.js';
 import { loadJobs } from '../lib/cluster.js';
 import { command, duration, time } from '../lib/format.js';
-import { act } from '../lib/native.js';
+import { act, get } from '../lib/native.js';
 import { isAdmin, session } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Name, Notice, Page, Table } from '../parts/basics.js';
@@ -57,9 +57,14 @@ const COLUMNS = [
 
 export function Jobs() {
   const jobs = useLoad(signal => loadJobs(false, signal), [], { every: 2 });
+  // Without a majority, the query for jobs fails only after seconds, and blames a single target.
+  const outage = useLoad(signal => get('orlop/cluster', {}, { signal }), [], { every: 2 }).data?.leased === false;
   const start = isAdmin() && html`<${Button} kind="primary" icon="plus" onClick=${() => open(Start)}>Start a job<//>`;
   const show = rows => (rows.length
     ? html`<${Table} label="Jobs" columns=${COLUMNS} rows=${rows} rowKey=${job => job.id} />`
     : html`<${Empty} icon="jobs" title="No jobs yet">Rebalances, copies and scrubs appear here.<//>`);
-  return html`<${Page} title="Jobs" actions=${start}><${Card} flush><${Loaded} result=${jobs}>${show}<//><//><//>`;
+  const content = outage
+    ? html`<${Empty} icon="warning" tone="bad" title="The cluster is unavailable">This node cannot reach a majority of the voters, so it cannot list jobs.<//>`
+    : html`<${Loaded} result=${jobs}>${show}<//>`;
+  return html`<${Page} title="Jobs" actions=${start}><${Card} flush>${content}<//><//>`;
 }

@@ -1,7 +1,7 @@
 // Nodes and their disks, and their maintenance.
 import { html } from '../vendor/preact.js';
 import { loadHealth, loadNodes } from '../lib/cluster.js';
-import { command, count, duration, fromNanoseconds, plural, time } from '../lib/format.js';
+import { command, duration, fromNanoseconds, plural, time } from '../lib/format.js';
 import { encode } from '../lib/http.js';
 import { act, call } from '../lib/native.js';
 import { copies, describeRedundancy, isReduced, targetsInService } from '../lib/redundancy.js';
@@ -83,7 +83,7 @@ const CancelDecommission = ({ node }) => html`
   <//>`;
 
 function Losses({ objects, buckets }) {
-  const unchecked = objects.unchecked > 0 && ` ${count(objects.unchecked)} objects were not checked.`;
+  const unchecked = objects.unchecked > 0 && ` The check did not reach ${plural(objects.unchecked, 'object')}.`;
   if (!objects.unavailable && !buckets.some(row => row.incomplete)) return html`<${Notice} tone="warn">No object was found that only this node stores.${unchecked}<//>`;
   const lost = row => `${row.estimated ? 'about ' : ''}${plural(row.unavailable, 'object')}${row.incomplete ? ' or more' : ''}`;
   return html`
