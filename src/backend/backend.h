@@ -226,6 +226,7 @@ struct backend_about {
         enum cksum_type cksum_type;
         struct str cksum;
         bool notes_cksum; /* the cloud stores it as metadata, where it would report none of its own */
+        bool replaces_custom; /* an attached Orlop cluster keeps no metadata of the old object */
 };
 /* Does all of a write that nobody sees: a large content is there already, in parts. All is borrowed until the end. INVALID: a pair that no header can carry. */
 MUST_CHECK struct err *backend_put_begin(struct backends *be, const struct bucket *b, struct str name, const struct backend_source *source,

@@ -359,6 +359,21 @@ static struct err *put_marker(struct backend_put *p, struct arena *a, struct bac
         return head(p->be, p->bucket, p->name, a, ret);
 }
 
+/* AIStore can refuse an unknown parameter, so only Orlop gets this one. A call has a condition only
+ * if the cluster is Orlop. */
+static struct err *add_replace_custom(struct ais_call *c, struct backend_put *p)
+{
+        struct cloud_condition probe = { .ignored = p->condition.ignored };
+        if (!p->about->replaces_custom)
+                return NULL;
+        if (c->condition == NULL && !probe.ignored)
+                TRY(ignores(p->be, p->bucket, p->name, &probe));
+        if (probe.ignored)
+                return NULL;
+        c->query = str_printf(&p->arena, STR_FMT "&set-new-custom=true", STR_ARG(c->query));
+        return c->query.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
 static struct err *whole(struct backend_put *p, struct arena *a, struct backend_object *ret)
 {
         AUTO_REPLY struct http_reply *r = NULL;
@@ -369,6 +384,7 @@ static struct err *whole(struct backend_put *p, struct arena *a, struct backend_
         c.source = p->source;
         c.length = p->source->size;
         TRY(add_edit_if(&c, p, "&append_type=replace"));
+        TRY(add_replace_custom(&c, p));
         TRY(ais_send(&c, &p->arena, &r));
         return look(p, r, a, ret);
 }

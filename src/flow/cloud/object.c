@@ -389,7 +389,8 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         struct put *put = w->put;
         struct put_attrs *attrs = &w->attrs;
         struct backend_about about = { attrs->custom, attrs->cksum_type, attrs->cksum,
-                                       .notes_cksum = true };
+                                       .notes_cksum = true,
+                                       .replaces_custom = attrs->custom_mode == CUSTOM_REPLACE };
         struct backend_change c = { n->backends, b, name, .size = store_put_size(put), .arena = a };
         int64_t begun = clock_mono_ns();
         struct flow_claim claim;
