@@ -8,7 +8,7 @@ from sites import use_profiles
 def archive(tmp_path_factory):
     """It starts before the nodes, which get it as their default AWS profile."""
     with Archive() as service:
-        use_profiles(tmp_path_factory.mktemp("home"), default=service.port)
+        use_profiles(tmp_path_factory.mktemp("home"), default=service.port, rotated=service.port)
         yield service
         service.shutdown()
 

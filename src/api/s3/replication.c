@@ -290,7 +290,8 @@ static struct err *change_rules(struct arena *a, const struct wish *wish, struct
         AUTO_BUF struct buf xml = BUF_INIT;
         struct s3_replication rules;
         struct s3_fault fault;
-        if (c->xml.p != NULL && wish->prefixes == NULL && wish->tags == NULL && !wish->has_deletes && !wish->has_existing)
+        if (c->xml.p != NULL && str_eq(wish->profile, c->rules.profile) && wish->prefixes == NULL &&
+            wish->tags == NULL && !wish->has_deletes && !wish->has_existing)
                 return NULL;
         TRY(rules_of(a, wish, &c->rules, &rules));
         s3_replication_write(&rules, &xml);
@@ -345,10 +346,12 @@ static struct err *read_wish(struct api_req *r, bool keeps, struct wish *ret_wis
         TRY(check_bucket(r));
         TRY(flow_site_config(r->node, r->bucket->bid, r->arena, &c));
         TRY(decode_wish(r, &c, &wish));
-        if (!keeps || wish.reset || !str_eq(wish.bucket, c.rules.bucket) || !str_eq(wish.profile, c.rules.profile)) {
+        if (!keeps || wish.reset || !str_eq(wish.bucket, c.rules.bucket))
                 c = (struct site_config){ .max_backlog = SITE_BACKLOG_DEFAULT, .settings = true };
-                TRY(decode_wish(r, &c, &wish));
-        }
+        /* Another profile may have new keys for the same bucket, or lead to another site. */
+        if (!str_eq(wish.profile, c.rules.profile))
+                c.users = false;
+        TRY(decode_wish(r, &c, &wish));
         if (wish.max_backlog < 1 || wish.bandwidth > INT64_MAX || (wish.bandwidth > 0 && wish.bandwidth < BANDWIDTH_MIN))
                 return err_new(ERR_INVALID, "the backlog limit must be at least 1, and the bandwidth 0 (unlimited) or at least 128KiB");
         if (str_find(wish.profile, '/') >= 0)
