@@ -1,5 +1,7 @@
 """Neither a change of the options nor the source's own clean-up deletes what an archive has."""
 
+import threading
+
 import pytest
 
 from archive import EXPIRE_ALL
@@ -28,6 +30,9 @@ def test_set_keeps_the_options_that_it_does_not_name(admin, bucket, cloud, repli
     assert sorted(cloud.names(bucket)) == NAMES
     replicate("--prefix=step-", "--bandwidth=0")
     assert options(admin, bucket) == {**before, "rules": before["rules"][:1]}
+    replicate("--aws-profile=rotated")
+    assert options(admin, bucket) == {**before, "rules": before["rules"][:1], "profile": "rotated"}
+    assert sorted(cloud.names(bucket)) == NAMES
     replicate("--reset", "--tag=a=b")
     rule = {"enabled": True, "prefix": "", "tags": ["a=b"], "deletes": True, "version_deletes": True, "existing": True}
     assert options(admin, bucket) == {"profile": "default", "rules": [rule], "last": [], "bandwidth": 0, "max_backlog": 500_000,
@@ -79,6 +84,32 @@ def test_only_the_deletes_of_clients_reach_the_cloud(admin, bucket, cloud, repli
     until("the dropped backlog", lambda: admin.json("replication", "show", bucket, status=None)["comparing"], every=0.5)
     cloud.recover()
     assert archived() == NAMES
+
+
+@pytest.mark.parametrize("versioned", [False, True])
+def test_an_expiry_during_the_repair_of_a_copy_is_no_delete(admin, bucket, cloud, replicate, versioned):
+    def respond_late(method, name, _):
+        if method == "PUT" and name == key:
+            cloud.objects[key] = copy
+            expired.wait()
+
+    def expire():
+        admin.orlop("job", "start", "lifecycle", f"ais://{bucket}", "--wait", status=None)
+        return not s3.list_objects_v2(Bucket=bucket)["KeyCount"]
+
+    s3, key, expired = admin.s3(), f"{bucket}/last", threading.Event()
+    if versioned:
+        s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    write(s3, bucket, "last")
+    replicate()
+    copy, cloud.before = cloud.objects.pop(key), respond_late
+    s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration=EXPIRE_ALL)
+    try:
+        until("the expiry", expire, every=0.2)
+    finally:
+        expired.set()
+    admin.orlop("replication", "wait", bucket)
+    assert cloud.names(bucket) == ["last"]
 
 
 def test_set_overwrites_no_object_of_another_writer(admin, bucket, cloud, replicate):

@@ -10,6 +10,7 @@
 #include "flow/site/marker.h"
 #include "flow/site/message.h"
 #include "flow/site/pending.h"
+#include "flow/site/sites.h"
 #include "flow/site/torn.h"
 #include "flow/site/transfer.h"
 #include "flow/site/unanswered.h"
@@ -114,6 +115,23 @@ static struct err *read_source(const struct site_link *l, struct site_name *name
         return flow__versions_parse(buf_str(&name->listed), a, &name->here);
 }
 
+/* A version with the status COMPLETED can expire while its missing copy is sent again. */
+static bool can_have_expired(const struct site_link *l, const struct site_name *name)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(l->node->cluster);
+        for (size_t i = 0; i < name->here.n; i++) {
+                const struct s3_transfer *v = &name->here.list[i];
+                if (v->marker)
+                        continue;
+                const struct obj_meta m = { .born = v->born,
+                                            .stamp.hlc = flow__version_written(v),
+                                            .custom = v->pairs };
+                const char *status = flow_site_status(l->node, s, l->bucket->bid, name->name, &m);
+                return status != NULL && strcmp(status, "COMPLETED") == 0;
+        }
+        return false;
+}
+
 /* Another target may have consumed the entry of a delete before the version arrived, so that entry is written again. */
 static struct err *check_source(const struct site_link *l, const struct site_name *name, struct arena *a)
 {
@@ -123,6 +141,8 @@ static struct err *check_source(const struct site_link *l, const struct site_nam
         TRY(flow__versions_of(l->node, l->bucket, name->name, &listed));
         if (str_eq(buf_str(&listed), buf_str(&name->listed)))
                 return NULL;
+        if (!l->config->to_orlop && can_have_expired(l, name)) /* that must not count as a delete */
+                return flow__site_log(l, &(struct changed_name){ .name = name->name });
         TRY(flow__versions_parse(buf_str(&listed), a, &now));
         for (size_t i = 0; i < name->here.n; i++) {
                 const struct s3_transfer *sent = &name->here.list[i], *v = flow__version_find(&now, sent);
@@ -331,8 +351,18 @@ static struct err *not_replicated(const struct bucket *b)
 struct err *flow_site_resync(struct node *n, const struct bucket *b, bool allow_loss)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        if (snapshot_replicated_prefix(s, b->bid) == NULL)
+        AUTO_ARENA struct arena a;
+        struct site_config config;
+        arena_init(&a, 4096, 0);
+        TRY(flow_site_config(n, b->bid, &a, &config));
+        if (config.xml.p == NULL)
                 return not_replicated(b);
+        if (allow_loss && !flow__site_may_approve(n, &config))
+                return err_new(ERR_INVALID,
+                               "--allow-loss requires a finished upgrade, because a target of "
+                               "0.7.0 would delete the copies of expired objects at the "
+                               "destination: upgrade all nodes, which retain those copies, and run "
+                               "orlop cluster upgrade finish");
         return allow_loss ? flow__gap_approve(n, b->bid, 0) : flow__gap_mark(n, b->bid, 0, 0);
 }
 
