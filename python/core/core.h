@@ -40,6 +40,13 @@ PyObject *core__sample(PyObject *batch, size_t i, size_t place, size_t position)
 /* Takes x; `names` is a tuple. */
 PyObject *core__batch_new(struct orlop_batch *x, PyObject *names);
 
+/* ---- what identifies a row: identity.c ---- */
+
+/* data_of(value): bytes. */
+PyObject *core__data_of(PyObject *module, PyObject *value);
+/* data_of_texts(columns, rows): data_of() of each row. A column is (name, offsets, data) of Arrow. */
+PyObject *core__data_of_texts(PyObject *module, PyObject *args);
+
 /* ---- items: what is asked for ---- */
 
 struct core_items {

@@ -15,7 +15,7 @@ from .._client._streams import Version
 from ..errors import Invalid
 from . import _aliases, _formats
 from ._formats import Block, File, Wanted, require
-from ._identity import data_of, key_of
+from ._identity import keys_of_texts
 
 Header = bool | Sequence[str] | None
 Found = Callable[[int], object]  # is called with the number of rows so far
@@ -36,6 +36,8 @@ _WIDE, _WIDE_ROWS, _WIDE_BYTES = 256, 64, 16 << 20
 # Values that a number would not give back: -007 and 01.5, identifiers such as 12E3, more digits than numpy.savetxt()
 # writes, and exponents beyond those of a float.
 _NO_NUMBER = r"^\s*([-+]?0\d|\d+[eE]\d+\s*$|[-+]?[0.]*[1-9](\.?\d){19})|[eE][-+]?0*(3(0[89]|[1-9]\d)|[4-9]\d\d|[1-9]\d{3})"
+_DIGITS, _ASCII = "0123456789", "".join(map(chr, range(128)))
+_NO_DIGITS, _NO_POINT = re.sub(r"\d", "", _ASCII), _ASCII.replace(".", "")
 _PADDED = r"\.\d+0\s*$"
 _PLAIN_NUMBER = r"^\s*[-+]?((\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|inf)\s*$"
 _NULL = r"^(|#?N/A|n/a|#?NA|NULL|null|-?NaN|-?nan)$"
@@ -219,7 +221,7 @@ class _Columns:
                 self._texts = self._compute.replace_substring(self._texts, old, new)
         self._ranges = {i: (k * len(table), (k + 1) * len(table)) for k, i in enumerate(indices)}
         self._matches: dict[str, bytes] = {}
-        self._decimals: list[int | None] | None = None
+        self._decimals: memoryview | None = None
 
     def _match(self, pattern: str) -> bytes:
         """A byte for each value: 1 if it matches."""
@@ -242,13 +244,13 @@ class _Columns:
         """How many decimals the values with a digit have."""
         compute = self._compute
         if self._decimals is None:
-            has_digit = compute.match_substring_regex(self._texts, r"\d")
-            if compute.any(compute.match_substring(self._texts, ".")).as_py():
-                counts = compute.binary_length(compute.replace_substring_regex(self._texts, r"^[^.]*\.?(\d*).*$", r"\1"))
-            else:
-                counts = 0
-            self._decimals = compute.if_else(has_digit, counts, None).to_pylist()
-        return {count for count in set(self._decimals[slice(*self._ranges[i])]) if count is not None}
+            length, trim = compute.binary_length, compute.ascii_ltrim
+            has_digit = length(trim(self._texts, _NO_DIGITS)).cast("bool").cast("int32")
+            fraction = trim(trim(self._texts, _NO_POINT), ".")
+            # Each count is one more than the decimals, or 0 without a digit.
+            counts = compute.add(compute.subtract(length(fraction), length(trim(fraction, _DIGITS))), has_digit)
+            self._decimals = memoryview(counts.buffers()[1].slice(4 * counts.offset, 4 * len(counts))).cast("i")
+        return {count - 1 for count in set(self._decimals[slice(*self._ranges[i])]) if count}
 
 
 class _Typer:
@@ -482,7 +484,7 @@ def _scan(
     def parse_waiting() -> None:
         texts = typer.add(waiting)
         if method > 2:
-            keys.extend(map(key_of, map(data_of, texts.to_pylist())))
+            keys.extend(keys_of_texts(texts))
         waiting.clear()
 
     waiting: list[list[bytes]] = []
