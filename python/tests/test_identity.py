@@ -47,7 +47,7 @@ def released(value):
         return released_float(float(value))
     if isinstance(value, (list, tuple)):
         if (kinds := set(map(type, value))) <= {int, float}:
-            with suppress(OverflowError):
+            with suppress(OverflowError, TypeError):  # 0.7.0 raised the latter for floats beside an integer above 1e308
                 return (b"%.7g," if float in kinds else b"%d,") * len(value) % tuple(value)
         return b"".join([released(each) + b"," for each in value])
     return value if isinstance(value, bytes) else b"" if value is None else released_text(str(value))

@@ -1,12 +1,14 @@
-"""Files that are opened through fsspec transfer about as much as is read from them."""
+"""Readers transfer about as much as is read from them, in few requests."""
 
 import random
 
+import pytest
 import torch
 import torch.distributed.checkpoint as dcp
-from corpora import SEED, bytes_sent
+from corpora import SEED, bytes_sent, frozen, metric, parquet
 
 import orlop.torch
+from orlop.corpus import load
 from orlop.fs import OrlopFileSystem
 
 
@@ -33,3 +35,23 @@ def test_windows_lines_and_random_reads(node, bucket):
         for _ in range(500):
             at, n = file.seek(len(data) - rng.randrange(40_000)), rng.randrange(9000)
             assert file.read(n) == data[at : at + n]
+
+
+@pytest.mark.parametrize("chosen, runs", [(None, 1), (["c41", "c40", "c42", "c7", "nested"], 3)])
+def test_adjacent_columns_of_parquet_take_one_request(node, bucket, chosen, runs):
+    rng = random.Random(SEED)
+    rows = [{f"c{i}": rng.randbytes(100) for i in range(100)} | {"nested": {"a": n, "b": [n]}} for n in range(400)]
+    corpus = load(frozen(bucket, "rows", {"a": (data := parquet(rows, row_group_size=100))}), columns=chosen)
+    requests, sent = metric(node, "ais_target_get_count"), bytes_sent(node)
+    assert list(corpus) == [{name: row[name] for name in chosen or row} for row in rows]
+    assert 0 < metric(node, "ais_target_get_count") - requests <= 2 + 4 * (1 + runs)  # with the parts of the footer
+    assert bytes_sent(node) - sent < len(data) * (0.1 if chosen else 1.01)
+
+
+@pytest.mark.parametrize("chosen, each", [(None, 1), (["a"], 2)])
+def test_a_small_parquet_file_takes_few_requests(node, bucket, chosen, each):
+    rows = [{"a": n, "b": str(n), "c": n / 2} for n in range(50)]
+    corpus = load(frozen(bucket, "rows", dict.fromkeys(range(10), parquet(rows))), columns=chosen)
+    before = metric(node, "ais_target_get_count")
+    assert list(corpus) == [{name: row[name] for name in chosen or row} for row in rows] * 10
+    assert metric(node, "ais_target_get_count") - before == 10 * each

@@ -6,10 +6,12 @@ import io
 import os
 import struct
 import time
+from bisect import bisect_right
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Any, BinaryIO
 from urllib.parse import quote, urlencode
 
@@ -18,6 +20,7 @@ from ..errors import Busy, Changed, Error, Invalid, NotFound, TimedOut, Unreacha
 from ._limits import Pool
 
 PART = 16 << 20
+_RUN, _GAP = 4 << 20, 1024  # the most bytes of ranges that are fetched together, and between two of them
 _PARTS_PER_SIZE = 1000  # then the size doubles, since an upload has at most 10,000 parts
 
 
@@ -270,6 +273,46 @@ class Buffered(Version):
             super()._fill(0, memoryview(data := bytearray(self.size)))
             self._data = data
         view[:] = memoryview(self._data)[start : start + len(view)]
+
+
+@dataclass
+class _Run:
+    start: int
+    stop: int
+    unread: int
+    data: bytearray | None = None
+
+
+class Coalesced(Version):
+    """Fetches adjacent ranges with one request when the first of them is read, and frees them after the last."""
+
+    def __init__(self, version: Version) -> None:
+        self._version, self.size, self.uri = version, version.size, version.uri
+        self._runs: list[_Run] = []
+
+    def expect(self, ranges: Iterable[tuple[int, int]]) -> None:
+        """Each (start, stop) is about to be read once. They replace the earlier ranges."""
+        runs = self._runs = []
+        for start, stop in sorted(ranges):
+            if not 0 <= start < stop <= self.size:  # from a damaged file, whose reader reports that
+                continue
+            if runs and 0 <= start - runs[-1].stop <= _GAP and stop - runs[-1].start <= _RUN:
+                runs[-1].stop = stop
+                runs[-1].unread += stop - start
+            else:
+                runs.append(_Run(start, stop, stop - start))
+
+    def read_into(self, start: int, view: memoryview) -> None:
+        i = bisect_right(self._runs, start, key=lambda run: run.start)
+        if not i or not view or start + len(view) > (run := self._runs[i - 1]).stop:
+            return self._version.read_into(start, view)
+        if (data := run.data) is None:
+            self._version.read_into(run.start, memoryview(data := bytearray(run.stop - run.start)))
+            run.data = data
+        view[:] = memoryview(data)[start - run.start :][: len(view)]
+        run.unread -= len(view)
+        if run.unread <= 0:
+            del self._runs[i - 1]
 
 
 class _Ranges(io.RawIOBase):

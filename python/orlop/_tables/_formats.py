@@ -22,7 +22,7 @@ from typing import Any, NamedTuple
 
 from .. import _core
 from .._client._etags import s3_etag
-from .._client._streams import Version, _Ranges
+from .._client._streams import Coalesced, Version, _Ranges
 from ..bucket import Bucket, Info
 from ..errors import Error, Invalid
 from . import _aliases, _floats, _footers
@@ -411,14 +411,27 @@ def index_rows(version: Version, file: File, method: int, floats: _floats.Found)
         file["column_bytes"] = [total[column] for column in file["columns"]]
 
 
-def _row_group(version: Version, file: File, block: Block) -> tuple[Any, int]:
-    """Metadata that has the block's row group, and the number of the row group in it."""
+def _row_group(version: Version, source: Version, file: File, block: Block) -> tuple[Any, int]:
+    """Metadata that has the block's row group, and the number of the row group in it. `source` reads the version."""
     if "footer" not in file:
         version.parsed = version.parsed or _metadata(_footer(version))
         return version.parsed, block.start
     start, first, last = file["footer"]
-    before, after = version.parsed = version.parsed or (version.read(start, first), version.read(last, version.size - 8))
-    return _metadata(before + _footers.ONE_ROW_GROUP + version.read(block.start, block.stop) + after), 0
+    before, after = version.parsed = version.parsed or (source.read(start, first), source.read(last, version.size - 8))
+    return _metadata(before + _footers.ONE_ROW_GROUP + source.read(block.start, block.stop) + after), 0
+
+
+def _is_only_row_group(file: File, block: Block) -> bool:
+    return "footer" in file and file["footer"][1:] == [block.start - len(_footers.ONE_ROW_GROUP), block.stop]
+
+
+def _small_columns(table: Any, group: int, columns: list[str] | None) -> Iterator[tuple[int, int]]:
+    """The ranges of those chosen columns that pyarrow reads at once. It reads the others piece by piece."""
+    chunks, chosen = table.metadata.row_group(group), None if columns is None else set(columns)
+    for i, path in enumerate(table.reader.column_paths):
+        if (chosen is None or path[0] in chosen) and (chunk := chunks.column(i)).total_compressed_size <= _READ_BYTES:
+            start = min(chunk.data_page_offset, chunk.dictionary_page_offset or chunk.data_page_offset)
+            yield start, start + chunk.total_compressed_size
 
 
 def _take(pieces: list[Any], rows: Any) -> Any:
@@ -440,9 +453,17 @@ class Rows:
 
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
         """Yields an Arrow table for each chunk."""
-        with _parquet(version, file) as opened:
-            metadata, group = _row_group(version, file, block)
-            table, columns = opened(metadata), present(self._columns, file)
+        source, columns, is_only = Coalesced(version), present(self._columns, file), _is_only_row_group(file, block)
+        is_whole = is_only and version.size <= _READ_BYTES and (columns is None or set(columns) >= set(file["columns"]))
+        if is_whole:
+            source.expect([(0, version.size)])
+        elif is_only and version.parsed is None:
+            source.expect([(file["footer"][0], version.size)])
+        with _parquet(source, file) as opened:
+            metadata, group = _row_group(version, source, file, block)
+            table = opened(metadata)
+            if not is_whole:
+                source.expect(_small_columns(table, group, columns))
             batches = table.iter_batches(block.chunk_rows, [group], columns, use_threads=False)
             batch, end = None, 0  # pyarrow may return shorter batches than it was asked for
             for number, rows in wanted:
