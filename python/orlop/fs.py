@@ -719,7 +719,7 @@ def _level(bucket: Bucket, folder: str, begins: str) -> list[tuple[Entry, str]]:
         prefix = folder + begins[:length]
         if not bucket._has_prefix(prefix + "/"):
             found = list(_listing(bucket, prefix, recursive=False))
-            if not any(e.name.startswith(prefix + "/") for e, _ in found):  # unless it was created meanwhile
+            if not any(e.name.startswith(prefix + "/") for e, _ in found):  # unless that folder is new
                 return found
     return list(_listing(bucket, folder, recursive=False))
 

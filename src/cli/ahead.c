@@ -16,7 +16,7 @@ struct cli_ahead {
         void *arg;
         size_t n, width;
         struct crew crew;
-        struct mutex lock;   /* guards what follows */
+        struct mutex lock;   /* guards the members below */
         struct cond room;    /* for the workers */
         struct cond arrived; /* for the caller */
         size_t begun, asked; /* requests sent, and calls of cli_ahead_next() */
