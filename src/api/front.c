@@ -205,7 +205,7 @@ void api_warn_without_admin(struct api *a)
         AUTO_ERR struct err *e = authn_has_local_admin(c, &has_admin);
         if (e == NULL && !has_admin)
                 log_warn("this node has keys or users, so both APIs require credentials, but nobody is an administrator: "
-                         "restart it with --token-key FILE, and create a token with `orlop token make --admin`");
+                         "restart it with --token-key FILE, and create a token with `orlop token make --key FILE --admin`");
 }
 
 void api_stop(struct api *a)

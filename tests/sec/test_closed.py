@@ -6,6 +6,7 @@ import json
 import pathlib
 import subprocess
 import threading
+import zipfile
 
 import pytest
 
@@ -128,10 +129,73 @@ def test_the_first_user_closes_a_cluster_and_locks_nobody_out(tmp_path, orlop):
         assert "ann" in orlop(nodes[0], "user", "ls", ORLOP_TOKEN=token)
 
 
+@pytest.mark.parametrize("command", ["restore", "import"])
+def test_a_refused_restore_or_import_changes_nothing(command, tmp_path, orlop):
+    def state():
+        return [orlop(node, "--json", *words) for words in (["ls"], ["user", "ls"], ["role", "ls"], ["s3", "key", "ls"], ["config", "show"])]
+
+    policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]}]}
+    with zipfile.ZipFile(tmp_path / "iam.zip", "w") as export:
+        for name, value in {"policies": {"all": policy}, "groups": {}, "group_mappings": {}, "svcaccts": {},
+                            "users": {"ann": {"secretKey": "her long secret", "status": "enabled"}},
+                            "user_mappings": {"ann": {"version": 1, "policy": "all"}}}.items():
+            export.writestr(f"iam-assets/{name}.json", json.dumps(value))
+    s3_port = free_port()
+    with Node(args=["--s3-listen", f"127.0.0.1:{s3_port}"], env=KEY, closes=True) as source, Node(closes=True) as node:
+        for words in (["bucket", "create", "ais://saved"], ["put", "-", "ais://saved/o"], ["user", "add", "ann"],
+                      ["config", "set", "space.lowwm=70"], ["backup", "--all", tmp_path / "backup"]):
+            orlop(source, *words, stdin="data", **KEY)
+        words = {"restore": ["restore", "--state", tmp_path / "backup"],
+                 "import": ["import", f"http://127.0.0.1:{s3_port}", "--iam-file", tmp_path / "iam.zip"]}[command]
+        env = {"AWS_ACCESS_KEY_ID": KEY["ORLOP_ACCESS_KEY"], "AWS_SECRET_ACCESS_KEY": KEY["ORLOP_SECRET_KEY"]}
+        before = state()
+        for more in ["--dry-run"], []:
+            assert "lock you out" in orlop(node, *words, *more, status=1, **env)
+        assert state() == before
+        orlop(node, "user", "add", "root", "--admin", "--password-file=-", stdin="a password")
+        orlop(node, "login", "root", "--save", "--password-file=-", stdin="a password")
+        orlop(node, *words, **env)
+        assert "ann" in orlop(node, "user", "ls") and orlop(node, "cat", "ais://saved/o") == "data"
+
+
+def test_the_users_of_an_earlier_release_keep_their_names(orlop):
+    """Their object ACLs have left no record."""
+    def run(program, *words, **how):
+        if program != member.binary:
+            assert member.stop() == 0
+            member.binary = program
+            member.start()
+            until("the node", member.ready)
+        return orlop(member.node, *words, **how, **KEY)
+
+    c = Cluster(0, 0, both=1, closes=True)
+    member, old = c.members[0], released("b0e1722c")
+    member.binary, member.env = old, dict(KEY)
+    with contextlib.closing(c.start()):
+        for words in ["add", "early"], ["add", "late"], ["add", "back"], ["rm", "early", "back"]:
+            run(old, "user", *words)
+        run(BINARY, "user", "release", "back")
+        run(old, "user", "add", "back")  # a rollback reads the released name
+        run(old, "user", "rm", "back")
+        run(BINARY, "user", "add", "meanwhile")
+        run(BINARY, "cluster", "upgrade", "finish")
+        run(BINARY, "user", "add", "new")
+        run(BINARY, "user", "rm", "late", "meanwhile", "new")
+        for name in "early", "late", "meanwhile", "back":
+            for words in ["user", "add", name], ["s3", "key", "add", name, "--yes"]:
+                assert f"orlop user release '{name}'" in run(BINARY, *words, status=1)
+        for words in ["release", "early"], ["add", "early"], ["add", "new"], ["rm", "early", "new"], ["add", "new"]:
+            run(BINARY, "user", *words)
+        assert "object ACLs" in run(BINARY, "user", "add", "early", status=1), "a release holds once"
+
+
 def test_the_key_of_the_environment_ends_with_its_user(orlop):
     with Node(env=KEY, closes=True) as node:
         orlop(node, "config", "set", "auth.client_auth_required=true", status=1, **KEY)  # the key would no longer be an administrator
         orlop(node, "user", "add", "main", **KEY)
+        for verb in "disable", "rm":
+            assert "only administrator" in orlop(node, "user", verb, "main", status=1, **KEY)
+        orlop(node, "user", "add", "root", "--admin", **KEY)
         orlop(node, "user", "rm", "main", **KEY)
         assert ask(node.port, "/v1/authn/users", PAIR)[0] == ask(node.port, "/v1/authn/users")[0] == 401
 

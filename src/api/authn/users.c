@@ -22,6 +22,8 @@
 
 #define PROTECTED "admin" /* wire: this user stays, and stays an administrator */
 #define NAME_MOST 64
+/* In a user and in the note of their removal: every object ACL with this name has left a record (flow/accounts/holders.h). */
+#define RECORDED "recorded"
 
 /* ---- messages ---- */
 
@@ -287,6 +289,8 @@ struct err *authn_check_name_unused(struct api_req *r, struct str name)
         for (unsigned i = 0; i < n; i++)
                 if (str_eq(etls[i].owner, name))
                         buf_printf(&places, "the ETL " STR_FMT ", ", STR_ARG(etls[i].name));
+        if (!json_is_true(json_object_get(note, RECORDED)))
+                buf_adds(&places, STR("any older object ACLs, "));
         TRY(buf_err(&places));
         if (places.n == 0)
                 return NULL;
@@ -294,6 +298,18 @@ struct err *authn_check_name_unused(struct api_req *r, struct str name)
                        "the name " STR_FMT " is reserved for a removed user: choose another name, or run `orlop user release '" STR_FMT
                        "'` to pass on their rights in %.*s",
                        STR_ARG(name), STR_ARG(name), (int)(places.n - strlen(", ")), buf_cstr(&places));
+}
+
+/* Whether a new user of this name is RECORDED. Nodes of 0.7.0 make no records, and a release deletes them. */
+static struct err *starts_recorded(struct cluster *c, struct str name, bool *ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        AUTO_JSON json_t *note = NULL;
+        TRY(users_get(c, USERS_REMOVED, name, &note));
+        *ret = s->feature_level >= FEATURE_LEVEL_14 &&
+               (note == NULL || (json_is_true(json_object_get(note, RECORDED)) &&
+                                 json_object_get(note, "released") == NULL));
+        return NULL;
 }
 
 static struct err *make_user(struct token_keys *k, struct cluster *c, struct str name, struct str password, json_t *roles, json_t *policy)
@@ -305,6 +321,8 @@ static struct err *make_user(struct token_keys *k, struct cluster *c, struct str
         if (known != NULL)
                 return err_new(ERR_EXISTS, "user " STR_FMT " already exists", STR_ARG(name));
         TRY(flow_holders_check_user(c, name));
+        bool recorded;
+        TRY(starts_recorded(c, name, &recorded));
         if (password.n > 0)
                 TRY(password_hash(password, text));
         else /* the text tells this user from an earlier one of the same name (users/credentials.h) */
@@ -314,6 +332,8 @@ static struct err *make_user(struct token_keys *k, struct cluster *c, struct str
         json_t *user = json_pack("{s:s, s:I, s:O, s:O*}", "password", text, "since", (json_int_t)(date_now_ns() / NS_PER_SEC), "roles", own,
                                  "policy", policy);
         json_object_set_new(user, "created", json_integer(date_now_ns()));
+        if (recorded)
+                json_object_set_new(user, RECORDED, json_true());
         struct err *e = users_swap(c, USERS_USER, name, NULL, user);
         json_decref(user);
         if (err_code(e) == ERR_CONFLICT)
@@ -354,15 +374,22 @@ struct err *authn_user_add(struct api_req *r)
         TRY(authn_check_name_unused(r, name));
         TRY(read_roles(r, &roles));
         TRY(make_user(r->api->token_keys, r->node->cluster, name, password, roles, policy));
-        bool again;
-        TRY(users_has(r->node->cluster, USERS_REMOVED, name, &again));
-        AUTO_JSON json_t *holder = NULL;
+        AUTO_JSON json_t *note = NULL, *holder = NULL;
+        TRY(users_get(r->node->cluster, USERS_REMOVED, name, &note));
         TRY(flow_holder_get(r->node->cluster, HELD_USER, name, &holder));
-        again = again || holder != NULL;
+        bool again = json_object_get(note, "released") != NULL || holder != NULL;
         if (again && json_is_true(json_object_get(r->env.doc, "warn"))) /* AIStore sends no body */
                 return warn_of_rights(r, name);
         api_reply_empty(r, 200);
         return NULL;
+}
+
+/* Whether the environment's key is an administrator, and ends with the user that r names. */
+static bool owns_root_key(const struct api_req *r)
+{
+        return str_eq(r->items[2], STR(USERS_ROOT)) &&
+               strcmp(api__tokens_source(r->api->tokens, r->snap), "credentials") == 0 &&
+               !api__tokens_depend_on_accounts(r->api->tokens, r->snap);
 }
 
 /* Somebody must be left who can change all this: wire, "admin" himself; here, any administrator. */
@@ -379,7 +406,7 @@ static struct err *check_left(struct api_req *r, const json_t *roles)
         json_object_foreach (users, name, user)
                 left += !str_eq(str_of(name), r->items[2]) && users_is_admin(user) &&
                         json_object_get(disabled, name) == NULL;
-        if (was && left == 0)
+        if ((was || (roles == NULL && owns_root_key(r))) && left == 0)
                 return err_new(ERR_FORBIDDEN, "user " STR_FMT " is the only administrator: create another administrator first",
                                STR_ARG(r->items[2]));
         return !was || users_is_admin(next) || !str_eq(r->items[2], STR(PROTECTED)) ? NULL :
@@ -464,12 +491,14 @@ struct err *authn_user_set(struct api_req *r)
 }
 
 /* Keys in the nodes' files cannot be deleted. The note keeps them from working, also for a new user of this name. */
-static struct err *note_removal(struct api_req *r, struct str name)
+static struct err *note_removal(struct api_req *r, struct str name, const json_t *user)
 {
         AUTO_JSON json_t *old = NULL, *note = json_pack("{s:[]}", "keys");
         TRY(users_get(r->node->cluster, USERS_REMOVED, name, &old));
         json_array_extend(json_object_get(note, "keys"), json_object_get(old, "keys"));
         json_array_extend(json_object_get(note, "keys"), json_object_getn(r->api->own_keys, name.p, name.n));
+        if (json_is_true(json_object_get(user, RECORDED)))
+                json_object_set_new(note, RECORDED, json_true());
         return users_swap(r->node->cluster, USERS_REMOVED, name, old, note);
 }
 
@@ -536,7 +565,7 @@ struct err *authn_user_remove(struct api_req *r)
         TRY(users_check_own(r->node->cluster, USERS_DISABLED, id));
         TRY(authn_check_own_where(r->node->cluster, USERS_S3KEY, "user", str_eq, id));
         TRY(check_left(r, NULL));
-        TRY(note_removal(r, r->items[2]));
+        TRY(note_removal(r, r->items[2], user));
         TRY(users_drop_s3_keys(r->node->cluster, r->items[2]));
         TRY(users_swap(r->node->cluster, USERS_USER, r->items[2], user, NULL));
         TRY(disabled_remove_local(r->node->cluster, r->items[2]));

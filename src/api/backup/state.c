@@ -67,8 +67,9 @@ static struct err *load(void *arg, struct config *c)
 /* Hashes and encrypted secrets differ even for the same password or secret. */
 static bool same_permissions(json_t *a, json_t *b)
 {
-        static const char *const ignored[] = { "password", "since",   "created",    "sealed",
-                                               "secret",   "revived", "own_buckets" };
+        static const char *const ignored[] = { "password", "since",    "created",
+                                               "sealed",   "secret",   "revived",
+                                               "recorded", "released", "own_buckets" };
         AUTO_JSON json_t *x = json_copy(a), *y = json_copy(b);
         for (size_t i = 0; i < ARRAY_LEN(ignored); i++) {
                 json_object_del(x, ignored[i]);

@@ -32,7 +32,9 @@ bool flow__is_name_mark(const char *key, const json_t *value)
 static bool is_stored_mark(struct str key, struct str body)
 {
         return (str_starts(key, STR(OWNER_DOC)) && str_eq(body, STR("{\"display_name\":\"\"}"))) ||
-               (str_starts(key, STR(REMOVED_DOC)) && str_eq(body, STR("{\"keys\":[]}")));
+               (str_starts(key, STR(REMOVED_DOC)) &&
+                (str_eq(body, STR("{\"keys\":[]}")) ||
+                 str_eq(body, STR("{\"keys\":[],\"recorded\":true}"))));
 }
 
 bool flow__marks_are_many(struct cluster *c)
