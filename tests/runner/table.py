@@ -9,10 +9,8 @@ import pathlib
 import re
 from collections.abc import Iterable
 
-MAIN_BUILD = "build-gcc"
+MAIN_BUILD = "build:release"
 PERIPHERAL = "peripheral"  # the only group whose scripts a whole run selects by the change
-FORMER_NAMES = {"cluster-days": "cluster-losses", "cluster-replicas/simulation-2": "cluster-replicas/simulation",
-                "matrix/all": "matrix-all"}
 FLAGS = ("background", "cached", "smoke", "long", "short", "repeated", "weekly")
 # A change to one of these can affect every script.
 SHARED = ("dev", "cmake", "CMakeLists.txt", "CMakePresets.json", "src/base", "src/os", "tests/lib",
@@ -56,7 +54,7 @@ class Script:
 
     @property
     def step(self) -> str:
-        return self.name.partition("/")[0]
+        return re.split("[/:]", self.name)[0]
 
     @functools.cached_property
     def triggers(self) -> set[str]:
@@ -104,8 +102,8 @@ def _parse_group(line: str) -> Group:
 
 def _parse_line(line: str, group: Group, earlier: dict[str, Script]) -> Script:
     fields = [field.strip() for field in line.split("|", 2)]
-    if len(fields) != 3 or not re.fullmatch(r"[\w-]+(/[\w-]+)?", fields[0]) or not fields[2]:
-        raise ValueError("expected 'STEP[/SCRIPT] | OPTIONS | COMMAND'")
+    if len(fields) != 3 or not re.fullmatch(r"[\w-]+(/[\w-]+)?(:[\w+-]+)?", fields[0]) or not fields[2]:
+        raise ValueError("expected 'STEP[/SCRIPT][:WORDS] | OPTIONS | COMMAND'")
     script = Script(fields[0], fields[2], group)
     if script.name in earlier:
         raise ValueError(f"'{script.name}' is already in the table")
@@ -144,11 +142,10 @@ def in_form(table: list[Script], long: bool) -> list[Script]:
 def named(table: list[Script], names: Iterable[str], long: bool) -> list[Script]:
     """The scripts of these steps. A script that is named itself runs in either form."""
     chosen = []
-    for given in names:
-        name = FORMER_NAMES.get(given, given)
-        of_step = [s for s in table if name in (s.name, s.step)]
+    for name in names:
+        of_step = [s for s in table if name in (s.name, s.name.partition(":")[0], s.step)]
         if not of_step:
-            raise TableError(f"no step or script '{given}'; --all --list names them")
+            raise TableError(f"no step or script '{name}'; --all --list names them")
         chosen += in_form(of_step, long) or of_step
     return chosen
 

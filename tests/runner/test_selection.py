@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from runner import budget, forgotten, single, table, times
+from runner import budget, forgotten, names, single, table, times
 from style import swallowed
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -41,8 +41,8 @@ def tree(tmp_path, monkeypatch):
     return tmp_path / "tests"
 
 
-@pytest.mark.parametrize("folder, steps", [("src/flow/site", "replication"), ("src/flow/hub", "hub"), ("src/backend", "cluster-cloud"),
-                                           ("src/mount", "mount cli/mount"), ("csi", "csi build-csi")])
+@pytest.mark.parametrize("folder, steps", [("src/flow/site", "replication"), ("src/flow/hub", "hub"), ("src/backend", "clouds cluster/cloud"),
+                                           ("src/mount", "mount cli/mount"), ("csi", "csi")])
 def test_a_change_gets_its_own_tests_despite_a_newer_commit_in_shared_files(scripts, folder, steps):
     own = {s.name for s in table.named(scripts, steps.split(), long=False)}
     run = table.with_needs(scripts, budget.whole_run(scripts, [["src/base/b.c", "tests/steps.txt"], [f"{folder}/a.c"]])[0])
@@ -51,14 +51,14 @@ def test_a_change_gets_its_own_tests_despite_a_newer_commit_in_shared_files(scri
 
 
 @pytest.mark.parametrize("helper, user", [("cluster/clockshim.c", "time/years"), ("clouds/double.py", "mount/conditions"),
-                                          ("s3/requirements.txt", "cluster-reader")])
+                                          ("s3/requirements.txt", "cluster/reader")])
 def test_a_helper_calls_for_its_users_in_other_folders(scripts, helper, user):
     assert table.specificity(table.named(scripts, [user], long=False)[0], f"tests/{helper}")
 
 
 @pytest.mark.parametrize("minutes, fits", [(21, True), (22, False)])
 def test_a_whole_run_adds_up_its_scripts(minutes, fits):
-    steps = table.parse("[builds: 50 minutes]\nbuild-gcc | | true\na | | true\n[peripheral: 50 minutes]\nb | | true", "steps")
+    steps = table.parse("[builds: 50 minutes]\nbuild:release | | true\na | | true\n[peripheral: 50 minutes]\nb | | true", "steps")
     for step in steps:
         step.seconds = (1, minutes * 120)
     assert [fault[:11] for fault in budget.check(steps)[1]] == ([] if fits else ["a whole run"])
@@ -82,7 +82,7 @@ def test_paths_and_cases(tree, word, status, output):
     shutil.copy(TESTS / "run", tree)
     for name in "lib", "pytest.ini":
         (tree / name).symlink_to(TESTS / name)
-    (tree / "steps.txt").write_text("build-gcc | | true\na | | tests/a/script")
+    (tree / "steps.txt").write_text("build:release | | true\na | | tests/a/script")
     done = subprocess.run([sys.executable, tree / "run", word], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert done.returncode == status and output in done.stdout, done.stdout
 
@@ -113,6 +113,16 @@ def test_forgotten_tests(tree):
     assert missed(*both, "tests/s3/run --ignore=test_{b,c}.py", "tests/s3/run test_c.py") == ["s3/test_b.py"]
     (tree / "a/script").write_text(SCRIPT + "def unlisted(): pass\n")
     assert missed(*both, "tests/s3/run") == ["a/script::unlisted"]
+
+
+@pytest.mark.parametrize("name, command, fault", [
+    ("clouds/slow_cloud", "tests/lib/pytest tests/clouds/test_slow_cloud.py::test_a", ""), ("s3/nginx", "tests/s3/run test_nginx.py", ""),
+    ("hub/run:address", "tests/sanitized address tests/hub/run", ""), ("build:asan", "./dev build asan", ""),
+    ("cloud/slow", "tests/lib/pytest tests/clouds/test_slow_cloud.py", "must be named clouds/slow_cloud"),
+    ("hub/run:thread", "tests/sanitized address tests/hub/run", "does not have the word 'thread'")])
+def test_a_step_is_named_after_its_command(name, command, fault):
+    faults = names.check(table.parse(f"{name} | needs=nothing | {command}", "steps"))
+    assert [fault in message for message in faults] == [True] * bool(fault)
 
 
 def test_new_shell_and_javascript_files_are_linted(tmp_path):
