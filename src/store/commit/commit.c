@@ -14,6 +14,7 @@
  * a later success would acknowledge what an earlier failure may have lost. A batch for which
  * there was no room at all is refused, and others may follow. */
 #include "store/commit/commit.h"
+#include "os/sem.h"
 #include "os/trace.h"
 #include "store/commit/commit_priv.h"
 #include "store/disks/health.h"
@@ -21,7 +22,6 @@
 #include "store/disks/trash.h"
 #include "store/engine.h"
 
-#include <semaphore.h>
 #include <stdio.h>
 
 #define QUEUE_MAX 4096u
@@ -77,35 +77,91 @@ bool store__commit_after(struct mountpath *mp, struct commit_op *op)
         return submit(mp, op, true);
 }
 
+/* ---- pages ---- */
+
 /* A caller waits on a semaphore rather than a condition: the one who wakes it holds no lock then, so that the caller
  * runs on at once; measured, a fifth of the time of a commit thread with 64 callers. */
+static void count_down(struct commit_page *page)
+{
+        if (atomic_fetch_sub(&page->pending, 1) > 1)
+                return;
+        if (page->set)
+                store__set_leave(page->set);
+        sem_post(&page->ended);
+}
+
 static void wake(struct commit_op *op)
 {
-        sem_post(op->done_arg);
+        struct commit_page *page = op->done_arg;
+        atomic_store(&op->ended, true);
+        count_down(page);
+}
+
+static void page_init(struct commit_page *page, struct mp_set *set)
+{
+        ASSERT_MAY_BLOCK();
+        sem_init(&page->ended, 0, 0);
+        atomic_init(&page->pending, 1); /* the caller's, until all changes are queued */
+        page->set = set;
+}
+
+/* Queues those changes that belong to the disk of the first one. False: the disk takes none. */
+static bool queue_on_disk(struct commit_page *page, struct commit_op *ops, unsigned n)
+{
+        struct committer *c = ops->disk->committer;
+        LOCK_SCOPE(&c->lock);
+        while (!has_room_locked(c) && !c->stop)
+                cond_wait(&c->room, &c->lock);
+        if (c->stop || has_failed(c) || atomic_load(&c->mp->hangs_ns))
+                return false;
+        for (struct commit_op *op = ops; op < ops + n; op++) {
+                if (op->disk != c->mp)
+                        continue;
+                op->done = wake;
+                op->done_arg = page;
+                atomic_fetch_add(&page->pending, 1);
+                enqueue_locked(c, op);
+        }
+        return true;
+}
+
+void store__page_queue(struct commit_page *page, struct mp_set *set, struct commit_op *ops, unsigned n)
+{
+        page_init(page, set);
+        for (unsigned i = 0; i < n; i++) {
+                ops[i].done = NULL;
+                atomic_store(&ops[i].ended, false);
+        }
+        for (unsigned i = 0; i < n; i++) {
+                if (!ops[i].disk || ops[i].done || queue_on_disk(page, ops + i, n - i))
+                        continue;
+                ops[i].err = store__refused(ops[i].disk);
+                atomic_store(&ops[i].ended, true);
+        }
+        count_down(page);
+}
+
+bool store__page_wait(struct commit_page *page, int64_t patience_ns)
+{
+        if (!sem_wait_for(&page->ended, patience_ns))
+                return false;
+        ASSERT(atomic_load(&page->pending) == 0);
+        sem_destroy(&page->ended);
+        return true;
 }
 
 struct err *store__commit_all(struct mountpath *mp, struct commit_op *ops, unsigned n)
 {
-        ASSERT_MAY_BLOCK();
-        struct committer *c = mp->committer;
-        sem_t done;
-        sem_init(&done, 0, 0);
-        mutex_lock(&c->lock);
-        while (!has_room_locked(c) && !c->stop)
-                cond_wait(&c->room, &c->lock);
-        bool taken = !c->stop && !has_failed(c) && !atomic_load(&mp->hangs_ns);
-        for (unsigned i = 0; taken && i < n; i++) {
-                ops[i].done = wake;
-                ops[i].done_arg = &done;
-                enqueue_locked(c, &ops[i]);
-        }
-        mutex_unlock(&c->lock);
-        for (unsigned ended = 0; taken && ended < n;)
-                ended += sem_wait(&done) == 0; /* it can be interrupted */
-        sem_destroy(&done);
+        struct commit_page page;
+        page_init(&page, NULL);
+        for (unsigned i = 0; i < n; i++)
+                ops[i].disk = mp;
+        bool taken = n == 0 || queue_on_disk(&page, ops, n);
+        count_down(&page);
+        (void)store__page_wait(&page, 0);
         for (unsigned i = 0; i < n; i++)
                 ops[i].done_arg = NULL;
-        return taken ? NULL : store__refused(c->mp);
+        return taken ? NULL : store__refused(mp);
 }
 
 struct err *store__commit(struct mountpath *mp, struct commit_op *op)
@@ -394,8 +450,7 @@ static void run_batch(struct committer *c, struct list *ops, unsigned n)
                 buf_fini(&c->encoded);
 }
 
-/* Moves the next batch from the queue to `ops`, and returns its length. The changes of one store__commit_all() stay
- * together. */
+/* Moves the next batch from the queue to `ops`, and returns its length. The changes of one page stay together. */
 static unsigned take_batch_locked(struct committer *c, struct list *ops)
 {
         size_t most = records_batch_max(c->mp->records), bytes = 0;

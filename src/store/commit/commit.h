@@ -2,6 +2,8 @@
 #ifndef ORLOP_STORE_COMMIT_COMMIT_H
 #define ORLOP_STORE_COMMIT_COMMIT_H
 
+#include <semaphore.h>
+
 #include "store/engine.h"
 #include "store/unstored.h"
 #include "store/names.h"
@@ -70,11 +72,13 @@ struct commit_op {
         unsigned nrows;
         struct mp_set *set;             /* entered by the caller; left by him after the change (null for ROWS, COUNT, ATIME) */
         struct reservation *space;      /* PUT: the mirror copies use it up; may be null */
+        struct mountpath *disk;         /* in a page: where it is committed */
         /* Outcome. After an I/O error (code IO, mountpath FAILED) nobody knows whether it happened: contents must not
          * be removed then. */
         struct err *err;
         struct put_result result;
         bool happened; /* it is in the records (not a no-op, no error) */
+        _Atomic bool ended; /* in a page: the outcome is complete */
         bool behind;   /* it happened, and a full disk has not taken a copy of it yet: err is IO */
         bool revised;  /* it gave the head of its name a new revision */
         uint64_t older[NAME_TOUCHED_MAX]; /* older versions of the name that it may have made, changed or ended, by birth */
@@ -95,6 +99,19 @@ static inline bool store__put_keeps(const struct put_attrs *a)
 MUST_CHECK struct err *store__commit(struct mountpath *mp, struct commit_op *op);
 /* Queues several changes at once, so that they share a batch, and waits for all. On success each has its outcome in `err`. */
 MUST_CHECK struct err *store__commit_all(struct mountpath *mp, struct commit_op *ops, unsigned n);
+/* Changes on any disks for which one thread waits. It must stay in place until the wait has returned true. */
+struct commit_page {
+        sem_t ended;
+        _Atomic unsigned pending;
+        struct mp_set *set;
+};
+/* Queues each change at its op->disk, and skips those without one. The changes of one disk share a batch. A disk that
+ * is known to hang or has failed refuses them in op->err. If `set` is not null, the page takes the caller's place in it,
+ * and leaves it with the last change. */
+void store__page_queue(struct commit_page *page, struct mp_set *set, struct commit_op *ops, unsigned n);
+/* Returns true, once, when all changes have their outcomes. False: `patience_ns` has passed, and only changes with
+ * op->ended may be looked at. A patience of 0 has no end. */
+bool store__page_wait(struct commit_page *page, int64_t patience_ns);
 /* As store__commit with op->done; false when the queue is full or the mountpath can not be written. Never blocks. */
 bool store__commit_async(struct mountpath *mp, struct commit_op *op) MUST_CHECK;
 /* As store__commit on the key's mountpath, for writes of objects and COMMIT_DROP: in buckets that keep versions all those

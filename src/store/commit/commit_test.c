@@ -607,6 +607,47 @@ static void test_much_garbage(void **state)
         test_store_end(&t);
 }
 
+/* Each disk gets one batch. A disk that is stuck delays only its own changes, and one that is known to hang refuses them. */
+static void test_page(void **state)
+{
+        (void)state;
+        struct test_store t;
+        struct commit_op ops[30];
+        char texts[ARRAY_LEN(ops)][8];
+        const struct put_attrs how = { .fast = false };
+        struct commit_page page;
+        struct gate stuck;
+        test_store_begin(&t, 3);
+        struct mp_set *set = store__set_enter(t.s);
+        for (unsigned i = 0; i < ARRAY_LEN(ops); i++) {
+                snprintf(texts[i], sizeof texts[i], "k%u", i);
+                const struct obj_key key = { 1, str_of(texts[i]) };
+                ops[i] = (struct commit_op)BATCH_PUT(key, "bytes", how);
+                ops[i].disk = t.s->mp[i % 3];
+        }
+        gate_close(&stuck, t.s->mp[1]);
+        atomic_store(&t.s->mp[2]->hangs_ns, clock_mono_ns());
+        uint64_t batches = atomic_load(&t.s->stat_batches);
+        store__page_queue(&page, set, ops, ARRAY_LEN(ops));
+        atomic_store(&t.s->mp[2]->hangs_ns, 0);
+        do
+                assert_false(store__page_wait(&page, 10 * NS_PER_MS));
+        while (!ops[27].ended);
+        for (unsigned i = 0; i < ARRAY_LEN(ops); i++)
+                assert_int_equal(ops[i].ended, i % 3 != 1);
+        sem_post(&stuck.go);
+        assert_true(store__page_wait(&page, 0));
+        assert_int_equal(atomic_load(&t.s->stat_batches) - batches, 2);
+        for (unsigned i = 0; i < ARRAY_LEN(ops); i++) {
+                if (i % 3 == 2)
+                        assert_err(ops[i].err, ERR_UNAVAILABLE);
+                else
+                        assert_ok(ops[i].err);
+                assert_int_equal(has_record(ops[i].disk, &ops[i].key), i % 3 != 2);
+        }
+        test_store_end(&t);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -625,6 +666,7 @@ int main(void)
                 cmocka_unit_test(test_queue_ends),
                 cmocka_unit_test(test_interrupted),
                 cmocka_unit_test(test_much_garbage),
+                cmocka_unit_test(test_page),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,21 @@
+/* os/sem.c: see sem.h. */
+#include "os/sem.h"
+
+#include <errno.h>
+#include <time.h>
+
+#include "os/clock.h"
+
+bool sem_wait_for(sem_t *s, int64_t patience_ns)
+{
+        struct timespec end = { 0 };
+        if (patience_ns > 0) {
+                clock_gettime(CLOCK_MONOTONIC, &end);
+                int64_t ns = end.tv_nsec + patience_ns;
+                end = (struct timespec){ end.tv_sec + ns / NS_PER_SEC, ns % NS_PER_SEC };
+        }
+        while ((patience_ns > 0 ? sem_clockwait(s, CLOCK_MONOTONIC, &end) : sem_wait(s)) != 0)
+                if (errno != EINTR)
+                        return false;
+        return true;
+}
