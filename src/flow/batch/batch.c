@@ -134,6 +134,11 @@ uint64_t flow_batch_size(const struct flow_batch *b, unsigned i)
         return b->entries[i].err || b->entries[i].omitted ? 0 : b->entries[i].size;
 }
 
+int64_t flow_batch_mtime_ns(const struct flow_batch *b, unsigned i)
+{
+        return b->entries[i].mtime_ns;
+}
+
 uint64_t flow_batch_omitted(const struct flow_batch *b, unsigned i)
 {
         return b->entries[i].omitted ? b->entries[i].size : 0;

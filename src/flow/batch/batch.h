@@ -31,6 +31,7 @@ struct flow_batch_options {
         bool quick;        /* with here: what would have to wait for other targets is BUSY */
         bool describe;     /* no bytes will be taken, only flow_batch_place() */
         bool copies;       /* the response cannot use sendfile(), as under TLS */
+        bool mtimes;       /* flow_batch_mtime_ns() will be used; in a cluster, this requires FEATURE_LEVEL_14 */
         uint64_t omit_from; /* not 0: see flow_batch_omitted() */
         const uint8_t *offers; /* with here: an enum batch_offer for each item, or null */
 };
@@ -66,6 +67,8 @@ void flow_batch_close(struct flow_batch *b);
 const struct err *flow_batch_err(const struct flow_batch *b, unsigned i);
 /* Bytes of an item; 0 with an error. */
 uint64_t flow_batch_size(const struct flow_batch *b, unsigned i);
+/* When an item's object was last modified. */
+int64_t flow_batch_mtime_ns(const struct flow_batch *b, unsigned i);
 /* Not 0: the size of an item that has no bytes in the batch, because the client reads its slices. That applies to whole,
  * unencrypted objects of at least `omit_from` bytes which this target has found itself. */
 uint64_t flow_batch_omitted(const struct flow_batch *b, unsigned i);

@@ -43,6 +43,7 @@ struct batch_entry {
         struct read_ahead ahead;     /* of local data; its end is 0 until the disk was asked */
         uint32_t requested;          /* bytes that were read ahead before it was due */
         struct stamp stamp;
+        int64_t mtime_ns;
         uint64_t digest;             /* of the object, once its owner was asked */
         enum batch_offer offer;      /* made to the owner */
         bool omitted;                /* see flow_batch_omitted() */
@@ -183,6 +184,7 @@ struct batch_args {
         bool offers;       /* each item ends with an offer */
         bool ids;          /* the response has the items' data IDs */
         struct str client; /* own/held.h */
+        bool mtimes;       /* the response has the modification times */
 };
 extern const struct rpc_spec flow__batch_spec, flow__batch_unsettled_spec;
 extern const struct rpc_route flow__batch_routes[];

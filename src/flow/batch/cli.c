@@ -145,8 +145,8 @@ static struct err *call_all(struct beside *x, struct rpc_client *c, struct round
 {
         AUTO_BUF struct buf quick_target = BUF_INIT, unsettled_target = BUF_INIT;
         unsigned n = 0;
-        const struct batch_args q = { r->offers, true, flow_cause().address };
-        const struct batch_args unsettled_q = { .client = q.client };
+        const struct batch_args q = { r->offers, true, flow_cause().address, x->b->o.mtimes };
+        const struct batch_args unsettled_q = { .client = q.client, .mtimes = q.mtimes };
         struct rpc_request quick = { .contents = true, .idle_timeout_ns = x->b->o.wait_ns }, unsettled = quick;
         TRY(rpc_prepare(RPC_ARGS(&flow__batch_spec, &q), &quick_target, &quick));
         TRY(rpc_prepare(RPC_ARGS(&flow__batch_unsettled_spec, &unsettled_q), &unsettled_target, &unsettled));
@@ -225,6 +225,7 @@ static struct err *take_answer(struct flow_batch *b, unsigned i, const struct ro
         case ERR_NONE:
                 if (r->offers && !b->o.describe)
                         count_heat(b, i, t.size, r->now_ns);
+                x->mtime_ns = t.mtime_ns;
                 flow__batch_learn(b, r->snap, i, t.stamp);
                 return t.place.object_size > 0 ? take_place(b, i, &t) : flow__batch_note(x, t.size, t.stamp);
         case ERR_NOT_OWNER:

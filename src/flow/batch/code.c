@@ -7,6 +7,7 @@
 #define WHY_MAX 4096u
 
 enum { ANSWER_SENT, ANSWER_FAILED, ANSWER_PLACE, ANSWER_PLACE_WITH_ID };
+#define ANSWER_HAS_MTIME 0x80 /* is added to the kind of a found item */
 
 static struct err *malformed(const char *what)
 {
@@ -46,7 +47,7 @@ void flow__batch_tell(struct buf *b, const struct batch_answer *a)
         int found = a->place.object_size == 0 ? ANSWER_SENT
                     : a->place.data_id != 0   ? ANSWER_PLACE_WITH_ID
                                               : ANSWER_PLACE;
-        buf_addc(b, (char)(a->code != ERR_NONE ? ANSWER_FAILED : found));
+        buf_addc(b, (char)(a->code != ERR_NONE ? ANSWER_FAILED : found | (a->mtime_ns != 0 ? ANSWER_HAS_MTIME : 0)));
         if (a->code != ERR_NONE) {
                 buf_add_lstr(b, str_of(err_code_name(a->code)));
                 buf_add_lstr(b, (struct str){ a->why.p, MIN(a->why.n, WHY_MAX) });
@@ -55,6 +56,8 @@ void flow__batch_tell(struct buf *b, const struct batch_answer *a)
         buf_add_varint(b, a->size);
         buf_add_u64(b, a->stamp.hlc);
         buf_add_u32(b, a->stamp.node);
+        if (a->mtime_ns != 0)
+                buf_add_u64(b, (uint64_t)a->mtime_ns);
         if (found == ANSWER_SENT)
                 return;
         buf_add_varint(b, a->place.object_size);
@@ -68,7 +71,9 @@ struct err *flow__batch_told(struct buf_reader *r, struct batch_answer *ret)
 {
         struct batch_answer a = { .code = ERR_NONE };
         uint8_t kind = buf_get_u8(r);
-        if (kind > ANSWER_PLACE_WITH_ID)
+        bool has_mtime = kind & ANSWER_HAS_MTIME;
+        kind &= (uint8_t)~ANSWER_HAS_MTIME;
+        if (kind > ANSWER_PLACE_WITH_ID || (has_mtime && kind == ANSWER_FAILED))
                 return malformed("answer");
         if (kind == ANSWER_FAILED) {
                 struct str name = buf_get_lstr(r);
@@ -80,6 +85,7 @@ struct err *flow__batch_told(struct buf_reader *r, struct batch_answer *ret)
                 a.size = buf_get_varint(r);
                 a.stamp.hlc = buf_get_u64(r);
                 a.stamp.node = buf_get_u32(r);
+                a.mtime_ns = has_mtime ? (int64_t)buf_get_u64(r) : 0;
         }
         if (kind >= ANSWER_PLACE) {
                 a.place.object_size = buf_get_varint(r);

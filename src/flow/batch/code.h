@@ -35,6 +35,7 @@ struct batch_answer {
         uint64_t size;
         struct stamp stamp;
         struct batch_place place;
+        int64_t mtime_ns; /* 0: it is not sent */
 };
 /* Appends one item. */
 void flow__batch_ask(struct buf *b, const struct batch_question *q);

@@ -41,7 +41,7 @@ static void test_questions(void **state)
 
 static void test_answers(void **state)
 {
-        const struct batch_answer found = { .size = 1 << 20, .stamp = { 12345678901, 3 } },
+        const struct batch_answer found = { .size = 1 << 20, .stamp = { 12345678901, 3 }, .mtime_ns = -7 },
                                   lost = { .code = ERR_NOT_FOUND, .why = STR("ais://b/o does not exist") };
         AUTO_BUF struct buf b = BUF_INIT;
         struct batch_answer a;
@@ -51,6 +51,7 @@ static void test_answers(void **state)
         struct buf_reader r = buf_reader_of(buf_str(&b));
         assert_ok(flow__batch_told(&r, &a));
         assert_true(a.code == ERR_NONE && a.size == found.size && a.stamp.hlc == found.stamp.hlc && a.stamp.node == 3);
+        assert_true(a.mtime_ns == found.mtime_ns && a.place.object_size == 0);
         assert_ok(flow__batch_told(&r, &a));
         assert_true(a.code == ERR_NOT_FOUND && str_eq(a.why, lost.why));
         assert_err(flow__batch_told(&r, &a), ERR_MALFORMED);

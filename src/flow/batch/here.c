@@ -159,6 +159,7 @@ static struct err *find(struct flow_batch *b, const struct flow_batch_item *it, 
                 flow_object_close(ret);
                 return e;
         }
+        x->mtime_ns = ret->meta.mtime_ns;
         x->unpacked = !ret->content && !ret->reader.ops;
         x->offset = at + offset;
         x->summed = x->summed && size == all;

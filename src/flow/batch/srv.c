@@ -101,6 +101,7 @@ static struct err *write_table(struct serving *s, uint64_t *ret_bytes)
                         a.why = str_of(err_text(x->err, text, sizeof(text)));
                 else
                         a = (struct batch_answer){ .size = x->size, .stamp = x->stamp, .place = x->place };
+                a.mtime_ns = s->batch->o.mtimes ? x->mtime_ns : 0;
                 if (!s->tells_ids)
                         a.place.data_id = 0;
                 flow__batch_tell(b, &a);
@@ -117,6 +118,7 @@ static const struct rpc_field fields[] = {
         { RPC_FIELD(struct batch_args, "offers", offers), .no = "" },
         { RPC_FIELD(struct batch_args, "ids", ids), .optional = true },
         { RPC_FIELD(struct batch_args, "client", client), .optional = true },
+        { RPC_FIELD(struct batch_args, "mtimes", mtimes), .optional = true },
         { .key = NULL },
 };
 const struct rpc_spec flow__batch_spec = {
@@ -126,6 +128,7 @@ const struct rpc_spec flow__batch_spec = {
 static const struct rpc_field unsettled_fields[] = {
         { RPC_FIELD(struct batch_args, "offers", offers), .no = "" },
         { RPC_FIELD(struct batch_args, "client", client), .optional = true },
+        { RPC_FIELD(struct batch_args, "mtimes", mtimes), .optional = true },
         { .key = NULL },
 };
 const struct rpc_spec flow__batch_unsettled_spec = {
@@ -161,6 +164,7 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
         struct flow_batch_options o = { .wait_ns = FLOW_WAIT_NS, .here = true, .quick = quick, .offers = s->offers };
         TRY(flow_hold_for_peer(n, rq, q.client, sizeof(*s) + most * sizeof(*items) + s->count * sizeof(struct batch_entry)));
         o.copies = true;
+        o.mtimes = q.mtimes;
         TRY(flow_batch_open(n, items, s->count, &o, &s->batch));
         TRY(write_table(s, &bytes));
         TRY(flow_hold_for_peer(n, rq, q.client, s->table.n + flow_batch_held(s->batch) + (size_t)MIN(bytes, (uint64_t)FLOW_PARTS_ROOM)));

@@ -42,6 +42,16 @@
 #define TRIES 3
 #define WRITTEN_AGAIN_MAX ((uint64_t)64 << 20)
 
+/* How the listing of this thread's job describes an object. Null if it does not, or without an ETag. */
+static const struct backend_entry *listed_as(const struct bucket *b, struct str name)
+{
+        struct change_cause cause = flow_cause();
+        const struct backend_entry *x = cause.listed;
+        return x != NULL && cause.listed_bid == b->bid && x->etag.n > 0 && str_eq(x->name, name)
+                       ? x
+                       : NULL;
+}
+
 /* ---- reading ---- */
 
 struct err *flow_fetch(struct node *n, const struct bucket *b, struct str name,
@@ -284,12 +294,29 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
         return holds ? NULL : err_static(ERR_PRECONDITION);
 }
 
+static struct err *guard_by_listing(struct backend_change *c, const struct backend_entry *listed)
+{
+        AUTO_BUF struct buf pairs = BUF_INIT;
+        buf_add_lstr(&pairs, STR("ETag"));
+        buf_add_lstr(&pairs, listed->etag);
+        if (listed->version.n > 0) {
+                buf_add_lstr(&pairs, STR("version"));
+                buf_add_lstr(&pairs, listed->version);
+        }
+        TRY(buf_err(&pairs));
+        struct str known = str_arena(c->arena, buf_str(&pairs));
+        return known.p != NULL ? backend_guard(c, known) : err_static(ERR_NO_MEMORY);
+}
+
 /* Gives a change that has no condition for the cloud a guard. */
 static struct err *guard(struct node *n, struct backend_change *c)
 {
         struct obj_meta here;
         if (c->condition.kind != BACKEND_IF_ANY)
                 return NULL;
+        const struct backend_entry *listed = c->deletes ? listed_as(c->bucket, c->name) : NULL;
+        if (listed != NULL)
+                return guard_by_listing(c, listed);
         AUTO_ERR struct err *uncached = flow__cache_head(n, c->bucket, c->name, c->arena, &here);
         return backend_guard(c, uncached == NULL ? here.custom : STR(""));
 }
@@ -693,6 +720,13 @@ struct err *flow_compare(struct node *n, const struct bucket *b, struct str name
                 return NULL;
         }
         TRY(flow__cache_head(n, b, name, &a, &here));
+        const struct backend_entry *listed = listed_as(b, name);
+        if (listed != NULL &&
+            flow__is_copy_of(&here, &(struct backend_object){ .size = listed->size,
+                                                              .etag = listed->etag })) {
+                *ret = FLOW_THERE_SAME;
+                return NULL;
+        }
         struct err *e = backend_head(n->backends, b, name, &a, &there);
         *ret = e != NULL                         ? FLOW_THERE_GONE
                : flow__is_copy_of(&here, &there) ? FLOW_THERE_SAME

@@ -5,6 +5,7 @@
 #include "flow/list/merge.h"
 
 #include "backend/archived.h"
+#include "flow/list/scoped.h"
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
 #include "meta/validation.h"
@@ -193,17 +194,11 @@ static struct err *list_there(struct node *n, const struct bucket *b, const stru
         return p.full ? err_static(ERR_NO_MEMORY) : NULL;
 }
 
-struct err *flow_cloud_names(struct node *n, const struct bucket *b, const struct flow_list_options *o, struct arena *a, struct str **ret, unsigned *ret_n, bool *ret_more)
+struct err *flow_cloud_entries(struct node *n, const struct bucket *b, const struct flow_list_options *o, struct arena *a,
+                               struct backend_entry **ret, unsigned *ret_n, bool *ret_more)
 {
         struct backend_list ask = { .prefix = o->prefix, .after = o->start_after, .max = (unsigned)MIN(o->page_size, (size_t)UINT32_MAX) };
-        struct backend_entry *there;
-        TRY(list_there(n, b, &ask, a, &there, ret_n, ret_more));
-        *ret = arena_alloc(a, (*ret_n + 1) * sizeof(**ret));
-        if (*ret == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; i < *ret_n; i++)
-                (*ret)[i] = there[i].name;
-        return NULL;
+        return list_there(n, b, &ask, a, ret, ret_n, ret_more);
 }
 
 struct err *flow_cloud_summary(struct node *n, const struct bucket *b, struct str prefix, bool (*go_on)(void *arg, const struct flow_summary *so_far), void *arg,

@@ -23,4 +23,11 @@ MUST_CHECK struct err *flow_list_owned(struct node *n, const struct snapshot *s,
                                        void *arg, struct arena *a, bool *ret_more,
                                        struct str *ret_last);
 
+struct backend_entry;
+/* One page of the cloud's own listing, in the arena. Only o->prefix, start_after and page_size are used. */
+MUST_CHECK struct err *flow_cloud_entries(struct node *n, const struct bucket *b,
+                                          const struct flow_list_options *o, struct arena *a,
+                                          struct backend_entry **ret, unsigned *ret_n,
+                                          bool *ret_more);
+
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/str.h"
 
+struct backend_entry;
 struct http_req;
 enum change_via {
         VIA_PLAIN,
@@ -21,6 +22,8 @@ struct change_cause {
         struct str user, address; /* borrowed */
         uint64_t narrowing; /* of the user's grant, for the jobs that the request starts */
         uint64_t request;
+        const struct backend_entry *listed; /* null, or a job's object as its cloud has just listed it; this saves a HEAD */
+        uint64_t listed_bid;
         uint64_t fence; /* if not 0, changes are refused unless this is snapshot_owners_epoch() */
         uint64_t sent;  /* if not 0, the epoch in which another node has sent the request here */
         const struct http_req *client; /* null, or the request that waits for the change */

@@ -17,6 +17,7 @@
 #include "os/clock.h"
 
 #define PAGE_NAMES 1000
+#define FAR_WRITERS 32 /* each occupies a worker of POOL_BACKEND at the owner, and clients need the other half */
 #define RETRY_NS NS_PER_SEC
 #define SYNC_TIMEOUT_NS (5 * NS_PER_SEC)
 
@@ -216,7 +217,7 @@ static struct err *prefix_page(struct job *j, const struct job_walk *walk, struc
 /* Names that the cloud has. */
 struct cloud_page {
         struct arena arena;
-        struct str *names;
+        struct backend_entry *entries;
         unsigned n;
         bool more; /* there are others behind them */
 };
@@ -229,10 +230,10 @@ static struct err *ask_cloud(struct job *j, const struct bucket *b, struct str p
                                        .page_size = PAGE_NAMES };
 
         arena_reset(&ret->arena);
-        TRY(flow_cloud_names(job_node(j), b, &o, &ret->arena, &ret->names, &ret->n, &ret->more));
+        TRY(flow_cloud_entries(job_node(j), b, &o, &ret->arena, &ret->entries, &ret->n, &ret->more));
         if (ret->n > 0) {
                 buf_clear(after);
-                buf_adds(after, ret->names[ret->n - 1]);
+                buf_adds(after, ret->entries[ret->n - 1].name);
         }
         return buf_err(after);
 }
@@ -249,20 +250,26 @@ static struct err *cloud_page(struct job *j, const struct job_walk *walk,
         unsigned ours = 0;
 
         TRY(page_begin(j, walk, &snap, &b));
+        struct str *names = arena_alloc(&p->arena, (p->n + 1) * sizeof(*names));
+        if (!names)
+                return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < p->n; i++) {
+                struct str name = p->entries[i].name;
                 bool deeper = job__names_one_level(walk->sel) &&
-                              str_find(str_skip(p->names[i], prefix.n), '/') >= 0;
+                              str_find(str_skip(name, prefix.n), '/') >= 0;
 
-                if (deeper || !job__is_ours(snap, b, p->names[i]))
+                if (deeper || !job__is_ours(snap, b, name))
                         continue;
-                struct err *invalid = object_stored_name_check(p->names[i]); /* clouds allow more names than Orlop */
+                struct err *invalid = object_stored_name_check(name); /* clouds allow more names than Orlop */
 
-                if (invalid)
+                if (invalid) {
                         job_note_error(j, err_wrap(invalid, "skipped an object in the cloud"));
-                else
-                        p->names[ours++] = p->names[i];
+                        continue;
+                }
+                names[ours] = name;
+                p->entries[ours++] = p->entries[i];
         }
-        TRY(job__crew_begin(j, walk, b, p->names, ours, &crew));
+        TRY(job__crew_begin(j, walk, b, names, p->entries, ours, &crew));
         next->n = 0;
         next->more = false;
         if (p->more)
@@ -284,6 +291,21 @@ static struct err *each_in_cloud(struct job *j, const struct job_walk *walk,
         arena_fini(&pages[0].arena);
         arena_fini(&pages[1].arena);
         return e;
+}
+
+bool job__is_remote(struct job *j, uint64_t bid)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        const struct bucket *b = find(j, bid, &snap);
+
+        return b && bck_is_remote(&b->bck);
+}
+
+void job__walk_stores_far(struct job_walk *w)
+{
+        w->far = true;
+        if (w->workers == 0)
+                w->workers = FAR_WRITERS;
 }
 
 static bool asks_cloud(struct job *j, const struct job_walk *walk)

@@ -22,6 +22,10 @@ struct job_walk {
         /* Not null: visits the keys of all versions that it accepts, given `arg`; also in a removed bucket that is retained. */
         bool (*versions)(void *arg, const struct obj_meta *m);
 };
+/* Whether a bucket is in a cloud or in another cluster. */
+bool job__is_remote(struct job *j, uint64_t bid);
+/* Sets `far` and the default workers for visits that store an object at its owner, and wait for a cloud. */
+void job__walk_stores_far(struct job_walk *w);
 /* Visits the objects of a bucket that w->sel means and that this node owns, page by page, until
  * an error of fn or an abort (CANCELLED).
  * The bucket is looked up again for each page by its id, so that a
@@ -31,11 +35,13 @@ MUST_CHECK struct err *job__each(struct job *j, const struct job_walk *w);
  * them works any more. */
 MUST_CHECK struct err *job__crew_run(struct job *j, const struct job_walk *w,
                                      const struct bucket *b, const struct str *names, unsigned n);
+struct backend_entry;
 struct crew;
-/* The first half of job__crew_run(): helpers begin, and the caller may do something else meanwhile. */
+/* The first half of job__crew_run(): helpers begin, and the caller may do something else meanwhile.
+ * `listed` is null, or has the cloud's entry for each name. */
 MUST_CHECK struct err *job__crew_begin(struct job *j, const struct job_walk *w,
-                                       const struct bucket *b, const struct str *names, unsigned n,
-                                       struct crew **ret);
+                                       const struct bucket *b, const struct str *names,
+                                       const struct backend_entry *listed, unsigned n, struct crew **ret);
 /* The second half, which must follow: he takes part, and waits for all. */
 MUST_CHECK struct err *job__crew_end(struct crew *c);
 /* What becomes of an error with one selected object. One that does not exist is noted if the

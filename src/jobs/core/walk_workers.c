@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 
+#include "backend/backend.h"
 #include "jobs/core/attempt.h"
 #include "os/thread.h"
 
@@ -26,6 +27,7 @@ struct crew {
         const struct job_walk *walk;
         const struct bucket *bucket;
         const struct str *names;
+        const struct backend_entry *listed;
         unsigned n;
         atomic_uint next;
         atomic_bool stop;
@@ -54,9 +56,13 @@ static void crew_fail(struct crew *c, struct err *e)
         c->first = err_first(c->first, e);
 }
 
-static struct err *visit(struct crew *c, bool own, struct str name)
+static struct err *visit(struct crew *c, bool own, unsigned i)
 {
-        CAUSE_SCOPE(job__cause(c->job));
+        struct change_cause cause = job__cause(c->job);
+        cause.listed = c->listed ? &c->listed[i] : NULL;
+        cause.listed_bid = c->bucket->bid;
+        CAUSE_SCOPE(cause);
+        struct str name = c->names[i];
         unsigned tries = 0;
 
         for (;;) {
@@ -83,7 +89,7 @@ static void crew_work(struct crew *c, bool own)
 
                 if (i >= c->n)
                         return;
-                e = visit(c, own, c->names[i]);
+                e = visit(c, own, i);
                 if (e)
                         crew_fail(c, e);
         }
@@ -127,7 +133,7 @@ static void call_helpers(struct crew *c)
 }
 
 struct err *job__crew_begin(struct job *j, const struct job_walk *w, const struct bucket *b,
-                            const struct str *names, unsigned n, struct crew **ret)
+                            const struct str *names, const struct backend_entry *listed, unsigned n, struct crew **ret)
 {
         struct crew *c = calloc(1, sizeof(*c));
 
@@ -137,6 +143,7 @@ struct err *job__crew_begin(struct job *j, const struct job_walk *w, const struc
         c->walk = w;
         c->bucket = b;
         c->names = names;
+        c->listed = listed;
         c->n = n;
         atomic_init(&c->refs, 1);
         mutex_init(&c->lock, "crew", RANK_LEAF);
@@ -167,6 +174,6 @@ struct err *job__crew_run(struct job *j, const struct job_walk *w, const struct 
 {
         struct crew *c;
 
-        TRY(job__crew_begin(j, w, b, names, n, &c));
+        TRY(job__crew_begin(j, w, b, names, NULL, n, &c));
         return job__crew_end(c);
 }

@@ -4,6 +4,7 @@
  * as a run. FAN_IN runs of one level are merged into one of the next, so the number of open runs grows only with the
  * logarithm of the entries. An entry is the sizes of its key and its value (32 bits each), the key and the value. */
 #include "jobs/core/attempt.h"
+#include "jobs/core/memory.h"
 #include "jobs/dsort/spill.h"
 
 #define FAN_IN 16u
@@ -194,20 +195,15 @@ static struct err *spill(struct dsort_sorter *s)
         return NULL;
 }
 
-/* Whether the sorter may hold `size` bytes. Half of the node's budget is always left to requests. */
+/* Whether the sorter may hold `size` bytes. */
 static bool reserve(struct dsort_sorter *s, size_t size)
 {
         if (size <= MEMORY_FREE + s->charge.used)
                 return true;
         if (size > MIN(s->resources.memory, MEMORY_MAX))
                 return false;
-        struct http_budget *budget = &s->resources.node->memory;
-        size_t more = MAX(size - MEMORY_FREE - s->charge.used, DSORT_PAGE);
-        size_t max = atomic_load(&budget->max);
-        if (max > 0 && atomic_load(&budget->used) + more > max / 2)
-                return false;
-        AUTO_ERR struct err *refusal = http_budget_take(budget, &s->charge, more);
-        return refusal == NULL;
+        return job__take_memory(s->resources.node, &s->charge,
+                                MAX(size - MEMORY_FREE - s->charge.used, DSORT_PAGE));
 }
 
 /* ---- the interface ---- */

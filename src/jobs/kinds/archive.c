@@ -1,6 +1,6 @@
 /* jobs/kinds/archive.c: archive: makes a shard out of a selection of objects, or adds them to one.
  *
- * One target does it, the owner of the shard's name: the objects come to it from wherever they lie, some opened ahead, in the order of the list or template, else of names.
+ * One target does it, the owner of the shard's name: the objects come to it from wherever they are, in batches or opened ahead, in the order of the list or template, else of names.
  * A listed object that does not exist ends the job unless the client asked to go on; then nothing is written.
  *
  * The next owner takes over if that target fails. An append records the job's ID in the shard, so that it is not made twice. */
@@ -17,7 +17,7 @@
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/names.h"
-#include "jobs/kinds/read_ahead.h"
+#include "jobs/kinds/read_batch.h"
 #include "os/clock.h"
 
 #define PAUSE_NS (200 * NS_PER_MS)
@@ -54,7 +54,7 @@ static struct err *copy_content(struct archiving *a, const struct job_ahead_obje
 {
         struct archive_writer *w = flow_shard_writer(a->shard);
         const struct flow_object *o = &from->object;
-        struct str mem = from->small ? (struct str){ from->small, (size_t)o->meta.size } : o->content ? content_mem(o->content) : STR_NONE;
+        struct str mem = from->bytes ? (struct str){ from->bytes, (size_t)o->meta.size } : o->content ? content_mem(o->content) : STR_NONE;
 
         if (mem.p)
                 return archive_writer_write(w, mem.p, (size_t)o->meta.size);
@@ -100,11 +100,13 @@ static struct err *add(struct archiving *a, struct str name, struct job_ahead_ob
 /* Objects that are not there: a listed one is an error, others were deleted meanwhile or never were.
  * With continue_on_error, any object that cannot be opened is skipped: nothing of it is in the archive yet.
  * An object in a cloud's archive tier is always skipped. */
-static struct err *add_if_there(struct archiving *a, struct str name, struct job_ahead_object *o)
+static struct err *add_if_there(void *archiving, struct str name, struct job_ahead_object *o)
 {
+        struct archiving *a = archiving;
+
         if (!job_go_on(a->job))
                 return job__cancelled();
-        if (o->err == NULL && o->small == NULL && flow_input_is_remote(&o->object.meta)) /* only a GET shows that it is archived */
+        if (o->err == NULL && o->bytes == NULL && flow_input_is_remote(&o->object.meta)) /* only a GET shows that it is archived */
                 o->err = flow_object_select(&o->object, 0, o->object.meta.size);
         bool unopened = o->err != NULL;
         struct err *e = add(a, name, o);
@@ -144,12 +146,16 @@ static struct err *add_page(struct archiving *a, const struct page *p)
 {
         struct job_ahead *ahead;
         struct err *e = NULL;
+        unsigned done;
 
         for (unsigned i = 0; i < p->n; i++)
                 if (!p->names[i].p)
                         return err_static(ERR_NO_MEMORY);
-        TRY(job__ahead_new(job_node(a->job), a->from, p->names, p->n, &ahead));
-        for (unsigned i = 0; i < p->n && !e; i++)
+        TRY(job__read_batches(job_node(a->job), a->from, p->names, p->n, add_if_there, a, &done));
+        if (done == p->n)
+                return NULL;
+        TRY(job__ahead_new(job_node(a->job), a->from, p->names + done, p->n - done, &ahead));
+        for (unsigned i = done; i < p->n && !e; i++)
                 e = add_if_there(a, p->names[i], job__ahead_next(ahead));
         job__ahead_free(ahead);
         return e;

@@ -249,6 +249,7 @@ static struct err *copy(struct job *j, void *plan)
         AUTO_JSON json_t *doc = NULL;
         struct job_plan *p = plan;
         int64_t workers = p->copy.limits.workers;
+        bool far = job__is_remote(j, p->bid) || job__is_remote(j, p->to_bid);
         struct copying c = { .plan = p };
         struct job_walk walk = { .bid = p->bid, .sel = p->names, .fn = visit, .arg = &c, .workers = workers, .total = true };
 
@@ -257,6 +258,8 @@ static struct err *copy(struct job *j, void *plan)
         TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &p->copy, &doc));
         if (p->copy.etl.n)
                 TRY(transform_begin(&c.transform, j, p, &walk));
+        else if (far)
+                job__walk_stores_far(&walk);
         TRY(job__each(j, &walk));
         if (p->copy.transform.deletes_stale)
                 TRY(check_all_disks(j, p->bid));
@@ -265,7 +268,10 @@ static struct err *copy(struct job *j, void *plan)
         if (!p->copy.synchronize || p->copy.dry_run)
                 return NULL;
         TRY(check_all_disks(j, p->bid)); /* else the copies of that disk's objects would be deleted */
-        return job__each(j, &(struct job_walk){ .bid = p->to_bid, .sel = p->names, .fn = prune, .arg = plan, .workers = workers });
+        walk = (struct job_walk){ .bid = p->to_bid, .sel = p->names, .fn = prune, .arg = plan, .workers = workers };
+        if (far)
+                job__walk_stores_far(&walk);
+        return job__each(j, &walk);
 }
 
 static struct err *keep_etl(struct job_plan *p, const struct job_copy_options *o)

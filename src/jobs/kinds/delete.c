@@ -26,7 +26,7 @@ static struct err *delete_all(struct job *j, void *plan)
         const struct job_plan *p = plan;
 
         return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .workers = p->copy.limits.workers,
-                                                .total = true });
+                                                .total = true, .far = job__is_remote(j, p->bid) });
 }
 
 struct err *job_start_delete(struct jobs *js, const struct bucket *b, struct job_names *sel, const struct job_limits *l,

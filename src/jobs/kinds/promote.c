@@ -14,10 +14,12 @@
 #include "jobs/core/attempt.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/walk.h"
 #include "jobs/kinds/kinds.h"
 
 #define SYNC_MAX 16
 #define TOGETHER 128u
+#define PENDING_MAX 1000u
 #define DEPTH_MAX 64
 
 struct promote {
@@ -25,6 +27,12 @@ struct promote {
         char source[4096];
         char prefix[OBJECT_NAME_MAX + 1];
         bool recursive, overwrite, delete_source;
+};
+/* Object names of files that a job's workers will store together. */
+struct pending {
+        struct arena arena;
+        struct str names[PENDING_MAX];
+        unsigned n;
 };
 /* One walk: visit() is called for each regular file with its path below the source. */
 struct walk {
@@ -40,6 +48,8 @@ struct walk {
         struct arena arena;          /* their texts */
         struct job_found *found;
         unsigned nfound;
+        bool one_file;           /* the source is no directory */
+        struct pending *pending; /* of a job */
 };
 
 static struct err *walk_dir(struct walk *w);
@@ -135,34 +145,18 @@ static bool has_vanished(const char *path)
         return err_code(e) == ERR_NOT_FOUND;
 }
 
-static struct err *store_file(struct walk *w, const char *path, struct str name)
+static struct err *store_file(const struct walk *w, const struct bucket *b, const char *path, struct str name)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(snap, w->p->bid);
         AUTO_FD int dir = -1;
         const char *base = NULL;
         uint64_t bytes = 0;
         bool stored = false;
-        struct err *e;
+        struct err *e = w->job ? job__check_unwritten(w->job, b, name, NULL) : NULL;
 
-        if (!b)
-                return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was destroyed meanwhile");
-        TRY(object_name_check(name));
-        CAUSE_SCOPE(flow_cause());
-        unsigned tries = 0;
-        do {
-                cleanup_fd(&dir);
-                dir = -1;
-                e = w->job ? job__check_unwritten(w->job, b, name, NULL) : NULL;
-                if (!e)
-                        e = open_parent(path, &dir, &base);
-                if (!e)
-                        e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
-        } while (w->job && job__try_again(w->job, &e, &tries));
-        if (w->job && job__is_in_doubt(e)) {
-                job_note_error(w->job, e);
-                return NULL;
-        }
+        if (!e)
+                e = open_parent(path, &dir, &base);
+        if (!e)
+                e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
         if ((err_code(e) == ERR_NOT_FOUND && has_vanished(path)) || job__was_done(e)) {
                 err_free(e);
                 return NULL;
@@ -181,36 +175,99 @@ static struct err *store_file(struct walk *w, const char *path, struct str name)
         return NULL;
 }
 
-/* Without an answer from the owner, every target that sees the file stores it. So the write follows the rule for
- * repeated writes, and replaces nothing that was written or deleted after the job's start. */
-static struct err *store_for_owner(struct walk *w, const struct job_found *f)
+static struct err *find_bucket(const struct walk *w, const struct snapshot *snap, const struct bucket **ret)
 {
-        CAUSE_SCOPE(flow_cause());
-        if (job__aborted(w->job))
-                return job__cancelled();
-        if (!f->answered)
-                job__mark_repeated(w->job);
-        return store_file(w, f->path.p, f->name);
+        *ret = snapshot_bucket_by_id(snap, w->p->bid);
+        return *ret ? NULL : err_new(ERR_BUCKET_NOT_FOUND, "the bucket was destroyed meanwhile");
 }
 
-/* Stores what was put aside and is nobody else's. */
-static struct err *store_found(struct walk *w)
+static struct err *store_named(struct job *j, const struct bucket *b, struct str name, void *arg)
 {
-        struct err *e = NULL;
+        const struct walk *w = arg;
+        AUTO_BUF struct buf path = BUF_INIT;
 
-        if (w->nfound > 0)
-                job__ask_owners(w->job, w->snap, w->found, w->nfound);
-        for (unsigned i = 0; i < w->nfound && !e; i++)
-                if (w->found[i].elsewhere)
-                        w->shared = true;
-                else
-                        e = store_for_owner(w, &w->found[i]);
-        w->nfound = 0;
-        arena_reset(&w->arena);
+        (void)j;
+        buf_adds(&path, str_of(w->p->source));
+        if (!w->one_file) {
+                buf_addc(&path, '/');
+                buf_adds(&path, str_skip(name, strlen(w->p->prefix)));
+        }
+        TRY(buf_err(&path));
+        return store_file(w, b, buf_cstr(&path), name);
+}
+
+/* Without an answer from the owner, every target that sees the file stores it. So the write follows the rule for
+ * repeated writes, and replaces nothing that was written or deleted after the job's start. */
+static struct err *store_for_silent_owner(struct job *j, const struct bucket *b, struct str name, void *arg)
+{
+        job__mark_repeated(j);
+        return store_named(j, b, name, arg);
+}
+
+static struct err *store_together(struct walk *w, job_visit_fn *fn, const struct str *names, unsigned n)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
+        struct job_walk how = { .bid = w->p->bid, .fn = fn, .arg = w };
+        const struct bucket *b;
+
+        if (n == 0)
+                return NULL;
+        TRY(find_bucket(w, snap, &b));
+        if (bck_is_remote(&b->bck))
+                job__walk_stores_far(&how);
+        return job__crew_run(w->job, &how, b, names, n);
+}
+
+static struct err *store_pending(struct walk *w)
+{
+        struct err *e = store_together(w, store_named, w->pending->names, w->pending->n);
+
+        w->pending->n = 0;
+        arena_reset(&w->pending->arena);
         return e;
 }
 
-/* Stores a file, or puts it aside, if another target owns its name. */
+static struct err *add_pending(struct walk *w, struct str name)
+{
+        struct pending *p = w->pending;
+
+        p->names[p->n] = str_arena(&p->arena, name);
+        if (!p->names[p->n].p)
+                return err_static(ERR_NO_MEMORY);
+        return ++p->n == PENDING_MAX ? store_pending(w) : NULL;
+}
+
+/* Takes over what was put aside and is nobody else's. */
+static struct err *store_found(struct walk *w)
+{
+        struct str unanswered[TOGETHER];
+        unsigned n = 0;
+
+        if (w->nfound > 0)
+                job__ask_owners(w->job, w->snap, w->found, w->nfound);
+        for (unsigned i = 0; i < w->nfound; i++)
+                if (w->found[i].elsewhere)
+                        w->shared = true;
+                else if (w->found[i].answered)
+                        TRY(add_pending(w, w->found[i].name));
+                else
+                        unanswered[n++] = w->found[i].name;
+        TRY(store_together(w, store_for_silent_owner, unanswered, n));
+        w->nfound = 0;
+        arena_reset(&w->arena);
+        return NULL;
+}
+
+static struct err *store_now(const struct walk *w, const char *path, struct str name)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
+        const struct bucket *b;
+
+        TRY(find_bucket(w, snap, &b));
+        return store_file(w, b, path, name);
+}
+
+/* Has a file stored, or puts it aside if another target owns its name. */
 static struct err *take_file(struct walk *w, const char *path, struct str name)
 {
         struct err *bad = object_name_check(name);
@@ -224,8 +281,10 @@ static struct err *take_file(struct walk *w, const char *path, struct str name)
         const struct cluster_node *owner = b && strlen(path) < JOB_PATH_MAX ? snapshot_owner_of(w->snap, snapshot_digest(b, name)) : NULL;
         struct stat st;
 
+        if (!w->job)
+                return store_now(w, path, name);
         if (!owner || owner == w->snap->target)
-                return store_file(w, path, name);
+                return add_pending(w, name);
         struct err *e = job__promote_stat(path, strlen(path), &st);
         if (err_code(e) == ERR_NOT_FOUND) { /* vanished, or another target stored and removed it */
                 err_free(e);
@@ -449,16 +508,23 @@ static struct err *walk_shared(struct walk *w, const struct job_plan *plan, bool
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
         AUTO_FREE struct job_found *found = calloc(TOGETHER, sizeof(*found));
+        AUTO_FREE struct pending *pending = calloc(1, sizeof(*pending));
 
-        if (!found)
+        if (!found || !pending)
                 return err_static(ERR_NO_MEMORY);
         if (plan->node[0] == '\0' && snap->target_count > 1 && snapshot_owners_epoch(snap) == (plan->resumes ? job__epoch(w->job) : plan->epoch))
                 w->snap = snap;
         w->found = found;
+        w->pending = pending;
+        w->one_file = !dir;
         arena_init(&w->arena, 16384, 0);
+        arena_init(&pending->arena, 16384, 0);
         struct err *e = dir ? walk(w) : one_file(w);
         if (!e)
                 e = store_found(w);
+        if (!e)
+                e = store_pending(w);
+        arena_fini(&pending->arena);
         arena_fini(&w->arena);
         return e;
 }

@@ -1,16 +1,17 @@
 /* jobs/kinds/read_ahead.h (inside jobs): objects opened before they are needed, several at a time,
  * and taken one after the other. For jobs that read objects from all over the cluster in order,
- * where each open is a call or more. Bounded in objects, and for small ones in bytes. One thread takes. */
+ * where each open is a call or more. Bounded in objects and in bytes. One thread takes. */
 #ifndef ORLOP_JOBS_KINDS_READ_AHEAD_H
 #define ORLOP_JOBS_KINDS_READ_AHEAD_H
 
 #include "flow/flow.h"
 
 struct job_ahead_object {
-        struct flow_object object; /* its strings live as long as this */
-        char *small;               /* all bytes, of a small one; else null */
+        struct flow_object object; /* with `bytes`, only its size and modification time are set */
+        const char *bytes;         /* all of them, if they were read ahead; else null */
         struct err *err;           /* why it could not be opened, or read */
         struct arena arena;
+        size_t held; /* of the budget */
         bool done;
 };
 struct job_ahead;
