@@ -63,6 +63,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.mountpath }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left" }
+      - alert: OrlopInodesLow
+        expr: orlop_mountpath_free_inodes / orlop_mountpath_inodes < 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.mountpath }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its inodes left" }
       - alert: OrlopSpaceRunsOut
         expr: predict_linear(max by (job, namespace, service, redundancy, mirror) (orlop_health_usable_bytes)[6h:1m], 86400) <= 0
         for: 1h

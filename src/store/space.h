@@ -17,9 +17,12 @@ uint64_t store_room(struct store *s);
 /* The same if a further `pct` percent of each disk must stay free. It can be negative. It is measured now, unless the last
  * sample has far more room than `wanted`. */
 int64_t store_room_below(struct store *s, int pct, uint64_t wanted);
+/* How many more files this node accepts if `pct` percent of each disk's inodes must stay free, besides the reserve.
+ * The number can be negative. It is exact unless it is large. */
+int64_t store_inodes_below(struct store *s, int pct);
 /* How many more bytes this node can store. */
 struct store_forecast {
-        uint64_t room;            /* store_room() */
+        uint64_t room;            /* store_room(), or less if the inodes will run out first */
         uint64_t room_below_high; /* the part of it that is below space.highwm */
         uint64_t file_systems; /* a digest: nodes of one machine with the same share their room */
 };

@@ -43,6 +43,29 @@ class Disk:
         (self.fs.mnt / "ballast").unlink(missing_ok=True)
 
 
+class InodeDisk:
+    """The same with few inodes. Each counts as one unit of UNIT bytes, so that the scenarios need no other numbers."""
+
+    INODES = 8192
+    UNIT = MIB // 80  # The tolerance of marks_hold() is half of the clients' inodes, because inodes are not reserved.
+
+    def __init__(self, fs):
+        self.fs = fs
+        self.mark = (1024 + os.statvfs(fs.mnt).f_files // 100 * 2) * self.UNIT
+
+    def free(self):
+        return os.statvfs(self.fs.mnt).f_ffree * self.UNIT
+
+    def leave(self, room):
+        """Leaves two inodes for each MiB of room."""
+        (self.fs.mnt / "ballast").mkdir()
+        for i in range((self.free() - self.mark) // self.UNIT - 2 * room // MIB):
+            os.mknod(f"{self.fs.mnt}/ballast/{i}")
+
+    def release(self):
+        shutil.rmtree(self.fs.mnt / "ballast", ignore_errors=True)
+
+
 class FullCluster:
     """Targets with two disks each, and a model of their objects. The second target has a third disk, which it can lose."""
 
@@ -184,13 +207,25 @@ class FullCluster:
         until("the end of all reservations", lambda: self.reserved() == 0)
 
 
+class InodeCluster(FullCluster):
+    def mount(self, member, mib):
+        member.env["ORLOP_WEIGHT"] = "equal"
+        self.disks[member] = [InodeDisk(self.mounts.enter_context(sick.own_file_system(member, i, mib, InodeDisk.INODES)))
+                              for i in range(len(member.dirs))]
+
+    def fill(self, member, rooms):
+        """A node with so few inodes measures them for each repair."""
+        for disk, room in zip(self.disks[member], rooms):
+            disk.leave(room)
+
+
 @pytest.fixture
 def full_cluster(seed):
     if os.geteuid() != 0:
         skip("mounting a small file system requires root")
     loopfs.own_mounts()
     with contextlib.ExitStack() as stack:
-        yield lambda *sizes: FullCluster(stack, random.Random(seed), sizes)
+        yield lambda *sizes, kind=FullCluster: kind(stack, random.Random(seed), sizes)
 
 
 def all_sizes(rng, count):
@@ -198,7 +233,16 @@ def all_sizes(rng, count):
 
 
 def test_a_full_cluster_keeps_serving(full_cluster):
-    c = full_cluster(2300, 2300, 2600, 2600, 3000, 3000)
+    keep_serving(full_cluster(2300, 2300, 2600, 2600, 3000, 3000))
+
+
+def test_a_cluster_without_inodes_keeps_serving(full_cluster):
+    c = full_cluster(2300, 2300, 2600, 2600, 3000, 3000, kind=InodeCluster)
+    c.add_bucket("files", [], [40 * KIB] * 300)
+    keep_serving(c)
+
+
+def keep_serving(c):
     for bucket, props in {"copies": [], "slices": ["redundancy=2+2"], "chunks": CHUNKED, "mirrors": MIRRORED}.items():
         c.add_bucket(bucket, props, all_sizes(c.rng, 60))
     for member, disks in c.disks.items():

@@ -64,8 +64,9 @@ class HeldElsewhere(Exception):
 class LoopFs:
     journal_mib = 4
 
-    def __init__(self, fs, base, mib):
+    def __init__(self, fs, base, mib, inodes=None):
         own_mounts()
+        self.inodes = inodes  # of ext4; None: its default
         self.fs = fs
         self.image = pathlib.Path(base) / f"{fs}.img"
         self.mnt = pathlib.Path(base) / f"mnt-{fs}"
@@ -83,7 +84,8 @@ class LoopFs:
         if self.fs == "xfs":
             run("mkfs.xfs", "-q", "-f", self.dev)
         else:  # a small journal is sooner full, and sooner read after a cut
-            run(f"mkfs.{self.fs}", "-q", "-F", "-J", f"size={self.journal_mib}", "-E", "lazy_itable_init=1,lazy_journal_init=1", self.dev)
+            run(f"mkfs.{self.fs}", "-q", "-F", "-J", f"size={self.journal_mib}", "-E", "lazy_itable_init=1,lazy_journal_init=1",
+                *(["-N", str(self.inodes)] if self.inodes else []), self.dev)
 
     def mount(self, options=""):
         """A namespace of mounts that somebody made meanwhile may hold the file system that was cut off: then it is that one again, and one waits."""

@@ -19,11 +19,11 @@ from lib.orlop import BINARY, PATIENCE, Cluster, Member, until
 
 
 @contextlib.contextmanager
-def own_file_system(m: Member, index: int, mib: int) -> Iterator[loopfs.LoopFs]:
+def own_file_system(m: Member, index: int, mib: int, inodes: int | None = None) -> Iterator[loopfs.LoopFs]:
     """Puts a disk of a node that has not started yet on a sparse ext4 image."""
     base = m.dir / f"fs{index}"
     base.mkdir(parents=True)
-    fs = loopfs.LoopFs("ext4", base, mib)
+    fs = loopfs.LoopFs("ext4", base, mib, inodes)
     try:
         fs.attach()
         fs.mount("discard,noinit_itable")

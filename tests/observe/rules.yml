@@ -123,6 +123,20 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: orlop, instance: a, mountpath: /d }
             exp_annotations: { summary: "/d of a has 5% left" }
+  # A file system without a limit reports no inodes.
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_mountpath_free_inodes{job="orlop", instance="a", mountpath="/d"}', values: 10x9 5x9 }
+      - { series: 'orlop_mountpath_inodes{job="orlop", instance="a", mountpath="/d"}', values: 100x19 }
+      - { series: 'orlop_mountpath_free_inodes{job="orlop", instance="a", mountpath="/e"}', values: 0x19 }
+      - { series: 'orlop_mountpath_inodes{job="orlop", instance="a", mountpath="/e"}', values: 0x19 }
+    alert_rule_test:
+      - { alertname: OrlopInodesLow, eval_time: 14m }
+      - alertname: OrlopInodesLow
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, instance: a, mountpath: /d }
+            exp_annotations: { summary: "/d of a has 5% of its inodes left" }
   # A disk has five minutes to return.
   - interval: 1m
     input_series:

@@ -283,19 +283,33 @@ static void mountpaths(struct buf *b, struct store *store, const struct mountpat
 {
         static const struct {
                 const char *name, *help;
-        } gauges[] = { { "mountpath_size_bytes", "Size of the mountpath's file system" },
-                       { "mountpath_used_bytes", "Used bytes of the mountpath's file system, including other programs' files" },
-                       { "mountpath_available_bytes", "Available bytes of the mountpath's file system" },
-                       { "mountpath_active", "1 if the mountpath is in service" },
-                       { "mountpath_hangs_seconds", "How long the mountpath's disk has not responded" },
-                       { "mountpath_scrub_age_seconds", "Time since the last whole scrub of the mountpath" } };
+        } gauges[] = {
+                { "mountpath_size_bytes", "Size of the mountpath's file system" },
+                { "mountpath_used_bytes",
+                  "Used bytes of the mountpath's file system, including other programs' files" },
+                { "mountpath_available_bytes", "Available bytes of the mountpath's file system" },
+                { "mountpath_inodes",
+                  "Inodes of the mountpath's file system; 0 if it has no limit" },
+                { "mountpath_free_inodes", "Free inodes of the mountpath's file system" },
+                { "mountpath_active", "1 if the mountpath is in service" },
+                { "mountpath_hangs_seconds", "How long the mountpath's disk has not responded" },
+                { "mountpath_scrub_age_seconds",
+                  "Time since the last whole scrub of the mountpath" }
+        };
 
         for (size_t k = 0; k < ARRAY_LEN(gauges); k++) {
                 own_head(b, gauges[k].name, "gauge", gauges[k].help);
                 for (unsigned i = 0; i < n; i++) {
-                        const uint64_t values[] = { list[i].fs.total, list[i].fs.used, list[i].fs.avail, list[i].state == MOUNTPATH_ACTIVE,
-                                                    (uint64_t)(list[i].hangs_ns / NS_PER_SEC),
-                                                    (uint64_t)(store_scrub_age_ns(store, list[i].index) / NS_PER_SEC) };
+                        const uint64_t values[] = {
+                                list[i].fs.total,
+                                list[i].fs.used,
+                                list[i].fs.avail,
+                                list[i].fs.files,
+                                list[i].fs.files_free,
+                                list[i].state == MOUNTPATH_ACTIVE,
+                                (uint64_t)(list[i].hangs_ns / NS_PER_SEC),
+                                (uint64_t)(store_scrub_age_ns(store, list[i].index) / NS_PER_SEC)
+                        };
 
                         buf_printf(b, "orlop_%s{mountpath=\"", gauges[k].name);
                         label_text(b, str_of(list[i].path));

@@ -16,6 +16,8 @@
 
 #define BELOW_HIGH_PCT 2 /* a full cache must not raise the alarms of space.highwm */
 #define YIELD_PCT 4      /* below the limit for writes */
+#define INODES_FREE_PCT 12 /* these two leave as many inodes as the default marks leave bytes */
+#define INODES_YIELD_PCT 9
 #define TIGHT ((uint64_t)32 << 20)
 
 bool flow_is_cache(const struct bucket *b)
@@ -65,6 +67,12 @@ static int64_t disk_room(struct node *n, uint64_t wanted)
         return MIN(room, beside_write);
 }
 
+/* Small objects are stored in the database, and take no inode. */
+static bool lacks_inode_for(struct node *n, uint64_t size)
+{
+        return size > store_small_max(n->store) && flow_cache_inode_room(n) <= 0;
+}
+
 /* The room in this target's equal share of the bucket's quota. */
 static int64_t quota_room(struct node *n, const struct bucket *b)
 {
@@ -97,7 +105,8 @@ bool flow__cache_is_tight(struct node *n, const struct bucket *b)
         if (b->props.redundancy > 1 && atomic_load(&use_of(n, b)->refusals) > 0)
                 return true; /* another holder may be full */
         uint64_t size = MAX(atomic_load(&use_of(n, b)->refused_size), TIGHT);
-        return quota_room(n, b) < (int64_t)size || disk_room(n, size) < (int64_t)size;
+        return quota_room(n, b) < (int64_t)size || disk_room(n, size) < (int64_t)size ||
+               lacks_inode_for(n, size);
 }
 
 bool flow__cache_is_bypassed(const struct bucket *b, const struct err *e)
@@ -110,7 +119,7 @@ bool flow__cache_is_bypassed(const struct bucket *b, const struct err *e)
 bool flow__cache_fits(struct node *n, const struct bucket *b, uint64_t size)
 {
         uint64_t wanted = atomic_load(&n->work->cache_reserved) + on_disks(b, size);
-        return disk_room(n, wanted) >= (int64_t)wanted;
+        return disk_room(n, wanted) >= (int64_t)wanted && !lacks_inode_for(n, size);
 }
 
 struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct str name,
@@ -121,16 +130,21 @@ struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct s
                 atomic_fetch_add(&n->work->cache_reserved, on_disks(b, size)) + on_disks(b, size);
         uint64_t of_bucket = atomic_fetch_add(&use->reserved, size) + size;
         bool by_quota = quota_room(n, b) < (int64_t)of_bucket;
-        if (!by_quota && disk_room(n, of_all) >= (int64_t)of_all &&
+        bool by_inodes = !by_quota && lacks_inode_for(n, size);
+        if (!by_quota && !by_inodes && disk_room(n, of_all) >= (int64_t)of_all &&
             (name.n == 0 || flow__holders_have_room(n, b, name, size)))
                 return NULL;
         flow__cache_release(n, b, size);
         atomic_store(&use->refused_size, size);
         atomic_store(&use->refused_bid, b->bid);
         atomic_fetch_add(&use->refusals, 1);
-        atomic_fetch_add(by_quota ? &use->for_quota : &use->for_disks,
-                         by_quota ? size : on_all_targets(n, b, size));
+        if (!by_inodes)
+                atomic_fetch_add(by_quota ? &use->for_quota : &use->for_disks,
+                                 by_quota ? size : on_all_targets(n, b, size));
         atomic_store(&n->work->cache_refused, true);
+        if (by_inodes)
+                return err_new(ERR_NO_SPACE, "the cache has no room: a disk has few inodes left; "
+                                             "evict objects, or add disks");
         return err_new(ERR_NO_SPACE, "the cache has no room for %llu bytes: %s",
                        (unsigned long long)size,
                        by_quota ? "raise the bucket's quota, or evict objects"
@@ -190,6 +204,16 @@ uint64_t flow_cache_excess(struct node *n)
 bool flow_cache_must_yield(struct node *n)
 {
         return store_room_below(n->store, YIELD_PCT, 0) < 0 || room_beside_write(n, 0) < 0;
+}
+
+int64_t flow_cache_inode_room(struct node *n)
+{
+        return store_inodes_below(n->store, INODES_FREE_PCT);
+}
+
+bool flow_cache_must_yield_inodes(struct node *n)
+{
+        return store_inodes_below(n->store, INODES_YIELD_PCT) < 0;
 }
 
 uint64_t flow_cache_beyond_quota(struct node *n, const struct bucket *b)

@@ -41,6 +41,10 @@ bool flow_cache_has_refused(struct node *n);
 uint64_t flow_cache_excess(struct node *n);
 /* Whether writes are about to run out of space, so that copies must go whatever their age. */
 bool flow_cache_must_yield(struct node *n);
+/* How many more inodes cached copies may take. The number is negative beyond their limit. */
+int64_t flow_cache_inode_room(struct node *n);
+/* As flow_cache_must_yield(), for inodes. */
+bool flow_cache_must_yield_inodes(struct node *n);
 /* The bytes by which this target exceeds its share of the bucket's quota; 0 during a rebalance. */
 uint64_t flow_cache_beyond_quota(struct node *n, const struct bucket *b);
 /* Fails if the cache has redundancy and its cloud is down. The copies are there for that case, so they must stay.

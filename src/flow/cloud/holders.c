@@ -137,18 +137,21 @@ static struct err *ask_to_evict(struct node *n, const struct bucket *b, struct s
         return flow__call(n, owner, RPC_ARGS(&evict_spec, &key), rq, NULL);
 }
 
-struct err *flow_cache_evict_for_others(struct node *n, const struct bucket *b, uint64_t *bytes,
-                                        bool (*evicted)(void *arg, uint64_t size), void *arg)
+struct err *flow_cache_evict_for_others(struct node *n, const struct bucket *b, uint64_t *wanted,
+                                        bool inodes, bool (*evicted)(void *arg, uint64_t size),
+                                        void *arg)
 {
         struct held h = { .name = BUF_INIT };
         struct err *e = NULL;
-        while (*bytes > 0 && (e = next_held(n, b, &h)) == NULL && h.found) {
+        while (*wanted > 0 && (e = next_held(n, b, &h)) == NULL && h.found) {
+                if (inodes && h.size <= store_small_max(n->store))
+                        continue;
                 e = ask_to_evict(n, b, buf_str(&h.name));
                 if (e == NULL && !evicted(arg, h.size))
                         e = err_static(ERR_CANCELLED);
                 if (e != NULL)
                         break;
-                *bytes -= MIN(*bytes, h.size);
+                *wanted -= inodes ? 1 : MIN(*wanted, h.size);
         }
         buf_fini(&h.name);
         return e;

@@ -12,10 +12,10 @@ bool flow__holders_have_room(struct node *n, const struct bucket *b, struct str 
                              uint64_t size);
 /* Whether this target stores copies or slices of the bucket for other owners. */
 bool flow_cache_holds_for_others(struct node *n, const struct bucket *b);
-/* Has their owners evict such objects until *bytes are freed here, and subtracts what was freed.
+/* Has the owners evict such objects until *wanted bytes, or `inodes`, are freed here. Subtracts the freed amount.
  * `evicted` is called after each object, and returns whether to continue. */
 MUST_CHECK struct err *flow_cache_evict_for_others(struct node *n, const struct bucket *b,
-                                                   uint64_t *bytes,
+                                                   uint64_t *wanted, bool inodes,
                                                    bool (*evicted)(void *arg, uint64_t size),
                                                    void *arg);
 

@@ -9,7 +9,8 @@
  * removes what is as old, until enough is gone. Starts by itself when a disk is that full.
  *
  * Cached copies of cloud objects are also evicted below that mark, by the same walks (flow/cloud/cache.h): unused
- * ones for copies that were refused, and any when writes are about to run out of space or a quota is exceeded. */
+ * ones for copies that were refused, and any when writes are about to run out of space or a quota is exceeded.
+ * The same holds for inodes, but then only objects with files of their own are evicted. */
 #include "jobs/kinds/lru_plan.h"
 
 #include "flow/cloud/cache.h"
@@ -45,6 +46,7 @@ struct lru {
         int64_t earliest_ns, latest_ns; /* os/date.h */
         const int64_t *min_idle_ns; /* replaces the bucket's dont_evict_time; may be null */
         bool by_size;               /* objects count as for a quota */
+        bool by_inodes;             /* objects count by their files */
         unsigned disk_of[CLUSTER_MOUNTPATHS_MAX]; /* by index of the mountpath */
         unsigned n;
         struct lru_disk *disks;
@@ -162,6 +164,24 @@ static uint64_t stored_size(struct job *j, const struct bucket *b, const struct 
         return whole * MAX(flow_replicas_wanted(snap, b), 1u);
 }
 
+/* The same in files. Small copies and slices are stored in the database. */
+static uint64_t stored_files(struct job *j, const struct bucket *b, const struct obj_meta *m)
+{
+        uint64_t each = m->layout != 0 && b->props.data_slices > 0 ? m->size / b->props.data_slices
+                                                                   : m->size;
+
+        return each > store_small_max(job_node(j)->store) ? stored_size(j, b, m) / each : 0;
+}
+
+/* How much an eviction frees, in the unit of lru_disk.want. */
+static uint64_t gain(struct job *j, const struct lru *l, const struct bucket *b,
+                     const struct obj_meta *m)
+{
+        if (l->by_inodes)
+                return stored_files(j, b, m);
+        return l->by_size ? m->size : stored_size(j, b, m);
+}
+
 static struct err *count(struct job *j, const struct bucket *b, struct str name, void *arg)
 {
         struct lru *l = arg;
@@ -173,7 +193,7 @@ static struct err *count(struct job *j, const struct bucket *b, struct str name,
         arena_init(&arena, 4096, 0);
         TRY(look_at(j, b, name, l, &arena, &meta, &age, &disk));
         if (disk) {
-                uint64_t size = l->by_size ? meta.size : stored_size(j, b, &meta);
+                uint64_t size = gain(j, l, b, &meta);
                 LOCK_SCOPE(&l->lock);
                 lru_count(disk, age, size);
         }
@@ -208,10 +228,10 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
 
         arena_init(&arena, 4096, 0);
         TRY(look_at(j, b, name, l, &arena, &meta, &age, &disk));
-        if (!disk || !claim(l, disk, age, l->by_size ? meta.size : stored_size(j, b, &meta)))
+        uint64_t size = disk ? gain(j, l, b, &meta) : 0;
+        if (!disk || (l->by_inodes && size == 0) || !claim(l, disk, age, size))
                 return NULL;
         if (!flow_site_releases(job_node(j), b, name, &meta, &l->hold)) {
-                uint64_t size = stored_size(j, b, &meta);
                 LOCK_SCOPE(&l->lock);
                 disk->want += size; /* another object can go instead */
                 return NULL;
@@ -278,7 +298,11 @@ static bool piece_goes(void *arg, const struct bucket *b, struct str name, const
 
         if (!orphan && (d->want == 0 || !is_wanted(l, b) || l->latest_ns - piece->atime_ns < b->props.lru.dont_evict_time_ns))
                 return false;
-        d->want -= MIN(d->want, piece->size);
+        bool has_file =
+                piece->size > store_small_max(job_node(((struct piece_walk *)arg)->job)->store);
+        if (l->by_inodes && !has_file && !orphan)
+                return false;
+        d->want -= MIN(d->want, l->by_inodes ? (uint64_t)has_file : piece->size);
         return true;
 }
 
@@ -356,12 +380,15 @@ static bool evicted_by_owner(void *job, uint64_t size)
 }
 
 /* This target's own objects go first, because only an owner knows when an object was read. */
-static struct err *yield_to_writes(struct job *j, struct lru *l, const struct cache *caches, size_t n)
+static struct err *yield_to_writes(struct job *j, struct lru *l, const struct cache *caches,
+                                   size_t n, uint64_t excess)
 {
-        TRY(shrink(j, l, caches, n, flow_cache_excess(job_node(j))));
+        TRY(shrink(j, l, caches, n, excess));
         for (size_t i = 0; i < n; i++)
                 if (caches[i].min_idle_ns != INT64_MAX)
-                        TRY(flow_cache_evict_for_others(job_node(j), caches[i].bucket, &l->disks->want, evicted_by_owner, j));
+                        TRY(flow_cache_evict_for_others(job_node(j), caches[i].bucket,
+                                                        &l->disks->want, l->by_inodes,
+                                                        evicted_by_owner, j));
         return NULL;
 }
 
@@ -371,6 +398,35 @@ static int64_t unused_after(const struct cache *c, uint64_t refusals)
         bool reread = c->demand.idle_hits * IDLE_HITS_SHARE >= refusals;
 
         return MAX(c->bucket->props.lru.dont_evict_time_ns, reread ? 2 * c->demand.longest_idle_ns : 0);
+}
+
+static struct err *yield_inodes(struct job *j, struct lru *l, const struct cache *caches, size_t n)
+{
+        if (!flow_cache_must_yield_inodes(job_node(j)))
+                return NULL;
+        int64_t room = flow_cache_inode_room(job_node(j));
+
+        l->by_inodes = true;
+        struct err *e = yield_to_writes(j, l, caches, n, (uint64_t)-MIN(room, (int64_t)0));
+        l->by_inodes = false;
+        return e;
+}
+
+/* Evicts unused copies for those that were refused while the cache had no inodes. */
+static struct err *reuse_inodes(struct job *j, struct lru *l, const struct cache *caches, size_t n,
+                                uint64_t refusals)
+{
+        int64_t room = refusals > 0 ? flow_cache_inode_room(job_node(j)) : 1;
+
+        if (room > 0)
+                return NULL;
+        l->by_inodes = true;
+        l->disks->want = refusals + (uint64_t)-room;
+        struct err *e = evict_pieces(j, l);
+        if (!e)
+                e = shrink(j, l, caches, n, l->disks->want);
+        l->by_inodes = false;
+        return e;
 }
 
 static struct err *shrink_caches(struct job *j, struct lru *l)
@@ -392,8 +448,9 @@ static struct err *shrink_caches(struct job *j, struct lru *l)
                 wanted += caches[n].demand.for_disks;
                 refusals += caches[n++].demand.refusals;
         }
+        TRY(yield_inodes(j, l, caches, n));
         if (flow_cache_must_yield(node))
-                return yield_to_writes(j, l, caches, n);
+                return yield_to_writes(j, l, caches, n, flow_cache_excess(node));
         l->by_size = true;
         for (struct cache *c = caches; c < caches + n; c++) {
                 TRY(shrink(j, l, c, 1, flow_cache_beyond_quota(node, c->bucket)));
@@ -401,6 +458,7 @@ static struct err *shrink_caches(struct job *j, struct lru *l)
                 TRY(shrink(j, l, c, 1, c->demand.for_quota));
         }
         l->by_size = false;
+        TRY(reuse_inodes(j, l, caches, n, refusals));
         if (wanted == 0)
                 return NULL;
         l->disks->want = wanted + flow_cache_excess(node);
@@ -469,7 +527,8 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
         struct node *n = jobs__node(js);
         struct store_usage u;
         char why[40];
-        bool any = false, urgent = any_beyond_quota(n, snap), recent, short_of_space = flow_cache_must_yield(n);
+        bool any = false, urgent = any_beyond_quota(n, snap), recent,
+             short_of_space = flow_cache_must_yield(n) || flow_cache_must_yield_inodes(n);
 
         store_usage(n->store, &u);
         if (u.state < SPACE_HIGH && !urgent && !short_of_space && !flow_cache_has_refused(n))

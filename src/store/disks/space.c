@@ -12,6 +12,8 @@
  * Between samples, each write takes its size from its disk's credit, which is a part of the room that was last measured.
  * A write that finds too little credit measures again, and is refused if it would pass the limit.
  *
+ * Clients may use all inodes but a reserve. Repairs and caches stop at a share of the inodes above it.
+ *
  * The share of a file system that is full is what df says: used / (used + available to ordinary users), rounded up. A
  * file system that can not be asked is left out of the sample. */
 #include <stdatomic.h>
@@ -40,6 +42,9 @@
 #define RESERVE ((uint64_t)96 << 20)      /* RocksDB's log of at most 64 MiB, and room for what is being written */
 #define RESERVE_FILES UINT64_C(1024)      /* inodes: the database makes files, and so do deletes */
 #define LITTLE_LEFT ((uint64_t)4 << 30)   /* could be used up between two samples of the background */
+#define FEW_INODES INT64_C(65536)         /* the same for inodes */
+#define ANY_INODES (INT64_MAX / (2 * STORE_MOUNTPATHS_MAX))
+#define ASSUMED_FILE ((uint64_t)1 << 20) /* bytes per inode, until a tenth of the inodes is used */
 
 /* The reference's defaults; the configuration replaces them. */
 static const struct watermarks default_marks = {
@@ -59,6 +64,10 @@ struct space {
         atomic_int limit_pct;  /* marks.out_of_space_pct */
         _Atomic uint64_t room; /* store_room() */
         _Atomic uint64_t room_below_high, file_systems; /* as in struct store_forecast */
+        _Atomic uint64_t room_by_inodes;                /* an estimate in bytes */
+        _Atomic int64_t
+                least_inodes;        /* above the reserve, on the file system that has the fewest */
+        _Atomic uint64_t most_files; /* all inodes of the file system that has the most */
         _Atomic uint64_t refused; /* the size of the last large write that did not fit, until one as large does */
         _Atomic int64_t refused_ns, move_refused_ns;
         struct mutex lock; /* RANK_LEAF: guards the rest */
@@ -79,6 +88,7 @@ struct err *store__space_new(struct store *s, struct space **ret)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&sp->lock, "store.space", RANK_LEAF);
         sp->marks = default_marks;
+        sp->room_by_inodes = UINT64_MAX;
         sp->limit_pct = default_marks.out_of_space_pct;
         *ret = sp;
         return NULL;
@@ -122,9 +132,18 @@ static uint64_t reserve_of(const struct fs_usage *fs)
         return MIN(RESERVE, fs->total / 8);
 }
 
+/* The free inodes above the reserve and a further `pct` percent of all inodes. The result can be negative. */
+static int64_t inodes_below(const struct fs_usage *fs, int pct)
+{
+        if (fs->files == 0 || fs->files_free >= (uint64_t)ANY_INODES || fs->files > INT64_MAX)
+                return ANY_INODES;
+        uint64_t stays = MIN(RESERVE_FILES, fs->files / 8) + fs->files / 100 * (uint64_t)pct;
+        return MAX((int64_t)fs->files_free - (int64_t)stays, -ANY_INODES);
+}
+
 static bool lacks_inodes(const struct fs_usage *fs)
 {
-        return fs->files > 0 && fs->files_free < MIN(RESERVE_FILES, fs->files / 8);
+        return inodes_below(fs, 0) < 0;
 }
 
 static bool below_reserve(const struct fs_usage *fs)
@@ -193,8 +212,13 @@ static struct err *measure(struct mountpath *mp, uint64_t bytes, struct disk_roo
         uint64_t for_repairs = room_for_moves(s->space, &ret->fs);
         ret->for_clients = room -= MIN(room, pending);
         ret->for_repairs = for_repairs - MIN(for_repairs, pending);
+        int64_t inodes = inodes_below(&ret->fs, STORE_HEADROOM_PCT);
+        if (inodes <= 0) /* a small object takes no inode */
+                ret->for_repairs = MIN(ret->for_repairs, (uint64_t)s->o.small_max);
         /* All credits together are half of the clients' room, so they cannot take a repair past a distant mark. */
-        atomic_store(&mp->near_repair_mark, ret->for_repairs <= room / 4 * 3);
+        int64_t on_credit = (int64_t)(room / 2 / MAX((uint64_t)s->o.small_max, UINT64_C(1)));
+        atomic_store(&mp->near_repair_mark,
+                     ret->for_repairs <= room / 4 * 3 || inodes <= MIN(on_credit, FEW_INODES));
         atomic_store(&mp->credit, (int64_t)((bytes <= room ? room - bytes : room) / 2 / MAX(nmp, 1u)));
         return NULL;
 }
@@ -264,6 +288,34 @@ static void note_forecast(struct space *sp, const struct fs_usage *fs, const uns
         sp->file_systems = digest;
 }
 
+/* The bytes that the free inodes hold if new files are as large as the present ones. */
+static double bytes_by_inodes(const struct store *s, const struct fs_usage *fs)
+{
+        uint64_t used = fs->files - MIN(fs->files, fs->files_free);
+        uint64_t least = used < fs->files / 10 ? ASSUMED_FILE : (uint64_t)s->o.small_max;
+
+        return (double)MAX(inodes_below(fs, 0), INT64_C(0)) *
+               (double)MAX(fs->used / MAX(used, UINT64_C(1)), least);
+}
+
+static void note_inodes(struct store *s, const struct fs_usage *fs, const unsigned *sharing,
+                        unsigned n)
+{
+        double bytes = (double)ANY_INODES;
+        int64_t least = ANY_INODES;
+        uint64_t most = 0, shares = 0;
+
+        for (unsigned i = 0; i < n; i++) {
+                bytes = MIN(bytes, bytes_by_inodes(s, &fs[i]) / MAX(sharing[i], 1u));
+                shares += sharing[i];
+                least = MIN(least, inodes_below(&fs[i], 0));
+                most = MAX(most, fs[i].files);
+        }
+        s->space->room_by_inodes = (uint64_t)MIN(bytes * (double)shares, (double)INT64_MAX);
+        s->space->least_inodes = least;
+        s->space->most_files = most;
+}
+
 static void sum_up(const struct fs_usage *fs, const unsigned *mp_of, unsigned n, struct store_usage *u,
                    struct fullest *ret, uint64_t *ret_least)
 {
@@ -302,7 +354,10 @@ static const char *state_name(enum space_state st)
 
 static void note_plenty_locked(struct space *sp)
 {
-        atomic_store_explicit(&sp->plenty, sp->usage.state < SPACE_HIGH && sp->least_left > LITTLE_LEFT, memory_order_relaxed);
+        atomic_store_explicit(&sp->plenty,
+                              sp->usage.state < SPACE_HIGH && sp->least_left > LITTLE_LEFT &&
+                                      sp->least_inodes > FEW_INODES,
+                              memory_order_relaxed);
 }
 
 static void sample(struct store *s, struct space *sp)
@@ -321,6 +376,7 @@ static void sample(struct store *s, struct space *sp)
         n = ask_all(s, fs, mp_of, sharing);
         sp->room = room_of_all(sp, fs, sharing, n, 0);
         note_forecast(sp, fs, sharing, n);
+        note_inodes(s, fs, sharing, n);
         sum_up(fs, mp_of, n, &u, &max, &least);
         free(fs);
         mutex_lock(&sp->lock);
@@ -473,7 +529,15 @@ bool store__measure_repair_room(struct mountpath *mp, uint64_t *ret)
 
 struct err *store__refuse_repair(struct mountpath *mp, uint64_t room, uint64_t size)
 {
+        struct fs_usage fs;
+        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+
         mp->store->space->move_refused_ns = clock_mono_ns();
+        if (!e && inodes_below(&fs, STORE_HEADROOM_PCT) <= 0)
+                return err_new(ERR_NO_SPACE,
+                               "out of space: disk %s of node %s has %llu inodes left, which are "
+                               "kept for clients' writes",
+                               mp->path, mp->store->target_id, (unsigned long long)fs.files_free);
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes of repaired or moved data, "
                                      "and the object requires %llu", mp->path, mp->store->target_id, (unsigned long long)room,
                        (unsigned long long)size);
@@ -584,7 +648,8 @@ struct store_forecast store_forecast(struct store *s, bool measure)
 {
         if (measure)
                 sample_once(s, INT64_MAX);
-        uint64_t room = store_room(s), below_high = s->space->room_below_high;
+        uint64_t by_inodes = s->space->room_by_inodes, below_high = s->space->room_below_high;
+        uint64_t room = MIN(store_room(s), by_inodes);
 
         return (struct store_forecast){
                 .room = room,
@@ -620,6 +685,24 @@ int64_t store_room_below(struct store *s, int pct, uint64_t wanted)
                 mountpaths += sharing[i];
         }
         return n > 0 ? least * mountpaths : estimate;
+}
+
+int64_t store_inodes_below(struct store *s, int pct)
+{
+        unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
+        int64_t estimate = s->space->least_inodes - (int64_t)(s->space->most_files / 100) * pct;
+        double least = (double)ANY_INODES, shares = 0;
+
+        if (estimate > FEW_INODES)
+                return estimate;
+        AUTO_FREE struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
+        unsigned n = fs ? ask_all(s, fs, mp_of, sharing) : 0;
+        for (unsigned i = 0; i < n; i++) {
+                least = MIN(least, (double)inodes_below(&fs[i], pct) / MAX(sharing[i], 1u));
+                shares += sharing[i];
+        }
+        return n > 0 ? (int64_t)MAX(MIN(least * shares, (double)ANY_INODES), (double)-ANY_INODES)
+                     : estimate;
 }
 
 void store_set_watermarks(struct store *s, const struct watermarks *w)
