@@ -20,6 +20,13 @@ static bool is_chunked(enum s3_payload p)
         return p == S3_PAYLOAD_STREAM || p == S3_PAYLOAD_STREAM_TRAILER || p == S3_PAYLOAD_STREAM_UNSIGNED_TRAILER;
 }
 
+/* wire: without credentials, the AWS SDK for C++ sends chunks, but no x-amz-content-sha256. */
+static bool has_undeclared_chunks(const struct headers *h)
+{
+        return find(h, STR("x-amz-content-sha256")).p == NULL && find(h, STR("x-amz-decoded-content-length")).p != NULL &&
+               str_find_str(find(h, STR("content-encoding")), STR("aws-chunked")) >= 0;
+}
+
 static enum s3_code length_of(const struct headers *h, int64_t content_length, struct s3_body_rules *r,
                               struct s3_fault *f)
 {
@@ -73,6 +80,8 @@ enum s3_code s3_body_rules_of(const struct s3_sig *sig, const struct http_header
         struct s3_body_rules r = { .payload = sig->payload, .chain = sig->chain };
         enum s3_cksum named;
         memcpy(r.sha256, sig->sha256, sizeof(r.sha256));
+        if (r.payload == S3_PAYLOAD_UNSIGNED && has_undeclared_chunks(&h))
+                r.payload = S3_PAYLOAD_STREAM_UNSIGNED_TRAILER;
         enum s3_code c = length_of(&h, content_length, &r, f);
         if (c == S3_OK)
                 c = promised_cksum(&h, &r, f);

@@ -10,6 +10,7 @@ import zlib
 import pytest
 
 from conftest import ACCESS, SECRET, refusal
+from lib.orlop import Node
 from lib.signer import Request, mac
 
 HASH = "x-amz-content-sha256"
@@ -49,6 +50,18 @@ def test_a_part_with_another_algorithm_is_refused_at_once(s3, bucket):
     assert refusal(s3.upload_part, **key, PartNumber=1, Body=b"x", ChecksumAlgorithm="CRC32") == ("InvalidRequest", 400)
     assert "Parts" not in s3.list_parts(**key)
     s3.abort_multipart_upload(**key)
+
+
+def test_anonymous_chunks_without_the_header_of_the_hash():
+    """pyarrow sends these headers if it has no credentials."""
+    headers = {"Content-Encoding": "aws-chunked", "x-amz-decoded-content-length": "5", "x-amz-trailer": "x-amz-checksum-crc32"}
+    with Node(env={"ORLOP_ACCESS_KEY": "", "ORLOP_SECRET_KEY": ""}) as node, node.wire() as w:
+        w.create_bucket("open")
+        for data, status in (b"hello", 200), (b"wrong", 400):
+            body = b"5\r\n%s\r\n0\r\nx-amz-checksum-crc32:%s\r\n\r\n" % (data, crc(b"hello").encode())
+            assert w.request("PUT", "/s3/open/o", body, headers)[0] == status
+        _, stored, data = w.request("GET", "/s3/open/o")
+        assert data == b"hello" and "Content-Encoding" not in stored
 
 
 def sign(rq, payload, service="s3", presigned=False):
