@@ -3,6 +3,8 @@
 
 #include "mount/priv.h"
 
+#define REMOVALS_LISTED 8u /* in a folder without a marker; after that, a marker is cheaper */
+
 static int remove_object(struct mount *m, const char *path)
 {
         struct backoff p = { .failures = 0 };
@@ -68,14 +70,17 @@ void mount__preserve(struct mount *m, struct mount_inode *folder, unsigned leavi
         mount__lock(m);
         bool safe = folder == &m->root || folder->stored.marked ||
                     mount__path(m, folder->name, &path) != 0;
+        bool is_frequent = !safe && ++folder->removals % REMOVALS_LISTED == 0;
         mount__unlock(m);
-        if (safe || mount__look_in(m, path.text, &objects, &marked) != 0 ||
-            (!marked && (objects == 0 || objects > leaving)))
+        if (safe || mount__look_in(m, path.text, &objects, &marked) != 0)
+                return;
+        bool empties = objects <= leaving;
+        if (!marked && (objects == 0 || (!empties && !is_frequent)))
                 return;
         int error = marked ? 0 : mount__create_marker(m, path.text, clock_wall_ns());
         MOUNT_SCOPE(m);
         folder->stored.marked = !error || error == EEXIST;
-        if (!folder->stored.marked)
+        if (!folder->stored.marked && empties)
                 mount__note(m, folder->name, NOTE_LOCAL_FOLDER);
 }
 
@@ -151,6 +156,7 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
                 return error;
         MOUNT_SCOPE(m);
         inode->mtime_ns = mtime_ns;
+        inode->has_given_time = true;
         if (!local) {
                 inode->stored.mtime_ns = mtime_ns;
                 inode->stored.exact_time = true;

@@ -313,6 +313,19 @@ int mount_open_name(struct mount *m, struct mount_inode *folder, const char *lea
         return error ? error : open_name(&c, KIND_FILE, flags, ret_inode, ret);
 }
 
+int mount_create(struct mount *m, struct mount_inode *folder, const char *leaf, int flags,
+                 struct mount_inode **ret_inode, struct mount_handle **ret)
+{
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim_in(m, folder, leaf, CLAIM_EXCLUSIVE, &c);
+        if (error)
+                return error;
+        mount__lock(m);
+        bool is_known = c.name->inode || c.name->note != NOTE_NONE;
+        mount__unlock(m);
+        return (is_known ? open_name : create)(&c, KIND_FILE, flags | O_CREAT, ret_inode, ret);
+}
+
 /* ---- data ---- */
 
 static int recall_for(const struct mount_handle *h, const char *path, uint64_t start, uint64_t end)

@@ -29,6 +29,7 @@
 #define THREADS_PER_CPU 2u /* most of them wait for the cluster */
 #define MISSING_S 1 /* how long the kernel caches a missing name */
 #define MISSES_UNCACHED 2u
+#define JUST_NS (100 * NS_PER_MS) /* between two requests of one open() */
 
 static const struct kernel_mount *served;
 static struct fuse_session *session;
@@ -131,6 +132,15 @@ static bool is_often_missed(fuse_ino_t parent, const char *name)
         bool again = x->name == hash && now - x->last_ns < NS_PER_SEC * 2 * MISSING_S;
         *x = (struct miss){ hash, now, again ? x->count + 1 : 1 };
         return x->count > MISSES_UNCACHED;
+}
+
+/* The kernel looks a name up before it creates it, unless it has cached that the name is missing. */
+static bool was_just_missed(fuse_ino_t parent, const char *name)
+{
+        uint64_t hash = hash_xxh64(name, strlen(name), parent);
+        LOCK_SCOPE(&misses.lock);
+        const struct miss *x = &misses.recent[hash % ARRAY_LEN(misses.recent)];
+        return x->name == hash && x->count <= MISSES_UNCACHED && clock_mono_ns() - x->last_ns < JUST_NS;
 }
 
 static void do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -289,7 +299,9 @@ static void do_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_
         struct mount_inode *node;
         struct mount_handle *h;
         const struct fuse_ctx user = *fuse_req_ctx(req);
-        int error = mount_open_name(served->m, begin(req, parent), name, fi->flags | O_CREAT, &node, &h);
+        struct mount_inode *folder = begin(req, parent);
+        int error = was_just_missed(parent, name) ? mount_create(served->m, folder, name, fi->flags, &node, &h)
+                                                  : mount_open_name(served->m, folder, name, fi->flags | O_CREAT, &node, &h);
         bool waits = kernel_call_end(error == ELOOP ? ESTALE : error); /* the kernel must follow the link */
         (void)mode;
         if (error)

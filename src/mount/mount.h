@@ -115,6 +115,9 @@ bool mount_keeps_cache(struct mount_handle *h);
 /* Looks a file up and opens it in one step, without ESTALE. O_CREAT and O_EXCL apply. */
 int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags,
                     struct mount_inode **ret_inode, struct mount_handle **ret);
+/* The same with O_CREAT, if a lookup within the caller's open() has found nothing. It does not ask the cluster again. */
+int mount_create(struct mount *m, struct mount_inode *folder, const char *leaf, int flags,
+                 struct mount_inode **ret_inode, struct mount_handle **ret);
 /* Reads n bytes, or fewer at the end. ESTALE: another client has replaced or deleted the object. */
 int mount_read(struct mount_handle *h, void *p, size_t n, uint64_t offset, size_t *ret_n);
 /* Writes all n bytes. After a failure other than EINTR, the file is not stored unless it is emptied first. */

@@ -88,6 +88,8 @@ struct mount_inode {
         bool was_read;     /* the kernel probably has its data */
         bool abandoned;    /* close() failed */
         bool cacheable;    /* the kernel can open it without a lookup */
+        bool has_given_time; /* a program has set its time */
+        unsigned removals; /* from this folder, while it had no marker */
         struct creator {
                 bool known;
                 uid_t uid;
@@ -371,7 +373,7 @@ void mount__doubt_writable(const struct name *name);
 
 /* ---- change.c ---- */
 
-/* Gives a folder a marker before it loses its last objects. The caller has claimed a name in it. */
+/* Gives a folder a marker before it loses its last objects, or when it loses many. The caller has claimed a name in it. */
 void mount__preserve(struct mount *m, struct mount_inode *folder, unsigned leaving);
 /* EEXIST. ENOTSUP: the cluster or its cloud cannot create markers. */
 int mount__create_marker(struct mount *m, const char *folder, int64_t mtime_ns);

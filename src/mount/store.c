@@ -102,14 +102,22 @@ static int refuse_conflict(struct storing *s)
         return s->file->draft.intent == DRAFT_CREATES ? EEXIST : ESTALE;
 }
 
+/* Whether the first attempt at a file of O_EXCL can do without a look at the object. After a refusal, the time must tell this
+ * attempt's result from another client's file, which a time that a program has given may not. */
+static bool expects_absent(const struct file *f)
+{
+        return f->draft.intent == DRAFT_CREATES && f->draft.sent.kind == KIND_ABSENT &&
+               f->inode->stored.kind == KIND_ABSENT && !f->inode->has_given_time;
+}
+
 static int edit_once(struct storing *s)
 {
         struct file *f = s->file;
         struct draft *d = &f->draft;
         struct orlop_info info;
-        struct facts now;
+        struct facts now = { .kind = KIND_ABSENT };
         /* The server compares the condition with the cloud's object, so a stale copy does no harm. */
-        int error = mount__head(f->m, s->path, &now, &info);
+        int error = expects_absent(f) ? 0 : mount__head(f->m, s->path, &now, &info);
         if (error)
                 return error;
         bool exists = now.kind != KIND_ABSENT;
