@@ -237,6 +237,7 @@ void orlop_close(struct orlop *h)
         free(h->token);
         free(h->user_agent);
         client__owners_unref(h->owners);
+        client__shortcuts_free(h);
         mutex_fini(&h->lock);
         free(h);
 }

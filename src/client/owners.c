@@ -112,6 +112,15 @@ struct owners *client__owners(struct orlop *h, bool *ret_cancelled)
         return o;
 }
 
+struct owners *client__owners_known(struct orlop *h)
+{
+        LOCK_SCOPE(&h->lock);
+        if (!h->owners || clock_mono_ns() >= h->owners_until_ns)
+                return NULL;
+        atomic_fetch_add(&h->owners->refs, 1);
+        return h->owners;
+}
+
 void client__owners_forget(struct orlop *h)
 {
         LOCK_SCOPE(&h->lock);
@@ -139,4 +148,14 @@ void client__owners_of(const struct owners *o, struct bck b, const struct orlop_
                 uint64_t digest = placement_bucket_digest(&in, name);
                 ret[i] = (uint16_t)placement_choose(o->digests, o->weights, o->n, digest);
         }
+}
+
+void client__place_note(_Atomic(char *) *place, const char *url)
+{
+        struct str s = str_of(url);
+        ptrdiff_t scheme = str_find_str(s, STR("://"));
+        ptrdiff_t slash = scheme < 0 ? -1 : str_find(str_skip(s, (size_t)scheme + 3), '/');
+        char *text = slash < 0 ? NULL : str_dup((struct str){ s.p, (size_t)(scheme + 3 + slash) }), *none = NULL;
+        if (text && !atomic_compare_exchange_strong(place, &none, text))
+                free(text); /* another thread was first */
 }

@@ -48,12 +48,15 @@ struct orlop {
         atomic_bool has_reached_others;  /* send.c: a request has reached another node than its endpoint */
         _Atomic int64_t redirect_ns;     /* send.c: how long the last redirect took */
         _Atomic int64_t relay_until_ns;  /* until then the endpoint is asked to relay; INT64_MAX: ORLOP_RELAY */
+        _Atomic int64_t no_shortcuts_until_ns; /* shortcuts.c: one has failed */
+        atomic_uint redirected_reads;          /* shortcuts.c: while the owners were not known */
         struct list link;      /* process.c */
         struct mutex lock;     /* the rest */
         char *token;
         struct owners *owners; /* owners.c; may be null */
         int64_t owners_until_ns;
         struct watch *watches[64]; /* watch.c */
+        struct redirect *ranges[512]; /* shortcuts.c: by the hash of the request's target */
 };
 
 struct client_request {
@@ -69,6 +72,8 @@ struct client_request {
         bool no_wait;    /* other endpoints are tried, but the caller does the waiting and repeating */
         bool no_limit_wait; /* the caller waits for a rate limit, so status 429 is returned at once */
         bool is_batch;   /* it is much work for its target, which may therefore be slow to answer a probe */
+        bool is_range;   /* of `object` */
+        bool is_shortcut; /* set by send.c: this attempt skips the endpoint */
         bool was_spread; /* set by send.c: the last attempt followed the redirect of a hot object */
         bool lost_target; /* the same: its target disconnected, or is dead */
         bool was_refused; /* the same: its target refused the connection, so it had no effect */
@@ -80,6 +85,9 @@ struct client_request {
         /* Null, or where the answers to such requests come from, as "http://host:port": if it is known already, the
          * request goes there; else it is noted when a redirect tells. Unless a token goes along: that is the endpoint's. */
         _Atomic(char *) *place;
+        /* Of a read that may take a shortcut; otherwise null. */
+        const struct orlop_bucket *bucket;
+        const char *object;
 };
 
 /* ---- handle.c ---- */
@@ -192,6 +200,8 @@ struct owners {
 /* Those of now, as far as is known; null: they are of no help. End with client__owners_unref().
  * *ret_cancelled: the caller has interrupted the request for them. */
 struct owners *client__owners(struct orlop *h, bool *ret_cancelled);
+/* The same without a request, so they are also null if they have expired. */
+struct owners *client__owners_known(struct orlop *h);
 /* Null is fine. */
 void client__owners_unref(struct owners *o);
 /* They were wrong: the next who wants them asks again. */
@@ -199,6 +209,19 @@ void client__owners_forget(struct orlop *h);
 /* The place of each item's owner among them. */
 void client__owners_of(const struct owners *o, struct bck b, const struct orlop_item *items,
                        size_t n, uint16_t *ret);
+/* Sets a place that is still null to the "http://host:port" of a URL. */
+void client__place_note(_Atomic(char *) *place, const char *url);
+
+/* ---- shortcuts.c ---- */
+
+/* The URL to which a read can go instead of the endpoint, or null. The caller frees it. *ret_cancelled: as for client__owners(). */
+char *client__shortcut(struct orlop *h, const struct client_request *rq, bool *ret_cancelled);
+/* Notes that the endpoint has redirected a request to this absolute URL, at its object's owner. */
+void client__shortcut_learn(struct orlop *h, const struct client_request *rq, const char *location);
+/* Makes all reads begin at the endpoint for a while. */
+void client__shortcut_failed(struct orlop *h);
+/* Frees what the handle has noted. */
+void client__shortcuts_free(struct orlop *h);
 
 /* ---- get.c ---- */
 

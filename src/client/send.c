@@ -7,6 +7,8 @@
  * that is not idempotent is repeated only after 429, 503 and a target that refuses the connection,
  * which mean that it had no effect. It is sent once an endpoint has shown that it is up.
  *
+ * The first attempt of a read may skip the endpoint (shortcuts.c). If it fails, the request begins again as if it had not been sent.
+ *
  * A client behind a port-forward or an ingress reaches only its endpoint. So if it cannot connect to the target of a redirect, it asks
  * the endpoint to relay the request. That one redirects again if it cannot reach the target either. A read takes the same
  * way to another holder if its target has stopped responding. */
@@ -171,6 +173,8 @@ static struct err *send_once(struct orlop *h, struct client_request *rq, const s
                 buf_adds(&head, STR("Content-Type: application/json\r\n"));
         if (!is_elsewhere(hop) && (always_relays(h) || rq->asks_relay))
                 buf_printf(&head, "Orlop-Relay: %s\r\n", always_relays(h) ? "always" : "try");
+        if (rq->is_shortcut)
+                buf_adds(&head, STR("Orlop-Shortcut: 1\r\n"));
         TRY(buf_err(&head));
         struct http_client_request out = {
                 .method = rq->method,
@@ -267,7 +271,7 @@ static struct err *send_all(struct orlop *h, struct client_request *rq, struct h
                 bool caller_waits = status == 429 && (rq->no_limit_wait || (h->wait_for_limits && !rq->no_wait));
                 if (caller_waits && rq->source) /* further bodies are announced, so that a refusal comes before their bytes */
                         atomic_store(&h->redirects, true);
-                unsigned wait_ms = caller_waits ? 0 : busy_wait_ms(r, busy);
+                unsigned wait_ms = caller_waits || rq->is_shortcut ? 0 : busy_wait_ms(r, busy);
                 rq->saw_unavailable |= status == 503;
                 if (!http_is_redirect(status) && (!wait_ms || (feed->started && !rq->source->rewind))) {
                         *ret = r;
@@ -324,19 +328,8 @@ static enum orlop_code fail_reply(struct orlop *h, struct client_request *rq, st
         return client__error_status(ret_error, status, s3 ? s3_message(buf_str(&text)) : buf_str(&text));
 }
 
-/* "http://host:port" of a URL. */
-static void note_place(_Atomic(char *) *place, const char *url)
-{
-        struct str s = str_of(url);
-        ptrdiff_t scheme = str_find_str(s, STR("://"));
-        ptrdiff_t slash = scheme < 0 ? -1 : str_find(str_skip(s, (size_t)scheme + 3), '/');
-        char *text = slash < 0 ? NULL : str_dup((struct str){ s.p, (size_t)(scheme + 3 + slash) }), *none = NULL;
-        if (text && !atomic_compare_exchange_strong(place, &none, text))
-                free(text); /* another thread was first */
-}
-
-/* One attempt at one endpoint. *ret_elsewhere: the result is that of another node, to which the request was redirected. */
-static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct client_request *rq, struct feed *feed,
+/* One attempt at one endpoint, or at the URL `shortcut`, which it takes over. *ret_elsewhere: the result is that of another node. */
+static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, char *shortcut, struct client_request *rq, struct feed *feed,
                                bool *ret_elsewhere, struct http_reply **ret, struct orlop_error *error)
 {
         AUTO_BUF struct buf target = BUF_INIT;
@@ -345,6 +338,7 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
         const char *place = rq->place && !h->has_token && !relays ? atomic_load(rq->place) : NULL;
 
         rq->was_unreached = rq->was_silent = false;
+        rq->is_shortcut = shortcut != NULL;
         if (place)
                 err_free(http_endpoint_parse(str_of(place), &at)); /* it has led there before */
         buf_adds(&target, at.base);
@@ -352,12 +346,17 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
         struct err *e = buf_err(&target);
         struct hop hop = { at, buf_str(&target), NULL, x };
         struct http_reply *r = NULL;
+        if (shortcut)
+                e = err_first(e, hop_follow(&hop, shortcut));
         if (!e)
                 e = rewind_for_retry(rq, feed);
         if (!e)
                 e = send_all(h, rq, &hop, feed, &r);
-        if (!e && rq->place && !place && hop.location && hop.location[0] != '/')
-                note_place(rq->place, hop.location);
+        bool was_redirected = !e && !place && !rq->is_shortcut && hop.location && hop.location[0] != '/';
+        if (was_redirected && rq->place)
+                client__place_note(rq->place, hop.location);
+        if (was_redirected && !is_spread(&hop) && (http_reply_status(r) < 400 || http_reply_status(r) == 404))
+                client__shortcut_learn(h, rq, hop.location);
         *ret_elsewhere = place || hop.location;
         rq->was_spread = is_spread(&hop);
         rq->was_refused = *ret_elsewhere && is_refusal(e);
@@ -413,6 +412,24 @@ static bool begins_relay(struct orlop *h, struct client_request *rq, bool was_se
         return begins;
 }
 
+/* False: the read must go to the endpoint. A missing object and a range beyond its end are results, and no failures. */
+static bool send_shortcut(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *error)
+{
+        bool cancelled = false, elsewhere;
+        char *url = rq->object && !always_relays(h) ? client__shortcut(h, rq, &cancelled) : NULL;
+        if (cancelled)
+                client__error(error, ORLOP_CANCELLED, "cancelled");
+        if (!url)
+                return cancelled;
+        client__renew(h);
+        enum orlop_code code = send_to(h, client__endpoint(h->endpoints), url, rq, &(struct feed){ .source = NULL }, &elsewhere, ret, error);
+        if (!code || code == ORLOP_CANCELLED || code == ORLOP_RANGE || (code == ORLOP_NOT_FOUND && !strstr(error->tcode, "Bck")))
+                return true;
+        client__shortcut_failed(h);
+        *error = (struct orlop_error){ .status = 0 };
+        return false;
+}
+
 /* *ret stays null when a repeated delete finds nothing. */
 static enum orlop_code send_with_retries(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *error)
 {
@@ -423,7 +440,7 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
                 client__renew(h);
                 const struct endpoint *x = client__endpoint(h->endpoints);
                 bool elsewhere;
-                enum orlop_code code = send_to(h, x, rq, &feed, &elsewhere, ret, error);
+                enum orlop_code code = send_to(h, x, NULL, rq, &feed, &elsewhere, ret, error);
                 bool lost = code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT;
                 bool can_resend = !feed.started || rq->source->rewind;
 
@@ -485,7 +502,7 @@ enum orlop_code client__send(struct orlop *h, struct client_request *rq, struct 
             (h->patience_ms > 0 || client__endpoints_count(h->endpoints) > 1))
                 code = find_endpoint(h, &error);
         if (!code)
-                code = send_with_retries(h, rq, &r, &error);
+                code = send_shortcut(h, rq, &r, &error) ? error.code : send_with_retries(h, rq, &r, &error);
         if (!code)
                 *ret = r;
         else if (ret_error)

@@ -87,10 +87,10 @@ def test_rm_with_a_lost_response_leaves_one_delete_marker(anyone, relay):
 
 
 def hold_until_later(events, bucket):
-    """Holds the request for one object until that for a later object has arrived."""
+    """Holds the request for one object until that for a later object has arrived. Only the first reads are sure to pass the endpoint."""
     later, overtaken = threading.Event(), []
-    events.append((f"/{bucket}/10?".encode(), "before", lambda: overtaken.append(later.wait(PATIENCE / 4))))
-    events.append((f"/{bucket}/13?".encode(), "before", later.set))
+    events.append((f"/{bucket}/03?".encode(), "before", lambda: overtaken.append(later.wait(PATIENCE / 4))))
+    events.append((f"/{bucket}/05?".encode(), "before", later.set))
     return overtaken
 
 

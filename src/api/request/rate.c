@@ -33,6 +33,14 @@ static bool is_first(const struct api_req *r)
         return r->api->is_gateway || (r->snap->proxy != NULL && api_param(r, "pid").n == 0);
 }
 
+/* A read that has skipped its endpoint must go there to be counted. */
+static struct err *refuse_shortcut(const struct api_req *r)
+{
+        return http_req_header(r->rq, STR("Orlop-Shortcut")).p == NULL
+                       ? NULL
+                       : err_new(ERR_RATE_LIMIT, "requests are limited, so this one must be sent to a proxy");
+}
+
 static bool take_request(struct api_req *r, const struct rate_share *s)
 {
         const struct rate_share own = api__rate_own(r, s);
@@ -46,8 +54,10 @@ static struct err *check_frontend(struct api_req *r, const struct bucket *b)
         struct str kind = kind_of(r->rq->method);
         char text[192];
 
-        if (!l->enabled || r->internal || !is_first(r))
+        if (!l->enabled || r->internal)
                 return NULL;
+        if (!is_first(r))
+                return refuse_shortcut(r);
         double part = 1.0 / proxies(r->snap);
         const struct rate_share share = { .key = hash_xxh64(kind.p, kind.n, b->bid),
                                           .per_s = (double)rate_allowed(l, kind) * part * 1e9 / (double)l->interval_ns,
@@ -86,6 +96,8 @@ static struct err *check(struct api_req *r, const struct flow_limit *l, uint64_t
         struct rates *rates = r->api->rates;
         double wait_s = 0;
         const char *what = NULL;
+        if (l->requests != 0 && !is_first(r))
+                TRY(refuse_shortcut(r));
         if (l->traffic != 0) {
                 double per_s = (double)l->traffic / MAX(r->snap->target_count, 1u);
                 *ret_charge = hash_mix(key + TRAFFIC_SALT) | 1;
