@@ -11,7 +11,10 @@ of WebDataset's archives, and `orlop.corpus` text and tokens for language models
 checkpoint.
 """
 
-from . import _moved, checkpoints  # noqa: F401 (_moved lets old pickles load)
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+from . import _moved  # noqa: F401 (it lets old pickles load)
 from ._client import _limits, _printable  # noqa: F401 (these hook into the C extension and the logger)
 from ._core import Epoch, Sample
 from ._core import version as __version__
@@ -28,7 +31,23 @@ from .errors import (
     TimedOut,
     Unreachable,
 )
-from .frozen import Frozen, freeze
+
+if TYPE_CHECKING:
+    from . import checkpoints
+    from .frozen import Frozen, freeze
+else:
+
+    def __getattr__(name: str) -> Any:
+        """These names take most of the time of an import, so they are loaded at their first use."""
+        if name in ("checkpoints", "frozen", "shards"):
+            return import_module(f"{__name__}.{name}")
+        if name in ("Frozen", "freeze"):
+            return globals().setdefault(name, getattr(import_module(f"{__name__}.frozen"), name))
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})
+
 
 __all__ = [
     "Bucket",

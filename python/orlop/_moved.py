@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import sys
 from importlib import import_module
-from importlib.abc import Loader
 from importlib.machinery import ModuleSpec
 from types import ModuleType
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
+
+if TYPE_CHECKING:  # which is slow to import
+    from importlib.abc import Loader
 
 _MODULES = {
     "_client": "_fs_bulk _launchers _login _markers _presign _printable _replication _streams",
@@ -25,11 +27,14 @@ _MODULES = {
 NEW_NAMES = {f"orlop.{name}": f"orlop.{package}.{name}" for package, names in _MODULES.items() for name in names.split()}
 
 
-class _Finder(Loader):
+class _Finder:
     """Imports a module only when a pickle names it, because some modules require NumPy or PyTorch."""
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
-        return ModuleSpec(name, self) if name in NEW_NAMES else None
+        return ModuleSpec(name, cast("Loader", self)) if name in NEW_NAMES else None
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        """The default is right."""
 
     def exec_module(self, module: ModuleType) -> None:
         sys.modules[module.__name__] = import_module(NEW_NAMES[module.__name__])

@@ -6,7 +6,6 @@ import json
 import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from multiprocessing.context import get_spawning_popen
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 
 from . import _core
@@ -132,7 +131,8 @@ class Bucket:
 
     def __reduce__(self) -> tuple[Any, ...]:
         options = self._options
-        if get_spawning_popen() is not None:  # the child cannot ask a node that has died meanwhile
+        processes = sys.modules.get("multiprocessing.context")  # which is slow to import
+        if processes and processes.get_spawning_popen() is not None:  # the child cannot ask a node that has died meanwhile
             options = {**self._options_elsewhere(), "_own_patience": self._core.patience}
         return _open, (self.uri, options)
 

@@ -308,6 +308,10 @@ class OrlopFileSystem(AbstractFileSystem):
         b, name = self._object(path)
         if not start and end is None:
             return bytes(b.get(name))
+        if end is not None and 0 <= (at := start or 0) < end <= min(at + _SMALL, sys.maxsize):
+            with suppress(Invalid):  # The range begins after the object's end.
+                length = b._core.get_into(_raw(name), at, data := bytearray(end - at))[0]
+                return bytes(memoryview(data)[:length])
         version = _streams.Version(b, name)
         first, last, _ = slice(start, end).indices(version.size)
         return version.read(first, last)

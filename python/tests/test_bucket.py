@@ -7,6 +7,8 @@ import pickle
 import random
 import signal
 import struct
+import subprocess
+import sys
 import threading
 import time
 
@@ -302,3 +304,14 @@ def test_read_ahead_is_bounded_in_bytes(bucket):
     bucket.put("large", b"b" * (1 << 20))
     rest = bytes(memoryview(s)[0] for s in epoch)
     assert len(rest) == 100 and rest.count(b"a") <= 16
+
+
+def test_the_import_leaves_out_what_few_programs_use():
+    program = """
+import sys, orlop
+slow = {"orlop.frozen", "orlop.checkpoints", "multiprocessing", "importlib.abc"}
+assert not slow & (set(sys.modules) - before), slow & set(sys.modules)
+assert all(getattr(orlop, name) and name in dir(orlop) for name in orlop.__all__) and orlop.frozen.freeze is orlop.freeze
+assert not hasattr(orlop, "nothing")
+"""
+    subprocess.run([sys.executable, "-c", "import sys; before = set(sys.modules)" + program], check=True)

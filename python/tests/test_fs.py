@@ -463,6 +463,18 @@ def test_lines_take_few_requests(fs, requests, mode):
     assert requests() - before <= 15
 
 
+def test_a_range_takes_one_request(fs, requests):
+    fs.pipe("fs/range", data := b"0123456789")
+    fs.pipe("fs/no-range", b"")
+    idle = -(requests() - requests())
+    before = requests()
+    assert [fs.cat_file("fs/range", *span) for span in ((None, 2), (3, 5), (8, 99))] == [data[:2], data[3:5], data[8:]]
+    assert requests() - before == 3 + idle
+    assert fs.cat_file("fs/range", 10, 12) == fs.cat_file("fs/no-range", 0, 5) == b""
+    with pytest.raises(FileNotFoundError):
+        fs.cat_file("fs/no-such-range", 1, 2)
+
+
 def test_bulk_calls_take_few_requests(fs, requests, tmp_path):
     files = {f"fs/bulk/<{i}&": b"%05d" % i for i in range(100)}
     fs.pipe(files)

@@ -1,6 +1,7 @@
 """Readers transfer about as much as is read from them, in few requests."""
 
 import random
+import threading
 
 import pytest
 import torch
@@ -8,6 +9,7 @@ import torch.distributed.checkpoint as dcp
 from corpora import SEED, bytes_sent, frozen, metric, parquet
 
 import orlop.torch
+from orlop._tables import _formats
 from orlop.corpus import load
 from orlop.fs import OrlopFileSystem
 
@@ -55,3 +57,23 @@ def test_a_small_parquet_file_takes_few_requests(node, bucket, chosen, each):
     before = metric(node, "ais_target_get_count")
     assert list(corpus) == [{name: row[name] for name in chosen or row} for row in rows] * 10
     assert metric(node, "ais_target_get_count") - before == 10 * each
+
+
+@pytest.mark.parametrize("ahead_bytes, least, most", [(256 << 20, 4, 8), (100_000, 1, 4), (1000, 1, 1)])
+def test_small_files_are_read_several_at_once(bucket, monkeypatch, ahead_bytes, least, most):
+    files = {f"{i:02}": parquet({"n": i * 20 + n, "text": f"{n:1000}"} for n in range(20)) for i in range(40)}
+    data = orlop.torch.Samples(frozen(bucket, "rows", files), shuffle=False, ahead_bytes=ahead_bytes)
+    read, begun, delivered, leads = _formats.Rows.read, [], [], []
+    overlap = threading.Barrier(least, timeout=60)
+
+    def watched(self, version, file, *more):
+        begun.append(file["name"])
+        leads.append(len(begun) - len(delivered) // 20)
+        if 20 <= int(file["name"][-2:]) < 20 + least:
+            overlap.wait()
+        return read(self, version, file, *more)
+
+    monkeypatch.setattr(_formats.Rows, "read", watched)
+    delivered.extend(row["n"] for row in data)
+    assert delivered == list(range(800)) and len(begun) == 40
+    assert max(leads) <= most + 1  # with the file that is being delivered

@@ -10,6 +10,7 @@ import copy
 import logging
 from abc import abstractmethod
 from bisect import bisect_left
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, lru_cache, partial
 from itertools import accumulate, chain, groupby, islice, repeat, starmap
@@ -18,6 +19,7 @@ from typing import Any, NamedTuple
 import numpy
 
 from .. import _core
+from .._client._limits import Pool
 from .._sets import _renames, _sides, _versions
 from .._sets._sample_list import SampleList
 from .._sets._source import Source
@@ -27,7 +29,7 @@ from ..errors import Invalid
 from . import _keys, _splitting
 from ._access import Access
 from ._layouts import GOOD_BLOCKS, Groups, Layout, budget_for, count_groups, permutation
-from ._orders import Reader, Sequential, digest_of
+from ._orders import BLOCKS_AHEAD, Reader, Sequential, digest_of
 from ._shares import in_proportion
 from ._splitting import ByKey, ByPlace
 
@@ -38,6 +40,7 @@ _OPEN_FILE_BYTES = 1024
 _OBJECTS_PER_BLOCK = 64
 _ROW_OVERHEAD = 48  # of the arrays that shuffle a group
 _BLOCKS_PER_LOAD = 4
+_AHEAD_BYTES = 16 << 20  # of the decoded blocks that an unshuffled read holds; `ahead_bytes` can lower it
 _UNREAD_SHARE = 0.001
 _STRATA = range(64, 1025)
 _STRATA_BYTES = 4 << 30  # reading a small part of a split decodes about one block of each stratum
@@ -611,8 +614,31 @@ class Blocks(Selection):
 
         return chain.from_iterable(parts())
 
+    def _load_ahead(self, chunks: Iterator[Chunk], reader: Reader, pool: Pool) -> Iterator[Iterable[Any]]:
+        """As _load(), with several small blocks at once. Their number grows with each block that is used."""
+        if (sizes := reader.cache.get(key := (Block, id(self)))) is None:
+            sizes = reader.cache[key] = self.memory(0)
+        limit = min(reader.options.get("ahead_bytes", _AHEAD_BYTES), _AHEAD_BYTES)
+        loads: deque[tuple[int, Any]] = deque()
+        width = 1
+        for number, group in groupby(chunks, lambda chunk: chunk.block):
+            size = int(sizes[number])
+            is_small = size <= limit // 4
+            while loads and (not is_small or len(loads) >= width or size + sum(n for n, _ in loads) > limit):
+                yield from loads.popleft()[1].result()
+                width = min(width + 1, BLOCKS_AHEAD)
+            if is_small:
+                loads.append((size, pool.submit(list, self._load(list(group), reader))))
+            else:
+                yield from self._load(group, reader)
+        while loads:
+            yield from loads.popleft()[1].result()
+
     def fetch(self, chunks: Iterator[Chunk], reader: Reader) -> Iterator[Iterable[Any]]:
-        loaded = self._load(chunks, reader)
+        if reader.blocks and reader.seed is None and not reader.names_only:  # A shuffle has several lanes instead.
+            loaded = self._load_ahead(chunks, reader, reader.blocks)
+        else:
+            loaded = self._load(chunks, reader)
         samples = next(loaded, None)
         while samples is not None:
             ahead: list[Any] = []

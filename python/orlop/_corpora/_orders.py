@@ -26,6 +26,7 @@ from ._shares import Progress, Spans, after_round_robin, cut, in_proportion, len
 LANES = 16
 _LANE_BYTES = 8 << 20
 _THREADS = 2
+BLOCKS_AHEAD = 8
 _END = 1 << 62
 
 
@@ -43,6 +44,7 @@ class Reader(NamedTuple):
     by_epoch: bool = False  # the readers of a mix finish an epoch of a corpus together before they begin the next
     names_only: bool = False  # yields the names of objects, and the file and number of rows, instead of reading them
     floats: frozenset[_floats.Field] = frozenset()  # the fields that have floats in some corpus of an enclosing mix
+    blocks: Pool | None = None  # loads several small blocks at once, for a thread of `pool`
 
 
 class Unread(NamedTuple):
@@ -114,11 +116,13 @@ def read(
     names_only: bool = False,
 ) -> Iterator[Any]:
     pool = Pool(_THREADS, thread_name_prefix="orlop-corpus")
+    blocks = Pool(BLOCKS_AHEAD, thread_name_prefix="orlop-blocks")
     try:
         span = range(epoch * order.size, (epoch + 1) * order.size)
-        yield from order.read(span, deals, Reader(number, seed, pool, options, {}, tensor, names_only=names_only))
+        yield from order.read(span, deals, Reader(number, seed, pool, options, {}, tensor, names_only=names_only, blocks=blocks))
     finally:
-        pool.shutdown(wait=False, cancel_futures=True)
+        for each in pool, blocks:
+            each.shutdown(wait=False, cancel_futures=True)
 
 
 def unread(order: Order, seed: int | None, epoch: int, deals: list[Progress]) -> list[Unread]:
