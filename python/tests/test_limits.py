@@ -116,6 +116,7 @@ def test_a_batch_of_several_requests_gets_through(node, bucket):
 WAITING = """
 import orlop, sys
 from orlop._client import _streams
+from orlop._sets import _engines
 bucket, _streams.PART = orlop.Bucket(sys.argv[1], endpoint=sys.argv[2]), 1024
 version, parts = _streams.Version(bucket, "debt"), _streams._Parts(bucket, "new")
 parts.write(bytes(1024))
@@ -136,7 +137,7 @@ finally:
         "bucket.get('debt')",
         "version.read(0, 9000)",
         "parts.write(bytes(9000))",
-        "list(orlop._sets._engines.run(bucket.get, ['debt'] * 9, 2))",
+        "list(_engines.run(bucket.get, ['debt'] * 9, 2))",
     ],
 )
 def test_ctrl_c_ends_the_wait(node, bucket, call):
