@@ -49,7 +49,8 @@ static void cut_user(char *p)
 {
         size_t n = strcspn(p, "/?# ");
         const char *colon = p[0] != '[' ? memchr(p, ':', n) : NULL;
-        bool has_password = colon != NULL && colon + 1 + strspn(colon + 1, "0123456789") < p + n;
+        size_t digits = colon != NULL ? strspn(colon + 1, "0123456789") : 0;
+        bool has_password = colon != NULL && (digits == 0 || colon + 1 + digits < p + n);
         const char *at = memrchr(p, '@', n);
         if (at == NULL &&
             has_password) /* the password has a character that should have been escaped */

@@ -82,7 +82,13 @@ struct err *http_url_split(struct arena *a, struct str url, struct http_endpoint
         target.n = until(target, "#");
         if (!origin.p)
                 return err_static(ERR_NO_MEMORY);
-        TRY(http_endpoint_parse(origin, ret));
+        struct err *e = http_endpoint_parse(origin, ret);
+        /* An unescaped '/', '?' or '#' in a password ends the origin, so the error would show its start. */
+        if (e != NULL && str_find(text, '@') >= (ptrdiff_t)n) {
+                err_free(e);
+                return err_new(ERR_INVALID, "a URL has a bad host or port, or a user or password before its host, which is not supported here");
+        }
+        TRY(e);
         if (str_find(ret->host, '[') >= 0 || str_find(ret->host, ']') >= 0)
                 return err_new(ERR_INVALID, "URL \"" STR_FMT "\": bad host", STR_ARG(origin));
 

@@ -243,7 +243,8 @@ def test_bad_requests(wire, body, code):
 
 @pytest.mark.parametrize("link", ["http://{host}/a.bin?sig=SECRET", "HTTP://{host}/a.bin?SECRET", "{host}/a.bin?a=b c&sig=SECRET", "http://{host}/a.bin#SECRET",
                                   "http://me:SECRET@{host}/a.bin", "me:SECRET@{host}/a.bin", "ftp://me:SECRET@{host}/a.bin",
-                                  "http://" + "SECRET" * 50 + "@{host}/a.bin"], ids=range(8))
+                                  "http://me:SECRET/x@{host}/a.bin", "http://me:/SECRET@{host}/a.bin",
+                                  "http://" + "SECRET" * 50 + "@{host}/a.bin"], ids=range(10))
 @pytest.mark.parametrize("described", [False, True])
 def test_no_report_has_the_credentials_of_a_link(open_node, web, link, described):
     """`orlop fetch` sends the link as the description."""
