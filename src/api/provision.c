@@ -316,8 +316,10 @@ static struct err *create(struct api *api, struct arena *a, const struct provisi
                 struct err *e = (item->kind == PROVISION_BUCKET ? bucket_step : item->kind == PROVISION_ROLE ? role_step : user_step)(api, a, item, at->step);
                 bool exists = at->step == 0 && (err_code(e) == ERR_EXISTS || err_code(e) == ERR_BUCKET_EXISTS);
                 if (exists) {
+                        char cause[512];
+                        log_info("%s %s is not created: %s", provision_kind_names[item->kind], item->name.p,
+                                 err_text(e, cause, sizeof(cause)));
                         err_free(e);
-                        log_info("%s %s exists and is left unchanged", provision_kind_names[item->kind], item->name.p);
                         at->step = STEPS_MAX;
                         return NULL;
                 }

@@ -189,6 +189,21 @@ def test_the_users_of_an_earlier_release_keep_their_names(orlop):
         assert "object ACLs" in run(BINARY, "user", "add", "early", status=1), "a release holds once"
 
 
+def test_provisioning_says_that_a_name_is_reserved(orlop, tmp_path):
+    statement = {"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam:::user/app"}, "Action": "s3:GetObject", "Resource": "arn:aws:s3:::private/*"}
+    (tmp_path / "users").touch(0o600)
+    (tmp_path / "users").write_text(json.dumps({"users": [{"name": "app"}]}))
+    with Node(env=KEY, closes=True) as node:
+        for words in (["user", "add", "app"], ["mb", "private"],
+                      ["bucket", "settings", "set", "private", "policy", json.dumps({"Statement": [statement]})], ["user", "rm", "app"]):
+            orlop(node, *words, **KEY)
+        node.stop()
+        node.args = [*node.args, "--provision", tmp_path / "users"]
+        node.start()
+        assert "app" not in orlop(node, "user", "ls", **KEY)
+        assert "orlop user release 'app'" in node.log()
+
+
 def test_the_key_of_the_environment_ends_with_its_user(orlop):
     with Node(env=KEY, closes=True) as node:
         orlop(node, "config", "set", "auth.client_auth_required=true", status=1, **KEY)  # the key would no longer be an administrator
