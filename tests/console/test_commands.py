@@ -232,6 +232,16 @@ def test_the_commands_for_keys_do_the_same(tab, root, tmp_path):
         assert keys(ours) != before and len(keys(ours)) == count and state(ours) == state(theirs), command
 
 
+def test_the_command_for_a_role_keeps_an_unchanged_policy(tab, root, tmp_path):
+    root.orlop("role", "add", "folder", "--prefix", "train/a=ro")
+    tab.open("roles").click("Edit folder")
+    tab.fill({"Description": "one folder"})
+    shell(root, tab.command(), tmp_path)
+    tab.click("Cancel")
+    role = json.loads(request(root, "GET", "/v1/authn/roles/folder"))
+    assert role["desc"] == "one folder" and "train/a/*" in json.dumps(role["policy"])
+
+
 def test_the_commands_for_jobs_do_the_same(tab, root, tmp_path):
     def jobs(kind):
         rows = map(str.split, root.orlop("job", "ls").stdout.splitlines())

@@ -144,3 +144,32 @@ def test_an_expired_link_explains_itself(tabs, root, preview):
     assert "<Code>AccessDenied</Code>" in page.request.get(link).text(), "programs get XML"
     assert page.goto(link).status == 403
     expect(page.locator("body")).to_have_text("This link has expired or does not work. Ask its sender for a new one. AccessDenied: Request has expired")
+
+
+def test_the_list_of_keys_shows_their_state(tab, root):
+    user = root.add_user("--all=ro").name
+    old = root.orlop("s3", "key", "add", user, "--prefix", "train/a=ro", "--format", "token").stdout.split(":")[0]
+    root.orlop("s3", "key", "rotate", old, "--grace", "1h")
+    root.orlop("user", "disable", user)
+    tab.open("keys")
+    expect(tab.row(user).filter(has_text="User disabled")).to_have_count(2)
+    expect(tab.row(user).get_by_role("button", name="Rotate")).to_have_count(1)
+    expect(tab.row(old)).to_contain_text("Rotated")
+    expect(tab.row(old).get_by_role("button", name="Rotate")).to_have_count(0)
+    tab.click(f"Policy of {old}")
+    assert "train/a/*" in tab.dialog.get_by_label("Policy", exact=True).input_value()
+    tab.click("Done")
+    usual = tab.page.viewport_size
+    tab.page.set_viewport_size({"width": 1280, "height": 800})
+    try:
+        expect(tab.row(old).get_by_role("link", name="Permissions")).to_be_visible()
+    finally:
+        tab.page.set_viewport_size(usual)
+
+
+def test_turning_the_page_says_that_the_selection_is_cleared(tab, root):
+    root.orlop("mb", "pages")
+    store(root, "pages", ((f"{i:03}", b"x") for i in range(101)))
+    tab.open("browse", bucket="pages").click("Select 000", role="checkbox")
+    tab.click("Next")
+    expect(tab.page.locator(".toast")).to_contain_text("selection was cleared")

@@ -527,6 +527,8 @@ static void describe(const struct listing *l, struct str access, const json_t *d
         write_about(j, doc);
         if (unrestricted)
                 jw_bool(j, "unrestricted", true);
+        if (json_object_get(doc, "rotated") != NULL)
+                jw_bool(j, "rotated", true);
         if (l->times != NULL && last_use_of(l->times, access) != 0)
                 jw_int(j, "last_used", last_use_of(l->times, access));
         if (l->times != NULL && json_object_get(doc, "external") != NULL)

@@ -11,7 +11,7 @@ import { kindOf, objectSource } from '../lib/source.js';
 import { useLoad } from '../lib/state.js';
 import { droppedFiles, upload, uploading } from '../lib/upload.js';
 import { Badge, Button, BY_NAME, Card, Name, Notice, Page, Pager, Search, sorted, Table } from '../parts/basics.js';
-import { open, toastError } from '../parts/dialog.js';
+import { open, toast, toastError } from '../parts/dialog.js';
 import { DownloadZip, NewFolder } from '../parts/folders.js';
 import { Icon } from '../parts/icon.js';
 import { crumbsOf, Delete, folderOf, Share } from '../parts/objects.js';
@@ -156,6 +156,7 @@ function Listing(props) {
         : html`<${Empty} icon="upload" title="Nothing here yet">Drop files or folders here to upload them.<//>`;
     }
     function turnAndScroll(number) {
+      if (selected.length) toast('The selection was cleared, because it covers only one page', 'info');
       turn(number);
       scrollTo(0, 0);
     }

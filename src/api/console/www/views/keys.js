@@ -30,8 +30,10 @@ async function create({ user, hours, policy, unlimited }) {
   return JSON.parse((await call('POST', 'orlop', { query: unlimited ? { unrestricted: true } : {}, body })).responseText);
 }
 
+const loadUsers = async () => (isAdmin() ? get('authn/users') : {});
+
 function AddKey({ first }) {
-  const users = Object.keys(useLoad(async () => (isAdmin() ? get('authn/users') : {}), [], { once: true }).data ?? {});
+  const users = Object.keys(useLoad(loadUsers, [], { once: true }).data ?? {});
   function run(values) {
     const unknown = users.length && !users.includes(values.user) && ![session.value.me.user, session.value.me.login].includes(values.user);
     if (unknown && !values.unlimited) {
@@ -87,13 +89,21 @@ function expiry({ expires }) {
   return fromNanoseconds(expires) < Date.now() ? html`<${Badge} tone="warn">Expired<//>` : time(fromNanoseconds(expires));
 }
 
+const KeyPolicy = ({ access_key: access, policy }) => html`
+  <${Dialog} title="Policy of ${access}">
+    <${Field} label="Policy" name="policy" rows="12" readonly value=${JSON.stringify(policy, null, 2)} />
+    <${DoneButton} />
+  <//>`;
+
 const COLUMNS = [
   { title: 'Access key', cell: key => html`<span class="entry mono"><${Icon} name="key" /><${Name} text=${key.access_key} /></span>` },
   {
     title: 'User',
     cell: key => html`
       <div class="badges">
-        <${Name} text=${key.login ?? key.user} />${key.policy && html`<${Badge}>Policy<//>`}
+        <${Name} text=${key.login ?? key.user} />
+        ${key.policy && html`<${Button} kind="quiet" label="Policy of ${key.access_key}" onClick=${() => open(KeyPolicy, key)}>Policy<//>`}
+        ${key.rotated && html`<${Badge}>Rotated<//>`}${key.userDisabled && html`<${Badge} tone="warn">User disabled<//>`}
         ${key.unrestricted && html`<${Badge} tone="warn">No user<//>`}${key.disabled && html`<${Badge} tone="warn">Disabled<//>`}
       </div>`,
   },
@@ -104,15 +114,20 @@ const COLUMNS = [
     title: 'Actions',
     class: 'bare actions',
     cell: key => html`
-      ${isAdmin() && html`<a class="button quiet extra" href=${href('can', { user: key.policy ? key.access_key : key.user })}>Permissions</a>`}
-      <${Button} kind="quiet" label="Rotate ${key.access_key}" onClick=${() => open(RotateKey, key)}>Rotate<//>
+      ${isAdmin() && html`<a class="button quiet optional" href=${href('can', { user: key.policy ? key.access_key : key.user })}>Permissions</a>`}
+      ${!key.rotated && html`<${Button} kind="quiet" label="Rotate ${key.access_key}" onClick=${() => open(RotateKey, key)}>Rotate<//>`}
       <${Button} kind="quiet" label="${verb(key)} ${key.access_key}" onClick=${() => open(SwitchKey, key)}>${verb(key)}<//>
       <${Button} kind="quiet" icon="trash" label="Delete ${key.access_key}" onClick=${() => open(DeleteKey, key)} />`,
   },
 ];
 
+async function loadKeys() {
+  const [{ keys }, users] = await Promise.all([get('orlop/s3-keys', { details: true }), loadUsers()]);
+  return keys.map(key => ({ ...key, userDisabled: users[key.user]?.disabled }));
+}
+
 export function Keys() {
-  const keys = useLoad(async () => (await get('orlop/s3-keys', { details: true })).keys, []);
+  const keys = useLoad(loadKeys, []);
   const add = keys.data && html`<${Button} kind="primary" icon="plus" onClick=${() => open(AddKey, { first: !keys.data.length })}>Create a key<//>`;
   const show = rows => (rows.length
     ? html`<${Table} label="Access keys" columns=${COLUMNS} rows=${rows} rowKey=${key => key.access_key} />`

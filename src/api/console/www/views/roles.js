@@ -27,6 +27,7 @@ function EditRole({ data: role, check, uuid, buckets }) {
   const present = role?.buckets?.filter(isHere) ?? [];
   const known = new Map([...buckets, ...present.map(rule => rule.bck)].map(({ name, provider }) => [uriOf({ name, provider }), { name, provider }]));
   const general = role?.clusters?.find(rule => rule.id === uuid)?.perm ?? '0';
+  const storedPolicy = role?.policy && JSON.stringify(role.policy, null, 2);
   const [rows, setRows] = useState([...present, {}]);
 
   // The request replaces the role. The parts that were not edited are sent as they are stored.
@@ -52,10 +53,11 @@ function EditRole({ data: role, check, uuid, buckets }) {
 
   function commandOf(values) {
     const all = describeAccess(values.all ?? 0).word;
+    const policy = values.policy?.trim() ? values.policy !== storedPolicy && ['--policy', 'policy.json'] : role?.policy && '--no-policy';
     return command(role ? 'orlop role set' : 'orlop role add', role?.name ?? (values.name || 'NAME'),
       rulesOf(values).map(({ uri, perm }) => ['--bucket', `${uri.replace('ais://', '')}=${describeAccess(perm).word}`]),
       all && ['--all', all], groupsOf(values.groups).map(group => ['--group', group]),
-      role?.etl && '--etl', values.desc && ['--desc', values.desc], values.policy?.trim() ? ['--policy', 'policy.json'] : role?.policy && '--no-policy');
+      role?.etl && '--etl', values.desc && ['--desc', values.desc], policy);
   }
 
   const levels = [['0', 'No access'], ...accessOptions()];
@@ -76,7 +78,7 @@ function EditRole({ data: role, check, uuid, buckets }) {
         <${Field} label="All other buckets" name="all" options=${level ? levels : [[general, describeAccess(general).label], ...levels]} value=${level?.[0]} />
         <${Field} label="OpenID Connect groups" name="groups" rows="2" hint="One group per line." value=${role?.groups?.join('\n')} />
       </div>
-      <${Field} label="Policy (optional)" name="policy" rows=${role?.policy ? 8 : 2} value=${role?.policy && JSON.stringify(role.policy, null, 2)} />
+      <${Field} label="Policy (optional)" name="policy" rows=${role?.policy ? 8 : 2} value=${storedPolicy} />
     <//>`;
 }
 
