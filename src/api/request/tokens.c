@@ -838,7 +838,11 @@ struct err *api__tokens_judge_config(struct api_req *r, bool asked, bool admin, 
                 admin = is_admin(r, &rules);
                 json_decref(rules.audience);
         }
-        return admin ? NULL : err_new(ERR_UNAUTHORIZED, "the request that enables client authentication must carry an administrator's token that stays valid afterwards, such as one from `orlop login`; the key of the environment does not");
+        if (admin)
+                return NULL;
+        return err_new(ERR_UNAUTHORIZED,
+                       "the request that enables client authentication must carry an administrator's token "
+                       "that stays valid afterwards, such as one from `orlop login`; the key of the environment does not");
 }
 
 /* ---- /v1/tokens ---- */
