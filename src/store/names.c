@@ -131,7 +131,7 @@ static struct err *check_rows(const struct name_row *rows, size_t n, const struc
 static struct err *merge_duplicates(struct mp_set *set, struct mountpath *home, const struct obj_key *key)
 {
         for (unsigned i = 0; set->mixed && mirror__number(set, key->bid).most <= 1 && i < set->nall; i++) {
-                struct err *e = set->mp[i] != home ? store__move(set->mp[i], home, key, NULL) : NULL;
+                struct err *e = set->mp[i] != home ? store__move(set->mp[i], home, key) : NULL;
                 if (e && e->code != ERR_NOT_FOUND)
                         return e;
                 err_free(e);

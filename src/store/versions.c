@@ -63,7 +63,7 @@ struct err *store__each_older(struct mp_set *set, struct mountpath *mp, const st
 
 static struct err *bring(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
-        struct err *e = store__move(mp, store__set_choose(set, obj_key_digest(key)), key, NULL);
+        struct err *e = store__move(mp, store__set_choose(set, obj_key_digest(key)), key);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e); /* somebody else moved it */

@@ -12,8 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.orlop import Cluster, until
+from lib import idle
+from lib.orlop import PATIENCE, Cluster, Node, until
 from lib.slow_syncs import SlowSyncs
+from test_costs import costs_of, counters  # noqa: F401 (a fixture)
 
 COUNT, KIB = 1200, 1 << 10
 PROMOTE_ROOT = pathlib.Path("/var/lib/ais/promote")
@@ -67,7 +69,7 @@ def run(c: Cluster, method: str, path: str, action: str, value: object, name: st
     return wait(c, {"id": job})
 
 
-def fill(c: Cluster, bucket: str, redundancy: str, objects: dict[str, bytes]) -> None:
+def fill(c: Cluster | Node, bucket: str, redundancy: str, objects: dict[str, bytes]) -> None:
     def put(names: list[str]) -> None:
         with c.wire() as w:
             for name in names:
@@ -122,3 +124,33 @@ def test_a_batch_reports_a_missing_member(nodes: Cluster) -> None:
         assert w.head("gaps", "x.tar")[0] == 404
     assert "gaps/c does not exist" in run(nodes, "PUT", "/v1/buckets/gaps", "archive", {**value, "coer": True})
     assert [data for _, data, _ in members(nodes, "gaps", "x.tar")] == [name.encode() for name in "abdefg"]
+
+
+@pytest.fixture
+def node(counters: pathlib.Path) -> Iterator[Node]:
+    with Node(3) as started:
+        yield started
+
+
+def syncs_of(node: Node, counters: pathlib.Path, path: str, action: str, value: object) -> int:
+    def work() -> None:
+        w.expect(w.request("POST", path, json.dumps({"action": action, "value": value}), {"Ais-Node-Id": target}))
+        idle.wait(w)
+
+    with node.wire(PATIENCE) as w:
+        (target,) = json.loads(w.request("GET", "/v1/daemon?what=smap")[2])["tmap"]
+        syncs = costs_of(work, counters, [node])[0].syncs
+        assert all(w.get("b", name)[2] == data for name, data in OBJECTS.items())
+    print(f"{action}: {syncs} syncs")
+    return syncs
+
+
+@pytest.mark.parametrize("copies", [1, 2])
+def test_a_resilver_and_a_mirror_sync_once_for_a_page(node: Node, counters: pathlib.Path, copies: int) -> None:
+    fill(node, "b", "1", OBJECTS)
+    if copies > 1:
+        assert syncs_of(node, counters, "/v1/buckets/b", "make-n-copies", copies) < COUNT / 6
+    for action in "disable-mp", "enable-mp":
+        assert syncs_of(node, counters, "/v1/reverse/daemon/mountpaths", action, str(node.dirs[2])) < COUNT / 6
+    if copies > 1:
+        assert syncs_of(node, counters, "/v1/buckets/b", "make-n-copies", 1) < COUNT / 6

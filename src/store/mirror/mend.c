@@ -4,7 +4,7 @@
  * elsewhere. While the set is mixed the newest record is looked for everywhere, and a copy whose original is lost takes
  * its place; else the record at home is the truth, and a copy without one is what a delete left behind.
  *
- * Nothing is removed before a content that stays has been read and found whole. */
+ * Nothing is removed before a content that stays has been read and found whole, and the copies that stay are synced. */
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
 #include "store/disks/reads.h"
@@ -33,10 +33,10 @@ static struct err *look(struct mountpath *mp, const struct obj_key *key, struct 
         return NULL;
 }
 
-/* Has `to` hold a record like this one, its contents from any other mountpath that has them. again: in place of the same
+/* Has `to` hold a record like this one, its contents from any other mountpath that has them. how.again: in place of the same
  * that is bad there. NOT_FOUND: no other has it. */
 static struct err *take_from_others(struct mp_set *set, struct mountpath *to, const struct obj_key *key,
-                                    const struct record *like, bool again)
+                                    const struct record *like, struct placing how)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct err *first = NULL;
@@ -50,7 +50,7 @@ static struct err *take_from_others(struct mp_set *set, struct mountpath *to, co
                 if (!e && (held != RECORD || record_cmp(&r, like) != 0))
                         continue;
                 if (!e)
-                        e = mirror__copy(set->mp[i], to, key, &r, copy, (struct placing){ .again = again });
+                        e = mirror__copy(set->mp[i], to, key, &r, copy, how);
                 if (!e) {
                         err_free(first);
                         return NULL;
@@ -83,7 +83,7 @@ static struct err *newest(struct mp_set *set, struct mountpath *home, const stru
 }
 
 /* The record at home becomes the newest that there is, and no copy. */
-static struct err *bring_home(struct mp_set *set, struct mountpath *home, const struct obj_key *key)
+static struct err *bring_home(struct mp_set *set, struct mountpath *home, const struct obj_key *key, bool lazy)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct record r;
@@ -93,12 +93,12 @@ static struct err *bring_home(struct mp_set *set, struct mountpath *home, const 
         if (!at)
                 return NULL;
         if (at != home)
-                return take_from_others(set, home, key, &r, false);
+                return take_from_others(set, home, key, &r, (struct placing){ .lazy = lazy });
         if (!r.copy)
                 return NULL;
         TRY(look(home, key, &b, &r, &held));
         r.copy = false;
-        return held == RECORD ? store__place(home, key, &r, STR_NONE, (struct placing){ .again = true }) : NULL;
+        return held == RECORD ? store__place(home, key, &r, STR_NONE, (struct placing){ .again = true, .lazy = lazy }) : NULL;
 }
 
 /* Reads all of what a mountpath holds of a key. CORRUPT, IO. */
@@ -129,7 +129,7 @@ static struct err *mend(struct mp_set *set, struct mountpath *mp, const struct o
                         return bad;
         } else /* a change has its copies before it counts, so the newest of them is the record, or newer */
                 TRY(newest(set, mp, key, &r, &at));
-        struct err *e = at ? take_from_others(set, mp, key, &r, true) : err_static(ERR_NOT_FOUND);
+        struct err *e = at ? take_from_others(set, mp, key, &r, (struct placing){ .again = true }) : err_static(ERR_NOT_FOUND);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 return bad ? bad : err_new(ERR_CORRUPT, "no other copy of " STR_FMT, STR_ARG(key->name));
@@ -141,30 +141,57 @@ static struct err *mend(struct mp_set *set, struct mountpath *mp, const struct o
         return e;
 }
 
-/* Removes what lies on mountpaths that are none of the key's any more. */
-static struct err *forget_rest(struct mp_set *set, const struct obj_key *key, unsigned wanted)
+/* Finds the next mountpath, from *i on, that has the key but is none of its places. *i is set->nall if there is none. */
+static struct err *find_rest(struct mp_set *set, const struct obj_key *key, unsigned *i, struct stamp *ret_stamp)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct mountpath *at[MIRROR_MAX];
-        unsigned n = mirror__places(set, obj_key_digest(key), wanted, at);
-        bool verified = false;
-        for (unsigned i = 0; i < set->nall; i++) {
+        unsigned n = mirror__places(set, obj_key_digest(key), mirror__number(set, key->bid).want, at);
+        for (; *i < set->nall; ++*i) {
                 bool stays = false;
                 struct record r;
                 enum held held;
                 for (unsigned j = 0; j < n; j++)
-                        stays |= at[j] == set->mp[i];
+                        stays |= at[j] == set->mp[*i];
                 if (stays)
                         continue;
-                TRY(look(set->mp[i], key, &b, &r, &held));
+                TRY(look(set->mp[*i], key, &b, &r, &held));
                 if (held != RECORD) /* one that can not be read harms nobody */
                         continue;
-                if (!verified)
-                        TRY(mend(set, at[0], key));
-                verified = true;
-                TRY(mirror__forget(set->mp[i], key, r.stamp, false));
+                *ret_stamp = r.stamp;
+                break;
         }
         return NULL;
+}
+
+/* A resilver may have put copies there lazily. */
+static struct err *sync_places(struct mp_set *set, const struct obj_key *key)
+{
+        struct mountpath *at[MIRROR_MAX];
+        unsigned n = mirror__places(set, obj_key_digest(key), mirror__number(set, key->bid).want, at);
+        for (unsigned i = 0; i < n; i++)
+                TRY(store__commit_rows(at[i], NULL, 0, false));
+        return NULL;
+}
+
+/* Removes what lies on mountpaths that are none of the key's any more. With `unsynced`, the caller syncs before and after. */
+static struct err *forget_rest(struct mp_set *set, const struct obj_key *key, bool *unsynced)
+{
+        bool verified = false;
+        for (unsigned i = 0;; i++) {
+                struct stamp stamp = { .hlc = 0 };
+                TRY(find_rest(set, key, &i, &stamp));
+                if (i == set->nall)
+                        return NULL;
+                if (!verified)
+                        TRY(mend(set, store__set_choose(set, obj_key_digest(key)), key));
+                if (!verified && !unsynced)
+                        TRY(sync_places(set, key));
+                verified = true;
+                if (unsynced)
+                        unsynced[set->mp[i]->index] = true;
+                TRY(mirror__forget(set->mp[i], key, stamp, unsynced != NULL));
+        }
 }
 
 /* An older version that the newest record of its name has become: a change that was cut off did not reach the mountpaths
@@ -203,30 +230,65 @@ static struct err *gather_chunks(struct mountpath *home, const struct obj_key *k
         return mirror__copy(home, home, key, &r, false, (struct placing){ .again = true, .space = &space });
 }
 
-struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key)
+/* All of mirror__arrange_locked() but the removal of copies elsewhere. *ret_raised: the key is gone. */
+static struct err *fill_places(struct mp_set *set, const struct obj_key *key, bool lazy, bool *ret_raised)
 {
         struct mirror_number number = mirror__number(set, key->bid);
         struct mountpath *home = store__set_choose(set, obj_key_digest(key));
-        bool raised = false;
+        const struct placing how = { .lazy = lazy };
+        *ret_raised = false;
         if (set->mixed && object_is_older(key->name))
-                TRY(forget_raised(set, key, &raised));
-        if (raised)
+                TRY(forget_raised(set, key, ret_raised));
+        if (*ret_raised)
                 return NULL;
         TRY(store__rescue(set, key, true));
         if (set->mixed)
-                TRY(bring_home(set, home, key));
-        struct err *e = mirror__follow(set, key, number, false);
+                TRY(bring_home(set, home, key, lazy));
+        struct err *e = mirror__follow(set, key, number, how);
         if (mirror__is_bad(e)) { /* perhaps at home, and a copy is whole */
                 struct err *e2 = mend(set, home, key);
                 if (e2)
                         return err_first(e, e2);
                 err_free(e);
-                e = mirror__follow(set, key, number, false);
+                e = mirror__follow(set, key, number, how);
         }
         TRY(e);
-        if (number.want > 1)
-                TRY(gather_chunks(home, key));
-        return forget_rest(set, key, number.want);
+        return number.want > 1 ? gather_chunks(home, key) : NULL;
+}
+
+struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key)
+{
+        bool raised;
+        TRY(fill_places(set, key, false, &raised));
+        return raised ? NULL : forget_rest(set, key, NULL);
+}
+
+struct err *mirror__arrange_lazily(struct mp_set *set, const struct obj_key *key, bool *ret_has_rest)
+{
+        struct store *s = set->mp[0]->store;
+        uint64_t digest = obj_key_digest(key);
+        struct stamp unused;
+        unsigned i = 0;
+        bool raised;
+        mirror__lock(s, digest);
+        struct err *e = fill_places(set, key, true, &raised);
+        if (!e && !raised)
+                e = find_rest(set, key, &i, &unused);
+        mirror__unlock(s, digest);
+        *ret_has_rest = !raised && i < set->nall;
+        return e;
+}
+
+struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX])
+{
+        struct store *s = set->mp[0]->store;
+        uint64_t digest = obj_key_digest(key);
+        mirror__lock(s, digest);
+        struct err *e = store__rescue(set, key, true); /* a write may have come since the first half */
+        if (!e)
+                e = forget_rest(set, key, unsynced);
+        mirror__unlock(s, digest);
+        return e;
 }
 
 static struct err *arrange_fn(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)

@@ -69,7 +69,7 @@ struct leader {
         struct stamp before; /* a copy with this stamp has the content already */
         struct obj_key older; /* the older version that changed places with the current one; name null: none */
         bool spare_rest;     /* copies too many of a live record are left to who reads before he removes */
-        bool fast;
+        bool fast, lazy;     /* as in struct placing */
         struct reservation *space; /* for the files of the copies; may be null */
 };
 
@@ -130,10 +130,10 @@ static struct err *follow_one(const struct leader *l, struct mountpath *mp, bool
                 if (old.copy)
                         return NULL;
                 old.copy = true; /* it was the object's own, before the set changed */
-                return store__place(mp, l->key, &old, STR_NONE, (struct placing){ .again = true, .fast = l->fast });
+                return store__place(mp, l->key, &old, STR_NONE, (struct placing){ .again = true, .fast = l->fast, .lazy = l->lazy });
         }
         r.copy = true;
-        struct placing how = { .again = equal, .fast = l->fast, .space = l->space };
+        struct placing how = { .again = equal, .fast = l->fast, .lazy = l->lazy, .space = l->space };
         if (record_alive(&r) && present && l->same_content && stamp_cmp(old.stamp, l->before) == 0) {
                 record_take_content(&r, &old); /* it may be cut otherwise */
                 return store__place(mp, l->key, &r, STR_NONE, how);
@@ -181,23 +181,17 @@ static struct err *follow_all(const struct leader *l, struct mp_set *set, struct
         return NULL;
 }
 
-static struct err *follow_key(struct mp_set *set, const struct obj_key *key, struct mirror_number number, bool fast,
-                              struct reservation *space)
+struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, struct placing how)
 {
         struct leader l = {
-                .key = key, .home = store__set_choose(set, obj_key_digest(key)), .fast = fast, .spare_rest = true,
-                .space = space
+                .key = key, .home = store__set_choose(set, obj_key_digest(key)), .fast = how.fast, .lazy = how.lazy,
+                .spare_rest = true, .space = how.space
         };
         struct err *e = read_leader(&l);
         if (!e)
                 e = follow_all(&l, set, number, NULL, 0);
         buf_fini(&l.b);
         return e;
-}
-
-struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, bool fast)
-{
-        return follow_key(set, key, number, fast, NULL);
 }
 
 /* ---- changes ---- */
@@ -248,16 +242,17 @@ static struct err *commit_home(struct leader *l, struct commit_op *op)
 /* Older versions that the change touched besides the one that it names. */
 static struct err *follow_older(struct mp_set *set, const struct commit_op *op, struct mirror_number number)
 {
+        const struct placing how = { .fast = op->fast };
         char name[OBJECT_KEY_MAX];
         for (unsigned i = 0; i < op->nolder; i++) {
                 const struct obj_key key = { op->key.bid, object_version_key(op->key.name, op->older[i], name) };
-                TRY(mirror__follow(set, &key, number, op->fast));
+                TRY(mirror__follow(set, &key, number, how));
         }
         for (size_t i = 1; i < op->nname_rows; i++)
-                TRY(follow_key(set, &(struct obj_key){ op->key.bid, op->name_rows[i].key }, number, op->fast,
-                               space_of(&op->name_rows[i])));
+                TRY(mirror__follow(set, &(struct obj_key){ op->key.bid, op->name_rows[i].key }, number,
+                                   (struct placing){ .fast = op->fast, .space = space_of(&op->name_rows[i]) }));
         if (op->revised && object_is_older(op->key.name))
-                TRY(mirror__follow(set, &(struct obj_key){ op->key.bid, object_name_of(op->key.name) }, number, op->fast));
+                TRY(mirror__follow(set, &(struct obj_key){ op->key.bid, object_name_of(op->key.name) }, number, how));
         return NULL;
 }
 

@@ -60,8 +60,9 @@ MUST_CHECK struct err *mirror__commit(struct mp_set *set, struct mountpath *home
 /* As mirror__commit for a PUT of a small content, with op->done, never waiting (async.c). False: nothing was taken.
  * Loops may call it. */
 bool mirror__commit_async(struct mp_set *set, struct mountpath *home, struct commit_op *op) MUST_CHECK;
+struct placing;
 /* Has the copies follow the record at home; the key's lock is held. */
-MUST_CHECK struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number n, bool fast);
+MUST_CHECK struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number n, struct placing how);
 /* The row of an intent that the copies of a key follow; the key's bytes in b. */
 MUST_CHECK struct err *mirror__intent(const struct obj_key *key, struct buf *b, struct commit_row *ret);
 /* Removes an intent without waiting; one that stays is harmless. Commit threads too. */
@@ -74,6 +75,12 @@ MUST_CHECK struct err *mirror__forget(struct mountpath *mp, const struct obj_key
 
 /* Puts a key in order: see there. CORRUPT: no whole content is left. */
 MUST_CHECK struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key);
+/* The first half of mirror__arrange(): adds the missing copies without syncing their records, and removes nothing.
+ * *ret_has_rest: other mountpaths have the key too. */
+MUST_CHECK struct err *mirror__arrange_lazily(struct mp_set *set, const struct obj_key *key, bool *ret_has_rest);
+/* The second half, in the same stay in the set, after the key's places were synced: removes the other copies, and
+ * marks their mountpaths in `unsynced`, by index. */
+MUST_CHECK struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX]);
 /* As mirror__arrange for all versions of the name that the key has. */
 MUST_CHECK struct err *mirror__arrange_name(struct mp_set *set, const struct obj_key *key);
 /* As mirror__arrange; the key's lock is held. */
@@ -91,7 +98,6 @@ void mirror__recover(struct store *s, struct mountpath *mp);
 
 /* ---- copy.c ---- */
 
-struct placing;
 /* Has `to` hold what `from` holds as `source`: contents that prove bad there are read from other copies. copy: as record.copy. */
 MUST_CHECK struct err *mirror__copy(struct mountpath *from, struct mountpath *to, const struct obj_key *key,
                                     const struct record *source, bool copy, struct placing how);

@@ -118,7 +118,7 @@ struct err *store__place(struct mountpath *to, const struct obj_key *key, const 
                          struct placing how)
 {
         struct commit_op op = {
-                .kind = COMMIT_PLACE, .fast = how.fast, .key = *key, .record = r, .small = small, .again = how.again
+                .kind = COMMIT_PLACE, .fast = how.fast || how.lazy, .key = *key, .record = r, .small = small, .again = how.again
         };
         if (how.older)
                 op.to = *how.older;
@@ -164,38 +164,93 @@ static struct err *complete_twin(struct mountpath *mp, const struct obj_key *key
         return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_BUSY, "the object changed meanwhile") : e;
 }
 
-struct err *store__move(struct mountpath *from, struct mountpath *to, const struct obj_key *key, uint64_t *ret_bytes)
+static void move_fini(struct move *m)
 {
-        AUTO_BUF struct buf b = BUF_INIT, chunks = BUF_INIT, small = BUF_INIT;
-        AUTO_BUF struct buf again = BUF_INIT;
-        struct record r, still;
-        TRY(store__record_here(from, key, &b, &r));
-        struct stamp stamp = r.stamp;
-        r.copy = false;
-        TRY(get_small(from, key, &r, &small));
-        bool spread = record_is_spread(&r);
-        if (spread || record_is_shared(from, key, &r))
-                TRY(link_files(from, to, key, &r, spread || chunk_links_anywhere(from->store, key, r.size), &chunks));
-        else
-                TRY(copy_files(from, to, key, &r, false, &chunks));
-        LOCK_SCOPE(&from->store->move_lock);
-        struct err *e = store__record_here(from, key, &again, &still);
-        if (e) { /* another thread has moved it, and it may have been dropped since */
-                settle(to, &r, NULL, true);
-                return e;
-        }
-        TRY(has_incomplete_twin(to, key, &r) ? complete_twin(to, key, &r)
-                                             : store__place(to, key, &r, buf_str(&small), (struct placing){ .again = false }));
-        if (r.where == RECORD_CHUNKS) /* the description lists the old files */
-                store__refresh_description(to, key);
-        struct obj_cond cond = { .kind = COND_STAMP, .stamp = stamp };
-        struct commit_op op = { .kind = COMMIT_FORGET, .key = *key, .cond = &cond };
-        e = store__commit(from, &op);
-        if (err_code(e) == ERR_NOT_FOUND) /* changed or forgotten meanwhile by a newer write */
-                e = NULL;
-        if (!e && ret_bytes)
-                *ret_bytes = r.size;
+        buf_fini(&m->text);
+        buf_fini(&m->chunks);
+        buf_fini(&m->small);
+}
+
+static struct err *prepare(struct move *m)
+{
+        struct record *r = &m->record;
+        TRY(store__record_here(m->from, &m->key, &m->text, r));
+        r->copy = false;
+        TRY(get_small(m->from, &m->key, r, &m->small));
+        bool spread = record_is_spread(r);
+        if (spread || record_is_shared(m->from, &m->key, r))
+                return link_files(m->from, m->to, &m->key, r, spread || chunk_links_anywhere(m->from->store, &m->key, r->size), &m->chunks);
+        return copy_files(m->from, m->to, &m->key, r, false, &m->chunks);
+}
+
+struct err *store__move_prepare(struct move *m)
+{
+        struct err *e = prepare(m);
+        if (e)
+                move_fini(m);
         return e;
+}
+
+/* The change that places the record; it has no disk if there is nothing to commit. */
+static struct commit_op place_op(struct move *m)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        struct mountpath *disk = NULL;
+        struct record still;
+        m->err = store__record_here(m->from, &m->key, &text, &still);
+        if (m->err) /* another thread has moved it, and it may have been dropped since */
+                settle(m->to, &m->record, NULL, true);
+        else if (has_incomplete_twin(m->to, &m->key, &m->record))
+                m->err = complete_twin(m->to, &m->key, &m->record);
+        else
+                disk = m->to;
+        return (struct commit_op){ .kind = COMMIT_PLACE, .disk = disk, .key = m->key, .record = &m->record, .small = buf_str(&m->small) };
+}
+
+static struct commit_op forget_op(struct move *m, const struct commit_op *placed)
+{
+        if (placed->disk) {
+                m->err = placed->err;
+                settle(m->to, &m->record, m->err, placed->result.noop);
+        }
+        if (!m->err && m->record.where == RECORD_CHUNKS) /* the description lists the old files */
+                store__refresh_description(m->to, &m->key);
+        m->same = (struct obj_cond){ .kind = COND_STAMP, .stamp = m->record.stamp };
+        return (struct commit_op){ .kind = COMMIT_FORGET, .disk = m->err ? NULL : m->from, .key = m->key, .cond = &m->same };
+}
+
+static void commit_together(struct commit_op *ops, unsigned n)
+{
+        struct commit_page page;
+        store__page_queue(&page, NULL, ops, n);
+        (void)store__page_wait(&page, 0);
+}
+
+void store__move_all(struct move *moves, struct commit_op *ops, unsigned n)
+{
+        LOCK_SCOPE(&moves->from->store->move_lock);
+        for (unsigned i = 0; i < n; i++)
+                ops[i] = place_op(&moves[i]);
+        commit_together(ops, n);
+        for (unsigned i = 0; i < n; i++)
+                ops[i] = forget_op(&moves[i], &ops[i]);
+        commit_together(ops, n);
+        for (unsigned i = 0; i < n; i++) {
+                if (err_code(ops[i].err) == ERR_NOT_FOUND) /* changed or forgotten meanwhile by a newer write */
+                        err_free(ops[i].err);
+                else if (ops[i].disk)
+                        moves[i].err = ops[i].err;
+                move_fini(&moves[i]);
+        }
+}
+
+struct err *store__move(struct mountpath *from, struct mountpath *to, const struct obj_key *key)
+{
+        struct move m = { .from = from, .to = to, .key = *key };
+        struct commit_op op;
+        TRY(store__move_prepare(&m));
+        store__move_all(&m, &op, 1);
+        return m.err;
 }
 
 /* Copying the data from `mp` has failed with e, which this takes. Returns null if that copy was damaged or missing, and
@@ -265,7 +320,7 @@ struct err *store__bring(struct mp_set *set, const struct obj_key *key)
         TRY(store__record_get(set, key, true, &b, &r, &at));
         if (at == chosen)
                 return NULL;
-        struct err *e = store__move(at, chosen, key, NULL);
+        struct err *e = store__move(at, chosen, key);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         return NULL; /* somebody else moved it */

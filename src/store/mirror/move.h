@@ -4,15 +4,29 @@
 
 #include "store/engine.h"
 
-
+struct commit_op;
 /* Copies what `from` holds of this key to `to` (contents, then record with its stamp, durable) and then forgets it at
- * `from`. A newer record at `to` wins: then only the old copy is forgotten. NOT_FOUND: nothing lies there. *ret_bytes
- * (may be null) is what was copied. Caller is in the set. */
-MUST_CHECK struct err *store__move(struct mountpath *from, struct mountpath *to, const struct obj_key *key,
-                                   uint64_t *ret_bytes);
+ * `from`. A newer record at `to` wins: then only the old copy is forgotten. NOT_FOUND: nothing lies there.
+ * Caller is in the set. */
+MUST_CHECK struct err *store__move(struct mountpath *from, struct mountpath *to, const struct obj_key *key);
+/* The same in two steps, so that many moves share their syncs. The caller is in the set from the first to the last. */
+struct move {
+        struct mountpath *from, *to;
+        struct obj_key key;
+        struct err *err;      /* the outcome; the caller takes it */
+        struct record record; /* as it will be at `to` */
+        struct obj_cond same;
+        struct buf text, chunks, small;
+};
+/* Reads the record, and copies its files. After a success, store__move_all() must follow. */
+MUST_CHECK struct err *store__move_prepare(struct move *m);
+/* Commits the records at their new places, and only then forgets the old ones. `ops` is scratch memory for n changes.
+ * Of each move, only `err` and the record's numbers are valid afterwards. */
+void store__move_all(struct move *moves, struct commit_op *ops, unsigned n);
 struct placing {
         bool again;                  /* also in place of a record with the same stamp */
         bool fast;                   /* without waiting for stable storage */
+        bool lazy;                   /* files are synced, and the record is not */
         const struct obj_key *older; /* commit_op.to; null: none */
         struct reservation *space;   /* the copied files use it up; may be null */
 };

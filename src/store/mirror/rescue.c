@@ -117,7 +117,7 @@ static struct err *make_noncurrent(struct mp_set *set, struct mountpath *mp, con
         TRY(store__commit(mp, &op));
         if (mirrored)
                 return mirror__arrange_locked(set, older);
-        return mp == home ? NULL : store__move(mp, home, older, NULL);
+        return mp == home ? NULL : store__move(mp, home, older);
 }
 
 static struct err *forget_version(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)

@@ -1,9 +1,10 @@
 /* store/mirror/resilver.c: moves every object to the mountpath that HRW gives it, and forgets older copies and tombstones that
  * nobody needs any more.
  *
- * Each mountpath's records are walked in order, by a thread of its own; no two threads work on one key. A key
- * that belongs elsewhere is moved (move.c: placed, then forgotten).
- * Requests go on meanwhile: a write that comes between wins by its stamp. The walk stands in the set for one key at a
+ * Each mountpath's records are walked in order, by a thread of its own. A key that belongs elsewhere is moved (move.c),
+ * and a mirrored key is arranged (mend.c). The keys of a page share their syncs: first all new records are synced, and
+ * then the old ones are forgotten.
+ * Requests go on meanwhile: a write that comes between wins by its stamp. The walk stands in the set for one page at a
  * time. Only a pass during which the set did not change proves that everything lies right; then the mixed mark goes.
  * Tombstones go when no absent mountpath can bring an old copy back, at the end of such a pass.
  *
@@ -24,6 +25,8 @@
 
 #define KEY_LOCKS 256u
 #define STEP 256u /* records */
+#define PAGE_KEYS 128u
+#define PAGE_BYTES ((uint64_t)1 << 20) /* of data; a change of the set waits for the page */
 
 /* The walks of all mountpaths. */
 struct walk {
@@ -46,6 +49,29 @@ struct threads {
         struct err *err;   /* the first */
         struct mutex keys[KEY_LOCKS];
 };
+
+/* A key whose work ends with its page. */
+struct pending {
+        struct str k;
+        struct obj_key key;
+        struct stamp stamp; /* as the walk has read it */
+};
+
+/* What one thread has begun on the mountpath that it walks. */
+struct page {
+        struct walk *walk;
+        struct mountpath *mp;
+        struct mp_set *set; /* null while nothing is pending */
+        struct arena arena;
+        unsigned keys, nmoves, nrest;
+        uint64_t bytes;
+        struct pending moved[PAGE_KEYS];
+        struct move moves[PAGE_KEYS];
+        struct pending rest[PAGE_KEYS];      /* mirrored keys with copies to remove */
+        bool unsynced[STORE_MOUNTPATHS_MAX]; /* by index: it may have lazy copies */
+        struct commit_op ops[STORE_MOUNTPATHS_MAX];
+};
+_Static_assert(PAGE_KEYS <= STORE_MOUNTPATHS_MAX, "`ops` serves moves and syncs");
 
 static struct err *cancelled(const struct walk *w)
 {
@@ -110,22 +136,18 @@ static struct err *forget(struct mountpath *mp, const struct obj_key *key, enum 
         return e;
 }
 
-/* Brings a record to the mountpath that it belongs to. */
-static struct err *move_one(struct walk *w, struct mp_set *set, struct mountpath *mp, struct str k,
-                            const struct obj_key *key, struct stamp stamp)
+/* ---- pages ---- */
+
+/* Takes the outcome of a move. */
+static struct err *end_move(struct page *p, const struct pending *x, const struct move *m, struct err *e)
 {
-        struct mountpath *chosen = store__set_choose(set, obj_key_digest(key));
-        uint64_t bytes = 0;
-        struct err *e = store__rescue(set, key, false);
-        if (!e)
-                e = store__move(mp, chosen, key, &bytes);
         bool gone = err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_BUSY;
-        if (err_code(e) == ERR_CORRUPT || (gone && unchanged(mp, k, stamp))) {
-                if (superseded(chosen, k, stamp)) {
+        if (err_code(e) == ERR_CORRUPT || (gone && unchanged(p->mp, x->k, x->stamp))) {
+                if (superseded(m->to, x->k, x->stamp)) {
                         err_free(e);
-                        return forget(mp, key, COMMIT_FORGET, stamp);
+                        return forget(p->mp, &x->key, COMMIT_FORGET, x->stamp);
                 }
-                leave_corrupt(w, mp, key, e);
+                leave_corrupt(p->walk, p->mp, &x->key, e);
                 return NULL;
         }
         if (gone) { /* removed or replaced since the walk read it */
@@ -133,26 +155,122 @@ static struct err *move_one(struct walk *w, struct mp_set *set, struct mountpath
                 return NULL;
         }
         TRY(e);
-        w->objects++;
-        w->bytes += bytes;
+        p->walk->objects++;
+        p->walk->bytes += m->record.size;
         return NULL;
 }
 
-/* Has a key with copies be in order: once, where its own record is met, or where that is missing. */
-static struct err *arrange_one(struct walk *w, struct mp_set *set, struct mountpath *mp, struct mountpath *chosen,
-                               struct str k, const struct obj_key *key, const struct record *r)
+static struct err *end_moves(struct page *p)
 {
+        struct err *e = NULL;
+        if (p->nmoves > 0)
+                store__move_all(p->moves, p->ops, p->nmoves);
+        for (unsigned i = 0; i < p->nmoves; i++)
+                e = err_first(e, end_move(p, &p->moved[i], &p->moves[i], p->moves[i].err));
+        return e;
+}
+
+static struct err *sync_disks(struct page *p)
+{
+        struct commit_page syncs;
+        struct err *e = NULL;
+        unsigned n = 0;
+        for (unsigned i = 0; i < p->set->nall; i++)
+                if (p->unsynced[p->set->mp[i]->index])
+                        p->ops[n++] = (struct commit_op){ .kind = COMMIT_ROWS, .disk = p->set->mp[i] };
+        memset(p->unsynced, 0, sizeof(p->unsynced));
+        store__page_queue(&syncs, NULL, p->ops, n);
+        (void)store__page_wait(&syncs, 0);
+        for (unsigned i = 0; i < n; i++)
+                e = err_first(e, p->ops[i].err);
+        return e;
+}
+
+/* Takes e. */
+static struct err *unless_corrupt(struct page *p, const struct obj_key *key, struct err *e)
+{
+        if (err_code(e) != ERR_CORRUPT)
+                return e;
+        leave_corrupt(p->walk, p->mp, key, e);
+        return NULL;
+}
+
+static struct err *end_copies(struct page *p)
+{
+        TRY(sync_disks(p));
+        for (unsigned i = 0; i < p->nrest; i++)
+                TRY(unless_corrupt(p, &p->rest[i].key, mirror__forget_rest(p->set, &p->rest[i].key, p->unsynced)));
+        return sync_disks(p);
+}
+
+/* Makes all that is pending durable, and leaves the set. */
+static struct err *page_end(struct page *p)
+{
+        if (!p->set)
+                return NULL;
+        struct err *e = p->keys > 0 ? end_moves(p) : NULL;
+        if (p->keys > 0)
+                e = err_first(e, end_copies(p));
+        store__set_leave(p->set);
+        p->set = NULL;
+        p->keys = p->nmoves = p->nrest = 0;
+        p->bytes = 0;
+        arena_reset(&p->arena);
+        return e;
+}
+
+static bool page_must_end(const struct page *p)
+{
+        return p->keys == 0 || p->keys == PAGE_KEYS || p->bytes >= PAGE_BYTES || atomic_load(&p->walk->store->set) != p->set;
+}
+
+static struct err *page_add(struct page *p, struct str k, const struct record *r, struct pending *ret)
+{
+        *ret = (struct pending){ .k = str_arena(&p->arena, k), .stamp = r->stamp };
+        if (!ret->k.p)
+                return err_static(ERR_NO_MEMORY);
+        p->keys++;
+        p->bytes += r->size;
+        return record_key_parse(ret->k, &ret->key);
+}
+
+/* ---- one record ---- */
+
+/* Begins to bring a record to the mountpath that it belongs to. */
+static struct err *move_one(struct page *p, struct mountpath *chosen, struct str k, const struct record *r)
+{
+        struct pending *x = &p->moved[p->nmoves];
+        struct move *m = &p->moves[p->nmoves];
+        TRY(page_add(p, k, r, x));
+        *m = (struct move){ .from = p->mp, .to = chosen, .key = x->key };
+        struct err *e = store__rescue(p->set, &x->key, false);
+        if (!e)
+                e = store__move_prepare(m);
+        if (e)
+                return end_move(p, x, m, e);
+        p->nmoves++;
+        return NULL;
+}
+
+/* Begins to put a key with copies in order: once, where its own record is met, or where that is missing. */
+static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct str k, const struct record *r)
+{
+        struct pending *x = &p->rest[p->nrest];
+        struct mountpath *at[MIRROR_MAX];
         struct record own;
-        if (!w->alone && mp != chosen && brief_of(chosen, k, &own) && stamp_cmp(own.stamp, r->stamp) >= 0)
+        bool has_rest;
+        if (!p->walk->alone && p->mp != chosen && brief_of(chosen, k, &own) && stamp_cmp(own.stamp, r->stamp) >= 0)
                 return NULL;
-        struct err *e = mirror__arrange(set, key);
-        if (err_code(e) == ERR_CORRUPT) {
-                leave_corrupt(w, mp, key, e);
-                return NULL;
-        }
-        TRY(e);
-        w->objects++;
-        w->bytes += r->size;
+        TRY(page_add(p, k, r, x));
+        unsigned n = mirror__places(p->set, obj_key_digest(&x->key), mirror__number(p->set, x->key.bid).want, at);
+        for (unsigned i = 0; i < n; i++)
+                p->unsynced[at[i]->index] = true;
+        struct err *e = mirror__arrange_lazily(p->set, &x->key, &has_rest);
+        if (e)
+                return unless_corrupt(p, &x->key, e);
+        p->nrest += has_rest;
+        p->walk->objects++;
+        p->walk->bytes += r->size;
         return NULL;
 }
 
@@ -172,9 +290,12 @@ static struct err *take_space(const struct walk *w, struct mp_set *set, struct m
         return NULL;
 }
 
-/* What becomes of one record of mp. */
-static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, struct str v)
+/* What becomes of one record of the page's mountpath. */
+static struct err *visit(struct page *p, struct str k, struct str v)
 {
+        struct walk *w = p->walk;
+        struct mountpath *mp = p->mp;
+        struct mp_set *set = p->set;
         struct obj_key key;
         struct record r;
         TRY(record_key_parse(k, &key));
@@ -188,43 +309,46 @@ static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, str
                 return NULL;
         }
         TRY(bad);
-        struct mp_set *set = store__set_enter(w->store);
-        if (atomic_load(&mp->closing)) { /* its objects may count as lost by now, and must not reappear */
-                store__set_leave(set);
+        if (atomic_load(&mp->closing)) /* its objects may count as lost by now, and must not reappear */
                 return err_new(ERR_BUSY, "mountpath %s is being detached or disabled", mp->path);
-        }
         struct mountpath *chosen = store__set_choose(set, obj_key_digest(&key));
         bool mirrored = r.copy || mirror__number(set, key.bid).most > 1;
         /* A resilver may go on until space.out_of_space. More copies for a bucket leave the clients' space alone. */
         AUTO_RESERVATION struct reservation space = { .purpose = w->from.n > 0 ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT };
-        struct err *e = chosen != mp || mirrored ? take_space(w, set, mp, k, &key, &r, &space) : NULL;
-        if (e) {
-                store__set_leave(set);
-                return e;
-        }
-        if (chosen != mp && !mirrored) {
-                e = move_one(w, set, mp, k, &key, r.stamp);
-        } else if (r.tombstone && !r.moved && w->drop_tombstones && !set->mixed && !set->tombstones &&
-                   !atomic_load(&w->store->tombstones) && !store__is_replicated(w->store, key.bid)) /* no one left meanwhile, nor may other nodes have a copy */
-                e = forget(mp, &key, COMMIT_PURGE, r.stamp);
-        else if (mirrored && !w->drop_tombstones)
-                e = arrange_one(w, set, mp, chosen, k, &key, &r);
-        store__set_leave(set);
-        return e;
+        if (chosen != mp || mirrored)
+                TRY(take_space(w, set, mp, k, &key, &r, &space));
+        if (chosen != mp && !mirrored)
+                return move_one(p, chosen, k, &r);
+        if (r.tombstone && !r.moved && w->drop_tombstones && !set->mixed && !set->tombstones &&
+            !atomic_load(&w->store->tombstones) && !store__is_replicated(w->store, key.bid)) /* no one left meanwhile, nor may other nodes have a copy */
+                return forget(mp, &key, COMMIT_PURGE, r.stamp);
+        return mirrored && !w->drop_tombstones ? arrange_one(p, chosen, k, &r) : NULL;
 }
 
-/* Several mountpaths may have a record of one key. */
-static struct err *visit_alone(struct walk *w, struct mountpath *mp, struct str k, struct str v)
+/* Several mountpaths may have a record of one key. Its lock is taken inside the set, because a page stays there. */
+static struct err *visit_alone(struct page *p, struct str k, struct str v)
 {
-        if (!w->threads)
-                return visit(w, mp, k, v);
-        LOCK_SCOPE(&w->threads->keys[hash_xxh3(k.p, k.n) % KEY_LOCKS]);
-        return visit(w, mp, k, v);
+        if (!p->walk->threads)
+                return visit(p, k, v);
+        LOCK_SCOPE(&p->walk->threads->keys[hash_xxh3(k.p, k.n) % KEY_LOCKS]);
+        return visit(p, k, v);
 }
+
+static struct err *visit_in_page(struct page *p, struct str k, struct str v)
+{
+        if (!p->set)
+                p->set = store__set_enter(p->walk->store);
+        TRY(visit_alone(p, k, v));
+        return page_must_end(p) ? page_end(p) : NULL;
+}
+
+/* ---- walks ---- */
 
 /* Visits up to STEP records from *next on, which becomes the key to go on with; empty at the end. */
-static struct err *walk_step(struct walk *w, struct mountpath *mp, struct buf *next)
+static struct err *walk_step(struct page *p, struct buf *next)
 {
+        const struct walk *w = p->walk;
+        struct mountpath *mp = p->mp;
         struct records_iter *it;
         if (!mountpath_enter(mp))
                 return err_new(ERR_BUSY, "mountpath %s is being detached or disabled", mp->path);
@@ -232,7 +356,8 @@ static struct err *walk_step(struct walk *w, struct mountpath *mp, struct buf *n
         if (!e) {
                 records_iter_seek(it, next->n ? buf_str(next) : STR_NONE);
                 for (unsigned i = 0; !e && i < STEP && records_iter_valid(it); i++, records_iter_next(it))
-                        e = visit_alone(w, mp, records_iter_key(it), records_iter_value(it));
+                        e = visit_in_page(p, records_iter_key(it), records_iter_value(it));
+                e = err_first(e, page_end(p));
                 buf_clear(next);
                 if (records_iter_valid(it))
                         buf_adds(next, records_iter_key(it));
@@ -247,11 +372,20 @@ static struct err *walk_step(struct walk *w, struct mountpath *mp, struct buf *n
 static struct err *walk_mountpath(struct walk *w, struct mountpath *mp)
 {
         AUTO_BUF struct buf next = BUF_INIT;
+        AUTO_FREE struct page *p = calloc(1, sizeof(*p));
+        struct err *e;
+        if (!p)
+                return err_static(ERR_NO_MEMORY);
+        p->walk = w;
+        p->mp = mp;
+        arena_init(&p->arena, 16384, 0);
         do {
-                TRY(report(w));
-                TRY(walk_step(w, mp, &next));
-        } while (next.n > 0);
-        return NULL;
+                e = report(w);
+                if (!e)
+                        e = walk_step(p, &next);
+        } while (!e && next.n > 0);
+        arena_fini(&p->arena);
+        return e;
 }
 
 static void walk_some(void *arg)
