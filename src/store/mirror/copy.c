@@ -18,7 +18,7 @@
 #include "store/mirror/move.h"
 #include "store/unstored.h"
 
-#define PIECE CONTENT_BLOCK /* what one copy lacks another may have: block by block */
+#define PIECE ((size_t)1 << 20) /* each write may be handed to another thread */
 
 /* ---- a copy of all ---- */
 
@@ -53,6 +53,8 @@ static struct err *copy_file(struct content *c, unsigned slot, struct mountpath 
         AUTO_BUF struct buf self = BUF_INIT;
         struct content_writer *w;
         TRY(disk_writer_new(to, (int64_t)c->slots[slot].size, &w));
+        if (!how.fast)
+                disk_writer_go_direct(to, w, (int64_t)c->slots[slot].size);
         struct err *e = copy_slot(c, &c->slots[slot], piece, to, how.space, &w);
         if (!e)
                 e = self_of(c, slot, r, &self);
@@ -67,7 +69,7 @@ static struct err *copy_file(struct content *c, unsigned slot, struct mountpath 
 /* Copies the files of c to `to`; r names the copies afterwards. */
 static struct err *copy_files(struct content *c, struct mountpath *to, struct record *r, struct placing how, struct buf *chunks)
 {
-        AUTO_FREE char *piece = malloc(PIECE);
+        AUTO_FREE char *piece = malloc((size_t)MIN(r->size, (uint64_t)PIECE) + 1);
         struct content_id id = { 0 };
         if (!piece)
                 return err_static(ERR_NO_MEMORY);
