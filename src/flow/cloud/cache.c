@@ -14,8 +14,8 @@
 #include "store/space.h"
 #include "store/unstored.h"
 
-#define BELOW_HIGH_PCT 2 /* a full cache must not raise the alarms of space.highwm */
-#define YIELD_PCT 4      /* below the limit for writes */
+#define BELOW_HIGH_PCT 2   /* a full cache must not raise the alarms of space.highwm */
+#define YIELD_PCT 4        /* below the limit for writes */
 #define INODES_FREE_PCT 12 /* these two leave as many inodes as the default marks leave bytes */
 #define INODES_YIELD_PCT 9
 #define TIGHT ((uint64_t)32 << 20)

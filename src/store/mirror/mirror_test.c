@@ -580,6 +580,52 @@ static void test_fsck(void **state)
         test_store_end(&t);
 }
 
+static bool has_record(struct mountpath *mp, const char *name)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        const struct obj_key key = test_key(name);
+        struct record r;
+        AUTO_ERR struct err *e = store__record_here(mp, &key, &b, &r);
+        return !e;
+}
+
+/* While no sync succeeds, no old record goes: neither in a resilver's page, nor when another thread finds its copies. */
+static void test_nothing_is_forgotten_before_a_sync(void **state)
+{
+        (void)state;
+        enum { MOVES, COPIES, OTHER_THREAD, CASES };
+        for (unsigned how = 0; how < CASES; how++) {
+                unsigned copies = how == MOVES ? 1 : 2, moving = 0;
+                struct test_store t;
+                char names[40][8];
+                begin(&t, 2, copies);
+                for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+                        snprintf(names[i], sizeof names[i], "o%u", i);
+                        assert_ok(test_put(t.s, names[i], STR("small")));
+                }
+                assert_ok(store_mountpath_attach(t.s, t.path[2], ""));
+                assert_ok(store_mountpath_attach(t.s, t.path[3], ""));
+                assert_ok(fault_set(STR("fdatasync:1+:EIO")));
+                if (how != OTHER_THREAD)
+                        err_free(store_resilver(t.s, NULL, NULL));
+                for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+                        const struct obj_key key = test_key(names[i]);
+                        moving += place(t.s, names[i], 0)->index >= 2;
+                        struct mp_set *set = store__set_enter(t.s);
+                        bool has_rest;
+                        if (how == OTHER_THREAD) {
+                                err_free(mirror__arrange_lazily(set, &key, &has_rest));
+                                err_free(mirror__arrange(set, &key));
+                        }
+                        store__set_leave(set);
+                        assert_int_equal(has_record(t.s->mp[0], names[i]) + has_record(t.s->mp[1], names[i]), copies);
+                }
+                assert_ok(fault_set(STR_NONE));
+                assert_true(fault_was() && moving > 0);
+                test_store_end(&t);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_writes), cmocka_unit_test(test_loss),
@@ -588,6 +634,7 @@ int main(void)
                                             cmocka_unit_test(test_deletes_on_full_disks),
                                             cmocka_unit_test(test_a_change_that_was_read_survives_its_home),
                                             cmocka_unit_test(test_counted), cmocka_unit_test(test_scrub),  cmocka_unit_test(test_made_anew),
+                                            cmocka_unit_test(test_nothing_is_forgotten_before_a_sync),
                                             cmocka_unit_test(test_lost_before), cmocka_unit_test(test_rename_of_damaged_copy) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
