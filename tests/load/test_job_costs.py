@@ -12,14 +12,15 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+import test_costs
 from lib import idle
 from lib.orlop import PATIENCE, Cluster, Node, until
 from lib.slow_syncs import SlowSyncs
-from test_costs import costs_of, counters  # noqa: F401 (a fixture)
 
 COUNT, KIB = 1200, 1 << 10
 PROMOTE_ROOT = pathlib.Path("/var/lib/ais/promote")
 OBJECTS = {f"{i:04}": random.Random(i).randbytes(i) for i in range(COUNT)}
+counters = test_costs.counters
 
 
 @pytest.fixture(scope="module")
@@ -139,7 +140,7 @@ def syncs_of(node: Node, counters: pathlib.Path, path: str, action: str, value: 
 
     with node.wire(PATIENCE) as w:
         (target,) = json.loads(w.request("GET", "/v1/daemon?what=smap")[2])["tmap"]
-        syncs = costs_of(work, counters, [node])[0].syncs
+        syncs = test_costs.costs_of(work, counters, [node])[0].syncs
         assert all(w.get("b", name)[2] == data for name, data in OBJECTS.items())
     print(f"{action}: {syncs} syncs")
     return syncs
