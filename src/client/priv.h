@@ -220,7 +220,7 @@ char *client__shortcut(struct orlop *h, const struct client_request *rq, bool *r
 void client__shortcut_learn(struct orlop *h, const struct client_request *rq, const char *location);
 /* Makes all reads begin at the endpoint for a while. */
 void client__shortcut_failed(struct orlop *h);
-/* Frees what the handle has noted. */
+/* Frees the handle's signed URLs. */
 void client__shortcuts_free(struct orlop *h);
 
 /* ---- get.c ---- */

@@ -621,6 +621,10 @@ class Blocks(Selection):
         limit = min(reader.options.get("ahead_bytes", _AHEAD_BYTES), _AHEAD_BYTES)
         loads: deque[tuple[int, Any]] = deque()
         width = 1
+
+        def load(block: list[Chunk]) -> list[Iterable[Any]]:
+            return list(self._load(block, reader))
+
         for number, group in groupby(chunks, lambda chunk: chunk.block):
             size = int(sizes[number])
             is_small = size <= limit // 4
@@ -628,7 +632,7 @@ class Blocks(Selection):
                 yield from loads.popleft()[1].result()
                 width = min(width + 1, BLOCKS_AHEAD)
             if is_small:
-                loads.append((size, pool.submit(list, self._load(list(group), reader))))
+                loads.append((size, pool.submit(load, list(group))))
             else:
                 yield from self._load(group, reader)
         while loads:
