@@ -41,6 +41,7 @@ static const struct {
         [LIMIT_RETAINED_COPIES] = { "retained_copies",
                                     "a relayed download can be cut off if its object is replaced",
                                     LOG_INFO },
+        [LIMIT_LISTINGS] = { "listings", "further long listings wait for their turn", LOG_INFO },
         [LIMIT_LISTING_CURSORS] = { "listing_cursors",
                                     "the next page of the oldest listing takes longer", LOG_INFO },
         [LIMIT_GATEWAY_BUFFERS] = { "gateway_buffers", "further requests get 503; raise --memory",

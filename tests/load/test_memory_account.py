@@ -1,11 +1,13 @@
 """Listings and batches are charged to the memory for requests, and a node sees the memory that is really free."""
 
 import json
+import os
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.orlop import Node
+from lib.orlop import Node, until
 
 MIB = 1 << 20
 NAMES = [f"{i:05}".rjust(900, "n") for i in range(12_000)]
@@ -31,6 +33,24 @@ def test_pages_end_early_when_they_get_no_more_memory(node):
 
     with ThreadPoolExecutor(4) as pool:
         assert all(names == ["item", *NAMES] for names in pool.map(listed, range(4)))
+
+
+def test_only_long_listings_wait_for_a_place(node):
+    """src/flow/list/turns_test.c checks the bound itself."""
+    clients = os.cpu_count() + 6
+
+    def waits_after(size):
+        def listed(_):
+            with node.wire(120) as w:
+                w.expect(w.action("GET", "/v1/buckets/b", "list", {"props": "name", "pagesize": size}), 200, 503)
+
+        with node.wire() as w, ThreadPoolExecutor(clients) as pool:
+            list(pool.map(listed, range(4 * clients)))
+            return int(re.search(rb'limit="listings"} (\d+)', w.expect(w.request("GET", "/metrics"))[2])[1])
+
+    before = waits_after(1)
+    assert waits_after(100) == before
+    until("a listing that has waited", lambda: waits_after(1000) > before)
 
 
 def test_a_batch_that_can_never_fit_is_not_told_to_wait(node):

@@ -21,6 +21,7 @@
 #include "base/msgpack.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/inventory.h"
+#include "flow/list/turns.h"
 #include "flow/object/protection.h"
 #include "flow/shard/shard.h"
 #include "meta/features.h"
@@ -474,6 +475,7 @@ static void add_members(struct page *p, struct str shard, const struct archive_i
  * not hide the others. */
 static struct err *open_archive(struct page *p, struct str name, struct archive_index **ret)
 {
+        flow_list_turn_end();
         struct err *e = flow_shard_index_anywhere(p->r->node, p->r->bucket, name, ret);
 
         switch (err_code(e)) {

@@ -8,6 +8,7 @@
  * Threads: the caller's, and while a round is under way (`busy`) the reader's, which alone then touches the round's
  * calls. A failed call is remembered with its part and comes out of next(), so that names before it are not lost. */
 #include "flow/list/query.h"
+#include "flow/list/turns.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -95,6 +96,7 @@ static void ask(struct list_remotes *r, struct part *p)
 
 static void call(struct list_remotes *r)
 {
+        flow_list_turn_end();
         rpc_fanout(r->client, r->calls, r->ncalls, clock_mono_ns() + r->timeout_ns);
 }
 
@@ -163,6 +165,7 @@ static void settle_round(struct list_remotes *r)
 {
         if (r->ncalls == 0)
                 return;
+        flow_list_turn_end();
         mutex_lock(&r->lock);
         while (r->busy)
                 cond_wait(&r->changed, &r->lock);
@@ -307,6 +310,7 @@ static struct err *next(struct list_source *s)
                 p->held = false;
                 return NULL;
         }
+        flow__list_turn_step();
         if (s->row) {
                 struct str from = { behind, flow__list_behind(s->row->name, s->row->kind == LIST_DIR, behind) };
                 raise_floor(p->all, from);
@@ -413,6 +417,7 @@ struct list_source *flow__list_remote(struct list_remotes *r, unsigned i)
 
 static void end_reader(struct list_remotes *r)
 {
+        flow_list_turn_end();
         settle_round(r);
         mutex_lock(&r->lock);
         r->quit = true;

@@ -4,6 +4,7 @@
  * lease and knew of no newer epoch: a target without a lease may have been replaced, and one that has seen a newer
  * epoch may have given keys away to somebody who is not asked. */
 #include "flow/list/by_owner.h"
+#include "flow/list/turns.h"
 #include "flow/own/begin.h"
 #include "flow/replica/placeholder.h"
 #include "flow/work.h"
@@ -179,6 +180,7 @@ static struct err *skip_foreign(struct local *l, bool *ret_stays)
 static struct err *find_row(struct local *l)
 {
         for (bool found = false; !found && l->scan;) {
+                flow__list_turn_step();
                 if (!store_scan_next(l->scan, l->part.full, &l->row.name, &l->row.meta))
                         return end_scan(l);
                 if (l->part.since_ns != 0 && !object_is_older(l->row.name) && is_foreign(l))
@@ -266,6 +268,7 @@ void flow__list_local_close(struct list_source *s)
 {
         if (!s)
                 return;
+        flow_list_turn_end();
         struct local *l = CONTAINER_OF(s, struct local, src);
         stat_activity(&l->n->stats, l->part.bid, ACTIVITY_LIST, l->listed, 0);
         err_free(end_scan(l)); /* an error of the scan has come out of next() */
