@@ -37,10 +37,10 @@
 #include "flow/write/held_body.h"
 #include "jobs/removed.h"
 #include "os/clock.h"
+#include "os/memory_shares.h"
 #include "os/sock.h"
-#include "os/sysinfo.h"
 
-#define MD5_MEMORY_SHARE 64u /* a quarter of the buffers for held bodies */
+#define MD5_PART 4u /* of the buffers for held bodies */
 #define UPLOADS_DEFAULT 1024u
 #define RESERVE_DEFAULT ((size_t)256 << 20) /* a list of names of the largest size can be taken */
 
@@ -103,7 +103,7 @@ struct err *api_new(const struct api_options *o, struct api **ret)
         mutex_init(&a->lock, "api.changed", RANK_LEAF);
         cond_init(&a->changed);
         s3_sums_init(&a->s3_sums, flow_held_buffers(),
-                     (unsigned)(sysinfo_memory_limit() / MD5_MEMORY_SHARE / LARGE_IO_SIZE));
+                     (unsigned)(memory_share(MEMORY_HELD_BODIES) / MD5_PART / LARGE_IO_SIZE));
         struct err *e = take_domains(a, o->s3_domains);
         a->allowed_hosts = o->allowed_hosts;
         if (e == NULL)

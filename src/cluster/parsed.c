@@ -10,12 +10,11 @@
 #include "base/list.h"
 #include "cluster/state/docs.h"
 #include "cluster/state/publish.h"
-#include "os/sysinfo.h"
+#include "os/memory_shares.h"
 #include "os/thread.h"
 
 #define UNSHARED_MAX 128u          /* parsing this little costs less than sharing it */
 #define LOOP_MAX ((size_t)4 << 10) /* parsing more would delay the other clients of a loop */
-#define MEMORY_SHARE 32u
 #define CHAINS 4096u
 
 struct entry {
@@ -86,14 +85,12 @@ static struct entry *take(const struct doc_ref *doc, doc_parse_fn *parse, struct
 
 static void keep(struct entry *en)
 {
-        static _Atomic uint64_t most;
-        if (atomic_load(&most) == 0)
-                atomic_store(&most, sysinfo_memory_limit() / MEMORY_SHARE);
+        uint64_t most = memory_share(MEMORY_PARSED_DOCUMENTS);
         LOCK_SCOPE(&cache.lock);
         struct entry *old = *find_locked(en->doc->key, en->parse);
         if (old != NULL)
                 drop_locked(old);
-        while (cache.bytes > 0 && cache.bytes + size_of(en) > atomic_load(&most))
+        while (cache.bytes > 0 && cache.bytes + size_of(en) > most)
                 drop_locked(LIST_ENTRY(cache.uses.prev, struct entry, use));
         *find_locked(en->doc->key, en->parse) = en;
         list_prepend(&cache.uses, &en->use);

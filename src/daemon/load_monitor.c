@@ -1,12 +1,28 @@
 /* daemon/load_monitor.c: see load_monitor.h. It reads only the kernel's counters, so a hung disk cannot block it. */
 #include "daemon/load_monitor.h"
 
+#include <malloc.h>
 #include <time.h>
 
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/load.h"
 #include "os/sysinfo.h"
+
+#define TRIM_CONNECTIONS 64u            /* fewer leave little behind */
+#define TRIM_EVERY_NS (10 * NS_PER_SEC) /* a trim locks the allocator's arenas in turn */
+
+/* The allocator by itself returns only the top of its heaps. */
+static void trim_heap(struct load_monitor *m, uint64_t open)
+{
+        m->most_open = MAX(m->most_open, open);
+        if (open > m->most_open / 2 || m->most_open - open < TRIM_CONNECTIONS ||
+            clock_mono_ns() < m->trim_after_ns)
+                return;
+        (void)malloc_trim(0);
+        m->most_open = open;
+        m->trim_after_ns = clock_mono_ns() + TRIM_EVERY_NS;
+}
 
 /* Updates a counter of busy time, and returns its growth in percent of the period. */
 static int busy_pct(uint64_t *counter_ms, uint64_t now_ms, uint64_t period_ms)
@@ -37,7 +53,9 @@ static struct err *measure(void *arg)
         struct load_monitor *m = arg;
         struct sysinfo_shortage shortage;
         struct http_server_stats server;
-        if (!load_is_wanted()) {
+        http_server_stats(m->server, &server);
+        trim_heap(m, server.open);
+        if (!load_is_wanted() || m->node->cluster == NULL) {
                 m->at_ns = 0;
                 load_publish(NULL);
                 return NULL;
@@ -49,7 +67,6 @@ static struct err *measure(void *arg)
         int disk = busiest_disk(m, period_ms);
         m->at_ns = now;
         sysinfo_shortage(&shortage);
-        http_server_stats(m->server, &server);
         load_publish(&(struct load){
                 .cpu = busy_pct(&m->cpu_ms, cpu_ms, period_ms * sysinfo_cpus()),
                 .memory = 100 - shortage.mem_free_pct,

@@ -648,6 +648,7 @@ static struct err *start_forwarder(struct service *v)
         TRY(bind_server(v, &app));
         TRY(find_urls(v, &(struct cluster_opts){ .state_dir = NULL }));
         TRY(gateway_start(v->forwarder.gateway));
+        TRY(load_monitor_start(&v->load, &v->node, v->server, max_connections(v)));
         TRY(renewal_start(&v->renewal, v->tls));
         return http_server_start(v->server);
 }

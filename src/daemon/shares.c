@@ -8,6 +8,7 @@
 #include "daemon/shares.h"
 
 #include "base/log.h"
+#include "daemon/memory_account.h"
 #include "os/sysinfo.h"
 
 #define MIB ((uint64_t)1 << 20)
@@ -15,13 +16,6 @@
 #define LEAST_REQUESTS (8 * MIB)
 #define LEAST_CACHE (4 * MIB)
 #define GATEWAY_CACHE (1024 * MIB) /* in memory; it does not grow, because the host's programs need the rest */
-#define WRITE_BUFFERS_PART 8u
-#define TLS_BUFFERS_PART 32u
-/* If all clients pause in a download, their connections take less than half of the memory (docs/deploy/sizing.md). */
-#define MEMORY_PER_CONNECTION ((uint64_t)48 << 10)
-#define MEMORY_PER_TLS_CONNECTION ((uint64_t)160 << 10)
-#define MEMORY_PER_GATEWAY_CONNECTION                                                              \
-        ((uint64_t)240 << 10) /* with a connection to a node, and a piece of the cache */
 #define LOOPS_MAX 256u
 #define LOOPS_PER_GROUP 8u /* share one group of workers, and one measure of cache */
 #define LOOPS_PER_PEER_LOOP 2u
@@ -113,6 +107,7 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
         uint64_t disk_cache = 0;
         if (settings_is_gateway(s))
                 cache = MIN(requests / 4, GATEWAY_CACHE);
+        uint64_t default_cache = cache;
         TRY(size_setting(s->cache_size, "cache-size", LEAST_CACHE, s->cache.n > 0 ? &disk_cache : &cache));
         if (settings_is_gateway(s) && cache > all / 2)
                 return err_new(ERR_INVALID, "--cache-size is more than half of the memory (%lu MiB): add --cache DIR to cache on a disk",
@@ -120,22 +115,32 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
         if (all < ENOUGH)
                 sysinfo_save_memory();
         unsigned eighth = (unsigned)MIN(files / 8, (uint64_t)1 << 20);
-        uint64_t plain =
-                settings_is_gateway(s) ? MEMORY_PER_GATEWAY_CONNECTION : MEMORY_PER_CONNECTION;
-        uint64_t secure =
-                settings_is_gateway(s) ? MEMORY_PER_GATEWAY_CONNECTION : MEMORY_PER_TLS_CONNECTION;
+        /* An option above its default takes no memory from the other users. */
+        const struct memory_account account = memory_account_make(&(struct memory_facts){
+                .limit = all,
+                .page_cache = page_cache(all),
+                .requests = MIN(requests, all / 4),
+                .cache = MIN(MIN(cache, default_cache), all / 16),
+                .connections = 5 * (uint64_t)eighth,
+                .disks = s->ndirs,
+                .is_gateway = settings_is_gateway(s),
+                .has_disk_cache = s->cache.n > 0,
+        });
+        memory_shares_set(&account.shares);
+        if (s->cache_size.n == 0 && !settings_is_gateway(s))
+                cache = memory_share(MEMORY_CACHE);
         *ret = (struct shares){
                 .loops = (unsigned)loops,
                 .peer_loops = MAX((unsigned)loops / LOOPS_PER_PEER_LOOP, 1u),
                 .requests = MAX((size_t)requests, (size_t)LEAST_REQUESTS),
-                .connections = (unsigned)MAX(MIN(5 * (uint64_t)eighth, all / plain), (uint64_t)16),
-                .tls_connections = (unsigned)MAX(MIN(5 * (uint64_t)eighth, all / secure), (uint64_t)16),
-                .tls_buffers = (size_t)(all / TLS_BUFFERS_PART),
+                .connections = account.connections,
+                .tls_connections = account.tls_connections,
+                .tls_buffers = memory_share(MEMORY_TLS_BUFFERS),
                 .cache_files = MIN(MAX(eighth, 1u), 8192u * groups),
                 .uploads = MAX(eighth, 8u),
                 .cache = MAX((size_t)cache, (size_t)LEAST_CACHE),
                 .cache_grows = s->cache_size.n == 0 && all >= ENOUGH,
-                .write_buffers = (size_t)(all / WRITE_BUFFERS_PART),
+                .write_buffers = memory_share(MEMORY_WRITE_BUFFERS),
                 .disk_cache = disk_cache,
                 .page_cache = page_cache(all),
                 .groups = groups,

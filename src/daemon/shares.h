@@ -25,7 +25,8 @@ struct shares {
         unsigned cache_files; /* descriptors of cached contents */
         unsigned uploads;     /* contents that are being received, each with a file */
 };
-/* By the settings, else by what the machine or the cgroup allows; `files` descriptors may be open. INVALID. */
+/* By the settings, else by what the machine or the cgroup allows; `files` descriptors may be open.
+ * It also sets the shares of os/memory_shares.h. INVALID. */
 MUST_CHECK struct err *shares_make(const struct settings *s, uint64_t files, struct shares *ret);
 
 #endif

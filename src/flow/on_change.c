@@ -45,7 +45,7 @@
 #include "flow/write/owner.h"
 #include "meta/evictable.h"
 #include "os/clock.h"
-#include "os/sysinfo.h"
+#include "os/memory_shares.h"
 #include "store/atime.h"
 #include "store/disks/homes.h"
 #include "store/faults.h"
@@ -318,12 +318,6 @@ static void stripe_init(struct flow_stripe *s)
         list_init(&s->changes);
 }
 
-static size_t share_of_memory(unsigned one_in, uint64_t most)
-{
-        uint64_t memory = sysinfo_memory_limit();
-        return (size_t)(memory != 0 ? MIN(memory / one_in, most) : most);
-}
-
 struct err *flow_start(struct node *n)
 {
         struct flow_work *w = calloc(1, sizeof(*w));
@@ -341,8 +335,8 @@ struct err *flow_start(struct node *n)
         n->work = w;
         w->heat = flow__heat_new();
         w->peers = host_peers_new();
-        w->confirmed = flow__confirmed_new(share_of_memory(1024, UINT64_C(256) << 20));
-        w->upload_index = flow__upload_index_new(share_of_memory(256, UINT64_C(256) << 20));
+        w->confirmed = flow__confirmed_new(memory_share(MEMORY_CONFIRMED_VERSIONS));
+        w->upload_index = flow__upload_index_new(memory_share(MEMORY_UPLOAD_INDEX));
         bool allocated = w->heat != NULL && w->peers != NULL && w->confirmed != NULL &&
                          w->upload_index != NULL;
         struct err *e = allocated ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
@@ -351,9 +345,9 @@ struct err *flow_start(struct node *n)
         if (e == NULL)
                 e = flow__hub_new(&w->hub);
         if (e == NULL)
-                e = flow__list_cursors_new(share_of_memory(32, UINT64_C(256) << 20), &w->cursors);
+                e = flow__list_cursors_new(memory_share(MEMORY_LISTING_CURSORS), &w->cursors);
         if (e == NULL)
-                e = flow__owner_runs_new(share_of_memory(64, UINT64_C(256) << 20), &w->owner_runs);
+                e = flow__owner_runs_new(memory_share(MEMORY_OWNER_RUNS), &w->owner_runs);
         if (e == NULL)
                 e = start_tasks(n);
         if (e != NULL)

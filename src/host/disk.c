@@ -15,8 +15,8 @@
 #include "os/cached.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/memory_shares.h"
 #include "os/pool.h"
-#include "os/sysinfo.h"
 #include "os/thread.h"
 
 #include <errno.h>
@@ -37,7 +37,6 @@
 #define BACKLOG_MAX ((size_t)4 * HOST_SEGMENT) /* more would need fresh pages */
 #define MEASURE_PART 16u /* of the reserve is written between two measurements */
 #define WARN_NS (60 * NS_PER_SEC)
-#define INDEX_MEMORY_PART 8u
 #define FILE_BYTES_LEAST 4096u
 #define WRITE_COST 4096u               /* in the backlog, besides the data */
 #define READ_MAX ((uint32_t)512 << 10) /* it stays in the processor's cache until it is sent */
@@ -232,7 +231,7 @@ static struct err *measure(struct host_disk *d)
         mutex_unlock(&d->lock);
         TRY(fs_usage(dir, &fs));
         if (fs.total == 0) /* it has no size, like ramfs, so only failed writes limit it */
-                fs.total = fs.avail = sysinfo_memory_limit();
+                fs.total = fs.avail = memory_shares()->page_cache;
         mutex_lock(&d->lock);
         d->space = (struct host_space){ clock_mono_ns(), fs, own };
         if (fs.avail < host_reserve_of(&fs)) /* that explains a failed write, and sets the limit */
@@ -755,13 +754,11 @@ static struct err *make_parts(struct host_disk *d, const struct host_disk_option
                                                                    [SCANS] = 1,
                                                                    [PREFETCHES] =
                                                                            PREFETCH_QUEUE } };
-        uint64_t memory = sysinfo_memory_limit();
+        uint64_t memory = memory_share(MEMORY_DISK_CACHE_INDEX);
         if ((size_t)snprintf(d->root, sizeof(d->root), "%s/" SUBDIRECTORY, o->dir) >=
             sizeof(d->root))
                 return err_new(ERR_INVALID, "the path is too long");
-        d->index = host__index_new((size_t)((memory != 0 ? memory : UINT64_C(1) << 30) /
-                                            INDEX_MEMORY_PART / HOST_INDEX_ENTRY_BYTES / o->disks),
-                                   o->holds);
+        d->index = host__index_new((size_t)(memory / HOST_INDEX_ENTRY_BYTES / o->disks), o->holds);
         d->hits = host__hits_new();
         return d->index != NULL && d->hits != NULL ? pool_new(&limits, &d->pool)
                                                    : err_static(ERR_NO_MEMORY);

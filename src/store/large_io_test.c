@@ -4,6 +4,7 @@
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "os/fault.h"
+#include "os/memory_shares.h"
 #include "store/content/content_priv.h"
 #include "store/disks/background.h"
 #include "store/disks/reads.h"
@@ -39,12 +40,19 @@ static void reopen(void)
         t.s->mp[0]->rotational = rotational;
 }
 
+static void reopen_with_buffers(unsigned count)
+{
+        struct memory_shares shares = { .bytes[MEMORY_DIRECT_IO] = LARGE_IO_SIZE * count };
+        memory_shares_set(&shares);
+        t.o.page_cache = LARGE_IO_SIZE * 32 * count;
+        reopen();
+}
+
 static int setup(void **state)
 {
         (void)state;
         test_store_begin(&t, 1);
-        t.o.page_cache = LARGE_IO_SIZE * 32 * BUFFERS;
-        reopen();
+        reopen_with_buffers(BUFFERS);
         return 0;
 }
 
@@ -516,8 +524,7 @@ static void test_slow_readers_share_the_buffers(void **state)
         struct large_read *readers[32];
         struct large_piece x;
         (void)state;
-        t.o.page_cache = LARGE_IO_SIZE * 32 * 96;
-        reopen();
+        reopen_with_buffers(96);
         AUTO_FD int fd __attribute__((unused)) = store_cold();
         struct content *c = open_object();
         for (unsigned i = 0; i < ARRAY_LEN(readers); i++) {

@@ -7,6 +7,7 @@
 
 #include "os/buffers.h"
 #include "os/bulk.h"
+#include "os/memory_shares.h"
 #include "os/memory_use.h"
 #include "os/sysinfo.h"
 #include "store/cache.h"
@@ -16,7 +17,7 @@
 #include "store/upkeep.h"
 
 #define TRIM_BYTES ((uint64_t)16 << 20) /* when so much was let go of, it is given back to the machine */
-#define WINDOWS_PART 16u
+#define MEMORY_PER_DISK (8 * RECORDS_BUFFER_LEAST)
 #define DATABASE_FILES_PART 16u
 #define DATABASE_FILES_MAX 32768u
 #define TABLES_MEMORY_MIN ((uint64_t)256 << 20) /* for resident records, which are built before the blocks make room */
@@ -35,13 +36,12 @@ unsigned store__database_files(unsigned descriptors, unsigned disks)
 
 void store__memory_check(const struct store *s, unsigned disks)
 {
-        size_t have = s->o.write_buffers, need = disks * RECORDS_BUFFER_LEAST;
-        if (have == 0 || have >= need)
+        uint64_t have = memory_shares()->page_cache, need = disks * MEMORY_PER_DISK;
+        if (s->o.write_buffers == 0 || have >= need)
                 return;
-        uint64_t mib = s->o.page_cache >> 20;
         log_warn("memory: %u disks require %llu MiB, but only %llu MiB are available; the node may be killed under load: "
                  "give it more memory or fewer disks",
-                 disks, (unsigned long long)((mib * need + have / 2) / have), (unsigned long long)mib);
+                 disks, (unsigned long long)(need >> 20), (unsigned long long)(have >> 20));
 }
 
 /* It guards resize_other and other_cache, and is held during the call. */
@@ -155,7 +155,7 @@ void store__windows_release(struct store *s)
 
 static char *map_window(struct store *s, size_t n)
 {
-        uint64_t most = MAX(s->o.page_cache / WINDOWS_PART, (uint64_t)STORE_WINDOW_MAX);
+        uint64_t most = memory_share(MEMORY_BATCH_WINDOWS);
         char *window = atomic_fetch_add(&s->window_bytes, n) + n <= most ? bulk_map(n) : NULL;
         if (!window)
                 atomic_fetch_sub(&s->window_bytes, n);

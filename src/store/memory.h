@@ -17,7 +17,4 @@ void store__windows_release(struct store *s);
 /* Unmaps the buffers for direct I/O that were not needed lately. */
 void store__buffers_trim(struct store *s);
 
-/* The buffers for direct reads and writes take at most this part of the memory. */
-#define STORE_BUFFERS_PART 32u
-
 #endif

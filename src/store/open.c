@@ -9,7 +9,7 @@
  * contents, puts and scans back before. */
 #include "os/buffers.h"
 #include "os/crew.h"
-#include "os/sysinfo.h"
+#include "os/memory_shares.h"
 #include "os/pool.h"
 #include "store/cache.h"
 #include "store/change.h"
@@ -204,7 +204,7 @@ static struct err *open_store(struct store *s, const struct store_options *o)
         TRY(disk_helpers_new(&s->helpers));
         if (!(s->hints = hints_new(s->o.page_cache)) ||
             !(s->recent = recent_new(s->o.page_cache)) ||
-            !(s->buffers = buffers_new(s->o.page_cache / STORE_BUFFERS_PART)))
+            !(s->buffers = buffers_new(memory_share(MEMORY_DIRECT_IO))))
                 return err_static(ERR_NO_MEMORY);
         TRY(background_new(s, &work, &s->background));
         TRY(store__space_new(s, &s->space));

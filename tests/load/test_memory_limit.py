@@ -1,6 +1,6 @@
 """A node stays within a limit that the kernel enforces, under every kind of load at once. Requires root.
 
-DISKS, MIB and ROUNDS in the environment change the case, and GATEWAY=1 sends the clients through a gateway in such a limit."""
+DISKS, MIB and ROUNDS in the environment change the case, and GATEWAY=1 sends the clients through a gateway with twice that limit."""
 
 import collections
 import contextlib
@@ -13,6 +13,7 @@ import random
 import re
 import socket
 import ssl
+import tarfile
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -29,6 +30,9 @@ DISKS, MIB, ROUNDS = (int(os.environ.get(k, v)) for k, v in (("DISKS", 12), ("MI
 READERS = JOBS = 1000
 SMALL, LARGE = 30_000, 8 << 20
 DATA = random.Random(1).randbytes(LARGE)
+LISTED = [f"{i:05}".rjust(900, "n") for i in range(9000)]  # a page of them has 8 MiB
+LARGE_PAGES, SORTS = 40, 2
+MEMBERS, SHARDS = 20_000, 10  # a sort of them spills
 PURPOSES = {"requests", "connections", "object_cache", "metadata_cache", "write_buffers", "io_buffers", "other"}
 
 
@@ -100,18 +104,40 @@ def prepare(node):
         w.expect(w.put("b", "large", DATA))
 
 
+def prepare_sorts_and_listings(node):
+    head, members = tarfile.TarInfo(), []
+    for i in range(MEMBERS):
+        head.name, head.size = f"{i:090}", 512 if i % 100 == 0 else 0
+        members.append(head.tobuf(tarfile.USTAR_FORMAT) + bytes(head.size))
+    shard = b"".join(members) + bytes(1024)
+    with node.wire(60) as w:
+        for bucket in "shards", "listed":
+            w.expect(w.create_bucket(bucket, {"durability": "fast"}))
+        for i in range(SHARDS):
+            w.expect(w.put("shards", f"in-{i}.tar", shard))
+
+    def put_names(names):
+        with node.wire(60) as w:
+            for name in names:
+                w.expect(w.put("listed", name, b""))
+
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(put_names, [LISTED[i::16] for i in range(16)]))
+
+
 def download(w, source, name):
     return w.request("POST", "/v1/download", json.dumps({"type": "single", "bucket": {"name": "b"}, "link": source, "object_name": name}))
 
 
 class Load:
-    """Clients that repeat a request until stop(). Each response is a success or 503."""
+    """Clients that repeat a request until stop(). Each response is a success or 503, or 429 for a batch."""
 
     def __init__(self, node, source):
         self.node, self.source = node, source
         self.stored, self.done = {}, collections.Counter()
         self.stopping, self.lock = threading.Event(), threading.Lock()
         kinds = [self.small] * 8 + [self.large] * 3 + [self.batch, self.listing] + [self.job] * 4
+        kinds += [self.large_listing] * 8 + [self.sort]
         self.pool = ThreadPoolExecutor(len(kinds))
         self.clients = [self.pool.submit(self.repeat, kind, i) for i, kind in enumerate(kinds)]
 
@@ -119,7 +145,7 @@ class Load:
         with self.node.wire(120) as w:
             for i in range(1 << 30):
                 try:
-                    status = w.expect(kind(w, f"{client}-{i}"), 200, 503)[0]
+                    status = w.expect(kind(w, f"{client}-{i}"), 200, 503, *([429] if kind == self.batch else []))[0]
                 except DISCONNECTED:
                     if self.stopping.is_set():
                         return
@@ -128,6 +154,10 @@ class Load:
                     status = 503
                 with self.lock:
                     self.done[kind.__name__ if status == 200 else "refused"] += 1
+                if kind == self.large_listing and self.done["large_listing"] >= LARGE_PAGES:
+                    self.stopping.wait()  # the uploads of this address need the same share of memory
+                if kind == self.sort and self.done["sort"] >= SORTS:
+                    self.stopping.wait()
                 if self.stopping.wait(0 if kind in (self.small, self.job) and status == 200 else 0.3):
                     return
 
@@ -150,6 +180,25 @@ class Load:
     def listing(self, w, _):
         return w.action("GET", "/v1/buckets/b", "list", {"props": "name,size,checksum", "pagesize": 0})
 
+    def large_listing(self, w, _):
+        reply = w.action("GET", "/v1/buckets/listed", "list", {"props": "name", "pagesize": len(LISTED)})
+        if reply[0] == 200:
+            names = [entry["name"] for entry in json.loads(reply[2])["entries"]]
+            assert names and (names == LISTED[: len(names)]) is True
+        return reply
+
+    def sort(self, w, _):
+        request = {"input_bck": {"name": "shards"}, "input_format": {"template": f"in-{{0..{SHARDS - 1}}}.tar"},
+                   "output_format": "out-{000..999}.tar", "output_shard_size": "100KiB", "algorithm": {"kind": "shuffle"}}
+        reply = w.request("POST", "/v1/sort", json.dumps(request))
+        while reply[0] == 200 and not self.stopping.wait(0.3):
+            status, _, body = w.expect(w.request("GET", f"/v1/sort?uuid={reply[2].decode()}"), 200, 503)
+            reports = json.loads(body).values() if status == 200 else []
+            assert not any(r["aborted"] for r in reports), reports
+            if reports and all(r["archived"] for r in reports):
+                break
+        return reply
+
     def job(self, w, name):
         return download(w, self.source, f"job-{name}")
 
@@ -169,15 +218,16 @@ def test_all_kinds_of_load_together(tls, source):
         cap = stack.enter_context(Cap(MIB))
         node = front = stack.enter_context(daemon(tls, DISKS, "--download-from", "127.0.0.1/32", prefix=cap.command()))
         prepare(node)
+        prepare_sorts_and_listings(node)
         if os.environ.get("GATEWAY"):
-            front = stack.enter_context(gateway(tls, node, stack.enter_context(Cap(MIB, "gateway")).command()))
+            front = stack.enter_context(gateway(tls, node, stack.enter_context(Cap(2 * MIB, "gateway")).command()))
         readers = [stack.enter_context(connect(front)) for _ in range(READERS)]
         load, peak = Load(front, source), [0.0, 0.0]
 
         def has_done():
             assert node.alive() and front.alive(), "killed"
             peak[:] = max(peak[0], node.rss_mib()), max(peak[1], front.rss_mib())
-            return load.has_done(small=ROUNDS * (MIB << 20) // 2 // SMALL, large=10, batch=3, listing=3, job=JOBS)
+            return load.has_done(small=ROUNDS * (MIB << 20) // 2 // SMALL, large=10, batch=3, listing=3, large_listing=LARGE_PAGES, sort=SORTS, job=JOBS)
         try:
             for s in readers:
                 begin_download(s)
@@ -205,7 +255,7 @@ def test_all_kinds_of_load_together(tls, source):
 @pytest.mark.parametrize("through_gateway", [False, True])
 def test_paused_downloads_take_little(tls, through_gateway):
     """All downloads begin at once, so none of them finds others waiting."""
-    count = 260  # with more than half of the connections in use, paused clients would be disconnected
+    count = 150  # with more than half of the connections in use, paused clients would be disconnected
     with contextlib.ExitStack() as stack:
         cap = stack.enter_context(Cap(128))
         node = front = stack.enter_context(daemon(tls, 1, prefix=() if through_gateway else cap.command()))
@@ -234,7 +284,7 @@ def test_paused_downloads_take_little(tls, through_gateway):
 @pytest.mark.parametrize("is_cached", [True, False])
 def test_paused_downloads_at_a_gateway_with_a_cache(tls, is_cached, tmp_path):
     """Each reader holds its own piece of the cache. After a miss, it also has its own HTTPS connection to the node."""
-    count, step = 260, 16 << 10  # with more than half of the connections in use, paused clients would be disconnected
+    count, step = 150, 16 << 10  # with more than half of the connections in use, paused clients would be disconnected
     with contextlib.ExitStack() as stack:
         node = stack.enter_context(daemon(tls, 1))
         prepare(node)
@@ -266,7 +316,7 @@ def test_paused_downloads_at_a_gateway_with_a_cache(tls, is_cached, tmp_path):
 def test_a_gateway_without_tls_has_the_same_limit_of_connections(tls):
     with Cap(128) as cap, Node(1) as node, contextlib.ExitStack() as stack:
         front = stack.enter_context(Node([], args=["--role", "gateway", "--endpoint", node.url], prefix=cap.command()))
-        for _ in range(560):
+        for _ in range(330):
             stack.enter_context(socket.create_connection(("127.0.0.1", front.port)))
         until("the limit", lambda: "new connections are paused; raise ulimit -n or the memory limit" in front.log())
 
@@ -276,10 +326,23 @@ def test_the_limit_of_connections_follows_the_memory(tls):
         def counter(name):
             return int(re.search(rf"^orlop_{name} (\d+)$", w.expect(w.request("GET", "/metrics"))[2].decode(), re.M)[1])
         assert counter('limit_reached_total{limit="connections"}') == 0
-        for _ in range(850):
+        for _ in range(430):
             stack.enter_context(socket.create_connection(("127.0.0.1", node.port)))
         until("the limit", lambda: counter('limit_reached_total{limit="connections"}'))
-        assert 800 < counter("http_connections_open") < 830
+        assert 385 < counter("http_connections_open") < 415
+
+
+def test_closed_connections_return_their_memory(tls):
+    """Every 20th connection stays, so the freed memory is not at the top of the heap. A node would also trim it when writes pause."""
+    with daemon(tls, 1) as node, gateway(tls, node) as front, contextlib.ExitStack() as stack:
+        before = front.rss_mib()
+        clients = [stack.enter_context(connect(front)) for _ in range(600)]
+        taken = front.rss_mib() - before
+        assert taken > 5
+        for i, s in enumerate(clients):
+            if i % 20:
+                s.close()
+        until("the return of the memory", lambda: front.rss_mib() - before < taken / 2)
 
 
 def test_finished_downloads_keep_little(tls, source):

@@ -16,6 +16,8 @@ RULES = [
 # A node works by the cluster's date (os/date.h). The exceptions read the clock for the vote, or compare it with the times of files.
 DATED = {"store", "backend", "cluster", "flow", "etl", "jobs", "api", "auth", "s3"}
 OWN_CLOCK = re.compile(r"cluster/member/date\.c|store/(cleanup|content/dir|disks/mountpath|disks/anew)\.c|_(test|fuzz)\.c|/test_")
+# The daemon's memory has one account. ETL programs and the mount are other processes, and os only reports the limit.
+SEES_MEMORY = re.compile(r"src/(daemon/shares\.c|etl/rules\.c|mount/|os/(sysinfo|machine\.c|memory_use\.c))")
 # A return before arena_init() would free what was never there.
 ARENA = re.compile(r"AUTO_ARENA struct arena (\w+);(?:(?!arena_init\(&\1\b)[^}])*?\b(TRY\w*|return|goto)\b", re.S)
 STRAYS = re.compile(r"/work/|/root/|pypi\.org|crates\.io|proxy\.golang|deb\.debian\.org|registry\.npmjs|\bTODO\b(?!\(#\d+\))")
@@ -52,6 +54,8 @@ def main():
                     complain(p, n, what)
             if "clock_wall_ns" in line and p.parts[1] in DATED and not OWN_CLOCK.search(name):
                 complain(p, n, "one machine's clock can be wrong: use os/date.h")
+            if "sysinfo_memory_limit" in line and not SEES_MEMORY.match(name):
+                complain(p, n, "add a share to daemon/memory_account.c, and read it with os/memory_shares.h")
             if "\t" in line:
                 complain(p, n, "tab")
             if len(line) > 180:

@@ -9,14 +9,13 @@
 #include "flow/batch/batch_priv.h"
 #include "os/file.h"
 #include "os/helpers.h"
-#include "os/sysinfo.h"
+#include "os/memory_shares.h"
 
 #define READERS 16u
 #define GATHER_MIN ((uint64_t)32 << 10) /* smaller members in order share a block, which their shard keeps */
 #define IN_ORDER_AFTER 4u               /* members; the files of one shuffled sample are in order too */
 #define NEIGHBOR_MAX ((uint64_t)64 << 10)
 #define GATHER_MAX (STORE_WINDOW_MAX / 4)
-#define HOST_MEMORY_PART 16u
 
 struct filling {
         struct flow_batch *b;
@@ -55,9 +54,7 @@ static char *take_memory(struct node *n, size_t size)
 {
         if (n->store != NULL)
                 return store_window_take(n->store, size);
-        static _Atomic uint64_t budget;
-        if (budget == 0)
-                budget = MAX(sysinfo_memory_limit() / HOST_MEMORY_PART, (uint64_t)STORE_WINDOW_MAX);
+        uint64_t budget = memory_share(MEMORY_BATCH_WINDOWS);
         char *p = atomic_fetch_add(&host_window_bytes, size) + size <= budget ? malloc(size) : NULL;
         if (p == NULL)
                 atomic_fetch_sub(&host_window_bytes, size);

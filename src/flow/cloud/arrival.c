@@ -33,8 +33,8 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/file.h"
+#include "os/memory_shares.h"
 #include "os/pool.h"
-#include "os/sysinfo.h"
 #include "os/trace.h"
 #include "store/faults.h"
 
@@ -771,7 +771,7 @@ static bool wait_for(struct flow_arrival *v, uint64_t offset)
 
 static bool is_near(uint64_t bytes)
 {
-        return bytes <= NEAR || bytes <= sysinfo_memory_limit() / NEAR_PART;
+        return bytes <= NEAR || bytes <= memory_shares()->page_cache / NEAR_PART;
 }
 
 static int arriving_file(void *follower, uint64_t offset, uint64_t *ret_n)

@@ -8,8 +8,8 @@
 #include "flow/work.h"
 #include "net/http_client.h"
 #include "os/clock.h"
+#include "os/memory_shares.h"
 #include "os/pool.h"
-#include "os/sysinfo.h"
 #include "os/thread.h"
 #include "os/trace.h"
 
@@ -24,8 +24,6 @@
 #define RANGE_MAX ((uint64_t)16 << 20)
 #define WORKERS 16u
 #define WORKERS_MAX 64u
-#define MEMORY_PART 16u /* of the machine's, for all ranges together; at most */
-#define MEMORY_MAX ((uint64_t)512 << 20)
 
 /* Some of the object's bytes, as they come. */
 struct stretch {
@@ -214,7 +212,7 @@ static void start_workers(struct cloud_read *r, const struct flow_fetch_options 
         unsigned wanted = count_workers(r, o);
         if (wanted < 2)
                 return;
-        uint64_t memory = sysinfo_memory_limit(), most = memory > 0 ? MIN(memory / MEMORY_PART, MEMORY_MAX) : MEMORY_MAX;
+        uint64_t most = memory_share(MEMORY_CLOUD_RANGES);
         r->workers = calloc(wanted, sizeof(*r->workers));
         while (r->workers != NULL && r->n < wanted && start_worker(r, &r->workers[r->n], most))
                 r->n++;

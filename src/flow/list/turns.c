@@ -16,7 +16,7 @@ struct turn {
         struct list link; /* in `waiting` or `running`, or in neither after its lease */
         bool has_place;
         int64_t since_ns;
-        struct cond wake; /* while it waits */
+        struct cond wake; /* valid during the wait */
 };
 
 static struct {

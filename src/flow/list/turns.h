@@ -14,7 +14,7 @@
 
 /* Counts a row that is about to be read. It may wait. */
 void flow__list_turn_step(void);
-/* Gives up the place, if the thread has one. Call it at the end of a page, and before waiting for a node or a cloud. */
+/* Releases the place, if the thread has one. Call it at the end of a page, and before waiting for a node or a cloud. */
 void flow_list_turn_end(void);
 /* For tests: sets the number of places, and for how long a thread can have one while others wait. */
 void flow__list_turns_set(unsigned places, int64_t lease_ns);

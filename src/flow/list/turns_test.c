@@ -57,7 +57,7 @@ static void test_only_long_listings_wait(void **state)
         thread_join(start_listing(LIST_FREE_ROWS));
         assert_int_equal(finished, 1);
 
-        read_rows(LIST_TURN_ROWS + LIST_FREE_ROWS); /* its next turn comes after theirs */
+        read_rows(LIST_TURN_ROWS + LIST_FREE_ROWS); /* this thread queues behind the others */
         assert_int_equal(finished, 1 + ARRAY_LEN(others));
         flow_list_turn_end();
         for (unsigned i = 0; i < ARRAY_LEN(others); i++)

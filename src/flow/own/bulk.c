@@ -5,10 +5,9 @@
 
 #include "flow/own/cause.h"
 #include "flow/replica/holders.h"
-#include "os/sysinfo.h"
+#include "os/memory_shares.h"
 
 #define HELPERS_MAX 192u
-#define MEMORY_PER_HELPER (UINT64_C(8) << 20)
 #define HELPERS_LEAST 3u   /* for each caller, also beyond the budget */
 #define UNSHARED_WIDTH 32u /* where only syncs are shared */
 #define UNSHARED_PER_WORKER 4u
@@ -31,11 +30,8 @@ static void call_caused(void *arg, unsigned i)
 /* A caller leaves a third of the rest to later ones. */
 static unsigned take_helpers(unsigned wanted)
 {
-        static atomic_uint budget;
-        if (atomic_load(&budget) == 0)
-                atomic_store(&budget, (unsigned)MIN(sysinfo_memory_limit() / MEMORY_PER_HELPER + 1,
-                                                    (uint64_t)HELPERS_MAX));
-        unsigned all = atomic_load(&budget), used = atomic_load(&helpers_in_use), n;
+        unsigned all = MIN(memory_shares()->bulk_helpers, HELPERS_MAX);
+        unsigned used = atomic_load(&helpers_in_use), n;
         do {
                 unsigned offered = MAX(used < all ? (all - used) * 2 / 3 : 0, HELPERS_LEAST);
                 n = MIN(wanted, offered);

@@ -12,13 +12,12 @@
 #include "os/clock.h"
 #include "os/lane.h"
 #include "os/limit.h"
+#include "os/memory_shares.h"
 #include "os/pool_groups.h"
-#include "os/sysinfo.h"
 #include "store/put_direct.h"
 
 #define GROUPS_MAX (LANES / 2) /* more groups get too unequal shares of the calls (os/lane.h) */
 #define SLOTS_WITHOUT_POOL 128u
-#define MEMORY_PER_SLOT (UINT64_C(32) << 20)
 #define FILES_PER_SLOT 128u
 /* A link waits longer than the links after it, so that only the holder that hangs is blamed. */
 #define SILENCE_NS (25 * NS_PER_SEC)
@@ -27,13 +26,12 @@
 /* A stream can hold a worker while it waits for the next node. Half of those for other nodes' calls stay free. */
 void flow__stream_slots_init(struct node *n)
 {
-        uint64_t memory = sysinfo_memory_limit(), slots = SLOTS_WITHOUT_POOL;
+        uint64_t slots = SLOTS_WITHOUT_POOL;
         struct rlimit files;
         if (n->pool != NULL)
                 slots = (uint64_t)pool_quota(n->pool, POOL_PEER) / 2 *
                         MIN(pool_groups(n->pool), GROUPS_MAX);
-        if (memory != 0)
-                slots = MIN(slots, memory / MEMORY_PER_SLOT);
+        slots = MIN(slots, (uint64_t)memory_shares()->streams);
         if (getrlimit(RLIMIT_NOFILE, &files) == 0)
                 slots = MIN(slots, (uint64_t)files.rlim_cur / FILES_PER_SLOT);
         atomic_store(&n->work->stream_slots, (int)slots);

@@ -11,11 +11,9 @@
 #include "base/log_limit.h"
 #include "flow/object/decrypt.h"
 #include "flow/work.h"
-#include "os/sysinfo.h"
+#include "os/memory_shares.h"
 #include "store/faults.h"
 
-#define MAX_SHARE 16                 /* of the memory */
-#define MAX_DEFAULT ((size_t)64 << 20)
 
 struct entry {
         struct list link, used;
@@ -30,7 +28,6 @@ struct entry {
 
 void flow__shard_cache_init(struct shard_cache *c)
 {
-        uint64_t memory = sysinfo_memory_limit();
         mutex_init(&c->lock, "shard indexes", RANK_FLOW);
         lane_lock_init(&c->lookups, "shard lookups");
         cond_init(&c->made);
@@ -39,7 +36,7 @@ void flow__shard_cache_init(struct shard_cache *c)
         for (unsigned i = 0; i < SHARD_CACHE_LISTS; i++)
                 list_init(&c->by_stamp[i]);
         c->bytes = c->making = 0;
-        c->max = memory > 0 ? (size_t)(memory / MAX_SHARE) : MAX_DEFAULT;
+        c->max = memory_share(MEMORY_SHARD_INDEXES);
 }
 
 static size_t cost_of(const struct entry *e)

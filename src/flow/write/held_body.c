@@ -7,8 +7,8 @@
 
 #include "os/bulk.h"
 #include "os/file.h"
+#include "os/memory_shares.h"
 #include "os/random.h"
-#include "os/sysinfo.h"
 #include "store/space.h"
 
 #define SPACE_SHARE 4u /* a file takes at most a quarter of the free space */
@@ -16,7 +16,6 @@
 #define RAFT_RESERVE                                                                               \
         (UINT64_C(512) << 20) /* stays free in the directory of a node without a store */
 #define FILE_STEP ((size_t)256 << 10)
-#define MEMORY_SHARE 16u
 #define BUDGET_SHARE 8u /* the rest is left to requests that have no alternative */
 
 /* ---- memory ---- */
@@ -25,7 +24,7 @@ static struct buffers *process_pool; /* set once */
 
 static void make_pool(void)
 {
-        process_pool = buffers_new(sysinfo_memory_limit() / MEMORY_SHARE);
+        process_pool = buffers_new(memory_share(MEMORY_HELD_BODIES));
 }
 
 struct buffers *flow_held_buffers(void)

@@ -16,15 +16,13 @@
 #include "jobs/core/supervisor.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/memory_shares.h"
 #include "os/random.h"
-#include "os/sysinfo.h"
 
 #define HISTORY_KEEP 1024
 #define HISTORY_MAX 8192
 #define DEMAND_RECORDS_MAX 256 /* of one kind without parts */
 #define HISTORY_AGE_NS (3600 * NS_PER_SEC)
-#define HELD_MAX ((size_t)512 << 20) /* bytes of arguments (lists of names) that all jobs hold together */
-#define HELD_PART 16u                /* and at most this part of the memory */
 #define ID_LEN 10                   /* wire: 9 to 11 characters */
 
 struct err *jobs_new(struct node *n, struct pool *p, const struct job_table *kinds,
@@ -38,8 +36,7 @@ struct err *jobs_new(struct node *n, struct pool *p, const struct job_table *kin
                 free(js);
                 return err_static(ERR_NO_MEMORY);
         }
-        uint64_t memory = sysinfo_memory_limit();
-        js->held_max = memory > 0 ? (size_t)MIN(memory / HELD_PART, (uint64_t)HELD_MAX) : HELD_MAX;
+        js->held_max = memory_share(MEMORY_JOB_ARGUMENTS);
         js->node = n;
         js->kinds = kinds;
         js->pool = p;
