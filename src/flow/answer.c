@@ -10,6 +10,7 @@
 #include "flow/batch/batch_priv.h"
 #include "flow/crypt/data_key.h"
 #include "flow/cloud/holders.h"
+#include "flow/object/page_writes.h"
 #include "flow/object/reuse.h"
 #include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
@@ -533,6 +534,7 @@ const struct rpc_route flow__peer_routes[] = {
         { RPC_ROUTE(flow__object_spec), .cls = POOL_PEER, .handle = do_object },
         { RPC_ROUTE(flow__objects_spec), .cls = POOL_BACKEND, .handle = do_objects },
         { RPC_ROUTE(flow__write_spec), .cls = POOL_BACKEND, .handle = do_write },
+        { RPC_ROUTE(flow__write_many_spec), .cls = POOL_BACKEND, .handle = flow__page_serve },
         { .method = NULL },
 };
 

@@ -154,6 +154,27 @@ static void send_round(struct rpc_client *c, const struct round *r)
                 buf_fini(&((struct bundle *)(void *)(bundles.p + at))->body);
 }
 
+static void prepare_results(struct rpc_fan *calls, size_t n, struct str path)
+{
+        for (size_t i = 0; i < n; i++) {
+                ASSERT(!calls[i].stream && calls[i].rq.head.n == 0 &&
+                       calls[i].rq.body_read == NULL && str_starts(calls[i].rq.target, path));
+                calls[i].err = err_static(ERR_NO_MEMORY);
+                calls[i].body = (struct buf)BUF_INIT;
+        }
+}
+
+void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t wait_ns)
+{
+        if (n == 0)
+                return;
+        struct str target = calls[0].rq.target;
+        struct share s = { .calls = calls, .n = n, .wait_ns = wait_ns };
+        const struct round r = { .path = str_cut(&target, '?'), .n = 1, .shares = { &s } };
+        prepare_results(calls, n, r.path);
+        send_round(c, &r);
+}
+
 /* ---- gathering a round ---- */
 
 static void stop_running_locked(struct bulk *b)
@@ -251,12 +272,7 @@ void rpc_bulk_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int6
         struct share s = { .calls = calls, .n = n, .wait_ns = calls[0].rq.idle_timeout_ns };
         if (s.wait_ns == 0)
                 s.wait_ns = deadline_ns != 0 ? deadline_ns - clock_mono_ns() : DEFAULT_WAIT_NS;
-        for (size_t i = 0; i < n; i++) {
-                ASSERT(!calls[i].stream && calls[i].rq.head.n == 0 &&
-                       calls[i].rq.body_read == NULL && str_starts(calls[i].rq.target, own.path));
-                calls[i].err = err_static(ERR_NO_MEMORY);
-                calls[i].body = (struct buf)BUF_INIT;
-        }
+        prepare_results(calls, n, own.path);
         if (!gather(b, &s, &own))
                 return;
         send_round(c, &own);

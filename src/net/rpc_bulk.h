@@ -26,6 +26,9 @@ void rpc_bulk_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int6
 /* The same for rpc_call_with(). */
 MUST_CHECK struct err *rpc_bulk_call(struct rpc_client *c, const struct rpc_peer *peer,
                                      const struct rpc_request *rq, struct buf *b);
+/* Sends calls of one thread like a round: at most RPC_BULK_MAX for each peer, all to one path, and each with at most
+ * RPC_BULK_ITEM_MAX bytes. A request waits `wait_ns`, and some more for each of its calls. */
+void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t wait_ns);
 /* The other operations do not wait for this one until rpc_bulk_resume(). For a wait that is long, or that may depend
  * on them. Outside an operation, both do nothing. */
 void rpc_bulk_suspend(void);
@@ -34,10 +37,17 @@ void rpc_bulk_resume(void);
 
 /* Calls fn for each i below count. `ctx` is the route's. */
 typedef void rpc_bulk_runner_fn(void *ctx, unsigned count, rpc_bulk_fn *fn, void *arg);
-/* Serves "PUT PATH-many". `handle` is the handler of PATH. It may use only the query, the arena and body_mem, and must
- * respond from memory. MALFORMED: nothing was done. */
-MUST_CHECK struct err *rpc_bulk_serve(struct rpc_req *rq, rpc_handler_fn *handle,
-                                      rpc_bulk_runner_fn *run);
+/* One call of a shared request. */
+struct rpc_bulk_part {
+        struct rpc_req rq;
+        bool done; /* out: it has succeeded, and its response is empty */
+};
+/* Serves those calls together for which that is possible. */
+typedef void rpc_bulk_page_fn(struct rpc_bulk_part *calls, unsigned count);
+/* Serves "PUT PATH-many": first with `page`, which may be null, and then the other calls with `handle`, the handler of
+ * PATH. Both may use only the query, the arena and body_mem, and must respond from memory. MALFORMED: nothing was done. */
+MUST_CHECK struct err *rpc_bulk_serve(struct rpc_req *rq, rpc_bulk_page_fn *page,
+                                      rpc_handler_fn *handle, rpc_bulk_runner_fn *run);
 
 struct rpc_bulk_stats {
         uint64_t calls, round_trips;

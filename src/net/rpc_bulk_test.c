@@ -47,7 +47,7 @@ static void respond(struct rpc_fan *call)
                                  .body_mem = call->rq.body };
         struct http_resp resp = { .status = 0 };
         ASSERT(str_eq(call->rq.target, STR("/echo-many")));
-        ASSERT(rpc_bulk_serve(&(struct rpc_req){ .http = &http, .resp = &resp }, echo,
+        ASSERT(rpc_bulk_serve(&(struct rpc_req){ .http = &http, .resp = &resp }, NULL, echo,
                               run_backwards) == NULL);
         buf_add(&call->body, resp.mem.p, call->peer.port == CUT_OFF ? 0 : resp.mem.n);
         call->err = call->peer.port == DEAD ? err_static(ERR_CLOSED) : NULL;

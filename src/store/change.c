@@ -38,16 +38,21 @@ struct err *store__await_copies(struct store *s, const struct commit_op *op, str
         return e;
 }
 
+struct err *store__delete_outcome(const struct commit_op *op, struct err *e)
+{
+        if (e ? e->code != ERR_NOT_FOUND : op->result.replaced)
+                return e;
+        err_free(e);
+        return store__not_found(op->set, &op->key);
+}
+
 static struct err *delete(struct store *s, const struct obj_key *key, const struct obj_cond *cond,
                           bool fast)
 {
         struct mp_set *set = store__set_enter(s);
-        struct commit_op op = { .kind = COMMIT_DELETE, .fast = fast, .key = *key, .cond = cond, .set = set };
+        struct commit_op op = store__delete_op(set, key, cond, fast);
         struct err *e = mirror__commit(set, store__set_choose(set, obj_key_digest(key)), &op, NULL, 0);
-        if (e ? e->code == ERR_NOT_FOUND : !op.result.replaced) {
-                err_free(e);
-                e = store__not_found(set, key);
-        }
+        e = store__delete_outcome(&op, e);
         store__set_leave(set);
         return store__await_copies(s, &op, e);
 }

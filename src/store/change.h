@@ -14,4 +14,26 @@ MUST_CHECK struct err *store__rename_recover(struct store *s, struct mountpath *
  * be. The caller stands in the set. NOT_FOUND becomes IO while a mountpath could not be opened. */
 MUST_CHECK struct err *store__commit_here(struct mp_set *set, struct commit_op *op);
 
+/* ---- what single changes share with pages (page.c) ---- */
+
+/* The operation of store_delete(). Like the following ones, it borrows its arguments. */
+static inline struct commit_op store__delete_op(struct mp_set *set, const struct obj_key *key, const struct obj_cond *cond, bool fast)
+{
+        return (struct commit_op){ .kind = COMMIT_DELETE, .fast = fast, .key = *key, .cond = cond, .set = set };
+}
+/* Takes the error of that operation, and returns the result of the delete. */
+MUST_CHECK struct err *store__delete_outcome(const struct commit_op *op, struct err *e);
+/* The operation of store_put_marker(). versions.c */
+struct commit_op store__marker_op(struct mp_set *set, const struct obj_key *key, enum versions keep, const struct obj_cond *cond,
+                                  bool fast, struct put_attrs *memory);
+/* The operation of store_name_confirm(). names.c, like the following functions */
+struct commit_op store__confirm_op(struct mp_set *set, const struct obj_key *key, const struct revision *revision, uint64_t epoch,
+                                   struct obj_cond *memory);
+/* The operation of store_name_replace(). */
+struct commit_op store__replace_op(struct mp_set *set, uint64_t bid, const struct revision *expect, const struct name_row *rows, size_t n);
+/* Whether the rows are valid, and all data that they bring is in memory. */
+bool store__rows_need_no_files(const struct name_row *rows, size_t n);
+/* After that operation: updates what the rows' data files say about themselves. */
+void store__describe_rows(struct mp_set *set, uint64_t bid, const struct name_row *rows, size_t n);
+
 #endif

@@ -54,13 +54,20 @@ void store_name_end(struct store *s, struct name_change *c)
         atomic_fetch_sub(&s->nname_changes, 1);
 }
 
+struct commit_op store__confirm_op(struct mp_set *set, const struct obj_key *key, const struct revision *revision, uint64_t epoch,
+                                   struct obj_cond *memory)
+{
+        *memory = (struct obj_cond){ .kind = COND_STAMP, .stamp = revision->stamp };
+        return (struct commit_op){ .kind = COMMIT_CONFIRM, .fast = true, .key = *key, .cond = memory,
+                                   .epoch = epoch, .expect = revision, .set = set };
+}
+
 struct err *store_name_confirm(struct store *s, const struct obj_key *key, struct revision revision,
                                uint64_t epoch)
 {
-        struct obj_cond cond = { .kind = COND_STAMP, .stamp = revision.stamp };
+        struct obj_cond cond;
         struct mp_set *set = store__set_enter(s);
-        struct commit_op op = { .kind = COMMIT_CONFIRM, .fast = true, .key = *key, .cond = &cond,
-                                .epoch = epoch, .expect = &revision, .set = set };
+        struct commit_op op = store__confirm_op(set, key, &revision, epoch, &cond);
         struct err *e = store__commit_here(set, &op);
         store__set_leave(set);
         return e;
@@ -156,19 +163,36 @@ static struct err *replace_in(struct mp_set *set, struct commit_op *op)
         return e;
 }
 
+bool store__rows_need_no_files(const struct name_row *rows, size_t n)
+{
+        AUTO_ERR struct err *e = check_rows(rows, n, NULL); /* staged files have a mountpath */
+        return !e;
+}
+
+struct commit_op store__replace_op(struct mp_set *set, uint64_t bid, const struct revision *expect, const struct name_row *rows, size_t n)
+{
+        ASSERT(n > 0 && !rows[0].remove && !object_is_older(rows[0].key));
+        return (struct commit_op){ .kind = COMMIT_REPLACE, .key = { bid, rows[0].key }, .expect = expect,
+                                   .name_rows = rows, .nname_rows = n, .set = set };
+}
+
+void store__describe_rows(struct mp_set *set, uint64_t bid, const struct name_row *rows, size_t n)
+{
+        for (size_t i = 0; i < n; i++)
+                if (!rows[i].remove && (rows[i].data ? store__footer_may_lack(rows[i].meta.custom) : rows[i].meta.born != rows[i].meta.stamp.hlc))
+                        store__refresh_descriptions(set, &(struct obj_key){ bid, rows[i].key });
+}
+
 struct err *store_name_replace(struct store *s, uint64_t bid, struct revision expect,
                                const struct name_row *rows, size_t n)
 {
-        ASSERT(n > 0 && !rows[0].remove && !object_is_older(rows[0].key));
         if (n > 1)
                 store__space_throttle(s, &(struct obj_key){ bid, rows[0].key });
         struct mp_set *set = store__set_enter(s);
-        struct commit_op op = { .kind = COMMIT_REPLACE, .key = { bid, rows[0].key }, .expect = &expect,
-                                .name_rows = rows, .nname_rows = n, .set = set };
+        struct commit_op op = store__replace_op(set, bid, &expect, rows, n);
         struct err *e = replace_in(set, &op);
-        for (size_t i = 0; !e && i < n; i++)
-                if (!rows[i].remove && (rows[i].data ? store__footer_may_lack(rows[i].meta.custom) : rows[i].meta.born != rows[i].meta.stamp.hlc))
-                        store__refresh_descriptions(set, &(struct obj_key){ bid, rows[i].key });
+        if (!e)
+                store__describe_rows(set, bid, rows, n);
         store__set_leave(set);
         for (size_t i = 0; !e && i < n; i++)
                 if (rows[i].data && rows[i].data->joined.n > 0)

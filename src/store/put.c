@@ -492,6 +492,24 @@ static struct err *follow(struct put *p, struct mountpath *mp, struct str self, 
         return NULL;
 }
 
+/* The operation for data that is not in a file. */
+static struct commit_op op_of(struct put *p, struct mp_set *set, const struct put_attrs *a)
+{
+        return (struct commit_op){ .kind = COMMIT_PUT, .fast = a->fast, .key = p->key, .attrs = a, .size = p->size, .set = set,
+                                   .space = &p->space, .where = p->size && !a->layout ? RECORD_SMALL : RECORD_EMPTY,
+                                   .small = is_buffered(p) ? STR_NONE : buf_str(&p->small) };
+}
+
+bool store__small_put_op(struct put *p, struct mp_set *set, const struct put_attrs *a, struct commit_op *ret)
+{
+        AUTO_ERR struct err *invalid = check_attrs(a);
+        bool in_memory = !p->writer && !p->chunks && p->joined.n == 0 && !p->elsewhere && !is_buffered(p);
+        if (invalid || p->kind != PUT_OBJECT || !in_memory || a->layout || store_put_disk_has_left(p))
+                return false;
+        *ret = op_of(p, set, a);
+        return true;
+}
+
 /* Commits within the set; *ret_mp is where the content lies now. */
 static struct err *commit_in(struct put *p, struct mp_set *set, const struct put_attrs *a, struct str self, bool file,
                              struct content_id *id, struct mountpath **ret_mp, struct put_result *ret)
@@ -500,16 +518,11 @@ static struct err *commit_in(struct put *p, struct mp_set *set, const struct put
         if (file && mp != p->mp)
                 TRY(follow(p, mp, self, a->fast, id));
         *ret_mp = mp;
-        struct commit_op op = {
-                .kind = COMMIT_PUT, .fast = a->fast, .key = p->key, .attrs = a, .size = p->size, .set = set,
-                .space = &p->space
-        };
+        struct commit_op op = op_of(p, set, a);
         if (file) {
                 op.where = RECORD_FILE;
                 op.id = *id;
-        } else {
-                op.where = p->size && !a->layout ? RECORD_SMALL : RECORD_EMPTY;
-                op.small = is_buffered(p) ? STR_NONE : buf_str(&p->small);
+                op.small = STR_NONE;
         }
         TRY(put_copies_commit(p->copies, set, &op));
         *ret = op.result;

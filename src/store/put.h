@@ -38,6 +38,8 @@ struct commit_op;
 /* Commits a record durably whose data is in these finished files on p->mp. `op` may bring further rows, and has the outcome.
  * CONFLICT: the key belongs on another mountpath by now. */
 MUST_CHECK struct err *store__commit_files(struct put *p, const struct put_attrs *a, const struct record *files, struct commit_op *op);
+/* The operation that commits a put whose data fits into its record. False: it needs store_put_commit(). */
+bool store__small_put_op(struct put *p, struct mp_set *set, const struct put_attrs *a, struct commit_op *ret);
 /* Ends a put and frees it; its writer is aborted if there still is one. */
 void store__put_free(struct put *p);
 

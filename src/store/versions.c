@@ -90,17 +90,24 @@ struct err *store__commit_versions(struct mp_set *set, struct commit_op *op, str
         return store__commit_here(set, op);
 }
 
+struct commit_op store__marker_op(struct mp_set *set, const struct obj_key *key, enum versions keep, const struct obj_cond *cond,
+                                  bool fast, struct put_attrs *memory)
+{
+        *memory = (struct put_attrs){ .keep = keep, .marker = true, .fast = fast };
+        if (cond)
+                memory->cond = *cond;
+        return (struct commit_op){
+                .kind = COMMIT_PUT, .fast = fast, .key = *key, .attrs = memory, .where = RECORD_EMPTY, .set = set
+        };
+}
+
 struct err *store_put_marker(struct store *s, const struct obj_key *key, enum versions keep, const struct obj_cond *cond,
                              bool fast, struct put_result *ret)
 {
-        struct put_attrs a = { .keep = keep, .marker = true, .fast = fast };
-        if (cond)
-                a.cond = *cond;
+        struct put_attrs a;
         store__space_throttle(s, key);
         struct mp_set *set = store__set_enter(s);
-        struct commit_op op = {
-                .kind = COMMIT_PUT, .fast = fast, .key = *key, .attrs = &a, .where = RECORD_EMPTY, .set = set
-        };
+        struct commit_op op = store__marker_op(set, key, keep, cond, fast, &a);
         struct err *e = store__commit_versions(set, &op, NULL, 0);
         store__set_leave(set);
         e = store__await_copies(s, &op, e);

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 
 MUTATING = re.compile(r"\bstore_(put_(commit|small_async|marker|tombstone)|copy_tombstone|delete|rename|repack|drop_version"
                       r"|set_custom(_of)?|mark_moved(_all)?|name_replace|bucket_drop|purge(_names)?"
-                      r"|upload_(create|part_commit|abort)|append_end|unfinished_close)\(")
+                      r"|commit_page|upload_(create|part_commit|abort)|append_end|unfinished_close)\(")
 
 # Paths below src/ that may make such calls, and why.
 ALLOWED = {

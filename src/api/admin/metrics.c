@@ -441,8 +441,8 @@ static void own_metrics(struct api_req *r, struct buf *b)
         if (r->api->server)
                 http_server_stats(r->api->server, &hs);
         pool_stats(r->api->pool, &ps);
-        own(b, "bulk_calls_total", "counter", "Calls to other targets by bulk deletes and repairs of small objects", rpc_bulk_stats().calls);
-        own(b, "bulk_round_trips_total", "counter", "Round trips that carried the calls of bulk deletes and repairs", rpc_bulk_stats().round_trips);
+        own(b, "bulk_calls_total", "counter", "Calls to other targets by bulk changes and repairs of small objects", rpc_bulk_stats().calls);
+        own(b, "bulk_round_trips_total", "counter", "Round trips that carried the calls of bulk changes and repairs", rpc_bulk_stats().round_trips);
         own(b, "http_connections_accepted_total", "counter", "Connections accepted", hs.accepted);
         own(b, "http_connections_open", "gauge", "Open client connections", hs.open);
         own(b, "http_connections_idle", "gauge", "Client connections that are waiting for a request", hs.idle);

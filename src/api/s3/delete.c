@@ -9,6 +9,7 @@
 #include "api/s3/ask.h"
 #include "api/s3/authorize.h"
 #include "api/s3/body.h"
+#include "api/s3/delete_wire.h"
 #include "api/s3/find.h"
 #include "api/s3/headers.h"
 #include "api/s3/lock.h"
@@ -18,6 +19,7 @@
 #include "flow/object/version_id.h"
 #include "flow/object/versions.h"
 #include "flow/single/lost_disks.h"
+#include "flow/object/page.h"
 #include "os/clock.h"
 #include "s3/when.h"
 #include "s3/write.h"
@@ -76,6 +78,12 @@ static struct err *drop_version(struct s3_req *q, struct s3_deletion *d)
         return err_new(ERR_BUSY, "the version keeps changing while its permissions are checked; try again");
 }
 
+static void note_marker(struct s3_deletion *d, enum versions kept, struct stamp marker)
+{
+        d->marker = true;
+        version_id_text(kept == VERSIONS_ON ? marker.hlc : 0, d->id);
+}
+
 /* Puts a delete marker, or removes the object of a bucket without versions. */
 static struct err *delete_current(struct s3_req *q, struct s3_deletion *d)
 {
@@ -95,9 +103,7 @@ static struct err *delete_current(struct s3_req *q, struct s3_deletion *d)
         if (!s3_keeps_versions(q))
                 return flow_delete_if(r->node, r->bucket, d->key, &cond);
         TRY(flow_put_marker(r->node, r->bucket, d->key, &cond, &result));
-        d->marker = true;
-        version_id_text(bucket_versions(&r->bucket->props) == VERSIONS_ON ? result.stamp.hlc : 0,
-                        d->id);
+        note_marker(d, bucket_versions(&r->bucket->props), result.stamp);
         return NULL;
 }
 
@@ -113,15 +119,42 @@ static struct err *delete_named(struct s3_req *q, struct s3_deletion *d)
         return drop_version(q, d);
 }
 
-struct err *s3_delete_here(struct s3_req *q, struct s3_deletion *d)
+/* Takes e. */
+static struct err *conclude(const struct s3_req *q, struct err *e)
 {
-        struct err *e = d->version.p != NULL ? delete_named(q, d) : delete_current(q, d);
         if (e == NULL)
                 api__count_done(q->r, API_OP_DELETE, 0);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e); /* what is not there needs no delete */
         return NULL;
+}
+
+struct err *s3_delete_here(struct s3_req *q, struct s3_deletion *d)
+{
+        return conclude(q, d->version.p != NULL ? delete_named(q, d) : delete_current(q, d));
+}
+
+bool s3_delete_fits_page(const struct s3_deletion *d)
+{
+        return d->version.p == NULL && !is_conditional(d);
+}
+
+void s3_delete_page(const struct s3_req *q, struct s3_delete_entry *const *entries, unsigned count)
+{
+        static const struct obj_cond always = { .kind = COND_NONE };
+        struct flow_deletion list[FLOW_PAGE_MAX];
+        for (unsigned i = 0; i < count; i++)
+                list[i] = (struct flow_deletion){ .name = entries[i]->deletion.key, .cond = &always };
+        flow_delete_page(q->r->node, q->r->bucket, list, count);
+        for (unsigned i = 0; i < count; i++) {
+                if (!list[i].done)
+                        continue;
+                if (list[i].kept != VERSIONS_OFF)
+                        note_marker(&entries[i]->deletion, list[i].kept, list[i].marker);
+                err_free(entries[i]->err);
+                entries[i]->err = conclude(q, list[i].err);
+        }
 }
 
 struct err *s3__delete_object(struct s3_req *q)

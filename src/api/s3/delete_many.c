@@ -1,7 +1,7 @@
 /* api/s3/delete_many.c: DeleteObjects.
  *
  * The request's worker authorizes all keys, and sends each owner its share in one call. The owners delete their keys in
- * bulk (flow/own/bulk.h). Keys whose owner has changed meanwhile are forwarded one
+ * pages (flow/object/page.h), and the rest in bulk (flow/own/bulk.h). Keys whose owner has changed meanwhile are forwarded one
  * by one. The entries of one key keep their order. */
 #include "api/request/ask.h"
 #include "api/request/reply.h"
@@ -11,6 +11,7 @@
 #include "api/s3/lock.h"
 #include "api/s3/ops.h"
 #include "flow/cloud/transfer.h"
+#include "flow/object/page.h"
 #include "flow/own/bulk.h"
 #include "net/processing.h"
 #include "os/clock.h"
@@ -123,10 +124,30 @@ static void make_chains(const struct share *s, struct chains *c)
         }
 }
 
+/* Keeps the chains that are left to do. */
+static void delete_in_pages(struct chains *c)
+{
+        struct s3_delete_entry *page[FLOW_PAGE_MAX];
+        unsigned count = 0, left = 0;
+        for (unsigned i = 0; i < c->n; i++) {
+                if (c->first[i]->next_of_key == NULL && s3_delete_fits_page(&c->first[i]->deletion))
+                        page[count++] = c->first[i];
+                if (count < FLOW_PAGE_MAX && i + 1 < c->n)
+                        continue;
+                s3_delete_page(c->q, page, count);
+                count = 0;
+        }
+        for (unsigned i = 0; i < c->n; i++)
+                if (s3_delete_is_pending(c->first[i]))
+                        c->first[left++] = c->first[i];
+        c->n = left;
+}
+
 static void delete_owned(void *share)
 {
         struct chains c;
         make_chains(share, &c);
+        delete_in_pages(&c);
         flow_bulk_each(c.q->r->node, c.q->r->bucket, c.n, delete_chain, &c);
 }
 

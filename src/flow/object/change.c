@@ -6,6 +6,7 @@
 #include "flow/cloud/tags.h"
 #include "flow/object/condition.h"
 #include "flow/object/direct.h"
+#include "flow/object/page.h"
 #include "flow/object/versions.h"
 #include "flow/own/begin.h"
 #include "flow/own/kept_index.h"
@@ -26,12 +27,15 @@ static struct err *delete_err(struct err *e, const struct bucket *b, struct str 
 }
 
 /* In a bucket that keeps versions: what is not there can not be deleted, as elsewhere. */
-static struct err *delete_by_marker(struct node *n, const struct bucket *b, struct str name,
-                                    const struct obj_cond *cond)
+static const struct obj_cond *marker_cond(const struct obj_cond *cond)
 {
-        struct obj_cond present = { .kind = COND_PRESENT };
-        struct put_result unused;
-        struct err *e = flow_put_marker(n, b, name, cond != NULL ? cond : &present, &unused);
+        static const struct obj_cond present = { .kind = COND_PRESENT };
+        return cond != NULL ? cond : &present;
+}
+
+/* Takes the error of that marker. */
+static struct err *marker_err(struct node *n, const struct bucket *b, const struct obj_cond *cond, struct err *e)
+{
         if (cond != NULL || err_code(e) != ERR_PRECONDITION)
                 return e;
         return err_first(flow_note_missed_delete(n, b), err_recode(e, ERR_NOT_FOUND, "no such object"));
@@ -43,7 +47,8 @@ struct err *flow__delete_owned(struct node *n, const struct bucket *b, struct st
         const struct bucket *now = flow__bucket_now(s, b);
         struct flow_change change = { .n = 0 };
         if (bucket_versions(&now->props) != VERSIONS_OFF && flow__commits_in_place(now)) {
-                TRY(delete_by_marker(n, now, name, cond));
+                struct put_result unused;
+                TRY(marker_err(n, now, cond, flow_put_marker(n, now, name, marker_cond(cond), &unused)));
         } else {
                 TRY(flow__change_begin(n, now, name, CHANGE_DELETE, 0, &change));
                 struct err *e = (bck_is_remote(&now->bck) ? flow__cloud_delete : flow__txn_delete)(n, now, name, cond);
@@ -62,6 +67,79 @@ struct err *flow_delete_if(struct node *n, const struct bucket *b, struct str na
 {
         return delete_err(flow__delete_owned(n, b, name, cond), b, name);
 }
+
+/* ---- deletes in pages ---- */
+
+_Static_assert(FLOW_PAGE_MAX == STORE_PAGE_MAX, "the store commits a page at once");
+
+const struct bucket *flow__bucket_for_page(struct node *n, const struct snapshot *s, uint64_t bid)
+{
+        const struct bucket *b = snapshot_bucket_by_id(s, bid);
+        bool usable = b != NULL && !bck_is_removed(&b->bck) && flow__commits_in_place(b);
+        return usable && flow__txn_takes_pages(n, s, b) && !flow__is_watched(n, s, b) ? b : NULL;
+}
+
+bool flow_takes_pages(struct node *n, uint64_t bid)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return flow__bucket_for_page(n, s, bid) != NULL;
+}
+
+struct deleting {
+        struct flow_change log;
+        struct flow_page_change txn;
+};
+
+static struct err *begin_deletion(struct node *n, const struct bucket *b, const struct flow_deletion *d, struct deleting *ret)
+{
+        enum versions keep = bucket_versions(&b->props);
+        bool marks = keep != VERSIONS_OFF;
+        ret->txn.change = (struct store_change){ .kind = marks ? STORE_MARKER : STORE_DELETE, .key = { b->bid, d->name }, .keep = keep,
+                                                 .cond = marks ? marker_cond(d->cond) : d->cond, .fast = b->props.fast };
+        if (marks)
+                TRY(flow__gather_null(n, b, d->name));
+        return flow__change_begin(n, b, d->name, marks ? CHANGE_MARKER : CHANGE_DELETE, 0, &ret->log);
+}
+
+static void end_deletion(struct node *n, const struct bucket *b, struct deleting *x, struct flow_deletion *d)
+{
+        const struct store_change *c = &x->txn.change;
+        const struct obj_meta marker = { .marker = true, .has_id = c->keep == VERSIONS_ON, .born = c->result.stamp.hlc };
+        bool marks = c->kind == STORE_MARKER;
+        struct err *e = flow__change_end(&x->log, x->txn.done ? c->err : err_static(ERR_NOT_OWNER), marks ? &marker : NULL);
+        if (!x->txn.done)
+                return;
+        d->done = true;
+        d->err = delete_err(marks ? marker_err(n, b, d->cond, e) : e, b, d->name);
+        if (d->err != NULL)
+                return;
+        d->kept = c->keep;
+        d->marker = c->result.stamp;
+        flow__index_forget(n, b, d->name);
+}
+
+void flow_delete_page(struct node *n, const struct bucket *b, struct flow_deletion *list, unsigned count)
+{
+        ASSERT(count <= FLOW_PAGE_MAX);
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        b = flow__bucket_for_page(n, s, b->bid);
+        AUTO_FREE struct deleting *all = count > 0 && b != NULL ? calloc(count, sizeof(*all)) : NULL;
+        struct flow_page_change *txns[FLOW_PAGE_MAX];
+        unsigned begun = 0;
+        if (all == NULL)
+                return;
+        for (; begun < count; begun++) {
+                AUTO_ERR struct err *e = begin_deletion(n, b, &list[begun], &all[begun]);
+                if (e != NULL)
+                        break;
+                txns[begun] = &all[begun].txn;
+        }
+        flow__txn_page(n, s, b, txns, begun);
+        for (unsigned i = 0; i < begun; i++)
+                end_deletion(n, b, &all[i], &list[i]);
+}
+
+/* ---- other changes ---- */
 
 struct err *flow_evict(struct node *n, const struct bucket *b, struct str name, struct stamp stamp)
 {

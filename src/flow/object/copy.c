@@ -13,6 +13,7 @@
 #include "flow/crypt/plaintext.h"
 #include "flow/object/etag.h"
 #include "flow/object/input.h"
+#include "flow/object/page_writes.h"
 #include "flow/object/retention.h"
 #include "flow/object/reuse.h"
 #include "flow/cloud/tags.h"
@@ -138,48 +139,92 @@ static struct err *write_what_fits(struct node *n, const struct bucket *to, stru
         return flow__write_anywhere(n, to, name, o, source, NULL);
 }
 
+/* An open source, and what its copy gets. */
+struct copying {
+        struct arena arena;
+        struct flow_object src;
+        struct buf adapted;
+        struct str custom;
+        bool tags_required, lost_tags;
+};
+
+static struct err *open_source(struct node *n, const struct bucket *from, struct str name, struct copying *ret)
+{
+        const struct flow_input how = { .stored = true, .at_owner = true, .at_once = true };
+        *ret = (struct copying){ .adapted = BUF_INIT };
+        arena_init(&ret->arena, 512, 0);
+        struct err *e = flow_open_input(n, from, name, how, &ret->arena, &ret->src);
+        if (e != NULL)
+                arena_fini(&ret->arena);
+        return e;
+}
+
+static void close_source(struct copying *c)
+{
+        flow_object_close(&c->src);
+        buf_fini(&c->adapted);
+        arena_fini(&c->arena);
+}
+
+/* Decides the metadata of the copy. */
+static struct err *describe(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
+                            struct str to_name, struct copying *c, struct flow_copy_loss *loss)
+{
+        bool encrypted = flow_is_encrypted(&c->src.meta);
+        if (encrypted)
+                TRY(adapt_encryption(n, from, from_name, to, &c->src, &c->adapted));
+        c->custom = encrypted ? buf_str(&c->adapted) : c->src.meta.custom;
+        /* An ACL was set for its own object. On a copy it would publish what nobody asked to publish. */
+        if (from->bid != to->bid || !str_eq(from_name, to_name))
+                TRY(without(&c->arena, S3_PAIR_ACL, &c->custom));
+        if (from->bid != to->bid)
+                TRY(fit(&c->arena, from, to, &c->custom, loss));
+        TRY(flow_etag_of_copy(&c->arena, &c->custom));
+        /* Tags that only a cloud has never fail a copy. */
+        c->tags_required = loss == NULL && store_custom_get(c->custom, STR(S3_PAIR_TAGS)).n > 0;
+        TRY(flow_resolve_tags(n, from, from_name, &c->arena, &c->custom, &c->lost_tags));
+        if (loss != NULL)
+                loss->tags = loss->unreadable = c->lost_tags;
+        return NULL;
+}
+
 static struct err *copy(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
                         struct str to_name, struct obj_cond cond, uint64_t *ret_bytes, struct flow_copy_loss *loss)
 {
         CAUSE_SCOPE(flow_cause_via(VIA_COPY));
-        AUTO_ARENA struct arena a;
-        arena_init(&a, 512, 0);
-        struct flow_object src;
-        const struct flow_input how = { .stored = true, .at_owner = true, .at_once = true };
-        TRY(flow_open_input(n, from, from_name, how, &a, &src));
-        AUTO_BUF struct buf adapted = BUF_INIT;
-        bool encrypted = flow_is_encrypted(&src.meta);
-        struct err *e = encrypted ? adapt_encryption(n, from, from_name, to, &src, &adapted) : NULL;
-        struct flow_put_options o = { .size = (int64_t)src.meta.size,
-                                      .custom = encrypted ? buf_str(&adapted) : src.meta.custom,
-                                      .cond = cond,
-                                      .has_custom = true,
+        struct copying c;
+        TRY(open_source(n, from, from_name, &c));
+        struct err *e = describe(n, from, from_name, to, to_name, &c, loss);
+        struct flow_put_options o = { .size = (int64_t)c.src.meta.size, .custom = c.custom, .cond = cond, .has_custom = true,
                                       .custom_replace = true };
-        struct flow_source source = flow__source_of(&src);
+        struct flow_source source = flow__source_of(&c.src);
         struct flow_origin origin;
-        source.origin = flow_origin_of(from, from_name, &src, to, &origin);
-        /* An ACL was set for its own object. On a copy it would publish what nobody asked to publish. */
-        if (e == NULL && (from->bid != to->bid || !str_eq(from_name, to_name)))
-                e = without(&a, S3_PAIR_ACL, &o.custom);
-        if (e == NULL && from->bid != to->bid)
-                e = fit(&a, from, to, &o.custom, loss);
+        source.origin = flow_origin_of(from, from_name, &c.src, to, &origin);
         if (e == NULL)
-                e = flow_etag_of_copy(&a, &o.custom);
-        /* Tags that only a cloud has never fail a copy. */
-        bool tags_required = loss == NULL && store_custom_get(o.custom, STR(S3_PAIR_TAGS)).n > 0, lost_tags = false;
-        if (e == NULL)
-                e = flow_resolve_tags(n, from, from_name, &a, &o.custom, &lost_tags);
+                e = c.tags_required ? flow__write_anywhere(n, to, to_name, &o, &source, NULL)
+                                    : write_what_fits(n, to, to_name, &o, &source, &c.arena, &c.lost_tags);
         if (loss != NULL)
-                loss->unreadable = lost_tags;
-        if (e == NULL)
-                e = tags_required ? flow__write_anywhere(n, to, to_name, &o, &source, NULL)
-                                  : write_what_fits(n, to, to_name, &o, &source, &a, &lost_tags);
-        if (loss != NULL)
-                loss->tags = lost_tags;
+                loss->tags = c.lost_tags;
         if (e == NULL && ret_bytes != NULL)
-                *ret_bytes = flow_plain_size(&src.meta);
-        flow_object_close(&src);
+                *ret_bytes = flow_plain_size(&c.src.meta);
+        close_source(&c);
         return e;
+}
+
+bool flow_page_add_copy(struct flow_page *p, const struct bucket *from, struct str from_name, struct str to_name,
+                        struct flow_page_result *ret)
+{
+        struct node *n = flow__page_node(p);
+        struct copying c;
+        AUTO_ERR struct err *e = open_source(n, from, from_name, &c);
+        if (e != NULL)
+                return false;
+        const struct flow_source source = flow__source_of(&c.src);
+        bool added = flow__page_takes(p, source.size) && !flow_is_encrypted(&c.src.meta) &&
+                     (e = describe(n, from, from_name, flow_page_bucket(p), to_name, &c, &ret->loss)) == NULL &&
+                     flow__page_add(p, to_name, c.custom, &source, ret);
+        close_source(&c);
+        return added;
 }
 
 struct err *flow_copy(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
@@ -258,19 +303,35 @@ static struct err *read_file(void *fd, uint64_t offset, void *p, size_t n)
 
 static const struct flow_reader_ops file_ops = { .read = read_file };
 
+/* The caller closes *ret_fd, also after an error. The source borrows it. */
+static struct err *open_file(int dirfd, const char *path, int *ret_fd, struct flow_source *ret)
+{
+        struct stat st;
+        TRY(file_open(dirfd, path, O_RDONLY | O_NONBLOCK, 0, ret_fd)); /* a pipe would wait for its writer */
+        TRY(file_stat(*ret_fd, &st));
+        if (!S_ISREG(st.st_mode))
+                return err_new(ERR_PROMOTE_SOURCE, "%s is not a regular file", path);
+        *ret = (struct flow_source){ .size = (uint64_t)st.st_size, .reader = { &file_ops, ret_fd } };
+        return NULL;
+}
+
+bool flow_page_add_file(struct flow_page *p, struct str name, int dirfd, const char *path, struct flow_page_result *ret)
+{
+        AUTO_FD int fd = -1;
+        struct flow_source source;
+        AUTO_ERR struct err *e = open_file(dirfd, path, &fd, &source);
+        return e == NULL && flow__page_add(p, name, STR_NONE, &source, ret);
+}
+
 struct err *flow_promote_file(struct node *n, const struct bucket *b, struct str name, int dirfd, const char *path,
                               bool overwrite, bool *ret_stored, uint64_t *ret_bytes)
 {
         AUTO_FD int fd = -1;
-        struct stat st;
-        TRY(file_open(dirfd, path, O_RDONLY | O_NONBLOCK, 0, &fd)); /* a pipe would wait for its writer */
-        TRY(file_stat(fd, &st));
-        if (!S_ISREG(st.st_mode))
-                return err_new(ERR_PROMOTE_SOURCE, "%s is not a regular file", path);
-        struct flow_put_options o = { .size = st.st_size };
+        struct flow_source source;
+        TRY(open_file(dirfd, path, &fd, &source));
+        struct flow_put_options o = { .size = (int64_t)source.size };
         if (!overwrite)
                 o.cond.kind = COND_ABSENT;
-        struct flow_source source = { .size = (uint64_t)st.st_size, .reader = { &file_ops, &fd } };
         struct flow_written written = { .size = 0 };
         struct err *e = flow__write_anywhere(n, b, name, &o, &source, &written);
         bool kept = !overwrite && err_code(e) == ERR_PRECONDITION;

@@ -127,8 +127,7 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         p->node = n;
         p->bucket = b;
         p->o = *o;
-        if (o->cond.kind != COND_STAMP && !bck_is_system(&b->bck))
-                p->o.cond.since = flow_cause().since;
+        p->o.cond = flow__write_cond(b, o->cond);
         if (flow_key_exists(&data_key) && o->size >= 0)
                 p->o.size = (int64_t)s3_sealed_size((uint64_t)o->size);
         ASSERT(str_copy(p->name, sizeof(p->name), name));

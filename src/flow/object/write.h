@@ -4,8 +4,16 @@
 #define ORLOP_FLOW_OBJECT_WRITE_H
 
 #include "base/stream.h"
+#include "flow/own/cause.h"
 #include "flow/own/source.h"
 
+/* A write's condition, with the rule for work that this thread repeats. */
+static inline struct obj_cond flow__write_cond(const struct bucket *b, struct obj_cond cond)
+{
+        if (cond.kind != COND_STAMP && !bck_is_system(&b->bck))
+                cond.since = flow_cause().since;
+        return cond;
+}
 /* An ordinary write of this key by its owner, be it this node or another. ret may be null. */
 MUST_CHECK struct err *flow__write_anywhere(struct node *n, const struct bucket *b, struct str name,
                                             const struct flow_put_options *o,

@@ -26,6 +26,7 @@
 #define STAT_WAIT_NS (15 * NS_PER_SEC) /* the other may have to settle first */
 #define SLOWEST_BYTES_PER_S (UINT64_C(8) << 20)
 #define CLOUD_WRITE_NS (NS_PER_SEC * 6 * 3600) /* a call to a member that is declared down ends at once */
+#define WRITE_RESULT_MAX 1024u /* an error code and its message */
 #define SILENCE_NS (30 * NS_PER_SEC)   /* of a peer that sends or takes content */
 
 struct err *flow__peer_err(struct err *e, const char *id)
@@ -375,6 +376,16 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         if (ret != NULL)
                 *ret = (struct flow_written){ s->origin != NULL ? s->origin->size : s->size, done.meta.stamp };
         return NULL;
+}
+
+struct err *flow__peer_write_many(struct node *n, const struct snapshot *s, const struct cluster_member *m, const struct bucket *b,
+                                  const struct flow_put_options *o, const struct flow_sending *list, unsigned count, struct buf *answer)
+{
+        struct write_args q = { .key.bid = b->bid, .merge = !o->custom_replace, .cond = flow__cond_args(&o->cond), .cause = flow_cause() };
+        bool begun = false;
+        q.cause.sent = s->placement.epoch;
+        struct err *e = send_parcels(n, m, b, RPC_ARGS(&flow__write_many_spec, &q), list, count, (size_t)count * WRITE_RESULT_MAX, answer, &begun);
+        return e != NULL && !begun ? err_recode(e, ERR_NOT_OWNER, "target %s has not taken the writes", m->id) : e;
 }
 
 struct err *flow__peer_shard_index(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name, size_t max, struct buf *answer)

@@ -53,6 +53,11 @@ struct flow_sending {
         struct content *local; /* what `source` reads in a rebalance, or null */
         struct parcel_result result; /* out */
 };
+/* Sends a page of writes to their owner, which it is under `s`. NOT_OWNER: nothing was done. After any other error, each
+ * write may have taken effect. */
+MUST_CHECK struct err *flow__peer_write_many(struct node *n, const struct snapshot *s, const struct cluster_member *m,
+                                             const struct bucket *b, const struct flow_put_options *o,
+                                             const struct flow_sending *list, unsigned count, struct buf *answer);
 /* Sends records with their contents to their owner under this epoch and waits until it has taken
  * them. CONFLICT: another epoch there. */
 MUST_CHECK struct err *flow__peer_send(struct node *n, const struct cluster_member *m,

@@ -39,17 +39,28 @@ static unsigned take_helpers(unsigned wanted)
         return n;
 }
 
-void flow_bulk_run(struct node *n, unsigned width, unsigned count, rpc_bulk_fn *fn, void *arg)
+static void run(struct node *n, struct rpc_client *shared, unsigned width, unsigned count,
+                rpc_bulk_fn *fn, void *arg)
 {
         ASSERT(width > 0 && width <= RPC_BULK_MAX);
         if (count == 0)
                 return;
-        const struct rpc_bulk_options o = { .client = cluster_rpc(n->cluster),
+        const struct rpc_bulk_options o = { .client = shared,
                                             .pool = n->pool,
                                             .cls = POOL_DATA,
                                             .helpers = take_helpers(MIN(width, count) - 1) };
         rpc_bulk_run(&o, count, call_caused, &(struct caused){ flow_cause(), fn, arg });
         atomic_fetch_sub(&helpers_in_use, o.helpers);
+}
+
+void flow_bulk_run(struct node *n, unsigned width, unsigned count, rpc_bulk_fn *fn, void *arg)
+{
+        run(n, cluster_rpc(n->cluster), width, count, fn, arg);
+}
+
+void flow__bulk_apart(struct node *n, unsigned count, rpc_bulk_fn *fn, void *arg)
+{
+        run(n, NULL, RPC_BULK_MAX, count, fn, arg);
 }
 
 void flow_bulk_each(struct node *n, const struct bucket *b, unsigned count, rpc_bulk_fn *fn,

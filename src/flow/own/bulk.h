@@ -12,5 +12,7 @@ void flow_bulk_each(struct node *n, const struct bucket *b, unsigned count, rpc_
                     void *arg);
 /* The same for any work, with at most `width` calls of fn at a time. */
 void flow_bulk_run(struct node *n, unsigned width, unsigned count, rpc_bulk_fn *fn, void *arg);
+/* The same without shared calls, so that no call of fn waits for another one. */
+void flow__bulk_apart(struct node *n, unsigned count, rpc_bulk_fn *fn, void *arg);
 
 #endif

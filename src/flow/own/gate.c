@@ -96,6 +96,11 @@ struct err *flow__end(struct node *n, struct gate_pass pass, struct err *e)
          * here proves that no other target has owned the key meanwhile. */
         if (e == NULL)
                 (void)flow__await_lease(n, INT64_MAX);
+        return flow__end_now(n, pass, e);
+}
+
+struct err *flow__end_now(struct node *n, struct gate_pass pass, struct err *e)
+{
         struct err *lost = flow_leave(n, pass);
         if (e == NULL)
                 return lost;

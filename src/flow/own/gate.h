@@ -27,5 +27,7 @@ MUST_CHECK struct err *flow__check_fence(struct node *n, const struct snapshot *
 /* Leaves the gate after a commit that ended with e (taken), and returns the operation's outcome. It may wait for
  * the lease. */
 MUST_CHECK struct err *flow__end(struct node *n, struct gate_pass pass, struct err *e);
+/* The same without that wait. A page waits once, with flow__await_lease(), and then ends all of its changes. */
+MUST_CHECK struct err *flow__end_now(struct node *n, struct gate_pass pass, struct err *e);
 
 #endif

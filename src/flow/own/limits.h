@@ -51,6 +51,8 @@ struct flow_room {
 MUST_CHECK struct err *flow__room_take(struct node *n, const struct bucket *b, struct str name, uint64_t size, struct flow_room *ret);
 /* The same without waiting; false: only flow__room_take() can tell. Loops may call it. */
 bool flow_room_take_now(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t size, struct flow_room *ret);
+/* Reads the limits of the newest snapshot, so that flow_room_take_now() can tell. May block. */
+void flow__room_prepare(struct node *n);
 /* Gives it back: the object is counted by now, or there will be none. Loops may call it. */
 void flow_room_give(struct node *n, struct flow_room *r);
 /* QUOTA: there is no room for so many bytes, whatever they replace. For who is about to receive them. */

@@ -321,6 +321,11 @@ struct err *flow__room_take(struct node *n, const struct bucket *b, struct str n
         }
 }
 
+void flow__room_prepare(struct node *n)
+{
+        err_free(flow__limits_follow(n)); /* flow__room_take() reports it */
+}
+
 struct err *flow__room_check(struct node *n, const struct bucket *b, struct str name, uint64_t size)
 {
         struct flow_room room;

@@ -84,3 +84,17 @@ const struct rpc_spec flow__write_spec = {
         RPC_SPEC("POST", "/data/write", struct write_args, write_fields),
         .repeat = RPC_AT_MOST_ONCE,
 };
+
+static const struct rpc_field write_many_fields[] = {
+        { RPC_FIELD(struct write_args, "bid", key.bid) },
+        { RPC_FIELD(struct write_args, "merge", merge) },
+        { RPC_FIELD(struct write_args, "absent", cond.absent) },
+        { RPC_FIELDS(struct write_args, flow__cause_fields, cause) },
+        { RPC_FIELD(struct write_args, "sent", cause.sent) },
+        { .key = NULL },
+};
+const struct rpc_spec flow__write_many_spec = {
+        RPC_SPEC("POST", "/data/write-many", struct write_args, write_many_fields),
+        .repeat = RPC_AT_MOST_ONCE,
+        .level = FEATURE_LEVEL_14,
+};

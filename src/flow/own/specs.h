@@ -57,5 +57,7 @@ struct write_args {
         struct str master_key;
 };
 extern const struct rpc_spec flow__write_spec;
+/* A page of such writes. The body has their names, and only the bucket, `merge`, cond.absent and the cause count. */
+extern const struct rpc_spec flow__write_many_spec;
 
 #endif

@@ -8,11 +8,14 @@
 #include "flow/replica/failing.h"
 #include "flow/replica/specs.h"
 #include "net/rpc_bulk.h"
+#include "net/rpc_bulk_wire.h"
 #include "store/faults.h"
 
 #define SURVEY_WAIT_NS (2 * NS_PER_SEC) /* for one name; after that the other holders must do */
 #define FAILOVER_LOOK_NS (50 * NS_PER_MS)
 #define WAIT_NS (10 * NS_PER_SEC)
+/* With the time for its items, a page waits less than its readers do (FLOW_WAIT_NS). */
+#define PAGE_WAIT_NS (2 * NS_PER_SEC)
 /* A holder is silent while it copies data. A call to a target that is declared down ends at once. */
 #define COPY_WAIT_NS (3600 * NS_PER_SEC)
 
@@ -243,6 +246,70 @@ struct err *flow__send_state(struct node *n, const struct snapshot *s, const str
                                        data.for_client };
         const struct rpc_spec *spec = data.fetch ? &flow__copy_spec : &flow__update_spec;
         return send_to_holders(n, RPC_ARGS(spec, &q), state, data.fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
+}
+
+/* Returns the number of calls. An update that is too large for a shared call gets none. */
+static unsigned add_calls(const struct flow_update *u, struct rpc_request rq, struct buf *body, struct rpc_fan *calls)
+{
+        flow__name_state_encode(&u->state, body);
+        rq.body = buf_str(body);
+        if (body->bad || rq.target.n + rq.body.n > RPC_BULK_ITEM_MAX)
+                return 0;
+        for (unsigned i = 0; i < u->count; i++)
+                calls[i] = (struct rpc_fan){ .peer = cluster_peer_of(u->to[i]), .rq = rq };
+        return u->count;
+}
+
+/* Failures do not count against a holder here: the owner sends those names again, one by one. */
+static bool take_results(struct node *n, const struct flow_update *u, const struct rpc_fan *calls)
+{
+        bool delivered = true;
+        for (unsigned i = 0; i < u->count; i++) {
+                delivered &= calls[i].err == NULL;
+                if (calls[i].err != NULL)
+                        continue;
+                err_free(flow__write_result(n, NULL, u->to[i]->target));
+                if (u->state.small.p != NULL)
+                        stat_sent(&n->stats, u->state.small.n);
+        }
+        return delivered;
+}
+
+static void send_page(struct node *n, const struct snapshot *s, struct flow_update *const *list, unsigned count)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
+        const struct update_args q = { .epoch = s->placement.epoch, .from = str_of(own_id(s)), .sent_ns = cluster_time_ns(n->cluster) };
+        struct rpc_request rq = { .idle_timeout_ns = WAIT_NS };
+        struct buf bodies[RPC_BULK_MAX] = { BUF_INIT };
+        unsigned first[RPC_BULK_MAX + 1] = { 0 }, most = 1;
+        for (unsigned i = 0; i < count; i++) {
+                most += list[i]->count;
+                list[i]->err = err_static(ERR_UNAVAILABLE);
+        }
+        AUTO_FREE struct rpc_fan *calls = malloc(most * sizeof(*calls));
+        AUTO_ERR struct err *e = flow__prepare(n, RPC_ARGS(&flow__update_spec, &q), &target, &rq);
+        if (calls == NULL || e != NULL)
+                return;
+        for (unsigned i = 0; i < count; i++)
+                first[i + 1] = first[i] + add_calls(list[i], rq, &bodies[i], calls + first[i]);
+        rpc_bulk_send(cluster_rpc(n->cluster), calls, first[count], PAGE_WAIT_NS);
+        for (unsigned i = 0; i < count; i++) {
+                if (first[i + 1] - first[i] == list[i]->count && take_results(n, list[i], calls + first[i]))
+                        list[i]->err = NULL;
+                buf_fini(&bodies[i]);
+        }
+        end_calls(calls, first[count]);
+}
+
+void flow__send_updates(struct node *n, const struct snapshot *s, struct flow_update *const *list, unsigned count)
+{
+        ASSERT(count <= RPC_BULK_MAX);
+        if (count > 1) {
+                send_page(n, s, list, count);
+        } else if (count == 1) {
+                struct flow_update *u = list[0];
+                u->err = flow__send_state(n, s, &u->state, (struct data_policy){ .fetch = false }, u->to, u->count);
+        }
 }
 
 struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const struct name_state *state,

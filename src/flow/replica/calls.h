@@ -55,6 +55,16 @@ MUST_CHECK struct err *flow__check_row(struct node *n, const struct cluster_memb
  * without data.fetch, data. CONFLICT: another epoch has begun, or a holder does not respond. */
 MUST_CHECK struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
                                         struct data_policy data, const struct cluster_member *const *to, unsigned count);
+/* A write's state on its way to holders. */
+struct flow_update {
+        struct name_state state;
+        const struct cluster_member *to[BUCKET_COPIES_MAX];
+        unsigned count;
+        struct err *err; /* out: null if all of them have it on stable storage */
+};
+/* Sends at most RPC_BULK_MAX updates of different names, with one call to each holder. Several updates wait only a
+ * few seconds, because one slow disk delays the response for all. */
+void flow__send_updates(struct node *n, const struct snapshot *s, struct flow_update *const *list, unsigned count);
 /* Has holders read the data of a state that they lack, and keep it under a ticket (prefetch.h). Errors as above. */
 MUST_CHECK struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const struct name_state *state,
                                            uint64_t ticket, const struct cluster_member *const *to, unsigned count);

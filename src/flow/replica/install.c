@@ -10,6 +10,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/gate.h"
 #include "flow/own/install.h"
+#include "flow/own/page.h"
 #include "flow/replica/baseline.h"
 #include "flow/replica/shared.h"
 #include "flow/replica/sources.h"
@@ -309,13 +310,17 @@ static struct err *read_here(struct installing *in, const struct bucket *b, stru
         return NULL;
 }
 
+static struct err *replace_result(struct err *e)
+{
+        return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_CONFLICT, "the object changed during its copy") : e;
+}
+
 struct err *flow__replica_replace(struct node *n, const struct snapshot *s, uint64_t bid, struct revision expect,
                                   const struct name_row *rows, size_t count)
 {
         struct gate_pass pass;
         TRY(flow__enter_epoch(n, s->placement.epoch, &pass));
-        struct err *e = flow__end(n, pass, store_name_replace(n->store, bid, expect, rows, count));
-        return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_CONFLICT, "the object changed during its copy") : e;
+        return replace_result(flow__end(n, pass, store_name_replace(n->store, bid, expect, rows, count)));
 }
 
 static bool changes_nothing(const struct installing *in, int order)
@@ -389,34 +394,105 @@ static void count_received(const struct installing *in)
                 }
 }
 
-struct err *flow__replica_install(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                  const struct name_state *state, const struct install_options *o)
+/* One name of a page. */
+struct step {
+        struct installing in;
+        struct flow_install *install;
+        struct arena arena;
+        struct gate_pass pass;
+        struct store_change change;
+};
+
+/* Everything before the commit. *ret_writes: the step is inside the gate, and has its change. */
+static struct err *plan_step(struct step *step, const struct snapshot *s, bool *ret_writes)
 {
-        AUTO_ARENA struct arena a;
-        struct installing in = installing_of(n, s, b, state, o);
-        arena_init(&a, 4096, NAME_ARENA_MAX);
-        TRY(read_here(&in, b, &a));
-        struct revision here = obj_revision(&in.here.rows[0].meta);
+        struct installing *in = &step->in;
+        const struct name_state *state = in->state;
+        const struct bucket *b = in->bucket;
+        const struct install_options *o = in->o;
+        struct node *n = in->node;
+        TRY(read_here(in, b, &step->arena));
+        struct revision here = obj_revision(&in->here.rows[0].meta);
         int order = revision_cmp(here, obj_revision(&state->rows[0].meta));
         bool rebuilt = here.epoch == 0 && flow__is_doubtful(n); /* by fsck, possibly from the file of a refused write */
         if (order > 0 && !(rebuilt && state->whole && state->rows[0].meta.revision_epoch == s->placement.epoch))
                 return err_new(ERR_CONFLICT, "a newer revision of the object is here");
-        if (o->is_write && flow__proves_loss(s, b, state->base, obj_revision(&state->rows[0].meta), here, in.here.rows[0].meta.tombstone))
+        if (o->is_write && flow__proves_loss(s, b, state->base, obj_revision(&state->rows[0].meta), here, in->here.rows[0].meta.tombstone))
                 return err_new(ERR_PRECONDITION, "a revision is here that the owner did not know");
         if (order < 0 && !state->whole && revision_cmp(here, state->base) != 0)
                 return err_new(ERR_PRECONDITION, "the previous revision is missing here");
-        in.merge = stamp_cmp(here.stamp, state->rows[0].meta.stamp) == 0 && (o->merge || !flow__is_doubtful(n));
-        struct err *e = plan_rows(&in, &a);
-        if (e == NULL && !changes_nothing(&in, order))
-                e = flow__replica_replace(n, s, b->bid, here, in.rows, in.n);
+        in->merge = stamp_cmp(here.stamp, state->rows[0].meta.stamp) == 0 && (o->merge || !flow__is_doubtful(n));
+        TRY(plan_rows(in, &step->arena));
+        if (changes_nothing(in, order))
+                return NULL;
+        TRY(flow__enter_epoch(n, in->epoch, &step->pass));
+        step->change = (struct store_change){ .kind = STORE_REPLACE, .key = { b->bid, state->rows[0].name }, .revision = here,
+                                              .rows = in->rows, .nrows = in->n };
+        *ret_writes = true;
+        return NULL;
+}
+
+/* Takes e. */
+static void end_step(struct step *step, struct err *e)
+{
+        struct installing *in = &step->in;
         if (e == NULL)
-                count_received(&in);
-        if (e == NULL && o->data.complete) {
-                e = in.no_space;
-                in.no_space = NULL;
+                count_received(in);
+        if (e == NULL && in->o->data.complete) {
+                e = in->no_space;
+                in->no_space = NULL;
         }
-        free_data(&in);
-        return e;
+        free_data(in);
+        arena_fini(&step->arena);
+        step->install->err = e;
+        if (step->install->claim != NULL)
+                flow__unclaim(in->node, step->install->claim);
+}
+
+static void end_committed(void *node, struct store_change *const *ended, unsigned count)
+{
+        flow__await_lease_for(node, ended, count);
+        for (unsigned i = 0; i < count; i++) {
+                struct step *step = CONTAINER_OF(ended[i], struct step, change);
+                end_step(step, replace_result(flow__end_now(node, step->pass, step->change.err)));
+        }
+}
+
+static void install_page(struct node *n, struct flow_install *const *list, struct step *steps, unsigned count)
+{
+        struct store_change *changes[STORE_PAGE_MAX];
+        unsigned writing = 0;
+        for (unsigned i = 0; i < count; i++) {
+                struct flow_install *x = list[i];
+                bool writes = false;
+                steps[i] = (struct step){ .in = installing_of(n, x->snap, x->bucket, x->state, x->options), .install = x };
+                arena_init(&steps[i].arena, 4096, NAME_ARENA_MAX);
+                struct err *e = plan_step(&steps[i], x->snap, &writes);
+                if (writes)
+                        changes[writing++] = &steps[i].change;
+                else
+                        end_step(&steps[i], e);
+        }
+        store_commit_page(n->store, changes, writing, end_committed, n);
+}
+
+void flow__replica_install_page(struct node *n, struct flow_install *const *list, unsigned count)
+{
+        ASSERT(count <= STORE_PAGE_MAX);
+        AUTO_FREE struct step *steps = count > 1 ? malloc(count * sizeof(*steps)) : NULL;
+        struct step one;
+        if (steps != NULL)
+                install_page(n, list, steps, count);
+        for (unsigned i = 0; steps == NULL && i < count; i++)
+                install_page(n, &list[i], &one, 1);
+}
+
+struct err *flow__replica_install(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                  const struct name_state *state, const struct install_options *o)
+{
+        struct flow_install x = { .snap = s, .bucket = b, .state = state, .options = o }, *list = &x;
+        flow__replica_install_page(n, &list, 1);
+        return x.err;
 }
 
 struct err *flow__replica_drop(struct node *n, const struct snapshot *s, const struct bucket *b,

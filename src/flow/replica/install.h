@@ -3,6 +3,7 @@
 #ifndef ORLOP_FLOW_REPLICA_INSTALL_H
 #define ORLOP_FLOW_REPLICA_INSTALL_H
 
+#include "flow/own/claim.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/prefetch.h"
 
@@ -22,6 +23,17 @@ struct install_options {
  * NO_SPACE: with data.may_defer, the records were installed nevertheless. */
 MUST_CHECK struct err *flow__replica_install(struct node *n, const struct snapshot *s, const struct bucket *b,
                                              const struct name_state *state, const struct install_options *o);
+/* The arguments and the result of one such call. */
+struct flow_install {
+        const struct snapshot *snap;
+        const struct bucket *bucket;
+        const struct name_state *state;
+        const struct install_options *options;
+        struct flow_claim *claim; /* null, or the name's lock, which is released as soon as the result is known */
+        struct err *err;          /* out */
+};
+/* Installs different names with one commit on each disk. If there are several, their states must bring all data. */
+void flow__replica_install_page(struct node *n, struct flow_install *const *list, unsigned count);
 /* Reads the data that flow__replica_install() would need for `state`, and changes no record. Versions
  * that cannot be read are left to the install. CONFLICT: another epoch has begun. */
 MUST_CHECK struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, const struct bucket *b,

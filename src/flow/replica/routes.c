@@ -8,6 +8,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/bulk.h"
 #include "flow/own/claim.h"
+#include "flow/own/page.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/baseline.h"
 #include "flow/replica/calls.h"
@@ -24,7 +25,9 @@
 #define LOCK_WAIT_NS (5 * NS_PER_SEC)
 #define REPORT_BYTES_MAX 64u
 #define READS_PER_HELPER 16u
-#define WRITE_HELPERS 63u /* their commits share a sync */
+#define WRITE_HELPERS 63u /* for updates that fit no page; their commits share a sync */
+
+_Static_assert(RPC_BULK_MAX <= STORE_PAGE_MAX, "a shared call is one page");
 
 struct err *flow__await_epoch(struct node *n, uint64_t epoch)
 {
@@ -148,42 +151,70 @@ static struct err *read_body(struct http_req *rq, struct buf *body)
         return NULL;
 }
 
-static struct err *install_if_fresh(struct node *n, const struct update_args *q, const struct snapshot *s, const struct bucket *b,
-                                    const struct name_state *state, bool fetch)
+/* A state that its owner has sent. */
+struct update {
+        struct update_args q;
+        struct arena arena;
+        struct name_state state;
+        struct install_options options;
+        struct flow_claim claim;
+        struct flow_install install;
+};
+
+static void update_fini(struct update *u)
 {
-        struct install_options o = { .from = fetch ? snapshot_member(s, q->from) : NULL,
-                                     .data = { .complete = q->complete, .may_defer = q->may_defer, .for_client = q->for_client },
-                                     .is_write = true };
-        if (cluster_time_ns(n->cluster) - q->sent_ns > UPDATE_AGE_MAX_NS)
-                return err_new(ERR_UNAVAILABLE, "a replication message arrived too late");
-        o.prefetched = fetch ? flow__prefetched_take(n, state->ticket) : NULL;
-        struct err *e = flow__replica_install(n, s, b, state, &o);
-        flow__prefetch_free(o.prefetched);
-        TRY(flow__await_disk(n, e));
+        cluster_unpin(u->install.snap);
+        arena_fini(&u->arena);
+}
+
+/* `u` is all zero before, and borrows the body. */
+static struct err *read_update(struct rpc_req *rq, bool fetch, struct str body, struct update *u)
+{
+        const struct update_args *q = &u->q;
+        arena_init(&u->arena, 2048, NAME_ARENA_MAX);
+        TRY(RPC_READ(rq, fetch ? &flow__copy_spec : &flow__update_spec, &u->q));
+        TRY(flow__name_state_decode(body, &u->arena, &u->state));
+        TRY(flow__enter_bucket(rq->ctx, q->epoch, u->state.rows[0].bid, &u->install.snap, &u->install.bucket));
+        u->options = (struct install_options){ .from = fetch ? snapshot_member(u->install.snap, q->from) : NULL,
+                                               .data = { .complete = q->complete, .may_defer = q->may_defer, .for_client = q->for_client },
+                                               .is_write = true };
+        u->install.state = &u->state;
+        u->install.options = &u->options;
+        u->install.claim = &u->claim;
+        return NULL;
+}
+
+/* The caller holds the name's lock. */
+static bool is_late(struct node *n, const struct update_args *q)
+{
+        return cluster_time_ns(n->cluster) - q->sent_ns > UPDATE_AGE_MAX_NS;
+}
+
+static void note_installed(struct node *n, const struct name_state *state)
+{
         store_put_abort(flow__staged_take(n, state->ticket)); /* the data was here already */
         if (state->small.p != NULL)
                 stat_came(&n->stats, state->small.n);
-        return NULL;
 }
 
 static struct err *receive_state(struct rpc_req *rq, bool fetch)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = NULL;
+        struct node *n = rq->ctx;
         AUTO_BUF struct buf body = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        const struct bucket *b;
-        struct name_state state;
-        struct flow_claim claim;
-        struct update_args q;
-        arena_init(&a, 2048, NAME_ARENA_MAX);
-        TRY(RPC_READ(rq, fetch ? &flow__copy_spec : &flow__update_spec, &q));
+        __attribute__((cleanup(update_fini))) struct update u = { .q.epoch = 0 };
+        struct flow_install *list = &u.install;
         TRY(read_body(rq->http, &body));
-        TRY(flow__name_state_decode(buf_str(&body), &a, &state));
-        TRY(flow__enter_bucket(rq->ctx, q.epoch, state.rows[0].bid, &s, &b));
-        TRY(flow__claim(rq->ctx, b->bid, state.rows[0].name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
-        struct err *e = install_if_fresh(rq->ctx, &q, s, b, &state, fetch);
-        flow__unclaim(rq->ctx, &claim);
-        TRY(e);
+        TRY(read_update(rq, fetch, buf_str(&body), &u));
+        TRY(flow__claim(n, u.install.bucket->bid, u.state.rows[0].name, clock_mono_ns() + LOCK_WAIT_NS, &u.claim));
+        if (is_late(n, &u.q)) {
+                flow__unclaim(n, &u.claim);
+                return err_new(ERR_UNAVAILABLE, "a replication message arrived too late");
+        }
+        u.options.prefetched = fetch ? flow__prefetched_take(n, u.state.ticket) : NULL;
+        flow__replica_install_page(n, &list, 1);
+        flow__prefetch_free(u.options.prefetched);
+        TRY(flow__await_disk(n, u.install.err));
+        note_installed(n, &u.state);
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -280,29 +311,74 @@ static void run_as_owner(void *node, unsigned count, rpc_bulk_fn *fn, void *arg)
         flow_bulk_run(node, count, count, fn, arg);
 }
 
+/* Whether the install waits for nothing but its commit. */
+static bool fits_page(struct node *n, const struct update *u)
+{
+        const struct name_state *state = &u->state;
+        const struct parcel *head = &state->rows[0];
+        bool may_fetch = u->q.complete && (state->n > 1 || (flow__row_has_data(&head->meta) && state->small.p == NULL));
+        return !may_fetch && state->ticket == 0 && store_takes_pages(n->store, head->bid, !state->flat) &&
+               flow__read_ahead_of_page(n, &(struct obj_key){ head->bid, head->name });
+}
+
+/* An update that is busy, late or refused is left to do_update(), which waits for it or gives the reason. */
+static void install_updates(struct rpc_bulk_part *calls, unsigned count)
+{
+        struct node *n = calls[0].rq.ctx;
+        AUTO_FREE struct update *updates = calloc(count, sizeof(*updates));
+        struct flow_install *list[RPC_BULK_MAX] = { NULL };
+        unsigned read = 0, locked = 0;
+        if (updates == NULL)
+                return;
+        for (; read < count; read++) {
+                AUTO_ERR struct err *e = read_update(&calls[read].rq, false, calls[read].rq.http->body_mem, &updates[read]);
+                if (e != NULL) /* the next ones would wait for the same epoch */
+                        break;
+                calls[read].done = fits_page(n, &updates[read]);
+        }
+        for (unsigned i = 0; i < read; i++) {
+                struct update *u = &updates[i];
+                calls[i].done = calls[i].done && flow__try_claim(n, u->install.bucket->bid, u->state.rows[0].name, &u->claim);
+                if (calls[i].done && is_late(n, &u->q)) {
+                        flow__unclaim(n, &u->claim);
+                        calls[i].done = false;
+                }
+                if (calls[i].done)
+                        list[locked++] = &u->install;
+        }
+        flow__replica_install_page(n, list, locked);
+        for (unsigned i = 0; i < count; i++) {
+                AUTO_ERR struct err *e = updates[i].install.err;
+                if (calls[i].done && e == NULL)
+                        note_installed(n, &updates[i].state);
+                calls[i].done = calls[i].done && e == NULL;
+                update_fini(&updates[i]);
+        }
+}
+
 static struct err *do_surveys(struct rpc_req *rq)
 {
-        return rpc_bulk_serve(rq, do_survey, run_reads);
+        return rpc_bulk_serve(rq, NULL, do_survey, run_reads);
 }
 
 static struct err *do_names(struct rpc_req *rq)
 {
-        return rpc_bulk_serve(rq, do_name, run_reads);
+        return rpc_bulk_serve(rq, NULL, do_name, run_reads);
 }
 
 static struct err *do_admits(struct rpc_req *rq)
 {
-        return rpc_bulk_serve(rq, flow__admit_serve, run_reads);
+        return rpc_bulk_serve(rq, NULL, flow__admit_serve, run_reads);
 }
 
 static struct err *do_updates(struct rpc_req *rq)
 {
-        return rpc_bulk_serve(rq, do_update, run_writes);
+        return rpc_bulk_serve(rq, install_updates, do_update, run_writes);
 }
 
 static struct err *do_offers(struct rpc_req *rq)
 {
-        return rpc_bulk_serve(rq, do_offer, run_as_owner);
+        return rpc_bulk_serve(rq, NULL, do_offer, run_as_owner);
 }
 
 const struct rpc_route flow__replica_routes[] = {

@@ -28,6 +28,7 @@
 #include "flow/layout/convert.h"
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
+#include "flow/object/page_writes.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/read/alone.h"
@@ -41,11 +42,13 @@
 #include "flow/replica/local.h"
 #include "flow/replica/mend.h"
 #include "flow/sim/test_world.h"
+#include "os/sem.h"
+#include "store/page.h"
 
 enum { NAMES = 3, STATES_MAX = 1024, STEPS = 70, DEPTH_MAX = 2, NO_PARENT = -1, SLICED_SIZE = 9 * SMALL_MAX, RELEASES_MAX = 16,
        CALLS_MAX = 500, STALL_STEPS = 12, OBJECT_MAX = 3 * SLICED_SIZE };
 
-enum write_kind { ANY_WRITE, PUT_SMALL, PUT_FILE, PUT_SLICED, DELETE, DROP_VERSION, UPLOAD, RENAME };
+enum write_kind { ANY_WRITE, PUT_SMALL, PUT_FILE, PUT_SLICED, DELETE, DROP_VERSION, UPLOAD, RENAME, PUT_PAGE, DELETE_PAGE };
 
 struct state {
         struct stamp stamp;
@@ -92,6 +95,9 @@ static struct {
         int copied;              /* the state that it made of another name, or 0 */
         unsigned uploads, appends, outdated, renames, scans, streams;
         int committed; /* the state that the innermost request made, or 0 */
+        bool pages;    /* half of the writes are pages: test_pages.h */
+        int *paged;    /* if the innermost request is a page: the state that it made of each name, or 0 */
+        unsigned shared_commits, shared_installs, unknown_in_pages;
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
         unsigned disks_away;        /* in test_homes.h */
@@ -283,7 +289,29 @@ WRAPPED(void, store_name_end, (struct store *s, struct name_change *change))
         if (!change->revised || change->key.bid != w.bucket.bid)
                 return;
         struct history *h = history_of(change->key.name);
-        *(h == sim.subject ? &sim.committed : &sim.copied) = add_state(target_with(s), h, change->before);
+        int *made = sim.paged != NULL ? &sim.paged[h - histories] : h == sim.subject ? &sim.committed : &sim.copied;
+        *made = add_state(target_with(s), h, change->before);
+}
+
+/* The faults of single changes need pages of one. */
+WRAPPED(void, store_commit_page, (struct store *s, struct store_change *const *changes, unsigned n, store_page_fn *fn, void *arg))
+{
+        bool installs = n > 1 && changes[0]->kind == STORE_REPLACE, confirms = n > 1 && changes[0]->kind == STORE_CONFIRM;
+        if ((installs && (is_sick(target_with(s), WRITES_FAIL) || target_with(s) == sim.damaged_at)) || (confirms && w.loss_pct > 0)) {
+                for (unsigned i = 0; i < n; i++)
+                        __real_store_commit_page(s, &changes[i], 1, fn, arg);
+                return;
+        }
+        sim.shared_installs += installs;
+        sim.shared_commits += n > 1 && !installs && !confirms;
+        __real_store_commit_page(s, changes, n, fn, arg);
+}
+
+/* No disk is slow here, however busy the machine is. */
+WRAPPED(bool, sem_wait_for, (sem_t *s, int64_t patience_ns))
+{
+        (void)patience_ns;
+        return __real_sem_wait_for(s, 0);
 }
 
 WRAPPED(struct err *, flow__local_rows, (struct node *n, uint64_t bid, struct str name, bool flat, struct arena *a, struct name_state *ret))
@@ -435,6 +463,49 @@ static struct err *change_version(struct node *n, const struct bucket *b, struct
 
 #include "flow/sim/test_compound.h"
 
+/* Writes or deletes all names that the target owns. It succeeds if all of them do. */
+static struct err *write_page(struct node *n, const struct bucket *b, bool deletes)
+{
+        struct flow_deletion deletions[NAMES];
+        struct flow_page_result results[NAMES] = { { .done = false } };
+        struct history *of[NAMES];
+        int told_before[NAMES], made[NAMES] = { 0 };
+        unsigned count = 0, acknowledged = 0;
+        for (struct history *h = histories; h < histories + NAMES; h++)
+                if (snapshot_owns(&n->cluster->view->pub, snapshot_digest(b, h->name))) {
+                        told_before[count] = h->told;
+                        deletions[count] = (struct flow_deletion){ .name = h->name };
+                        of[count++] = h;
+                }
+        SAY("a page of %u %s", count, deletes ? "deletes" : "puts");
+        sim.paged = made;
+        struct flow_page *page = deletes ? NULL : flow_page_begin(n, b->bid, &(struct flow_put_options){ .custom_replace = true });
+        for (unsigned i = 0; page != NULL && i < count; i++) {
+                char data[SLICED_SIZE];
+                const struct flow_source source = flow__memory_source((struct str){ data, fill(data, PUT_SMALL) });
+                require(flow__page_add(page, of[i]->name, STR_NONE, &source, &results[i]), "a page refuses small data");
+        }
+        if (page != NULL)
+                flow_page_end(page);
+        if (deletes)
+                flow_delete_page(n, b, deletions, count);
+        sim.paged = NULL;
+        for (unsigned i = 0; i < count; i++) {
+                AUTO_ERR struct err *e = deletes ? deletions[i].err : results[i].err;
+                bool done = deletes ? deletions[i].done : results[i].done;
+                int state = made[of[i] - histories];
+                require(state == 0 || (done && (e == NULL || e->code == ERR_UNAVAILABLE)), "a change that a page has refused was committed");
+                sim.unknown_in_pages += state != 0 && e != NULL;
+                if (!done || e != NULL)
+                        continue;
+                require(state != 0, "a page has acknowledged a change without a commit");
+                tell(of[i], state, told_before[i]);
+                acknowledged++;
+        }
+        sim.acknowledged += acknowledged;
+        return acknowledged == count ? NULL : err_static(ERR_UNAVAILABLE);
+}
+
 static struct err *write_name(struct node *n, const struct bucket *b, struct history *h)
 {
         int told_before = h->told;
@@ -442,6 +513,8 @@ static struct err *write_name(struct node *n, const struct bucket *b, struct his
         bool compound = fixed == ANY_WRITE && w.uploads.bid != 0;
         bool can_upload = h->pending.parts > 0 || (b->props.redundancy == w.uploads.props.redundancy &&
                                                    b->props.data_slices == w.uploads.props.data_slices);
+        if (fixed == PUT_PAGE || fixed == DELETE_PAGE || (fixed == ANY_WRITE && sim.pages && rnd(2) == 0))
+                return write_page(n, b, fixed == DELETE_PAGE || (fixed == ANY_WRITE && rnd(3) == 0));
         if (fixed == RENAME || (compound && rnd(6) == 0))
                 return rename_name(n, b, h);
         if (fixed == UPLOAD || (compound && can_upload && rnd(4) > 0))
@@ -708,12 +781,13 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_ERR struct err *e = NULL;
         struct history *outer_subject = sim.subject;
-        int outer_committed = sim.committed, outer_copied = sim.copied;
+        int outer_committed = sim.committed, outer_copied = sim.copied, *outer_paged = sim.paged;
         bool was_virtual = virtual_time;
         char text[256] = "ok";
         SAY("%s %c at %s, epoch %lu", names[kind], h->name.p[0], c->id, (unsigned long)s->placement.epoch);
         sim.subject = h;
         sim.committed = sim.copied = 0;
+        sim.paged = NULL;
         sim.calls = 0;
         sim.depth++;
         c->busy++;
@@ -744,6 +818,7 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         sim.depth--;
         sim.subject = outer_subject;
         sim.copied = outer_copied;
+        sim.paged = outer_paged;
         sim.committed = outer_committed;
         enum err_code code = err_code(e);
         bool from_fault = sim.faults && (code == ERR_NO_SPACE || code == ERR_IO || code == ERR_CORRUPT);
@@ -775,10 +850,10 @@ static void begin(void)
         bool coded = copies == 1 && rnd(3) > 0, versions = rnd(3) > 0;
         sim.watches_holders = false;
         uint64_t unique =
-                sim.seed +
+                sim.seed + (sim.pages ? UINT64_C(1) << 30 : 0) +
                 (sim.baselines
                          ? INT32_MAX
-                         : 0); /* it names the bucket, and both kinds of schedule use a seed */
+                         : 0); /* it names the bucket, and all kinds of schedule use a seed */
         world_reset(unique, members, copies, versions && !coded);
         sim.interleave_pct = 0;
         sim.loss_pending = false;
@@ -982,6 +1057,7 @@ static void test_schedules(void **state)
 #include "flow/sim/test_write_table.h"
 #include "flow/sim/test_restarts.h"
 #include "flow/sim/test_homes.h"
+#include "flow/sim/test_pages.h"
 #include "flow/work.h"
 
 int main(int argc, char **argv)
@@ -1080,6 +1156,11 @@ int main(int argc, char **argv)
                 cmocka_unit_test(test_schedules_of_three_hosts),
                 cmocka_unit_test(test_schedules),
                 cmocka_unit_test(test_restart_schedules),
+                cmocka_unit_test(test_page_makes_one_call_to_each_holder),
+                cmocka_unit_test(test_owner_dies_during_a_page),
+                cmocka_unit_test(test_holder_misses_a_page),
+                cmocka_unit_test(test_page_leaves_a_locked_name_out),
+                cmocka_unit_test(test_page_schedules),
         };
         if (getenv("ORLOP_TEST_ONLY") != NULL)
                 cmocka_set_test_filter(getenv("ORLOP_TEST_ONLY"));

@@ -3,11 +3,15 @@
  * A replicated write stages its data at the holders, takes the name's write lock, and commits here with
  * an unconfirmed revision. Every refusal comes before that commit. After it, the rows that changed are
  * sent to the holders. If one does not take them, the whole name is sent, under the next epoch if need
- * be, until the holders have it or the time is up. */
+ * be, until the holders have it or the time is up.
+ *
+ * A page takes the same steps for many names on one thread, and a single change ends as a page of one. */
 #include "flow/txn/txn.h"
 
 #include "flow/layout/later.h"
+#include "flow/own/bulk.h"
 #include "flow/own/damage.h"
+#include "flow/own/page.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/name_limit.h"
@@ -24,8 +28,9 @@ static struct err *check_minimum(const struct snapshot *s)
         unsigned expected = flow__expected_targets(s);
         if (s->placement.n >= 2 || expected < 3)
                 return NULL;
-        return err_new(ERR_UNAVAILABLE, "only one of %u targets is up, and a write to a replicated bucket "
-                                        "needs two: start a node, or remove the nodes that are lost",
+        return err_new(ERR_UNAVAILABLE,
+                       "only one of %u targets is up, and a write to a replicated bucket "
+                       "needs two: start a node, or remove the nodes that are lost",
                        expected);
 }
 
@@ -34,22 +39,26 @@ static struct err *check_minimum(const struct snapshot *s)
 static uint64_t shape_of(const struct flow_txn *t, const struct snapshot *s, const struct bucket *b,
                          const struct flow_source *data)
 {
-        return data != NULL ? flow__shape_for_write(s, b, data->size, store_small_max(t->node->store)) : 0;
+        return data != NULL
+                       ? flow__shape_for_write(s, b, data->size, store_small_max(t->node->store))
+                       : 0;
 }
 
 /* Whether the record can list the slices of a streamed write. Otherwise they are only the source of new ones. */
 static bool are_in_place(const struct layout_write *w, const struct snapshot *s, uint64_t shape)
 {
-        return w != NULL && w->epoch == s->placement.epoch && (w->ref.layout & LAYOUT_SHAPE_MASK) == shape &&
-               !atomic_load(&w->lacking);
+        return w != NULL && w->epoch == s->placement.epoch &&
+               (w->ref.layout & LAYOUT_SHAPE_MASK) == shape && !atomic_load(&w->lacking);
 }
 
-static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str name, const struct flow_source *data)
+static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str name,
+                         const struct flow_source *data)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(t->node->cluster);
         b = flow__bucket_now(s, b);
         uint64_t shape = shape_of(t, s, b, data);
-        t->listed = data != NULL && are_in_place(data->slices, s, shape) ? data->slices : &t->slices;
+        t->listed =
+                data != NULL && are_in_place(data->slices, s, shape) ? data->slices : &t->slices;
         if (shape == 0 || t->listed != &t->slices)
                 flow__layout_abandon(t->node, &t->slices);
         if (data == NULL || !flow__is_replicated(s, b))
@@ -61,14 +70,18 @@ static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str 
         TRY(check_minimum(s));
         if (t->listed != &t->slices)
                 return NULL;
-        if (shape == 0 && !t->writes_head) /* holders take staged data only for the head, and fetch the rest */
+        if (shape == 0 &&
+            !t->writes_head) /* holders take staged data only for the head, and fetch the rest */
                 return flow__admit(t->node, s, b, name, data->size);
-        return flow__await_failover(shape != 0 ? flow__layout_write(t->node, s, b, name, shape, data, SPACE_FOR_CLIENT, &t->slices)
-                                               : flow__stage(t->node, s, b, name, data, &t->staging));
+        return flow__await_failover(shape != 0
+                                            ? flow__layout_write(t->node, s, b, name, shape, data,
+                                                                 SPACE_FOR_CLIENT, &t->slices)
+                                            : flow__stage(t->node, s, b, name, data, &t->staging));
 }
 
 /* A rebalance under a later epoch does not know of slices that have no record yet. */
-static struct err *check_staged(const struct flow_txn *t, const struct bucket *b, const struct flow_source *data)
+static struct err *check_staged(const struct flow_txn *t, const struct bucket *b,
+                                const struct flow_source *data)
 {
         uint64_t layout = flow__txn_layout(t);
         ASSERT(layout == 0 || t->adds_data);
@@ -83,7 +96,8 @@ static struct err *check_staged(const struct flow_txn *t, const struct bucket *b
 static struct err *protect_replaced(struct flow_txn *t, struct obj_meta *head, struct arena *a)
 {
         const struct bucket *b = t->replicated;
-        if (!flow__row_has_data(head) || head->deferred || snapshot_bucket_is_settled(t->own.snap, b->bid))
+        if (!flow__row_has_data(head) || head->deferred ||
+            snapshot_bucket_is_settled(t->own.snap, b->bid))
                 return NULL;
         struct err *e = flow__replica_fill_locked(t->node, t->own.snap, b, t->change.key.name);
         if (e != NULL && (t->adds_data || e->code != ERR_NO_SPACE))
@@ -95,7 +109,8 @@ static struct err *protect_replaced(struct flow_txn *t, struct obj_meta *head, s
 /* Under the write lock: confirms what is here. A change that keeps existing data also copies that data
  * to new holders now, so that a holder without space refuses the change instead of stalling it. If that
  * would take long, they get a placeholder. */
-static struct err *prepare(struct flow_txn *t, bool keeps_data, struct obj_meta *ret_head, struct arena *a)
+static struct err *prepare(struct flow_txn *t, bool keeps_data, struct obj_meta *ret_head,
+                           struct arena *a)
 {
         const struct snapshot *s = t->own.snap;
         const struct bucket *b = t->replicated;
@@ -108,7 +123,11 @@ static struct err *prepare(struct flow_txn *t, bool keeps_data, struct obj_meta 
         if (unreadable == NULL && !ret_head->unconfirmed &&
             (!keeps_data || ret_head->stamp.hlc == 0 || snapshot_bucket_is_settled(s, b->bid)))
                 return NULL;
-        TRY(flow__replica_sync_locked(t->node, s, b, name, &(struct sync_request){ .ret_left_out = &t->left_out }, &unused));
+        if (t->in_page)
+                return err_static(ERR_BUSY);
+        TRY(flow__replica_sync_locked(t->node, s, b, name,
+                                      &(struct sync_request){ .ret_left_out = &t->left_out },
+                                      &unused));
         return flow__local_row(t->node, b->bid, name, a, ret_head);
 }
 
@@ -122,7 +141,8 @@ static struct err *enter_locked(struct flow_txn *t, bool keeps_data, bool was_do
         if (!was_doubtful && flow__is_doubtful(t->node))
                 return err_new(ERR_CONFLICT, "a disk has just failed");
         t->had_versions = head.stamp.hlc != 0 && !head.tombstone;
-        if (t->adds_data && t->had_versions && bucket_versions(&t->replicated->props) == VERSIONS_ON)
+        if (t->adds_data && t->had_versions &&
+            bucket_versions(&t->replicated->props) == VERSIONS_ON)
                 TRY(flow__check_name_limit(t->node, &t->change.key, &head));
         t->change.before = obj_revision(&head);
         t->change.epoch = t->own.snap->placement.epoch;
@@ -133,50 +153,86 @@ static struct err *enter_locked(struct flow_txn *t, bool keeps_data, bool was_do
         return e;
 }
 
+static struct err *lock_name(struct flow_txn *t)
+{
+        const struct obj_key *key = &t->change.key;
+        if (t->in_page)
+                return flow__try_claim(t->node, key->bid, key->name, &t->claim)
+                               ? NULL
+                               : err_static(ERR_BUSY);
+        return flow__claim(t->node, key->bid, key->name, clock_mono_ns() + FLOW_WAIT_NS, &t->claim);
+}
+
 static struct err *enter_replicated(struct flow_txn *t, bool keeps_data, bool was_doubtful)
 {
         TRY(check_minimum(t->own.snap));
-        TRY(flow__claim(t->node, t->change.key.bid, t->change.key.name, clock_mono_ns() + FLOW_WAIT_NS, &t->claim));
-        struct err *e = enter_locked(t, keeps_data || bucket_versions(&t->replicated->props) != VERSIONS_OFF,
-                                     was_doubtful);
+        TRY(lock_name(t));
+        struct err *e = enter_locked(
+                t, keeps_data || bucket_versions(&t->replicated->props) != VERSIONS_OFF,
+                was_doubtful);
         if (e != NULL)
                 flow__unclaim(t->node, &t->claim);
-        return flow__await_disk(t->node, e);
+        return t->in_page ? e : flow__await_disk(t->node, e);
+}
+
+static struct err *own(struct flow_txn *t, const struct bucket *b, struct str key,
+                       enum flow_use use)
+{
+        struct flow_takeover takeover = { .key = key,
+                                          .use = use == FLOW_DELETES ? FLOW_CHANGES : use,
+                                          .discards = use == FLOW_DELETES || t->adds_data,
+                                          .deadline = clock_mono_ns() + FLOW_WAIT_NS };
+        return flow__own(t->node, b, &takeover, &t->own);
+}
+
+/* Takes the name's lock, and enters the gate. An error ends the ownership. */
+static struct err *enter(struct flow_txn *t, const struct bucket *b, enum flow_use use,
+                         const struct flow_source *data, bool was_doubtful)
+{
+        b = flow__bucket_now(t->own.snap, b);
+        t->replicated = flow__is_replicated(t->own.snap, b) ? b : NULL;
+        struct err *e = check_staged(t, b, data);
+        if (e == NULL)
+                e = t->replicated != NULL
+                            ? enter_replicated(t, use == FLOW_CHANGES && data == NULL, was_doubtful)
+                            : flow__enter_epoch(t->node, t->own.snap->placement.epoch, &t->pass);
+        if (e != NULL)
+                flow_own_end(&t->own);
+        return e;
 }
 
 /* CONFLICT: try again. */
-static struct err *try_begin(struct flow_txn *t, const struct bucket *b, struct str key, enum flow_use use,
-                             const struct flow_source *data)
+static struct err *try_begin(struct flow_txn *t, const struct bucket *b, struct str key,
+                             enum flow_use use, const struct flow_source *data)
 {
         struct node *n = t->node;
         ASSERT(!t->change.revised); /* only an attempt that has changed nothing is repeated */
         TRY(flow__await_disk(n, stage(t, b, t->change.key.name, data)));
         bool was_doubtful = flow__is_doubtful(n);
-        struct flow_takeover takeover = { .key = key, .use = use == FLOW_DELETES ? FLOW_CHANGES : use,
-                                          .discards = use == FLOW_DELETES || data != NULL,
-                                          .deadline = clock_mono_ns() + FLOW_WAIT_NS };
-        TRY(flow__own(n, b, &takeover, &t->own));
-        b = flow__bucket_now(t->own.snap, b);
-        t->replicated = flow__is_replicated(t->own.snap, b) ? b : NULL;
-        struct err *e = check_staged(t, b, data);
-        if (e == NULL)
-                e = t->replicated != NULL ? enter_replicated(t, use == FLOW_CHANGES && data == NULL, was_doubtful)
-                                          : flow__enter_epoch(n, t->own.snap->placement.epoch, &t->pass);
-        if (e != NULL)
-                flow_own_end(&t->own);
+        TRY(own(t, b, key, use));
+        struct err *e = enter(t, b, use, data, was_doubtful);
         if (err_code(e) == ERR_UNAVAILABLE && !cluster_has_lease(n->cluster, clock_mono_ns()))
-                return err_recode(e, ERR_CONFLICT, "the lease has just expired"); /* the next attempt waits for it */
+                return err_recode(e, ERR_CONFLICT,
+                                  "the lease has just expired"); /* the next attempt waits for it */
         return e;
 }
 
-struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str key, enum flow_use use,
-                            const struct flow_source *data, struct flow_txn *ret)
+static struct flow_txn txn_of(struct node *n, const struct bucket *b, struct str key,
+                              const struct flow_source *data)
+{
+        return (struct flow_txn){ .node = n,
+                                  .change.key = { b->bid, object_name_of(key) },
+                                  .adds_data = data != NULL,
+                                  .writes_head = data != NULL && !object_is_older(key) };
+}
+
+struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str key,
+                            enum flow_use use, const struct flow_source *data, struct flow_txn *ret)
 {
         int64_t deadline = 0; /* from the first failure on: staging may take long */
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        *ret = (struct flow_txn){ .node = n, .change.key = { b->bid, object_name_of(key) },
-                                  .adds_data = data != NULL, .writes_head = data != NULL && !object_is_older(key) };
+        *ret = txn_of(n, b, key, data);
         if (data != NULL && data->staged != NULL) {
                 ret->staging = *data->staged;
                 ret->staged_by_writer = true;
@@ -193,7 +249,9 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
                         flow__layout_abandon(n, &ret->slices);
                         if (e->code == ERR_IO && data != NULL && b->props.redundancy > 1)
                                 return store_unstored(e);
-                        return e->code == ERR_CONFLICT ? err_recode(e, ERR_UNAVAILABLE, "nothing was changed") : e;
+                        return e->code == ERR_CONFLICT
+                                       ? err_recode(e, ERR_UNAVAILABLE, "nothing was changed")
+                                       : e;
                 }
                 err_free(e);
         }
@@ -201,39 +259,51 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
 
 /* ---- after the commit ---- */
 
-/* The usual case: one call to each holder. *ret is set if the change could be read back. */
-static struct err *send_change(struct flow_txn *t, struct revision *ret)
+/* A transaction from its commit on. */
+struct ending {
+        struct flow_txn *txn;
+        struct store_change *commit; /* its error becomes the transaction's */
+        struct arena arena;
+        struct flow_update update;
+        struct revision made; /* set if the change could be read back */
+        struct store_change confirmation;
+        bool locked;
+};
+
+/* Reads the change back, and chooses its holders. */
+static struct err *describe_change(struct ending *x)
 {
+        const struct flow_txn *t = x->txn;
         const struct snapshot *s = t->own.snap;
-        const struct cluster_member *holders[BUCKET_COPIES_MAX];
-        AUTO_ARENA struct arena a;
+        const struct cluster_member **holders = x->update.to;
         struct name_state state;
-        arena_init(&a, 2048, 0);
         ASSERT(t->change.revised && t->change.epoch == s->placement.epoch);
-        TRY(flow__local_delta(t->node, &t->change, &a, &state));
+        TRY(flow__local_delta(t->node, &t->change, &x->arena, &state));
         const struct obj_meta *head = &state.rows[0].meta;
         if (!head->unconfirmed)
                 return err_new(ERR_UNAVAILABLE, "the disk of the object has just failed");
-        *ret = obj_revision(head);
+        x->made = obj_revision(head);
         state.flat = bucket_versions(&t->replicated->props) == VERSIONS_OFF && state.n == 1;
         state.whole = state.flat || !t->had_versions;
         state.ticket = t->staging.ticket;
         if (head->born == head->stamp.hlc || t->writes_head)
-                TRY(flow__local_small(t->node, &a, &state));
-        unsigned all = flow__other_holders(s, t->replicated, snapshot_digest(t->replicated, t->change.key.name), holders);
+                TRY(flow__local_small(t->node, &x->arena, &state));
+        unsigned all = flow__other_holders(
+                s, t->replicated, snapshot_digest(t->replicated, t->change.key.name), holders);
         unsigned count = 0;
         for (unsigned i = 0; i < all; i++)
                 if (!(t->left_out & 1u << i))
                         holders[count++] = holders[i];
-        ASSERT(t->left_out >> all == 0 && (count > 0 || all == 0)); /* the change is never on this target alone */
-        TRY(flow__send_state(t->node, s, &state, (struct data_policy){ .fetch = false }, holders, count));
-        /* If this fails, the next request confirms the revision again. */
-        err_free(store_name_confirm(t->node->store, &t->change.key, *ret, t->change.epoch));
+        ASSERT(t->left_out >> all == 0 &&
+               (count > 0 || all == 0)); /* the change is never on this target alone */
+        x->update.state = state;
+        x->update.count = count;
         return NULL;
 }
 
 /* Under the newest epoch, as the owner or through the new owner. *ret is what the holders have then. */
-static struct err *resend(struct flow_txn *t, struct revision made, bool *locked, struct revision *ret)
+static struct err *resend(struct flow_txn *t, struct revision made, bool *locked,
+                          struct revision *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(t->node->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, t->change.key.bid);
@@ -244,12 +314,16 @@ static struct err *resend(struct flow_txn *t, struct revision made, bool *locked
         bool owner = snapshot_owns(s, snapshot_digest(b, name));
         if (!flow__is_replicated(s, b)) {
                 *ret = owner ? made : REVISION_NONE;
-                return cluster_wait_open(t->node->cluster, s->placement.epoch, clock_mono_ns() + FLOW_WAIT_NS); /* alone.h */
+                return cluster_wait_open(t->node->cluster, s->placement.epoch,
+                                         clock_mono_ns() + FLOW_WAIT_NS); /* alone.h */
         }
         TRY(check_minimum(s));
         if (owner && *locked) {
-                struct sync_request rq = { .ticket = t->staging.ticket, .base = t->change.before, .made = made,
-                                           .adds_data = t->adds_data, .ret_left_out = &t->left_out };
+                struct sync_request rq = { .ticket = t->staging.ticket,
+                                           .base = t->change.before,
+                                           .made = made,
+                                           .adds_data = t->adds_data,
+                                           .ret_left_out = &t->left_out };
                 return flow__replica_sync_locked(t->node, s, b, name, &rq, ret);
         }
         if (*locked) /* the new owner may have to write here */
@@ -258,14 +332,13 @@ static struct err *resend(struct flow_txn *t, struct revision made, bool *locked
         return flow__replica_sync(t->node, s, b, name, NULL, ret, NULL);
 }
 
-static struct err *confirm(struct flow_txn *t, bool *locked)
+/* For a change that has not reached all holders at once. Takes e, the reason. */
+static struct err *confirm(struct flow_txn *t, struct revision made, bool *locked, int64_t deadline,
+                           struct err *e)
 {
-        struct revision made = REVISION_NONE, found = REVISION_NONE;
-        struct err *e = send_change(t, &made);
-        if (e == NULL)
-                return NULL;
-        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
-        for (unsigned tries = 0; e != NULL && made.stamp.hlc != 0 && clock_mono_ns() < deadline; tries++) {
+        struct revision found = REVISION_NONE;
+        for (unsigned tries = 0; e != NULL && made.stamp.hlc != 0 && clock_mono_ns() < deadline;
+             tries++) {
                 if (e->code == ERR_BUCKET_NOT_FOUND)
                         return e;
                 err_free(e);
@@ -275,8 +348,10 @@ static struct err *confirm(struct flow_txn *t, bool *locked)
         }
         if (e == NULL && stamp_cmp(found.stamp, made.stamp) != 0)
                 e = err_new(ERR_UNAVAILABLE, "another target has a later state of the object");
-        return e != NULL ? err_recode(e, ERR_UNAVAILABLE, "the write has not reached all of its targets, and may or "
-                                                          "may not take effect") : NULL;
+        return e != NULL ? err_recode(e, ERR_UNAVAILABLE,
+                                      "the write has not reached all of its targets, and may or "
+                                      "may not take effect")
+                         : NULL;
 }
 
 /* Takes e. Without a new revision, no metadata record refers to the data. */
@@ -288,49 +363,175 @@ static struct err *disk_error(const struct flow_txn *t, struct err *e)
                           "a disk is failing, and the write may or may not take effect");
 }
 
-struct err *flow__txn_end(struct flow_txn *t, struct err *e)
+/* Returns whether the holders must get a change. */
+static bool leave(struct ending *x)
 {
+        struct flow_txn *t = x->txn;
         ASSERT(t->replicated != NULL || !t->change.revised);
         ASSERT(t->change.nreleased <= NAME_TOUCHED_MAX);
-        e = flow__end(t->node, t->pass, e);
+        struct err *e = flow__end_now(t->node, t->pass, x->commit->err);
         if (t->replicated != NULL) {
-                bool locked = true;
+                x->locked = true;
                 store_name_end(t->node->store, &t->change);
-                if (flow__is_damage(e) || (err_code(e) == ERR_UNAVAILABLE && store_disk_is_failing(t->node->store)))
+                if (flow__is_damage(e) ||
+                    (err_code(e) == ERR_UNAVAILABLE && store_disk_is_failing(t->node->store)))
                         e = disk_error(t, e);
-                if (e == NULL && t->change.revised)
-                        e = store_partly_stored(confirm(t, &locked));
-                for (unsigned i = 0; e == NULL && t->change.revised && i < t->change.nreleased; i++)
-                        flow__release_later(t->node, t->change.key.bid,
-                                            &(struct layout_ref){ t->change.key.name, t->change.released[i] });
-                if (locked)
-                        flow__unclaim(t->node, &t->claim);
         }
-        bool repeated = t->staged_by_writer && store_is_unstored(e); /* the writer may need a holder's data for that */
-        if (!repeated && (e != NULL || !t->change.revised || flow__txn_layout(t) != 0 || t->left_out != 0))
+        x->commit->err = e;
+        return e == NULL && t->change.revised;
+}
+
+/* Ends a transaction that has its result. */
+static void release(struct ending *x)
+{
+        struct flow_txn *t = x->txn;
+        const struct err *e = x->commit->err;
+        for (unsigned i = 0; e == NULL && t->change.revised && i < t->change.nreleased; i++)
+                flow__release_later(
+                        t->node, t->change.key.bid,
+                        &(struct layout_ref){ t->change.key.name, t->change.released[i] });
+        if (x->locked)
+                flow__unclaim(t->node, &t->claim);
+        bool repeated = t->staged_by_writer &&
+                        store_is_unstored(e); /* the writer may need a holder's data for that */
+        if (!repeated &&
+            (e != NULL || !t->change.revised || flow__txn_layout(t) != 0 || t->left_out != 0))
                 flow__unstage(t->node, &t->staging);
         if (t->change.revised)
                 flow__layout_keep(t->node, t->listed);
         flow__layout_abandon(t->node, &t->slices);
         flow_own_end(&t->own);
-        return e;
+        arena_fini(&x->arena);
 }
 
-struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w)
+/* The transactions that one thread ends together. They have the same epoch. */
+struct page {
+        struct node *node;
+        struct ending *endings;
+        struct ending *undelivered[STORE_PAGE_MAX];
+        unsigned nundelivered;
+        int64_t deadline; /* for those */
+};
+
+static void end_confirmed(void *unused, struct store_change *const *ended, unsigned count)
+{
+        (void)unused;
+        for (unsigned i = 0; i < count; i++) {
+                err_free(ended[i]->err); /* the next request confirms the revision again */
+                release(CONTAINER_OF(ended[i], struct ending, confirmation));
+        }
+}
+
+/* The usual case: one call to each holder, and one commit of all confirmations. */
+static void deliver(struct page *p, struct ending *const *list, unsigned count)
+{
+        struct flow_update *updates[STORE_PAGE_MAX];
+        struct store_change *confirmations[STORE_PAGE_MAX];
+        unsigned nupdates = 0, nconfirmations = 0;
+        for (unsigned i = 0; i < count; i++) {
+                ASSERT(list[i]->txn->change.epoch == list[0]->txn->change.epoch);
+                list[i]->update.err = describe_change(list[i]);
+                if (list[i]->update.err == NULL)
+                        updates[nupdates++] = &list[i]->update;
+        }
+        flow__send_updates(p->node, list[0]->txn->own.snap, updates, nupdates);
+        for (unsigned i = 0; i < count; i++) {
+                struct ending *x = list[i];
+                x->confirmation = (struct store_change){ .kind = STORE_CONFIRM,
+                                                         .key = x->txn->change.key,
+                                                         .revision = x->made,
+                                                         .epoch = x->txn->change.epoch };
+                if (x->update.err == NULL)
+                        confirmations[nconfirmations++] = &x->confirmation;
+                else
+                        p->undelivered[p->nundelivered++] = x;
+        }
+        store_commit_page(p->node->store, confirmations, nconfirmations, end_confirmed, NULL);
+}
+
+/* All leave the gate before the first call. */
+static void end_committed(void *page, struct store_change *const *ended, unsigned count)
+{
+        struct page *p = page;
+        struct ending *list[STORE_PAGE_MAX];
+        unsigned sending = 0, unchanged = count;
+        flow__await_lease_for(p->node, ended, count);
+        for (unsigned i = 0; i < count; i++) {
+                struct ending *x = p->endings;
+                while (x->commit != ended[i])
+                        x++;
+                arena_init(&x->arena, 2048, 0);
+                list[leave(x) ? sending++ : --unchanged] = x;
+        }
+        for (unsigned i = unchanged; i < count; i++)
+                release(list[i]);
+        if (sending > 0)
+                deliver(p, list, sending);
+}
+
+static void end_undelivered(void *page, unsigned i)
+{
+        const struct page *p = page;
+        struct ending *x = p->undelivered[i];
+        x->commit->err = store_partly_stored(
+                confirm(x->txn, x->made, &x->locked, p->deadline, x->update.err));
+        release(x);
+}
+
+/* These may wait for an epoch, so no change of the page is inside the gate any more. Each gets a thread, because each
+ * holds a lock. */
+static void end_page(struct page *p)
+{
+        if (p->nundelivered == 0)
+                return;
+        p->deadline = clock_mono_ns() + FLOW_WAIT_NS;
+        if (p->nundelivered == 1)
+                end_undelivered(p, 0);
+        else
+                flow__bulk_apart(p->node, p->nundelivered, end_undelivered, p);
+}
+
+struct err *flow__txn_end(struct flow_txn *t, struct err *e)
+{
+        struct store_change commit = { .err = e }, *ended = &commit;
+        struct page p = { .node = t->node,
+                          .endings = &(struct ending){ .txn = t, .commit = &commit } };
+        end_committed(&p, &ended, 1);
+        end_page(&p);
+        return commit.err;
+}
+
+/* ---- whole transactions ---- */
+
+static enum flow_use use_of(const struct flow_write *w)
+{
+        return w == NULL                         ? FLOW_DELETES
+               : w->attrs.cond.kind == COND_NONE ? FLOW_REPLACES
+                                                 : FLOW_CHANGES;
+}
+
+/* Completes the attributes of a write whose transaction has begun. */
+static struct err *finish_attrs(const struct flow_txn *t, const struct bucket *b,
+                                struct flow_write *w)
+{
+        if (w->refresh != NULL && flow__bucket_now(t->own.snap, b) != b)
+                TRY(w->refresh(w, flow__bucket_now(t->own.snap, b)));
+        w->attrs.layout = flow__txn_layout(t);
+        w->attrs.same_keeps_version &= !t->own.partial;
+        return NULL;
+}
+
+struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key,
+                             struct flow_write *w)
 {
         struct flow_txn txn;
-        struct err *e = flow__txn_begin(n, b, key, w->attrs.cond.kind == COND_NONE ? FLOW_REPLACES : FLOW_CHANGES, &w->data, &txn);
-        if (e == NULL && w->refresh != NULL && flow__bucket_now(txn.own.snap, b) != b) {
-                e = w->refresh(w, flow__bucket_now(txn.own.snap, b));
-                if (e != NULL)
-                        e = flow__txn_end(&txn, e);
-        }
+        struct err *e = flow__txn_begin(n, b, key, use_of(w), &w->data, &txn);
+        if (e == NULL && (e = finish_attrs(&txn, b, w)) != NULL)
+                e = flow__txn_end(&txn, e);
         if (e != NULL) {
                 store_put_abort(w->put);
                 return e;
         }
-        w->attrs.layout = flow__txn_layout(&txn);
-        w->attrs.same_keeps_version &= !txn.own.partial;
         return flow__txn_end(&txn, store_put_commit(w->put, &w->attrs, &w->result));
 }
 
@@ -356,11 +557,93 @@ struct err *flow__txn_set_custom(struct node *n, const struct bucket *b, struct 
         return flow__txn_end(&txn, e);
 }
 
+/* ---- the begin of a page ---- */
+
+bool flow__txn_takes_pages(struct node *n, const struct snapshot *s, const struct bucket *b)
+{
+        return n->store != NULL && snapshot_bucket_is_settled(s, b->bid) && !flow__is_doubtful(n) &&
+               store_takes_pages(n->store, b->bid, bucket_versions(&b->props) != VERSIONS_OFF);
+}
+
+static const struct flow_source *data_of(const struct flow_page_change *c)
+{
+        return c->write != NULL ? &c->write->data : NULL;
+}
+
+/* Everything that can wait, for all changes, before the first lock is taken. A change that is ready has an ownership.
+ * The next changes would wait as long as one that has failed, so they are left out. */
+static void prepare_page(struct node *n, const struct snapshot *s, const struct bucket *b,
+                         struct flow_page_change *const *list, struct flow_txn *txns,
+                         unsigned count)
+{
+        bool reads_head = flow__is_replicated(s, b);
+        unsigned staged = 0;
+        for (; staged < count; staged++) {
+                struct flow_txn *t = &txns[staged];
+                const struct flow_source *data = data_of(list[staged]);
+                ASSERT(data == NULL || data->size <= store_small_max(n->store));
+                *t = txn_of(n, b, list[staged]->change.key.name, data);
+                AUTO_ERR struct err *e = stage(t, b, t->change.key.name, data);
+                if (e != NULL)
+                        break;
+                t->in_page = !reads_head || flow__read_ahead_of_page(n, &t->change.key);
+        }
+        for (unsigned i = 0; i < staged; i++) { /* last, because it checks the fence */
+                AUTO_ERR struct err *e =
+                        txns[i].in_page
+                                ? own(&txns[i], b, list[i]->change.key.name, use_of(list[i]->write))
+                                : NULL;
+                if (e != NULL && e->code != ERR_NOT_OWNER)
+                        break;
+        }
+}
+
+/* Does not wait. False ends the ownership. What the caller has decided under `s` holds only if that is still the snapshot. */
+static bool enter_in_page(struct flow_txn *t, const struct snapshot *s, const struct bucket *b,
+                          struct flow_page_change *c)
+{
+        AUTO_ERR struct err *e = t->own.snap != s   ? err_static(ERR_CONFLICT)
+                                 : c->write != NULL ? finish_attrs(t, b, c->write)
+                                                    : NULL;
+        if (e != NULL)
+                flow_own_end(&t->own);
+        else
+                e = enter(t, b, use_of(c->write), data_of(c), false);
+        if (c->write != NULL) {
+                c->change.put = c->write->put;
+                c->change.attrs = &c->write->attrs;
+        }
+        return e == NULL;
+}
+
+void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b,
+                    struct flow_page_change *const *list, unsigned count)
+{
+        ASSERT(count <= STORE_PAGE_MAX && snapshot_bucket_is_settled(s, b->bid));
+        AUTO_FREE struct flow_txn *txns = calloc(count + 1, sizeof(*txns));
+        AUTO_FREE struct ending *endings = calloc(count + 1, sizeof(*endings));
+        struct page p = { .node = n, .endings = endings };
+        struct store_change *commits[STORE_PAGE_MAX];
+        unsigned begun = 0;
+        if (txns == NULL || endings == NULL)
+                return;
+        prepare_page(n, s, b, list, txns, count);
+        for (unsigned i = 0; i < count; i++) {
+                list[i]->done = enter_in_page(&txns[i], s, b, list[i]);
+                if (!list[i]->done)
+                        continue;
+                endings[begun] = (struct ending){ .txn = &txns[i], .commit = &list[i]->change };
+                commits[begun++] = &list[i]->change;
+        }
+        store_commit_page(n->store, commits, begun, end_committed, &p);
+        end_page(&p);
+}
+
 /* ---- reads ---- */
 
 /* The key was not found, but its disk may have failed since the takeover. */
-static struct err *recheck_absent(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key,
-                                  int64_t deadline)
+static struct err *recheck_absent(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                  struct str key, int64_t deadline)
 {
         AUTO_ARENA struct arena a;
         struct obj_meta m;
@@ -370,8 +653,9 @@ static struct err *recheck_absent(struct node *n, const struct snapshot *s, cons
         return m.stamp.hlc != 0 && !m.tombstone && !m.marker ? err_static(ERR_CONFLICT) : NULL;
 }
 
-struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, const struct bucket *b,
-                               struct str key, const struct obj_meta *m, struct err *e)
+struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o,
+                               const struct bucket *b, struct str key, const struct obj_meta *m,
+                               struct err *e)
 {
         if (LIKELY(e == NULL && !m->unconfirmed && !object_is_older(key)) || o->snap == NULL)
                 return e;
@@ -381,7 +665,9 @@ struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, c
         if (e != NULL && e->code != ERR_NOT_FOUND)
                 return flow__await_disk(n, e);
         int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
-        struct err *waited = e != NULL && flow__is_doubtful(n) ? recheck_absent(n, o->snap, b, key, deadline) : NULL;
+        struct err *waited = e != NULL && flow__is_doubtful(n)
+                                     ? recheck_absent(n, o->snap, b, key, deadline)
+                                     : NULL;
         if (waited == NULL)
                 waited = flow__replica_await(n, o->snap, b, key, deadline);
         if (waited == NULL && !flow__is_current(n, o))
@@ -390,8 +676,8 @@ struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, c
 }
 
 /* Since the takeover, the source may have received a write of this owner, or of a later one. */
-struct err *flow__confirm_relayed(struct node *n, const struct flow_ownership *o, const struct bucket *b,
-                                  struct str key, struct err *e)
+struct err *flow__confirm_relayed(struct node *n, const struct flow_ownership *o,
+                                  const struct bucket *b, struct str key, struct err *e)
 {
         if (e != NULL || !flow__is_replicated(o->snap, flow__bucket_now(o->snap, b)))
                 return e;
@@ -404,9 +690,11 @@ struct err *flow__confirm_relayed(struct node *n, const struct flow_ownership *o
         return flow__check_epoch(n, o->snap->placement.epoch);
 }
 
-bool flow__read_again(struct node *n, const struct flow_ownership *o, int64_t deadline, struct err **e)
+bool flow__read_again(struct node *n, const struct flow_ownership *o, int64_t deadline,
+                      struct err **e)
 {
-        if (err_code(*e) != ERR_CONFLICT && (err_code(*e) != ERR_NOT_FOUND || flow__is_current(n, o)))
+        if (err_code(*e) != ERR_CONFLICT &&
+            (err_code(*e) != ERR_NOT_FOUND || flow__is_current(n, o)))
                 return false;
         if (clock_mono_ns() >= deadline) {
                 *e = err_recode(*e, ERR_UNAVAILABLE, "the cluster's targets are changing");

@@ -11,7 +11,7 @@
 #include "flow/own/claim.h"
 #include "flow/own/protocol.h"
 #include "flow/replica/stage.h"
-#include "store/names.h"
+#include "store/page.h"
 
 struct flow_txn {
         struct node *node;
@@ -26,6 +26,7 @@ struct flow_txn {
         struct layout_write *listed; /* by the record: `slices`, or those that came with the data */
         unsigned left_out; /* holders that have only a placeholder (struct sync_request) */
         bool staged_by_writer; /* the data was at the holders before the transaction began */
+        bool in_page; /* its thread holds the locks of other names, so it must not wait */
         bool had_versions;
         bool adds_data;
         bool writes_head; /* it stores data under the name, and not under the key of an older version */
@@ -46,6 +47,17 @@ MUST_CHECK struct err *flow__txn_end(struct flow_txn *t, struct err *e);
 MUST_CHECK struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w);
 /* A whole transaction that deletes a record. `cond` may be null. */
 MUST_CHECK struct err *flow__txn_delete(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond);
+/* One transaction of a page (docs/design/pages.md). */
+struct flow_page_change {
+        struct store_change change; /* a PUT of small data, a DELETE or a MARKER; it gets the result */
+        struct flow_write *write;   /* of a PUT: `change` needs only its kind and key then */
+        bool done;                  /* out; false: nothing has happened, and the put has not ended */
+};
+/* Whether changes of the bucket can be made in pages under this snapshot. */
+bool flow__txn_takes_pages(struct node *n, const struct snapshot *s, const struct bucket *b);
+/* Makes those of at most STORE_PAGE_MAX whole transactions that can begin without waiting, with one commit on each disk
+ * and one call to each holder. It requires flow__txn_takes_pages(), and makes none once `s` is outdated. */
+void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b, struct flow_page_change *const *list, unsigned count);
 /* A whole transaction that changes custom metadata. `only` is the stamp that the record must have, or null. */
 MUST_CHECK struct err *flow__txn_set_custom(struct node *n, const struct bucket *b, struct str name,
                                             const struct stamp *only, struct str custom, bool replace);

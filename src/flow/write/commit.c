@@ -47,9 +47,11 @@ void flow__date_attrs(struct str key, const struct obj_meta *as, struct put_attr
 
 struct committing {
         struct flow_write write;
-        const struct flow_version *version;
+        struct flow_version *version;
         struct str key;
         struct buf locked; /* the metadata with the default retention */
+        struct flow_change change;
+        struct flow_room room;
 };
 
 static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
@@ -147,16 +149,45 @@ static struct obj_meta describe(const struct flow_version *v, const struct flow_
         };
 }
 
-/* Everything that can refuse the version before its transaction begins. */
-static struct err *admit(struct node *n, const struct bucket *b, struct str key,
-                         const struct flow_version *v, struct flow_change *change,
-                         struct flow_room *room)
+static struct committing committing_of(struct str key, struct flow_version *v, struct put *put)
 {
-        TRY(flow__change_begin(n, b, object_name_of(key), CHANGE_WRITE, 0, change));
-        if (!v->options->moves)
-                TRY(flow__room_take(n, b, key, v->data.size, room));
-        return bucket_versions(&b->props) == VERSIONS_SUSPENDED ? flow__gather_null(n, b, key)
+        return (struct committing){
+                .write = { .put = put, .data = v->data, .refresh = apply_settings },
+                .version = v,
+                .key = key
+        };
+}
+
+/* Everything that can refuse the version before its transaction begins. A page must not wait for a quota, because
+ * it may hold the rest of that quota itself. */
+static struct err *admit(struct node *n, const struct snapshot *s, const struct bucket *b,
+                         struct committing *c, bool in_page)
+{
+        uint64_t size = c->version->data.size;
+        TRY(flow__change_begin(n, b, object_name_of(c->key), CHANGE_WRITE, 0, &c->change));
+        if (in_page && !flow_room_take_now(n, s, b, size, &c->room))
+                return err_static(ERR_BUSY);
+        if (!in_page && !c->version->options->moves)
+                TRY(flow__room_take(n, b, c->key, size, &c->room));
+        return bucket_versions(&b->props) == VERSIONS_SUSPENDED ? flow__gather_null(n, b, c->key)
                                                                 : NULL;
+}
+
+/* Takes e, the result of the transaction. */
+static struct err *conclude(struct node *n, const struct bucket *b, struct committing *c,
+                            struct err *e, struct arena *a)
+{
+        struct flow_version *v = c->version;
+        flow_room_give(n, &c->room);
+        if (e == NULL) {
+                v->meta = describe(v, &c->write, a);
+                v->same = c->write.result.same;
+        }
+        buf_fini(&c->locked);
+        TRY(flow__change_end(&c->change, e, &v->meta));
+        if (b->props.mirror.enabled)
+                stat_activity(&n->stats, b->bid, ACTIVITY_PUT_COPIES, 1, v->data.size);
+        return NULL;
 }
 
 /* Ends the put. */
@@ -165,34 +196,58 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = flow__bucket_now(s, before);
-        struct committing c = {
-                { .put = put, .data = v->data, .refresh = apply_settings }, v, key, BUF_INIT
-        };
-        struct flow_change change = { .n = 0 };
-        struct flow_room room = { .of = { 0 } };
+        struct committing c = committing_of(key, v, put);
         char text[192];
         struct err *e = apply_settings(&c.write, b);
         if (e == NULL && bck_is_removed(&b->bck) && !bck_is_removed(&before->bck))
                 e = err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist",
                             bck_text(&before->bck, text));
         if (e == NULL)
-                e = admit(n, b, key, v, &change, &room);
+                e = admit(n, s, b, &c, false);
         if (e != NULL)
                 store_put_abort(put);
         else if (bck_is_remote(&b->bck))
                 e = flow__cloud_commit(n, b, key, &c.write, a);
         else
                 e = flow__txn_commit(n, b, key, &c.write);
-        flow_room_give(n, &room);
-        if (e == NULL) {
-                v->meta = describe(v, &c.write, a);
-                v->same = c.write.result.same;
+        return conclude(n, b, &c, e, a);
+}
+
+struct paged {
+        struct committing commit;
+        struct flow_page_change txn;
+};
+
+void flow__commit_page(struct node *n, const struct snapshot *s, const struct bucket *b,
+                       struct flow_page_version *list, unsigned count, struct arena *a)
+{
+        AUTO_FREE struct paged *all = calloc(count + 1, sizeof(*all));
+        struct flow_page_change *txns[STORE_PAGE_MAX] = { NULL };
+        unsigned admitted = 0;
+        ASSERT(count <= STORE_PAGE_MAX);
+        flow__room_prepare(n);
+        for (unsigned i = 0; all != NULL && i < count; i++) {
+                struct committing *c = &all[i].commit;
+                *c = committing_of(list[i].key, &list[i].version, list[i].version.put);
+                all[i].txn = (struct flow_page_change){ .change = { .kind = STORE_PUT,
+                                                                    .key = { b->bid, c->key } },
+                                                        .write = &c->write };
+                AUTO_ERR struct err *e = apply_settings(&c->write, b);
+                if (e == NULL && (e = admit(n, s, b, c, true)) == NULL)
+                        txns[admitted++] = &all[i].txn;
         }
-        buf_fini(&c.locked);
-        TRY(flow__change_end(&change, e, &v->meta));
-        if (b->props.mirror.enabled)
-                stat_activity(&n->stats, b->bid, ACTIVITY_PUT_COPIES, 1, v->data.size);
-        return NULL;
+        flow__txn_page(n, s, b, txns, admitted);
+        for (unsigned i = 0; i < count; i++) {
+                list[i].done = all != NULL && all[i].txn.done;
+                if (!list[i].done)
+                        store_put_abort(list[i].version.put);
+                if (all == NULL)
+                        continue;
+                const struct store_change *c = &all[i].txn.change;
+                all[i].commit.write.result = c->result;
+                list[i].err = conclude(n, b, &all[i].commit,
+                                       list[i].done ? c->err : err_static(ERR_NOT_OWNER), a);
+        }
 }
 
 /* Only a condition can miss the object. Otherwise the files of the data have vanished before the record was written. */

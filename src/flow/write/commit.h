@@ -23,6 +23,16 @@ struct flow_version {
 /* Commits it at the owner. Errors are bare. NOT_OWNER: nothing was done. */
 MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                                     struct flow_version *v, struct arena *a);
+/* One version of a page. Its put has small data, and it has no condition on the old object but its absence. */
+struct flow_page_version {
+        struct str key;
+        struct flow_version version;
+        bool done;       /* out; false: nothing has happened. The put is ended in any case. */
+        struct err *err; /* out */
+};
+/* flow__commit() for those that need not wait, as flow__txn_page() makes them. */
+void flow__commit_page(struct node *n, const struct snapshot *s, const struct bucket *b,
+                       struct flow_page_version *list, unsigned count, struct arena *a);
 #define IN_PLACE_TRIES                                                                             \
         3u /* a commit of the following put is CONFLICT if the targets or the disks have changed */
 /* Begins the put for this target's share of data that is stored already. */

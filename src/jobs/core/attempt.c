@@ -89,11 +89,18 @@ struct err *job__check_unwritten(struct job *j, const struct bucket *b, struct s
         return err_static(ERR_PRECONDITION);
 }
 
+const struct obj_cond *job__delete_cond(struct job *j, const struct bucket *b,
+                                        struct obj_cond *memory)
+{
+        *memory = (struct obj_cond){ .kind = flow_is_authoritative(b) ? COND_PRESENT : COND_NONE,
+                                     .since = j->since };
+        return job__repeats() ? memory : NULL;
+}
+
 struct err *job__delete(struct job *j, const struct bucket *b, struct str name)
 {
-        const struct obj_cond older = { .kind = flow_is_authoritative(b) ? COND_PRESENT : COND_NONE,
-                                        .since = j->since };
-        return flow_delete_if(job_node(j), b, name, job__repeats() ? &older : NULL);
+        struct obj_cond memory;
+        return flow_delete_if(job_node(j), b, name, job__delete_cond(j, b, &memory));
 }
 
 /* ---- before an attempt ---- */

@@ -44,5 +44,8 @@ MUST_CHECK struct err *job__check_unwritten(struct job *j, const struct bucket *
                                             uint64_t *ret_size);
 /* As flow_delete(). PRECONDITION if this thread repeats work and the object is newer than the job. */
 MUST_CHECK struct err *job__delete(struct job *j, const struct bucket *b, struct str name);
+/* The condition of that delete, or null. */
+const struct obj_cond *job__delete_cond(struct job *j, const struct bucket *b,
+                                        struct obj_cond *memory);
 
 #endif

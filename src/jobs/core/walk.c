@@ -13,6 +13,7 @@
 #include "jobs/core/attempt.h"
 #include "jobs/core/names.h"
 #include "jobs/core/walk.h"
+#include "jobs/core/walk_pages.h"
 #include "meta/hub.h"
 #include "os/clock.h"
 
@@ -210,7 +211,7 @@ static struct err *prefix_page(struct job *j, const struct job_walk *walk, struc
                 buf_adds(after, p.last);
                 TRY(buf_err(after));
                 *ret_more = p.more;
-                return job__crew_run(j, walk, p.bucket, p.names, p.n);
+                return job__crew_run_pages(j, walk, p.bucket, p.names, p.n);
         }
 }
 
@@ -353,7 +354,7 @@ static struct err *known_page(struct job *j, const struct job_walk *walk, uint64
                 if (job__is_ours(snap, b, name))
                         names[ours++] = name;
         }
-        return job__crew_run(j, walk, b, names, ours);
+        return job__crew_run_pages(j, walk, b, names, ours);
 }
 
 static struct err *each_known(struct job *j, const struct job_walk *walk)

@@ -7,11 +7,13 @@
 
 /* Does the job's work on one selected object. Several workers call it at once. */
 typedef struct err *job_visit_fn(struct job *j, const struct bucket *b, struct str name, void *arg);
+struct job_pages;
 struct job_walk {
         uint64_t bid;
         const struct job_names *sel; /* null: all */
         job_visit_fn *fn;
         void *arg;
+        const struct job_pages *pages; /* null, or how several visits share a commit (walk_pages.h) */
         int64_t workers; /* as job_limits.workers */
         bool total; /* the job is over when all are visited: they are counted, for who watches */
         bool far;  /* each visit waits for a cloud: many more at a time */

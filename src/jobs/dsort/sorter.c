@@ -4,7 +4,7 @@
  * as a run. FAN_IN runs of one level are merged into one of the next, so the number of open runs grows only with the
  * logarithm of the entries. An entry is the sizes of its key and its value (32 bits each), the key and the value. */
 #include "jobs/core/attempt.h"
-#include "jobs/core/memory.h"
+#include "flow/own/spare_memory.h"
 #include "jobs/dsort/spill.h"
 
 #define FAN_IN 16u
@@ -202,8 +202,8 @@ static bool reserve(struct dsort_sorter *s, size_t size)
                 return true;
         if (size > MIN(s->resources.memory, MEMORY_MAX))
                 return false;
-        return job__take_memory(s->resources.node, &s->charge,
-                                MAX(size - MEMORY_FREE - s->charge.used, DSORT_PAGE));
+        return flow_take_spare_memory(s->resources.node, &s->charge,
+                                      MAX(size - MEMORY_FREE - s->charge.used, DSORT_PAGE));
 }
 
 /* ---- the interface ---- */

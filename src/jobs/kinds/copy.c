@@ -7,7 +7,7 @@
  * whose name or metadata the destination refuses, or that loses its tags or its lock. Any other failure ends the job
  * unless the client asked to go on. */
 #include "jobs/core/launch.h"
-#include "jobs/core/walk.h"
+#include "jobs/core/walk_pages.h"
 
 #include <stdio.h>
 
@@ -72,28 +72,43 @@ struct str job_copy_prefix(const struct job_copy_options *o, struct str prefix, 
         return job_copy_name(&(struct job_copy_options){ .prepend = o->prepend }, prefix, a);
 }
 
-static struct err *copy_object(struct job *j, const struct bucket *from, struct str name, const struct bucket *to,
-                               struct str to_name, uint64_t *ret_bytes)
+/* PRECONDITION: the copy needs no repeating. */
+static struct err *check_uncopied(struct job *j, const struct bucket *from, struct str name, const struct bucket *to,
+                                  struct str to_name, uint64_t *ret_bytes)
 {
-        struct flow_copy_loss lost;
+        if (from->bid == to->bid) /* the source may be a copy that this job has made */
+                TRY(job__check_unwritten(j, from, name, NULL));
+        return job__check_unwritten(j, to, to_name, ret_bytes);
+}
 
-        TRY(flow_copy_what_fits(job_node(j), from, name, to, to_name, ret_bytes, &lost));
+static struct err *write_copy(struct job *j, const struct job_plan *p, const struct bucket *from, struct str name,
+                              const struct bucket *to, struct str to_name, struct flow_page_result *ret)
+{
+        TRY(check_uncopied(j, from, name, to, to_name, &ret->bytes));
+        if (p->copy.latest)
+                TRY(flow_refresh(job_node(j), from, name));
+        return flow_copy_what_fits(job_node(j), from, name, to, to_name, &ret->bytes, &ret->loss);
+}
+
+/* Takes r->err. */
+static struct err *count_copy(struct job *j, const struct job_plan *p, struct str name, const struct flow_page_result *r)
+{
+        const struct flow_copy_loss lost = r->loss;
+
+        if (job__was_done(r->err)) {
+                err_free(r->err);
+                job_progress(j, 1, r->bytes);
+                return NULL;
+        }
+        if (err_code(r->err) == ERR_BUCKET_NOT_FOUND) /* it is known here: the owner of the copy will know it soon */
+                return err_recode(r->err, ERR_UNAVAILABLE, "destination");
+        TRY(r->err);
         const char *why = lost.unreadable ? "the node's credentials cannot read at the source" : "the destination cannot store";
         if (lost.tags || lost.lock)
                 job_note_error(j, err_new(ERR_UNSUPPORTED, "\"" STR_FMT "\" was copied without its %s, which %s",
                                           STR_ARG(name), !lost.lock ? "tags" : lost.tags ? "tags and lock" : "lock", why));
+        job__stored(j, p->to_bid, r->bytes);
         return NULL;
-}
-
-static struct err *write_copy(struct job *j, const struct job_plan *p, const struct bucket *from, struct str name,
-                              const struct bucket *to, struct str to_name, uint64_t *ret_bytes)
-{
-        if (from->bid == to->bid) /* the source may be a copy that this job has made */
-                TRY(job__check_unwritten(j, from, name, NULL));
-        TRY(job__check_unwritten(j, to, to_name, ret_bytes));
-        if (p->copy.latest)
-                TRY(flow_refresh(job_node(j), from, name));
-        return copy_object(j, from, name, to, to_name, ret_bytes);
 }
 
 /* With dry_run the transformation is made, too, and its result is not stored. */
@@ -116,58 +131,52 @@ static struct err *transform_one(struct job *j, const struct copying *c, const s
         return err_code(e) == ERR_BUCKET_NOT_FOUND ? err_recode(e, ERR_UNAVAILABLE, "destination") : e;
 }
 
+static struct str name_of_copy(struct str name, struct arena *a, void *copying)
+{
+        return job_copy_name(&((const struct copying *)copying)->plan->copy, name, a);
+}
+
+static struct err *choose_name(struct job *j, const struct job_plan *p, const struct bucket *from, struct str name,
+                               struct arena *a, struct str *ret)
+{
+        *ret = job_copy_name(&p->copy, name, a);
+        if (!ret->p)
+                return err_static(ERR_NO_MEMORY);
+        TRY(object_stored_name_check(*ret));
+        return job__check_name_clash(j, p, from, name);
+}
+
 static struct err *copy_one(struct job *j, const struct copying *c, const struct bucket *from, struct str name)
 {
         const struct job_plan *p = c->plan;
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         AUTO_ARENA struct arena arena;
+        struct flow_page_result result = { .bytes = 0 };
         const struct bucket *to;
         struct str to_name;
-        uint64_t bytes = 0;
-        struct err *e;
 
         arena_init(&arena, 4096, 0);
-        to_name = job_copy_name(&p->copy, name, &arena);
-        if (!to_name.p)
-                return err_static(ERR_NO_MEMORY);
-        TRY(object_stored_name_check(to_name));
-        TRY(job__check_name_clash(j, p, from, name));
+        TRY(choose_name(j, p, from, name, &arena, &to_name));
         if (p->copy.etl.n)
                 return transform_one(j, c, from, name, to_name);
         if (p->copy.dry_run) {
                 struct obj_meta meta;
 
                 TRY(flow_head(job_node(j), from, name, &arena, &meta));
-                bytes = meta.size;
-        } else {
-                TRY(job__bucket(j, p->to_bid, &snap, &to));
-                if (from->bid == to->bid && str_eq(name, to_name))
-                        return p->copy.latest ? flow_refresh(job_node(j), from, name) : NULL;
-                e = write_copy(j, p, from, name, to, to_name, &bytes);
-                if (job__was_done(e)) {
-                        err_free(e);
-                        job_progress(j, 1, bytes);
-                        return NULL;
-                }
-                if (err_code(e) == ERR_BUCKET_NOT_FOUND) /* it is known here: the owner of the copy will know it soon */
-                        e = err_recode(e, ERR_UNAVAILABLE, "destination");
-                TRY(e);
-                job__stored(j, to->bid, bytes);
+                job_progress(j, 1, meta.size);
                 return NULL;
         }
-        job_progress(j, 1, bytes);
-        return NULL;
+        TRY(job__bucket(j, p->to_bid, &snap, &to));
+        if (from->bid == to->bid && str_eq(name, to_name))
+                return p->copy.latest ? flow_refresh(job_node(j), from, name) : NULL;
+        result.err = write_copy(j, p, from, name, to, to_name, &result);
+        return count_copy(j, p, name, &result);
 }
 
-static struct err *visit(struct job *j, const struct bucket *from, struct str name, void *arg)
+/* What becomes of an object's error, which it takes. */
+static struct err *judge(struct job *j, const struct copying *c, struct str name, struct err *e)
 {
-        const struct copying *c = arg;
         const struct job_plan *p = c->plan;
-        if (p->copy.etl.n && !transform_selects(p, name)) {
-                job_progress(j, 1, 0);
-                return NULL;
-        }
-        struct err *e = copy_one(j, c, from, name);
         enum err_code code = err_code(e);
 
         if (!e || code == ERR_NO_SPACE || code == ERR_QUOTA || code == ERR_BUCKET_NOT_FOUND || code == ERR_NOT_OWNER || code == ERR_UNAVAILABLE ||
@@ -185,6 +194,41 @@ static struct err *visit(struct job *j, const struct bucket *from, struct str na
                 return job__passed_by(j, p, e);
         job_note_error(j, e); /* the fault is this object's alone */
         return NULL;
+}
+
+static struct err *visit(struct job *j, const struct bucket *from, struct str name, void *arg)
+{
+        const struct copying *c = arg;
+
+        if (c->plan->copy.etl.n && !transform_selects(c->plan, name)) {
+                job_progress(j, 1, 0);
+                return NULL;
+        }
+        return judge(j, c, name, copy_one(j, c, from, name));
+}
+
+static bool add_to_page(struct job *j, struct flow_page *page, const struct bucket *from, struct str name,
+                        struct flow_page_result *ret, void *arg)
+{
+        const struct copying *c = arg;
+        const struct bucket *to = flow_page_bucket(page);
+        AUTO_ARENA struct arena arena;
+        struct str to_name;
+
+        arena_init(&arena, 4096, 0);
+        AUTO_ERR struct err *e = choose_name(j, c->plan, from, name, &arena, &to_name);
+        if (e || (from->bid == to->bid && str_eq(name, to_name)))
+                return false;
+        e = check_uncopied(j, from, name, to, to_name, NULL);
+        return !e && flow_page_add_copy(page, from, name, to_name, ret);
+}
+
+static struct err *conclude(struct job *j, const struct bucket *from, struct str name, const struct flow_page_result *r, void *arg)
+{
+        const struct copying *c = arg;
+
+        (void)from;
+        return judge(j, c, name, count_copy(j, c->plan, name, r));
 }
 
 /* Removes an object of the destination that has no namesake in the source. */
@@ -251,6 +295,8 @@ static struct err *copy(struct job *j, void *plan)
         int64_t workers = p->copy.limits.workers;
         bool far = job__is_remote(j, p->bid) || job__is_remote(j, p->to_bid);
         struct copying c = { .plan = p };
+        const struct job_pages pages = { .bid = p->to_bid, .via = VIA_COPY, .changed_name = name_of_copy, .add = add_to_page,
+                                         .options.custom_replace = true, .conclude = conclude };
         struct job_walk walk = { .bid = p->bid, .sel = p->names, .fn = visit, .arg = &c, .workers = workers, .total = true };
 
         p->copy.etl = STR_NONE;
@@ -260,6 +306,8 @@ static struct err *copy(struct job *j, void *plan)
                 TRY(transform_begin(&c.transform, j, p, &walk));
         else if (far)
                 job__walk_stores_far(&walk);
+        else if (!p->copy.dry_run && !p->copy.latest)
+                walk.pages = &pages;
         TRY(job__each(j, &walk));
         if (p->copy.transform.deletes_stale)
                 TRY(check_all_disks(j, p->bid));

@@ -3,13 +3,14 @@
  * it unless the client asked to go on. */
 #include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
-#include "jobs/core/walk.h"
+#include "jobs/core/walk_pages.h"
 #include "jobs/kinds/kinds.h"
 
-static struct err *visit(struct job *j, const struct bucket *b, struct str name, void *arg)
+static struct err *conclude(struct job *j, const struct bucket *b, struct str name, const struct flow_page_result *r, void *arg)
 {
-        struct err *e = job__delete(j, b, name);
+        struct err *e = r->err;
 
+        (void)name;
         if (job__repeats() && (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_PRECONDITION)) {
                 err_free(e); /* an earlier attempt has deleted it, and a client may have written it again */
                 return NULL;
@@ -21,12 +22,18 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str name,
         return NULL;
 }
 
+static struct err *visit(struct job *j, const struct bucket *b, struct str name, void *arg)
+{
+        return conclude(j, b, name, &(struct flow_page_result){ .err = job__delete(j, b, name) }, arg);
+}
+
 static struct err *delete_all(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
+        const struct job_pages pages = { .bid = p->bid, .conclude = conclude };
 
         return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .workers = p->copy.limits.workers,
-                                                .total = true, .far = job__is_remote(j, p->bid) });
+                                                .pages = &pages, .total = true, .far = job__is_remote(j, p->bid) });
 }
 
 struct err *job_start_delete(struct jobs *js, const struct bucket *b, struct job_names *sel, const struct job_limits *l,

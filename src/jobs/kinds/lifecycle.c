@@ -15,6 +15,7 @@
 #include "cluster/buckets.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/list/scoped.h"
+#include "flow/object/page.h"
 #include "flow/own/bulk.h"
 #include "flow/own/cause.h"
 #include "flow/repair/count.h"
@@ -53,6 +54,7 @@ struct due {
         struct stamp head;
         bool locked;
         bool is_latest; /* `head` was checked */
+        bool ended;     /* by a page of deletes */
 };
 /* Those of one page, which can also judge the last version of the previous page. */
 struct due_list {
@@ -148,7 +150,7 @@ static void carry_out(struct life *l, const struct due *d)
         CAUSE_SCOPE(flow_cause_via(VIA_LIFECYCLE));
         unsigned tries = 0;
         struct err *e;
-        if (!flow_site_releases(job_node(l->job), l->bucket, d->name, &d->meta, &l->hold))
+        if (d->ended || !flow_site_releases(job_node(l->job), l->bucket, d->name, &d->meta, &l->hold))
                 return;
         do
                 e = d->action == S3_LIFE_EXPIRE ? expire(l, d) : end_version(l, d);
@@ -177,13 +179,53 @@ static void carry_out_name(void *arg, unsigned k)
                 carry_out(l, &l->due->versions[i]);
 }
 
+/* A failure is left to carry_out(), whose condition makes a second attempt harmless. */
+static void expire_together(struct life *l, struct due *const *due, unsigned count)
+{
+        CAUSE_SCOPE(flow_cause_via(VIA_LIFECYCLE));
+        struct flow_deletion list[FLOW_PAGE_MAX];
+        struct obj_cond same[FLOW_PAGE_MAX];
+        for (unsigned i = 0; i < count; i++) {
+                same[i] = (struct obj_cond){ .kind = COND_STAMP, .stamp = due[i]->meta.stamp };
+                list[i] = (struct flow_deletion){ .name = due[i]->name, .cond = &same[i] };
+        }
+        flow_delete_page(job_node(l->job), l->bucket, list, count);
+        for (unsigned i = 0; i < count; i++) {
+                due[i]->ended = list[i].done && list[i].err == NULL;
+                if (due[i]->ended)
+                        job_progress(l->job, 1, due[i]->meta.size);
+                err_free(list[i].err);
+        }
+}
+
+/* Expires the names of which nothing else is due, and returns how many names are left. A bucket that is replicated to
+ * another site takes no pages, so nothing is held back here. */
+static unsigned expire_in_pages(struct life *l)
+{
+        struct due_list *list = l->due;
+        struct due *page[FLOW_PAGE_MAX];
+        unsigned count = 0, left = list->names;
+        for (unsigned k = 0; !l->moving && k < list->names; k++) {
+                struct due *d = &list->versions[list->first[k]];
+                if (list->first[k + 1] == list->first[k] + 1 && d->action == S3_LIFE_EXPIRE)
+                        page[count++] = d;
+                if (count < FLOW_PAGE_MAX && k + 1 < list->names)
+                        continue;
+                expire_together(l, page, count);
+                while (count > 0)
+                        left -= page[--count]->ended;
+        }
+        return left;
+}
+
 static void carry_out_page(struct life *l)
 {
         struct due_list *list = l->due;
         if (list->n == 0)
                 return;
         list->first[list->names] = list->n;
-        flow_bulk_each(job_node(l->job), l->bucket, list->names, carry_out_name, l);
+        if (expire_in_pages(l) > 0)
+                flow_bulk_each(job_node(l->job), l->bucket, list->names, carry_out_name, l);
         const struct due *last = &list->versions[list->first[list->names - 1]];
         if (str_eq(last->name, object_name_of(seen_key(&l->last)))) /* its versions may continue on the next page */
                 l->is_latest = last->is_latest;

@@ -14,7 +14,7 @@
 #include "jobs/core/attempt.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
-#include "jobs/core/walk.h"
+#include "jobs/core/walk_pages.h"
 #include "jobs/kinds/kinds.h"
 
 #define SYNC_MAX 16
@@ -145,6 +145,30 @@ static bool has_vanished(const char *path)
         return err_code(e) == ERR_NOT_FOUND;
 }
 
+/* Takes e, the result of the write. */
+static struct err *conclude(const struct walk *w, const struct bucket *b, const char *path, struct err *e, bool stored, uint64_t bytes)
+{
+        AUTO_FD int dir = -1;
+        const char *base = NULL;
+
+        if ((err_code(e) == ERR_NOT_FOUND && has_vanished(path)) || job__was_done(e)) {
+                err_free(e);
+                return NULL;
+        }
+        if (e)
+                return e;
+        if (w->p->delete_source && stored && !(e = open_parent(path, &dir, &base)))
+                e = file_unlink(dir, base);
+        if (err_code(e) == ERR_NOT_FOUND) { /* another target sees the same directory, and was faster */
+                err_free(e);
+                e = NULL;
+        }
+        TRY(e);
+        if (w->job && stored)
+                job__stored(w->job, b->bid, bytes);
+        return NULL;
+}
+
 static struct err *store_file(const struct walk *w, const struct bucket *b, const char *path, struct str name)
 {
         AUTO_FD int dir = -1;
@@ -157,22 +181,7 @@ static struct err *store_file(const struct walk *w, const struct bucket *b, cons
                 e = open_parent(path, &dir, &base);
         if (!e)
                 e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
-        if ((err_code(e) == ERR_NOT_FOUND && has_vanished(path)) || job__was_done(e)) {
-                err_free(e);
-                return NULL;
-        }
-        if (e)
-                return e;
-        if (w->p->delete_source && stored)
-                e = file_unlink(dir, base);
-        if (err_code(e) == ERR_NOT_FOUND) { /* another target sees the same directory, and was faster */
-                err_free(e);
-                e = NULL;
-        }
-        TRY(e);
-        if (w->job && stored)
-                job__stored(w->job, b->bid, bytes);
-        return NULL;
+        return conclude(w, b, path, e, stored, bytes);
 }
 
 static struct err *find_bucket(const struct walk *w, const struct snapshot *snap, const struct bucket **ret)
@@ -181,19 +190,52 @@ static struct err *find_bucket(const struct walk *w, const struct snapshot *snap
         return *ret ? NULL : err_new(ERR_BUCKET_NOT_FOUND, "the bucket was destroyed meanwhile");
 }
 
+static struct err *path_of(const struct walk *w, struct str name, struct buf *ret)
+{
+        buf_adds(ret, str_of(w->p->source));
+        if (!w->one_file) {
+                buf_addc(ret, '/');
+                buf_adds(ret, str_skip(name, strlen(w->p->prefix)));
+        }
+        return buf_err(ret);
+}
+
 static struct err *store_named(struct job *j, const struct bucket *b, struct str name, void *arg)
 {
-        const struct walk *w = arg;
         AUTO_BUF struct buf path = BUF_INIT;
 
         (void)j;
-        buf_adds(&path, str_of(w->p->source));
-        if (!w->one_file) {
-                buf_addc(&path, '/');
-                buf_adds(&path, str_skip(name, strlen(w->p->prefix)));
+        TRY(path_of(arg, name, &path));
+        return store_file(arg, b, buf_cstr(&path), name);
+}
+
+static bool add_to_page(struct job *j, struct flow_page *page, const struct bucket *b, struct str name, struct flow_page_result *ret,
+                        void *arg)
+{
+        AUTO_BUF struct buf path = BUF_INIT;
+        AUTO_FD int dir = -1;
+        const char *base = NULL;
+        AUTO_ERR struct err *e = job__check_unwritten(j, b, name, NULL);
+
+        if (!e)
+                e = path_of(arg, name, &path);
+        if (!e)
+                e = open_parent(buf_cstr(&path), &dir, &base);
+        return !e && flow_page_add_file(page, name, dir, base, ret);
+}
+
+static struct err *conclude_in_page(struct job *j, const struct bucket *b, struct str name, const struct flow_page_result *r, void *arg)
+{
+        const struct walk *w = arg;
+        AUTO_BUF struct buf path = BUF_INIT;
+        struct err *e = path_of(w, name, &path);
+
+        (void)j;
+        if (e || (err_code(r->err) == ERR_PRECONDITION && !w->p->overwrite)) { /* the object and the file stay */
+                err_free(r->err);
+                return e;
         }
-        TRY(buf_err(&path));
-        return store_file(w, b, buf_cstr(&path), name);
+        return conclude(w, b, buf_cstr(&path), r->err, true, r->bytes);
 }
 
 /* Without an answer from the owner, every target that sees the file stores it. So the write follows the rule for
@@ -207,7 +249,9 @@ static struct err *store_for_silent_owner(struct job *j, const struct bucket *b,
 static struct err *store_together(struct walk *w, job_visit_fn *fn, const struct str *names, unsigned n)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
-        struct job_walk how = { .bid = w->p->bid, .fn = fn, .arg = w };
+        const struct job_pages pages = { .bid = w->p->bid, .add = add_to_page, .conclude = conclude_in_page,
+                                         .options.cond.kind = w->p->overwrite ? COND_NONE : COND_ABSENT };
+        struct job_walk how = { .bid = w->p->bid, .fn = fn, .arg = w, .pages = fn == store_named ? &pages : NULL };
         const struct bucket *b;
 
         if (n == 0)
@@ -215,7 +259,7 @@ static struct err *store_together(struct walk *w, job_visit_fn *fn, const struct
         TRY(find_bucket(w, snap, &b));
         if (bck_is_remote(&b->bck))
                 job__walk_stores_far(&how);
-        return job__crew_run(w->job, &how, b, names, n);
+        return job__crew_run_pages(w->job, &how, b, names, n);
 }
 
 static struct err *store_pending(struct walk *w)

@@ -9,7 +9,7 @@
 #include "flow/object/input.h"
 #include "flow/own/cause.h"
 #include "flow/own/owner.h"
-#include "jobs/core/memory.h"
+#include "flow/own/spare_memory.h"
 #include "os/crew.h"
 
 enum { RING = 64, OPENERS = 6, OPENERS_FAR = 32, STEP = 256 * 1024 };
@@ -42,7 +42,7 @@ static bool hold_locked(struct job_ahead *a, struct job_ahead_object *o, size_t 
 {
         size_t all = a->held - o->held + size, granted = BYTES_FREE + a->charge.used;
 
-        if (size > o->held && (all > most || (all > granted && !job__take_memory(a->node, &a->charge, all - granted))))
+        if (size > o->held && (all > most || (all > granted && !flow_take_spare_memory(a->node, &a->charge, all - granted))))
                 return false;
         a->held = all;
         o->held = size;

@@ -8,7 +8,7 @@
 #include "base/log_limit.h"
 #include "flow/batch/batch.h"
 #include "flow/object/condition.h"
-#include "jobs/core/memory.h"
+#include "flow/own/spare_memory.h"
 #include "os/clock.h"
 #include "os/guard.h"
 
@@ -109,9 +109,10 @@ static struct err *read_batch(struct reading *r, unsigned count)
         }
         for (unsigned i = 0; i < count; i++)
                 largest = MAX(largest, flow_batch_size(batch, i));
-        r->ended = largest > OBJECT_MAX ||
-                   !job__take_memory(r->node, &charge,
-                                     flow_batch_held(batch) + FLOW_PARTS_ROOM + (size_t)largest);
+        r->ended =
+                largest > OBJECT_MAX ||
+                !flow_take_spare_memory(r->node, &charge,
+                                        flow_batch_held(batch) + FLOW_PARTS_ROOM + (size_t)largest);
         for (unsigned i = 0; i < count && !e && !r->ended; i++)
                 e = pass_on(r, batch, i);
         flow_batch_close(batch);

@@ -1,0 +1,349 @@
+/* flow/object/page_writes.c: pages of small writes (page.h), and both ends of the call that takes one to its owner.
+ *
+ * A page has the data in memory. It takes only writes that need no more than a checksum before their commit: no
+ * encryption, no chunks and no file. docs/format/replica.md has the call. */
+#include "flow/object/page_writes.h"
+
+#include "flow/crypt/data_key.h"
+#include "flow/crypt/plaintext.h"
+#include "flow/object/chunks.h"
+#include "flow/object/write.h"
+#include "flow/own/ask.h"
+#include "flow/own/begin.h"
+#include "flow/own/spare_memory.h"
+#include "flow/own/specs.h"
+#include "flow/write/commit.h"
+#include "net/rpc_bulk_wire.h"
+#include "store/unstored.h"
+
+#define PAGE_BYTES_MAX ((size_t)2 << 20)
+/* The data is in the page, in its put, read back, and in the messages for the holders. */
+#define COPIES_IN_MEMORY 6u
+#define BYTES_PER_NAME 8192u /* of its transaction */
+
+struct page_write {
+        struct str name, custom, data;
+        struct flow_page_result *result;
+};
+
+struct flow_page {
+        struct node *node;
+        const struct snapshot *snap; /* of the begin */
+        const struct bucket *bucket;
+        struct flow_put_options options;
+        /* The writes that are not committed yet: */
+        const struct cluster_member *owner; /* null: this node */
+        struct arena arena;
+        struct http_charge charge;
+        size_t bytes;
+        unsigned count;
+        struct page_write writes[FLOW_PAGE_MAX];
+};
+
+static const struct bucket *bucket_for_writes(struct node *n, const struct snapshot *s,
+                                              uint64_t bid)
+{
+        const struct bucket *b = flow__bucket_for_page(n, s, bid);
+        return b != NULL && flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE ? b : NULL;
+}
+
+/* ---- at the owner ---- */
+
+/* What a version borrows. */
+struct version_memory {
+        struct flow_put_options options;
+        char cksum[CKSUM_HEX_MAX];
+};
+
+static struct err *begin_version(const struct flow_page *p, const struct bucket *b,
+                                 const struct page_write *w, struct version_memory *m,
+                                 struct flow_page_version *ret)
+{
+        const struct flow_source data = flow__memory_source(w->data);
+        struct put *put;
+        TRY(store_put_begin(p->node->store, &(struct obj_key){ b->bid, w->name },
+                            (int64_t)w->data.n, SPACE_FOR_CLIENT, &put));
+        struct err *e = store_put_write(put, w->data.p, w->data.n);
+        if (e != NULL) {
+                store_put_abort(put);
+                return e;
+        }
+        m->options = (struct flow_put_options){ .size = (int64_t)w->data.n,
+                                                .custom = w->custom,
+                                                .custom_replace = p->options.custom_replace,
+                                                .cond = flow__write_cond(b, p->options.cond) };
+        cksum_of(b->props.checksum.type, w->data.p, w->data.n, m->cksum);
+        *ret = (struct flow_page_version){ .key = w->name,
+                                           .version = { .data = data,
+                                                        .put = put,
+                                                        .options = &m->options,
+                                                        .cksum_type = b->props.checksum.type,
+                                                        .cksum = m->cksum } };
+        return NULL;
+}
+
+static void commit_here(struct flow_page *p)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
+        const struct bucket *b = bucket_for_writes(p->node, s, p->bucket->bid);
+        struct flow_page_version *versions = arena_alloc(&p->arena, p->count * sizeof(*versions));
+        struct version_memory *memory = arena_alloc(&p->arena, p->count * sizeof(*memory));
+        struct flow_page_result *results[FLOW_PAGE_MAX];
+        unsigned begun = 0;
+        if (b == NULL || versions == NULL || memory == NULL)
+                return;
+        for (unsigned i = 0; i < p->count; i++) {
+                AUTO_ERR struct err *e =
+                        begin_version(p, b, &p->writes[i], &memory[i], &versions[begun]);
+                if (e == NULL)
+                        results[begun++] = p->writes[i].result;
+        }
+        flow__commit_page(p->node, s, b, versions, begun, &p->arena);
+        for (unsigned i = 0; i < begun; i++) {
+                struct err *e = versions[i].err;
+                results[i]->done = versions[i].done && !store_is_unstored(e);
+                if (results[i]->done)
+                        results[i]->err = flow__object_err(e, b, versions[i].key);
+                else
+                        err_free(e);
+        }
+}
+
+/* ---- at another node ---- */
+
+/* NOT_OWNER is the result of a write that was left out. */
+static struct err *read_results(struct flow_page *p, struct str response)
+{
+        struct rpc_bulk_item items[FLOW_PAGE_MAX];
+        unsigned count;
+        TRY(rpc_bulk_decode(response, p->count, items, &count));
+        if (count != p->count)
+                return err_new(ERR_MALFORMED, "%u results for %u writes", count, p->count);
+        for (unsigned i = 0; i < count; i++) {
+                struct flow_page_result *r = p->writes[i].result;
+                struct err *e = rpc_bulk_error(&items[i], p->owner->id);
+                r->done = err_code(e) != ERR_NOT_OWNER;
+                if (!r->done)
+                        err_free(e);
+                else /* EXISTS: the owner cannot decide obj_cond.since */
+                        r->err = err_code(e) == ERR_EXISTS ? e : flow__peer_err(e, p->owner->id);
+        }
+        return NULL;
+}
+
+static void commit_away(struct flow_page *p)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
+        AUTO_BUF struct buf response = BUF_INIT;
+        struct flow_sending *list = arena_zalloc(&p->arena, p->count * sizeof(*list));
+        AUTO_ERR struct err *e = flow__check_fence(p->node, s);
+        char text[256];
+        if (list == NULL || e != NULL || s->placement.epoch != p->snap->placement.epoch)
+                return;
+        for (unsigned i = 0; i < p->count; i++) {
+                const struct page_write *w = &p->writes[i];
+                list[i].parcel =
+                        (struct parcel){ .bid = p->bucket->bid,
+                                         .name = w->name,
+                                         .meta = { .size = w->data.n, .custom = w->custom } };
+                list[i].source = flow__memory_source(w->data);
+        }
+        e = flow__peer_write_many(p->node, s, p->owner, p->bucket, &p->options, list, p->count,
+                                  &response);
+        if (e == NULL)
+                e = read_results(p, buf_str(&response));
+        for (unsigned i = 0; e != NULL && e->code != ERR_NOT_OWNER && i < p->count; i++) {
+                p->writes[i].result->done = true;
+                p->writes[i].result->err =
+                        err_new(ERR_UNAVAILABLE, "target %s has not confirmed the write: %s",
+                                p->owner->id, err_text(e, text, sizeof(text)));
+        }
+}
+
+/* ---- filling ---- */
+
+struct flow_page *flow_page_begin(struct node *n, uint64_t bid, const struct flow_put_options *o)
+{
+        ASSERT(o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT);
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct bucket *b = bucket_for_writes(n, s, bid);
+        struct flow_page *p = b != NULL ? malloc(sizeof(*p)) : NULL;
+        if (p == NULL)
+                return NULL;
+        *p = (struct flow_page){ .node = n, .snap = snapshot_ref(s), .bucket = b, .options = *o };
+        arena_init(&p->arena, 64 * 1024, 0);
+        return p;
+}
+
+struct node *flow__page_node(const struct flow_page *p)
+{
+        return p->node;
+}
+
+const struct bucket *flow_page_bucket(const struct flow_page *p)
+{
+        return p->bucket;
+}
+
+bool flow__page_takes(const struct flow_page *p, uint64_t size)
+{
+        return size <= store_small_max(p->node->store) &&
+               flow_chunk_size(&p->bucket->props, size) == 0;
+}
+
+static void commit(struct flow_page *p)
+{
+        if (p->count > 0)
+                (p->owner != NULL ? commit_away : commit_here)(p);
+        arena_reset(&p->arena);
+        http_budget_release(&p->charge);
+        p->count = 0;
+        p->bytes = 0;
+}
+
+static bool has_room(struct flow_page *p, size_t bytes)
+{
+        return p->count < FLOW_PAGE_MAX && p->bytes + bytes <= PAGE_BYTES_MAX &&
+               flow_take_spare_memory(p->node, &p->charge,
+                                      COPIES_IN_MEMORY * bytes + BYTES_PER_NAME);
+}
+
+/* Returns the memory for the data of the next write, or null. The write counts after p->count++. */
+static char *prepare_write(struct flow_page *p, struct str name, struct str custom, size_t size,
+                           struct flow_page_result *ret)
+{
+        struct page_write *w = &p->writes[p->count];
+        char *data = arena_alloc(&p->arena, size);
+        *w = (struct page_write){
+                str_arena(&p->arena, name), str_arena(&p->arena, custom), { data, size }, ret
+        };
+        p->bytes += size + custom.n;
+        ret->bytes = size;
+        return w->name.p != NULL && w->custom.n == custom.n ? data : NULL;
+}
+
+static bool is_plain(struct str custom)
+{
+        return store_custom_get(custom, STR(CUSTOM_SEALED)).n == 0;
+}
+
+bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
+                    const struct flow_source *data, struct flow_page_result *ret)
+{
+        const struct cluster_member *owner = NULL;
+        size_t size = (size_t)data->size;
+        if (!flow__page_takes(p, data->size) || !is_plain(custom))
+                return false;
+        if (!snapshot_owns(p->snap, snapshot_digest(p->bucket, name))) {
+                AUTO_ERR struct err *e = flow__owner_of(p->snap, p->bucket, name, &owner);
+                if (e != NULL || p->snap->feature_level < FEATURE_LEVEL_14)
+                        return false;
+        }
+        if (owner != p->owner || !has_room(p, size + custom.n)) {
+                commit(p);
+                p->owner = owner;
+                if (!has_room(p, size + custom.n))
+                        return false;
+        }
+        char *memory = prepare_write(p, name, custom, size, ret);
+        AUTO_ERR struct err *e = memory != NULL ? flow__source_read(data, 0, memory, size)
+                                                : err_static(ERR_NO_MEMORY);
+        p->count += e == NULL;
+        return e == NULL;
+}
+
+static void page_free(struct flow_page *p)
+{
+        if (p == NULL)
+                return;
+        arena_fini(&p->arena);
+        http_budget_release(&p->charge);
+        cluster_unpin(p->snap);
+        free(p);
+}
+
+void flow_page_end(struct flow_page *p)
+{
+        commit(p);
+        page_free(p);
+}
+
+/* ---- serving ---- */
+
+static struct err *read_request(void *request, void *p, size_t n, size_t *ret_n)
+{
+        return http_req_read(request, p, n, ret_n);
+}
+
+/* Reads to the end, where the checksum is verified. */
+static struct err *read_data(struct parcel_stream *in, char *data, size_t size)
+{
+        char none;
+        size_t got;
+        for (size_t at = 0; at < size; at += got) {
+                TRY(parcel_read(in, data + at, size - at, &got));
+                if (got == 0)
+                        return err_new(ERR_MALFORMED, "the data of a write is cut off");
+        }
+        return parcel_read(in, &none, 1, &got);
+}
+
+/* Skips the writes that do not fit, and all if `p` is null. */
+static struct err *receive(struct flow_page *p, uint64_t bid, struct parcel_stream *in,
+                           struct flow_page_result results[static FLOW_PAGE_MAX],
+                           unsigned *ret_count)
+{
+        for (unsigned i = 0;; i++) {
+                struct parcel x;
+                bool end;
+                TRY(parcel_next(in, &end, &x));
+                *ret_count = i;
+                if (end)
+                        return NULL;
+                if (i == FLOW_PAGE_MAX || x.bid != bid || x.absent || x.no_content ||
+                    x.meta.moved || x.meta.tombstone || parcel_content_size(&x) != x.meta.size)
+                        return err_new(ERR_MALFORMED,
+                                       "a page has too many writes, or one without object data");
+                TRY(object_stored_name_check(x.name));
+                size_t size = (size_t)x.meta.size;
+                if (p == NULL || !flow__page_takes(p, x.meta.size) || !is_plain(x.meta.custom) ||
+                    !has_room(p, size + x.meta.custom.n))
+                        continue;
+                char *data = prepare_write(p, x.name, x.meta.custom, size, &results[i]);
+                if (data == NULL)
+                        continue;
+                TRY(read_data(in, data, size));
+                stat_came(&p->node->stats, size);
+                p->count++;
+        }
+}
+
+struct err *flow__page_serve(struct rpc_req *rq)
+{
+        AUTO_BUF struct buf out = BUF_INIT;
+        struct flow_page_result results[FLOW_PAGE_MAX] = { { .done = false } };
+        struct parcel_stream in = { .read = read_request, .arg = rq->http };
+        struct write_args q = { .moves = false };
+        unsigned count = 0;
+        TRY(RPC_READ(rq, &flow__write_many_spec, &q));
+        CAUSE_SCOPE(flow__cause_received(q.cause));
+        const struct flow_put_options o = { .custom_replace = !q.merge,
+                                            .cond.kind = q.cond.absent ? COND_ABSENT : COND_NONE };
+        struct flow_page *p = flow_page_begin(rq->ctx, q.key.bid, &o);
+        struct err *e = receive(p, q.key.bid, &in, results, &count);
+        parcel_stream_fini(&in);
+        if (e == NULL && p != NULL)
+                commit(p);
+        page_free(p);
+        TRY(e);
+        for (unsigned i = 0; i < count; i++) {
+                AUTO_ERR struct err *result =
+                        results[i].done ? results[i].err : err_static(ERR_NOT_OWNER);
+                if (result != NULL)
+                        rpc_bulk_add_error(&out, result);
+                else
+                        rpc_bulk_add(&out, STR(""), STR(""));
+        }
+        TRY(buf_err(&out));
+        return rpc_reply_bytes(rq, buf_str(&out));
+}

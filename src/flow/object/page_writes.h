@@ -1,0 +1,20 @@
+/* flow/object/page_writes.h (inside flow): filling a page of writes (page.h), and serving one. Threads: workers. */
+#ifndef ORLOP_FLOW_OBJECT_PAGE_WRITES_H
+#define ORLOP_FLOW_OBJECT_PAGE_WRITES_H
+
+#include "flow/object/page.h"
+#include "flow/own/source.h"
+#include "net/rpc.h"
+
+/* The node that fills it. */
+struct node *flow__page_node(const struct flow_page *p);
+/* Whether data of this size can be in the page. */
+bool flow__page_takes(const struct flow_page *p, uint64_t size);
+/* Reads the data, and adds a write. The strings are copied. False: it is left out. */
+bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
+                    const struct flow_source *data, struct flow_page_result *ret);
+
+/* POST /data/write-many. */
+rpc_handler_fn flow__page_serve;
+
+#endif
