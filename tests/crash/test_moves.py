@@ -70,7 +70,7 @@ class Machine:
             self.node.start()
             self.node.allowed_exits.add(-9)
             self.runs += 1
-            with contextlib.suppress(*DISCONNECTED), self.node.wire() as w:  # it would start by itself some seconds later
+            with contextlib.suppress(*DISCONNECTED), self.node.wire() as w:  # the automatic start comes seconds later
                 w.expect(w.action("PUT", "/v1/cluster", "start", {"kind": "resilver", "DaemonID": self.target}), 200, 409)
             until("the resilver", lambda: not self.node.alive() or self.has_finished("resilver"), every=0.02)
         except StartFailed as failure:

@@ -311,10 +311,7 @@ void job__walk_stores_far(struct job_walk *w)
 
 static bool asks_cloud(struct job *j, const struct job_walk *walk)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(snap, walk->bid);
-
-        return !walk->here && b && bck_is_remote(&b->bck);
+        return !walk->here && job__is_remote(j, walk->bid);
 }
 
 static struct err *each_prefix(struct job *j, const struct job_walk *walk, struct str prefix)

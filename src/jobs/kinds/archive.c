@@ -1,6 +1,7 @@
 /* jobs/kinds/archive.c: archive: makes a shard out of a selection of objects, or adds them to one.
  *
- * One target does it, the owner of the shard's name: the objects come to it from wherever they are, in batches or opened ahead, in the order of the list or template, else of names.
+ * One target does it, the owner of the shard's name: the objects come to it from wherever they are, in batches or opened ahead,
+ * in the order of the list or template, else of names.
  * A listed object that does not exist ends the job unless the client asked to go on; then nothing is written.
  *
  * The next owner takes over if that target fails. An append records the job's ID in the shard, so that it is not made twice. */
@@ -17,6 +18,7 @@
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/names.h"
+#include "jobs/core/walk.h"
 #include "jobs/kinds/read_batch.h"
 #include "os/clock.h"
 
@@ -146,15 +148,17 @@ static struct err *add_page(struct archiving *a, const struct page *p)
 {
         struct job_ahead *ahead;
         struct err *e = NULL;
-        unsigned done;
+        bool far = job__is_remote(a->job, a->from->bid);
+        unsigned done = 0;
 
         for (unsigned i = 0; i < p->n; i++)
                 if (!p->names[i].p)
                         return err_static(ERR_NO_MEMORY);
-        TRY(job__read_batches(job_node(a->job), a->from, p->names, p->n, add_if_there, a, &done));
+        if (!far)
+                TRY(job__read_batches(job_node(a->job), a->from, p->names, p->n, add_if_there, a, &done));
         if (done == p->n)
                 return NULL;
-        TRY(job__ahead_new(job_node(a->job), a->from, p->names + done, p->n - done, &ahead));
+        TRY(job__ahead_new(job_node(a->job), a->from, p->names + done, p->n - done, far, &ahead));
         for (unsigned i = done; i < p->n && !e; i++)
                 e = add_if_there(a, p->names[i], job__ahead_next(ahead));
         job__ahead_free(ahead);

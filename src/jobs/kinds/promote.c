@@ -257,7 +257,7 @@ static struct err *store_together(struct walk *w, job_visit_fn *fn, const struct
         if (n == 0)
                 return NULL;
         TRY(find_bucket(w, snap, &b));
-        if (bck_is_remote(&b->bck))
+        if (job__is_remote(w->job, b->bid))
                 job__walk_stores_far(&how);
         return job__crew_run_pages(w->job, &how, b, names, n);
 }

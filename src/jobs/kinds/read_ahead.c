@@ -5,7 +5,6 @@
  * HEAD. No transfer waits for the reader: an object that does not fit after all is requested again when it is due. */
 #include "jobs/kinds/read_ahead.h"
 
-#include "flow/object/condition.h"
 #include "flow/object/input.h"
 #include "flow/own/cause.h"
 #include "flow/own/owner.h"
@@ -37,7 +36,7 @@ struct job_ahead {
         struct job_ahead_object ring[RING];
 };
 
-/* Changes what an object has of the budget, unless all would then have more than `most`. */
+/* Sets an object's part of the budget, unless all objects would then have more than `most`. */
 static bool hold_locked(struct job_ahead *a, struct job_ahead_object *o, size_t size, size_t most)
 {
         size_t all = a->held - o->held + size, granted = BYTES_FREE + a->charge.used;
@@ -105,7 +104,7 @@ static void open_one(struct job_ahead *a, unsigned i, bool at_once)
         }
 }
 
-/* Leaves its part of the budget as it is. */
+/* The object's part of the budget stays reserved. */
 static void close_one(struct job_ahead_object *o)
 {
         if (!o->done)
@@ -150,7 +149,7 @@ static void opener(void *arg)
         mutex_unlock(&a->lock);
 }
 
-struct err *job__ahead_new(struct node *n, const struct bucket *b, const struct str *names, unsigned count, struct job_ahead **ret)
+struct err *job__ahead_new(struct node *n, const struct bucket *b, const struct str *names, unsigned count, bool far, struct job_ahead **ret)
 {
         struct job_ahead *a = calloc(1, sizeof(*a));
         struct err *e;
@@ -160,7 +159,7 @@ struct err *job__ahead_new(struct node *n, const struct bucket *b, const struct 
         *a = (struct job_ahead){ .node = n, .bucket = b, .names = names, .count = count, .cause = flow_cause() };
         mutex_init(&a->lock, "objects ahead", RANK_LEAF);
         cond_init(&a->changed);
-        e = crew_start(&a->openers, "ahead", MIN(flow_is_authoritative(b) ? (unsigned)OPENERS : (unsigned)OPENERS_FAR, count), opener, a);
+        e = crew_start(&a->openers, "ahead", MIN(far ? (unsigned)OPENERS_FAR : (unsigned)OPENERS, count), opener, a);
         if (e) {
                 job__ahead_free(a);
                 return e;

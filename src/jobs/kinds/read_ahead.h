@@ -15,8 +15,9 @@ struct job_ahead_object {
         bool done;
 };
 struct job_ahead;
-/* Begins to open these, which must live until the end. */
-MUST_CHECK struct err *job__ahead_new(struct node *n, const struct bucket *b, const struct str *names, unsigned count, struct job_ahead **ret);
+/* Begins to open these, which must live until the end. far: the bucket is remote, so more are opened at a time. */
+MUST_CHECK struct err *job__ahead_new(struct node *n, const struct bucket *b, const struct str *names, unsigned count, bool far,
+                                      struct job_ahead **ret);
 /* Waits for the next one; it is valid until the next call, or the end. */
 struct job_ahead_object *job__ahead_next(struct job_ahead *a);
 /* Ends it, wherever it is. Null is fine. */

@@ -7,7 +7,6 @@
 
 #include "base/log_limit.h"
 #include "flow/batch/batch.h"
-#include "flow/object/condition.h"
 #include "flow/own/spare_memory.h"
 #include "os/clock.h"
 #include "os/guard.h"
@@ -132,9 +131,7 @@ struct err *job__read_batches(struct node *n, const struct bucket *b, const stru
         r->node = n;
         r->fn = fn;
         r->arg = arg;
-        /* A batch would cache a remote object. */
-        r->ended = !flow_is_authoritative(b) ||
-                   (cluster_rpc(n->cluster) && snap->feature_level < FEATURE_LEVEL_14);
+        r->ended = cluster_rpc(n->cluster) && snap->feature_level < FEATURE_LEVEL_14;
         while (!e && !r->ended && r->done < count) {
                 unsigned some = MIN(count - r->done, NAMES);
 

@@ -4,7 +4,7 @@
  * elsewhere. While the set is mixed the newest record is looked for everywhere, and a copy whose original is lost takes
  * its place; else the record at home is the truth, and a copy without one is what a delete left behind.
  *
- * Nothing is removed before a content that stays has been read and found whole, and the copies that stay are synced. */
+ * Nothing is removed before the copies that stay are synced, and the data of one has been verified. */
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
 #include "store/disks/reads.h"

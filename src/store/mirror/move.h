@@ -13,8 +13,8 @@ MUST_CHECK struct err *store__move(struct mountpath *from, struct mountpath *to,
 struct move {
         struct mountpath *from, *to;
         struct obj_key key;
-        struct err *err;      /* the outcome; the caller takes it */
-        struct record record; /* as it will be at `to` */
+        struct err *err;      /* the outcome, which the caller takes */
+        struct record record; /* the new record at `to` */
         struct obj_cond same;
         struct buf text, chunks, small;
 };

@@ -57,7 +57,7 @@ struct pending {
         struct stamp stamp; /* as the walk has read it */
 };
 
-/* What one thread has begun on the mountpath that it walks. */
+/* The work that one thread has begun on the mountpath that it walks. */
 struct page {
         struct walk *walk;
         struct mountpath *mp;
@@ -290,7 +290,7 @@ static struct err *take_space(const struct walk *w, struct mp_set *set, struct m
         return NULL;
 }
 
-/* What becomes of one record of the page's mountpath. */
+/* Moves, arranges or purges one record of the page's mountpath. */
 static struct err *visit(struct page *p, struct str k, struct str v)
 {
         struct walk *w = p->walk;
