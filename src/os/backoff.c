@@ -3,8 +3,7 @@
 
 #include "os/clock.h"
 #include "os/random.h"
-
-#define POLL_NS (50 * NS_PER_MS)
+#include "os/stop.h"
 
 int64_t backoff_next(struct backoff *b)
 {
@@ -22,15 +21,9 @@ bool backoff_wait(struct backoff *b)
                 left = MIN(left, b->deadline_ns - clock_mono_ns());
         if (left <= 0 || (b->attempts != 0 && b->failures >= b->attempts))
                 return false;
-        if (b->cancelled == NULL) {
-                clock_sleep_ns(left);
+        STOP_CHILD(stop_current(), STOP_UNNEEDED, b->cancelled, b->arg);
+        if (stop_sleep_ns(left))
                 return true;
-        }
-        for (; !b->cancelled(b->arg); left -= POLL_NS) {
-                if (left <= 0)
-                        return true;
-                clock_sleep_ns(MIN(left, POLL_NS));
-        }
         b->was_cancelled = true;
         return false;
 }

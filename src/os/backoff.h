@@ -1,4 +1,5 @@
-/* os/backoff.h: the pauses between the attempts of one operation. Owned by one thread. */
+/* os/backoff.h: the pauses between the attempts of one operation. Owned by one thread.
+ * A pause ends when the thread's token is stopped (os/stop.h). */
 #ifndef ORLOP_OS_BACKOFF_H
 #define ORLOP_OS_BACKOFF_H
 

@@ -1,11 +1,14 @@
 /* os/crew.c: see crew.h. */
 #include "os/crew.h"
 
+#include "os/stop.h"
+
 static void run(void *arg)
 {
         const struct crew *c = arg;
 
         TRACE_SCOPE(c->trace);
+        STOP_SCOPE(c->stop);
         c->fn(c->arg);
 }
 
@@ -18,6 +21,7 @@ struct err *crew_start(struct crew *c, const char *name, unsigned n, void (*fn)(
         c->fn = fn;
         c->arg = arg;
         c->trace = trace_current();
+        c->stop = stop_current();
         for (c->n = 0; c->n < n && !e; c->n += !e)
                 e = thread_start(&c->threads[c->n], name, THREAD_WORKER, run, c);
         if (c->n == 0)

@@ -13,6 +13,7 @@ struct crew {
         void (*fn)(void *arg);
         void *arg;
         struct trace_context trace; /* of the thread that started them */
+        const struct stop *stop;    /* likewise; it must stay valid until crew_join() */
 };
 /* Starts n threads that run fn. Fewer do the same work: it fails only when there is not one. */
 MUST_CHECK struct err *crew_start(struct crew *c, const char *name, unsigned n,

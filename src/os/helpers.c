@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "os/stop.h"
 #include "os/thread.h"
 #include "os/trace.h"
 
@@ -16,6 +17,7 @@ struct helpers {
         void (*fn)(void *arg);
         void *arg;
         struct trace_context trace; /* the caller's */
+        const struct stop *stop;    /* likewise */
         atomic_uint refs;
         struct mutex lock; /* guards working and closed */
         struct cond idle;
@@ -43,6 +45,7 @@ static bool begin(struct helpers *h)
 static void work(struct helpers *h)
 {
         TRACE_SCOPE(h->trace);
+        STOP_SCOPE(h->stop);
         h->fn(h->arg);
         LOCK_SCOPE(&h->lock);
         if (--h->working == 0)
@@ -68,6 +71,7 @@ struct helpers *helpers_start(struct pool *p, enum pool_class cls, unsigned n, v
         h->fn = fn;
         h->arg = arg;
         h->trace = trace_current();
+        h->stop = stop_current();
         atomic_init(&h->refs, n + 1);
         mutex_init(&h->lock, "helpers", RANK_LEAF);
         cond_init(&h->idle);
