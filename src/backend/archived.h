@@ -5,7 +5,6 @@
 #ifndef ORLOP_BACKEND_ARCHIVED_H
 #define ORLOP_BACKEND_ARCHIVED_H
 
-#include "base/err.h"
 #include "base/str.h"
 
 /* The pairs by which listings and HEAD requests describe an archived object that is not cached. They are never stored. */
@@ -14,9 +13,5 @@
 
 /* The `archive_class` for S3's storage class or Azure's access tier. */
 const char *backend_archive_class(struct str name);
-/* Returns a FORBIDDEN error that is marked as the refusal of an archived object. Other nodes do not get the mark. */
-MUST_CHECK struct err *backend_archived_error(const char *text);
-/* Whether `e` has that mark. It may be null or wrapped. */
-bool backend_is_archived(const struct err *e);
 
 #endif

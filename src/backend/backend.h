@@ -3,7 +3,8 @@
  * A `struct backends` knows who this node is to the clouds, which clusters are attached, and keeps connections to them; the daemon makes one. Which
  * cloud, and how it is reached, follows from a bucket's name and properties. "Cloud" below means another cluster, too.
  * Threads: any worker. Calls block for the network; silence ends them after 30 s, and what may pass is tried five times within some seconds.
- * Errors: NOT_FOUND (the object), REMOTE_BUCKET_NOT_FOUND, MISSING_BACKEND (this node knows no cloud of that provider), FORBIDDEN (the cloud
+ * A call ends early when the thread's token is stopped (os/stop.h), and at the node's stop also in a shielded scope.
+ * Errors: NOT_FOUND (the object), ARCHIVED, REMOTE_BUCKET_NOT_FOUND, MISSING_BACKEND (this node knows no cloud of that provider), FORBIDDEN (the cloud
  * refuses, in its words), UNAVAILABLE (no answer, one that is not a cloud's, or it asks for patience: what was to change may have changed), INVALID. */
 #ifndef ORLOP_BACKEND_BACKEND_H
 #define ORLOP_BACKEND_BACKEND_H
@@ -68,26 +69,17 @@ struct backend_options {
         struct str ca;                   /* AWS_CA_BUNDLE: a file of authorities, besides the system's */
         struct str machine;              /* "aws", "gcp", "azure" or "oci": this is a machine there, and its metadata address says who it is; empty: none is asked */
         struct str tokens;               /* a directory with tokens for attached clusters, in files called as their aliases */
-        struct pool *pool;               /* the node's workers; borrowed until backends_end(); may be null */
+        struct pool *pool;               /* the node's workers; borrowed; may be null */
 };
 /* As the environment says it, by the names that each cloud's own tools use; borrowed from there and the arena. */
 void backend_environment(struct arena *a, struct backend_options *ret);
 /* Reads the files. Copies what it keeps. MALFORMED, INVALID, IO. */
 MUST_CHECK struct err *backends_new(const struct backend_options *o, struct backends **ret);
-/* Ends calls that wait for their cloud, with CANCELLED: the process ends. Null is fine. */
-void backends_end(struct backends *be);
-/* Does the same at this time of clock_mono, for requests that may finish until then. Null is fine. */
-void backends_end_at(struct backends *be, int64_t deadline_ns);
-/* Whether that time has come, so that long reads stop too. Null is fine. */
-bool backends_are_ending(struct backends *be);
 /* Asked before each attempt of a request that changes a cloud, and before the end of its body. Its error ends the request.
  * It is also asked while the cloud has not received all bytes. It must not wait then, and its error ends only that attempt. */
 typedef struct err *backend_fence_fn(void *arg, bool may_wait);
 /* Sets that function for this thread. Null removes it. */
 void backend_set_fence(backend_fence_fn *check, void *arg);
-/* Sets, for this thread, a function that tells whether its work is no longer wanted. A call then fails after two seconds of
- * silence, as after a timeout, and is not repeated. Null removes the function. */
-void backend_set_stopped(bool (*stopped)(void *arg), void *arg);
 /* When no call is under way. Null is fine. */
 void backends_free(struct backends *be);
 /* Whether this node can reach what the bucket lives in: clouds of its provider, or that cluster. be may be null. */

@@ -9,6 +9,7 @@
 #include "backend/oci/oci.h"
 
 #include "os/clock.h"
+#include "os/stop.h"
 #include "os/tls.h"
 
 #define SILENCE_NS (30 * NS_PER_SEC)
@@ -18,26 +19,10 @@
 
 /* ---- life ---- */
 
-static bool is_ending(void *arg)
-{
-        return backends_are_ending(arg);
-}
-
-void backends_end(struct backends *be)
-{
-        backends_end_at(be, clock_mono_ns());
-}
-
-void backends_end_at(struct backends *be, int64_t deadline_ns)
-{
-        if (be != NULL)
-                atomic_store(&be->end_ns, deadline_ns);
-}
-
 static struct err *make_clients(struct backends *be)
 {
         struct http_client_options c = {
-                .idle_timeout_ns = SILENCE_NS, .crawl_timeout_ns = SILENCE_NS, .interrupted = is_ending, .interrupted_arg = be,
+                .idle_timeout_ns = SILENCE_NS, .crawl_timeout_ns = SILENCE_NS, .interrupted = stop_node.check,
         };
         if (be->o.ca.n > 0) {
                 TRY(tls_client_new(NULL, false, &be->tls));

@@ -1,7 +1,7 @@
 /* backend/patience.h: the long retries of a write, which would otherwise be discarded and sent again by its client.
  *
- * A step of a write whose short retries have failed is repeated for up to five minutes. That ends at a shutdown, and
- * when the work is no longer wanted (backend_set_stopped()). Threads: workers; one thread owns a patience. */
+ * A step of a write whose short retries have failed is repeated for up to five minutes. That ends when the
+ * thread's token is stopped (os/stop.h). Threads: workers; one thread owns a patience. */
 #ifndef ORLOP_BACKEND_PATIENCE_H
 #define ORLOP_BACKEND_PATIENCE_H
 

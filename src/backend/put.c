@@ -7,6 +7,7 @@
 #include "backend/patience.h"
 #include "base/log_limit.h"
 #include "os/crew.h"
+#include "os/stop.h"
 
 #define ONE_REQUEST BACKEND_SMALL_WRITE
 #define PART_DEFAULT ((uint64_t)16 << 20)
@@ -34,15 +35,9 @@ static bool retry(const struct backend_put *p, struct backend_patience *patience
         return p->be->o.pool != NULL && backend_retry(patience, e);
 }
 
-struct sending {
-        struct backend_put *put;
-        struct cloud_stop stop; /* of the thread that writes */
-};
-
-static bool parts_are_unwanted(void *sending)
+static bool has_failed(void *put)
 {
-        const struct sending *s = sending;
-        return atomic_load(&s->put->failed) || (s->stop.check != NULL && s->stop.check(s->stop.arg));
+        return atomic_load(&((struct backend_put *)put)->failed);
 }
 
 static struct err *send_part(struct backend_put *p, unsigned i)
@@ -50,7 +45,7 @@ static struct err *send_part(struct backend_put *p, unsigned i)
         struct backend_patience patience = { p->be, .is_part = true };
         uint64_t offset = i * p->step;
         struct err *e;
-        if (cloud_caller_is_stopped())
+        if (stop_requested())
                 return err_new(ERR_CANCELLED, "the upload was stopped, or its client has left");
         do
                 e = p->ops->part(p, i + 1, offset, MIN(p->step, p->source->size - offset), &p->etags[i]);
@@ -61,10 +56,9 @@ static struct err *send_part(struct backend_put *p, unsigned i)
 /* One of several threads: one connection to a cloud is slow, whatever the network. */
 static void send_parts(void *arg)
 {
-        struct backend_put *p = ((struct sending *)arg)->put;
-        const struct cloud_stop own = cloud_caller_stop();
+        struct backend_put *p = arg;
         unsigned i;
-        backend_set_stopped(parts_are_unwanted, arg);
+        STOP_CHILD(stop_current(), STOP_UNNEEDED, has_failed, p);
         while (!atomic_load(&p->failed) && (i = atomic_fetch_add(&p->next, 1)) < p->nparts) {
                 struct err *e = send_part(p, i);
                 if (e != NULL && !atomic_exchange(&p->failed, true))
@@ -72,7 +66,6 @@ static void send_parts(void *arg)
                 else
                         err_free(e);
         }
-        backend_set_stopped(own.check, own.arg);
 }
 
 /* A start that has an upload already has sent data, and has had its retries. */
@@ -96,7 +89,7 @@ static struct err *upload(struct backend_put *p)
         if (p->etags == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(start(p));
-        crew_run("upload", MIN(UPLOAD_THREADS, p->nparts), send_parts, &(struct sending){ p, cloud_caller_stop() });
+        crew_run("upload", MIN(UPLOAD_THREADS, p->nparts), send_parts, p);
         struct err *e = p->err;
         p->err = NULL;
         return e;
@@ -199,6 +192,7 @@ void backend_put_end(struct backend_put *p)
 {
         if (p == NULL)
                 return;
+        STOP_SHIELD();
         if (p->upload.p != NULL)
                 log_err_limited(LOG_WARN, LOG_FOLDER, p->ops->abort(p), "%s: a failed multipart upload could not be aborted, and remains in the cloud", p->bucket->bck.name);
         for (unsigned i = 0; p->etags != NULL && i < p->nparts; i++)

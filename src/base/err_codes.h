@@ -59,6 +59,9 @@
         X(FORMAT, "unknown on-disk format", 0)                                                                         \
         X(FOREIGN, "directory belongs to another node or cluster", 0)                                                  \
         X(IN_USE, "directory is in use by another process", 0)                                                         \
-        X(LEFT, "this node has left its cluster", 0)
+        X(LEFT, "this node has left its cluster", 0)                                                                   \
+        X(ARCHIVED, "object is archived", 0)                                                                           \
+        X(UNCOMMITTED, "change was refused before its commit", 1)                                                      \
+        X(BEING_WRITTEN, "object is being written", 0)
 
 #endif

@@ -59,6 +59,7 @@
 #include "os/sandbox.h"
 #include "os/sock.h"
 #include "os/stacks.h"
+#include "os/stop.h"
 #include "os/subnet.h"
 #include "os/supervised.h"
 #include "os/sysinfo.h"
@@ -837,8 +838,7 @@ static void finish_requests(struct service *v)
         if (handed_over)
                 clock_sleep_ns(REDIRECTS_NS);
         int64_t deadline = clock_mono_ns() + DRAIN_NS;
-        backends_end_at(v->node.backends,
-                        deadline); /* the server waits for requests that wait for a cloud */
+        stop_node_at(deadline); /* the server waits for requests, which may be waiting themselves */
         http_server_stop(v->server, deadline);
         while (handed_over && rpc_server_owes_outcomes(cluster_port_rpc(v->port)) && clock_mono_ns() < deadline)
                 clock_sleep_ns(10 * NS_PER_MS);
@@ -859,6 +859,7 @@ static bool awaits_successor(struct cluster *c)
 /* Clients first: what was begun ends well, as a node of the cluster, which holds its lease until then. */
 static void stop(struct service *v)
 {
+        STOP_SHIELD();
         ending_begin(END_NS);
         ending_step("requests in progress");
         task_stop(&v->empty_disks.task);
@@ -867,7 +868,7 @@ static void stop(struct service *v)
         task_stop(&v->key_renewal.task);
         if (v->server != NULL)
                 finish_requests(v);
-        backends_end(v->node.backends);
+        stop_node_at(clock_mono_ns());
         bool unused;
         if (v->node.cluster != NULL && v->home != NULL)
                 log_err(LOG_WARN, LOG_FOLDER, save_https(v, &unused),

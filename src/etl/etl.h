@@ -26,11 +26,9 @@ bool etl_is_on(const struct etls *t);
 /* ---- transforming ---- */
 
 #define ETL_TYPE_MAX 128u
-/* How a job uses transformers. It waits for a worker as long as that takes. */
+/* How a job uses transformers. It waits for a worker until its token is stopped (os/stop.h). */
 struct etl_pace {
-        unsigned parallel;            /* objects at a time; 0: as many as the transformer has workers */
-        bool (*cancelled)(void *arg); /* must not wait or lock; true ends a wait with CANCELLED */
-        void *arg;
+        unsigned parallel; /* objects at a time; 0: as many as the transformer has workers */
 };
 /* Bytes that can be read more than once. */
 struct etl_input {

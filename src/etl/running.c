@@ -43,13 +43,12 @@ struct err *etl__transformer_get(struct etls *t, struct str name, const struct e
                                                "etl job \"" STR_FMT "\" is not running",
                                                STR_ARG(name));
                 }
-                if (pace != NULL && pace->cancelled(pace->arg))
-                        return err_static(ERR_CANCELLED);
                 if (clock_mono_ns() > until)
                         return err_new(ERR_JOB_NOT_FOUND,
                                        "etl job \"" STR_FMT "\" is not running on this target",
                                        STR_ARG(name));
-                clock_sleep_ns(50 * NS_PER_MS);
+                if (!stop_sleep_ns(50 * NS_PER_MS))
+                        return err_static(ERR_CANCELLED);
         }
 }
 

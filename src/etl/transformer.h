@@ -13,6 +13,7 @@
 #include "etl/spec.h"
 #include "etl/warden.h"
 #include "net/http_client.h"
+#include "os/stop.h"
 #include "os/thread.h"
 
 #define ETL_ERRORS_PER_JOB 128u
@@ -132,7 +133,7 @@ struct etl_attempt {
 };
 static inline bool etl__is_cancelled(const struct etl_input *in)
 {
-        return in->pace != NULL && in->pace->cancelled(in->pace->arg);
+        return in->pace != NULL && stop_requested();
 }
 /* Waits until the transformer has room for the attempt. CANCELLED, OVERLOAD. */
 MUST_CHECK struct err *etl__turn_begin(struct transformer *t, struct etl_attempt *a);

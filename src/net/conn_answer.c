@@ -9,8 +9,10 @@
 
 #include "base/log.h"
 #include "net/priv.h"
+#include "net/receive.h"
 #include "os/guard.h"
 #include "os/limit.h"
+#include "os/stop.h"
 
 #define RETRY_NS (50 * NS_PER_MS)
 #define BURST 4u /* requests of one loop with workers */
@@ -45,10 +47,20 @@ static bool is_for_the_loop(const struct conn *c)
                atomic_load_explicit(&c->lp->count[CONN_WORKER], memory_order_relaxed) >= BURST;
 }
 
+/* A client that closes only its sending side right after its request still gets a quick response. */
+static bool client_has_left(void *rq)
+{
+        return http_req_has_stalled(rq) && http_req_is_abandoned(rq);
+}
+
+/* The request's token. It does not cover the response, which a client may read after closing its sending side. */
+#define REQUEST_SCOPE(c) STOP_CHILD(&stop_node, STOP_CLIENT, client_has_left, &(c)->x->rq)
+
 /* On a worker: the answer is there, unless the rest of the body is to be taken first. */
 static void answer_or_park(struct conn *c)
 {
         while (c->x->sink.end) {
+                REQUEST_SCOPE(c);
                 if (!net__receive(c)) {
                         give_back(c, NET_SENT_PARK);
                         return;
@@ -96,10 +108,12 @@ static void worker_handle(struct pool_task *t)
         const struct http_app *app = net__app(c);
         TRACE_SCOPE(c->x->span.context);
         net__turn_late(c);
-        if (c->x->rq.collect && !c->x->body.ended)
+        if (c->x->rq.collect && !c->x->body.ended) {
                 net__receive_whole(c);
-        else
+        } else {
+                REQUEST_SCOPE(c);
                 app->handle(app->ctx, &c->x->rq, &c->x->rs);
+        }
         if (is_unwanted(c->x)) {
                 c->x->body.answered = true;
                 c->x->body.lend = NULL;

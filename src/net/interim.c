@@ -3,7 +3,6 @@
  * What the socket does not take stays in the response's head buffer, and goes out before the final response. */
 #include "net/priv.h"
 #include "net/processing.h"
-#include "net/receive.h"
 
 #define LINE_SPACES 4000u /* aiohttp refuses a header line above 8,190 bytes */
 #define FIELD "Orlop-Waiting: yes"
@@ -100,15 +99,4 @@ void http_req_end_interim(struct http_req *rq, struct http_interim *x)
         buf_adds(&ex->out.head, STR("\r\n\r\n"));
         x->spaces = 0;
         flush(ex);
-}
-
-bool http_req_is_given_up(const struct http_req *rq)
-{
-        return http_req_has_stalled(rq) && http_req_is_abandoned(rq);
-}
-
-bool http_call_is_given_up(void *rq, int64_t waited_ns)
-{
-        (void)waited_ns;
-        return http_req_is_given_up(rq);
 }

@@ -44,12 +44,6 @@ void http_req_extend_interim(struct http_req *rq, struct http_interim *x);
 /* Completes the response if it has begun. This must happen before the handler returns. */
 void http_req_end_interim(struct http_req *rq, struct http_interim *x);
 
-/* Whether the client has closed its connection, and the request has stalled (net/receive.h). A client that closes
- * only its sending side right after its request therefore still gets a quick response. Any thread. */
-bool http_req_is_given_up(const struct http_req *rq);
-/* The same for `gives_up` of a call that is made for this request. */
-bool http_call_is_given_up(void *rq, int64_t waited_ns);
-
 struct http_reply;
 /* Sets `times_out` (net/http_client.h) for a request whose body is pushed. */
 void http_reply_end_when(struct http_reply *r, bool (*times_out)(void *arg, int64_t waited_ns),

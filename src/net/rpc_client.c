@@ -17,6 +17,7 @@
 #include "net/rpc_priv.h"
 #include "os/clock.h"
 #include "os/pool_groups.h"
+#include "os/stop.h"
 #include "os/thread.h"
 #include "os/tls.h"
 #include "os/trace.h"
@@ -343,6 +344,7 @@ struct fan {
         size_t n;
         int64_t begun_ns, deadline_ns;
         struct trace_context trace; /* the caller's */
+        const struct stop *stop;    /* likewise */
         atomic_size_t next;  /* the first call that nobody makes yet */
         atomic_uint refs;
         struct mutex lock;   /* with `done` */
@@ -399,6 +401,7 @@ static void help(struct helper *h)
 {
         struct fan *f = h->fan;
         TRACE_SCOPE(f->trace);
+        STOP_SCOPE(f->stop);
         work(f);
         fan_unref(f);
 }
@@ -458,6 +461,7 @@ void rpc_fanout_beside(struct rpc_client *c, struct rpc_fan *calls, size_t n, in
         f->begun_ns = clock_mono_ns();
         f->deadline_ns = deadline_ns;
         f->trace = trace_current();
+        f->stop = stop_current();
         atomic_init(&f->refs, 1);
         mutex_init(&f->lock, "rpc.fan", RANK_NET);
         cond_init(&f->done);

@@ -91,6 +91,7 @@ enum s3_code s3_code_of(enum err_code code)
         case ERR_BAD_CHECKSUM:
                 return S3_BAD_DIGEST;
         case ERR_NO_SPACE:
+        case ERR_BEING_WRITTEN:
                 return S3_STORAGE_FULL;
         case ERR_QUOTA:
                 return S3_QUOTA_EXCEEDED;
@@ -99,8 +100,11 @@ enum s3_code s3_code_of(enum err_code code)
         case ERR_FORBIDDEN:
         case ERR_DIRECT_ACCESS:
                 return S3_ACCESS_DENIED;
+        case ERR_ARCHIVED:
+                return S3_INVALID_OBJECT_STATE;
         case ERR_STARTING:
         case ERR_UNAVAILABLE:
+        case ERR_UNCOMMITTED:
         case ERR_NOT_PRIMARY:
         case ERR_NOT_OWNER:
                 return S3_SERVICE_UNAVAILABLE;

@@ -80,7 +80,7 @@ struct err *store__commit_here(struct mp_set *set, struct commit_op *op)
                         return store__not_found(set, &op->key);
                 }
                 if (err_code(e) != ERR_BUSY || i == ROUNDS_MAX)
-                        return e;
+                        return store__for_caller(e);
                 err_free(e);
                 TRY(store__bring(set, &op->key));
         }

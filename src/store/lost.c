@@ -223,7 +223,7 @@ struct err *store_put_placeholder(struct store *s, const struct obj_key *key,
                                 .set = set,
                                 .where = RECORD_FILE,
                                 .id = RECORD_PLACEHOLDER_ID };
-        return store__commit_versions(set, &op, NULL, 0);
+        return store__for_caller(store__commit_versions(set, &op, NULL, 0));
 }
 
 void store_postpone_repair(struct store *s, const struct obj_key *key)

@@ -160,7 +160,7 @@ static struct err *replace_in(struct mp_set *set, struct commit_op *op)
         for (size_t i = 0; i < op->nname_rows; i++)
                 if (op->name_rows[i].data)
                         op->name_rows[i].data->used = !e || store__may_have_happened(e);
-        return e;
+        return store__for_caller(e);
 }
 
 bool store__rows_need_no_files(const struct name_row *rows, size_t n)

@@ -639,7 +639,7 @@ struct err *store_put_commit(struct put *p, const struct put_attrs *a, struct pu
         struct err *e = commit_put(p, a, ret);
         p->lost |= p->small.n < p->size;
         store__put_free(p);
-        return e;
+        return store__for_caller(e);
 }
 
 /* ---- data for a replica ---- */

@@ -131,7 +131,7 @@ static struct err *repack(struct repack *p)
         if (!e)
                 e = commit(p);
         joined_end(&p->files, p->mp, !e || store__may_have_happened(e));
-        return e;
+        return store__for_caller(e);
 }
 
 /* Without a chunk size, the object gets the files that it would get in a bucket that asks for no chunks. */

@@ -47,18 +47,4 @@ static inline bool store_is_vanished(const struct err *e)
         return e != NULL && e->code == ERR_UNAVAILABLE && e->sys == ENODEV;
 }
 
-/* Takes e, an UNAVAILABLE error with which a commit was refused before it changed anything. */
-static inline MUST_CHECK struct err *store__uncommitted(struct err *e)
-{
-        if (e != err_static(ERR_UNAVAILABLE))
-                e->sys = ECANCELED;
-        return e;
-}
-
-/* `e` may be null. */
-static inline bool store__is_uncommitted(const struct err *e)
-{
-        return e != NULL && e->code == ERR_UNAVAILABLE && e->sys == ECANCELED;
-}
-
 #endif

@@ -110,7 +110,7 @@ struct err *store_put_marker(struct store *s, const struct obj_key *key, enum ve
         struct commit_op op = store__marker_op(set, key, keep, cond, fast, &a);
         struct err *e = store__commit_versions(set, &op, NULL, 0);
         store__set_leave(set);
-        e = store__await_copies(s, &op, e);
+        e = store__await_copies(s, &op, store__for_caller(e));
         if (!e)
                 *ret = op.result;
         return e;
@@ -128,5 +128,5 @@ struct err *store_drop_version(struct store *s, const struct obj_key *key, uint6
         };
         struct err *e = store__commit_versions(set, &op, NULL, 0);
         store__set_leave(set);
-        return store__await_copies(s, &op, e);
+        return store__await_copies(s, &op, store__for_caller(e));
 }

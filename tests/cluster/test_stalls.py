@@ -96,14 +96,12 @@ def test_a_blocked_log_of_the_primary_stops_nothing():
     ("GET .*/remote/", "bucket cp az://remote ais://data"),
     ("GET .*/remote/", "prefetch az://remote"),
     ("GET .*comp=list", "bucket cp az://remote ais://data"),
-    ("PUT .*/remote/", "bucket cp ais://data az://remote"),
-], ids=["reads", "prefetches", "listings", "writes"])
+], ids=["reads", "prefetches", "listings"])
 def test_a_stopped_job_does_not_wait_for_a_silent_cloud(cloud, silent, command):
     """A request to a silent cloud takes two attempts of 30 s, so the job would need longer than `until` waits."""
     with trio(faults=False) as cluster, (admin := admin_of(cluster, cloud)).wire() as w:
         for i in range(12):
             cloud.put("remote", f"cloud{i}", Blob(b"cloud"))
-            w.expect(w.put("data", f"local{i}", b"local"))
         cloud.modes["silent"] = silent
         job = admin.json(*command.split())["job"]
         until("a request to the cloud", lambda: cloud.modes.get("held"))

@@ -481,6 +481,7 @@ static struct err *open_archive(struct page *p, struct str name, struct archive_
         switch (err_code(e)) {
         case ERR_NOT_FOUND: /* deleted a moment ago */
         case ERR_FORBIDDEN: /* SSE-C */
+        case ERR_ARCHIVED:
         case ERR_INVALID:
         case ERR_UNSUPPORTED:
         case ERR_TOO_LARGE:

@@ -8,8 +8,8 @@
 
 #include "api/request/reply.h"
 #include "api/request/request.h"
-#include "backend/backend.h"
 #include "base/log_limit.h"
+#include "os/stop.h"
 
 static const struct api_error_row error_rows[ERR_CODE_COUNT] = {
         [ERR_INTERNAL] = { 500, "", "InternalError" },
@@ -68,6 +68,9 @@ static const struct api_error_row error_rows[ERR_CODE_COUNT] = {
         [ERR_FOREIGN] = { 400, "", "InvalidRequest" },
         [ERR_IN_USE] = { 400, "", "InvalidRequest" },
         [ERR_LEFT] = { 400, "", "InvalidRequest" },
+        [ERR_ARCHIVED] = { 403, "", "InvalidObjectState" },
+        [ERR_UNCOMMITTED] = { 503, "", "ServiceUnavailable" },
+        [ERR_BEING_WRITTEN] = { 507, "ErrCapExceeded", "InsufficientCapacity" },
 };
 
 const struct api_error_row *api_error_row(enum err_code code)
@@ -111,16 +114,18 @@ const struct cluster_node *api_self(const struct api_req *r)
         return target ? s->target : s->proxy;
 }
 
-struct err *api_explain_cancel(const struct api_req *r, struct err *e)
+struct err *api_explain_cancel(struct err *e)
 {
-        if (e->code != ERR_CANCELLED || r->node == NULL || !backends_are_ending(r->node->backends))
+        enum stop_reason why = e->code == ERR_CANCELLED ? stop_reason_of(stop_current()) : STOP_NONE;
+        if (why == STOP_NONE)
                 return e;
-        return err_recode(e, ERR_UNAVAILABLE, "the node is stopping, and a change may or may not take effect");
+        return err_recode(e, ERR_UNAVAILABLE, "%s, and a change may or may not take effect",
+                          why == STOP_NODE ? "the node is stopping" : "the client has closed its connection");
 }
 
 void api_reply_err(struct api_req *r, struct err *e)
 {
-        e = api_explain_cancel(r, e);
+        e = api_explain_cancel(e);
         /* The cause would tell a user who may only write whether a guessed ETag is right. */
         if (e->code == ERR_PRECONDITION && r->of_object && r->rq->method != HTTP_GET && r->rq->method != HTTP_HEAD) {
                 err_free(e);

@@ -17,6 +17,7 @@
 #include "net/processing.h"
 #include "net/rpc.h"
 #include "os/clock.h"
+#include "os/stop.h"
 
 #define SHORT ((int64_t)256 << 10)         /* a body that is received before a target is called */
 #define READ_SILENCE_NS (120 * NS_PER_SEC) /* a cloud or an ETL may be slow */
@@ -137,11 +138,8 @@ static struct err *call(struct api_req *r, const struct cluster_member *m, struc
                 rq.body_length = r->rq->body_length;
                 rq.expect_continue = rq.needs_continue = true;
         }
-        if (!is_read(r) && r->bucket != NULL && flow_commit_is_transfer(r->bucket)) {
-                /* The owner retries while this call lasts. */
-                rq.gives_up = http_call_is_given_up;
-                rq.gives_up_arg = r->rq;
-        }
+        if (!is_read(r) && r->bucket != NULL && flow_commit_is_transfer(r->bucket))
+                rq.gives_up = stop_ends_silence; /* the owner retries while this call lasts */
         flow_choice_watch(choice, &rq);
         struct err *e = rpc_send(cluster_rpc(r->node->cluster), &peer, &rq, &reply);
         if (e == NULL && http_reply_header(reply, STR("Orlop-Not-Owner")).p == NULL)

@@ -23,8 +23,8 @@ MUST_CHECK struct err *api_reply_reserved(struct api_req *r, const char *content
                                           struct buf *b, size_t reserved);
 /* Whether Accept names application/msgpack. */
 bool api_accepts_msgpack(const struct api_req *r);
-/* Takes e. Work that was cancelled because this node is stopping becomes UNAVAILABLE, so that the client repeats it. */
-MUST_CHECK struct err *api_explain_cancel(const struct api_req *r, struct err *e);
+/* Takes e. Work that was cancelled by the request's token becomes UNAVAILABLE, so that the client repeats it. */
+MUST_CHECK struct err *api_explain_cancel(struct err *e);
 /* Fills rs with the wire's error (body, or Hdr-Error for HEAD) and frees e. */
 void api_reply_err(struct api_req *r, struct err *e);
 /* The header Retry-After. */

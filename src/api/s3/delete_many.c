@@ -15,6 +15,7 @@
 #include "flow/own/bulk.h"
 #include "net/processing.h"
 #include "os/clock.h"
+#include "os/stop.h"
 #include "s3/write.h"
 
 #define FORWARD_WIDTH 32u
@@ -203,8 +204,7 @@ static struct err *prepare_call(struct s3_req *q, struct share *s, struct rpc_fa
                                         .ret_answered = &s->answered };
         if (flow_commit_is_transfer(q->r->bucket)) {
                 ret->rq.idle_timeout_ns = CLOUD_CALL_NS;
-                ret->rq.gives_up = http_call_is_given_up;
-                ret->rq.gives_up_arg = q->r->rq;
+                ret->rq.gives_up = stop_ends_silence;
         }
         return target.p == NULL || s->head.bad || s->body.bad ? err_static(ERR_NO_MEMORY) : NULL;
 }

@@ -6,7 +6,6 @@
 #include "api/request/reply.h"
 #include "api/s3/request.h"
 #include "api/s3/sts_xml.h"
-#include "backend/archived.h"
 #include "base/log_limit.h"
 
 struct s3_req *s3_request_new(struct api_req *r)
@@ -86,7 +85,7 @@ static void fault_of(struct s3_req *q, const struct err *e)
         char text[sizeof(q->fault.text)];
         if (q->fault.code != S3_OK)
                 return;
-        enum s3_code code = backend_is_archived(e) ? S3_INVALID_OBJECT_STATE : s3_code_of(e->code);
+        enum s3_code code = s3_code_of(e->code);
         err_text(e, text, sizeof(text));
         bool by_cloud = bck_is_remote(&q->r->bck) && (e->code == ERR_FORBIDDEN || e->code == ERR_UNAVAILABLE);
         if (by_cloud || e->code == ERR_ACCESS || e->code == ERR_NOT_IMPLEMENTED ||
@@ -119,7 +118,7 @@ void s3_reply_err(struct s3_req *q, struct err *e)
 {
         struct http_resp *rs = q->r->rs;
         AUTO_BUF struct buf b = BUF_INIT;
-        e = api_explain_cancel(q->r, e);
+        e = api_explain_cancel(e);
         enum err_code cause = e->code;
         fault_of(q, e);
         err_free(e);

@@ -40,6 +40,7 @@
 #include "net/receive.h"
 #include "net/rpc.h"
 #include "os/clock.h"
+#include "os/stop.h"
 #include "s3/read.h"
 
 #define SHORT (256 * 1024) /* bytes of a content that is received before its owner is asked: what an upload may hold anyway (request/body.c) */
@@ -176,7 +177,7 @@ static struct err *pass_content(struct s3_req *q, struct rpc_client *c, const st
         TRY(judge_call(q, rpc_begin(c, peer, rq, &call), peer, q->body.got));
         *rq->ret_answered = true;
         if (changes_cloud(q))
-                http_reply_end_when(call, http_call_is_given_up, q->r->rq);
+                http_reply_end_when(call, stop_ends_silence, NULL);
         return s3_forward_body(q, peer, call, s3_do);
 }
 
@@ -269,10 +270,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, struct
                 rq.idle_timeout_ns = LONG_CALL_NS;
         if (is_to_come(q) && may_hold_connection(q->r->api))
                 return pass_content(q, c, &peer, &rq);
-        if (changes_cloud(q)) {
-                rq.gives_up = http_call_is_given_up;
-                rq.gives_up_arg = q->r->rq;
-        }
+        if (changes_cloud(q))
+                rq.gives_up = stop_ends_silence;
         struct passed_body body = { .q = q };
         int64_t length = q->read_ahead ? (int64_t)q->whole_body.n : q->body.rules.length;
         if (length != 0) {

@@ -131,8 +131,8 @@ MUST_CHECK struct err *aws_pack_keys_until(struct str key, struct str secret, st
 /* Splits a command line into a null-terminated array of words, in the arena. Fails with INVALID. */
 MUST_CHECK struct err *aws_split_command(struct str command, struct arena *a, char ***ret);
 #define AWS_OUTPUT_MAX ((size_t)64 * 1024)
-/* Runs a command as a child of this process, and returns what it printed. CANCELLED as soon as stop() is true. */
-MUST_CHECK struct err *aws_run(struct str command, bool (*stop)(void *arg), void *arg, char text[static AWS_OUTPUT_MAX], size_t *ret_n);
+/* Runs a command as a child of this process, and returns what it printed. CANCELLED as soon as the thread's token is stopped. */
+MUST_CHECK struct err *aws_run(struct str command, char text[static AWS_OUTPUT_MAX], size_t *ret_n);
 /* Where AWS's services of a region have their names. */
 const char *aws_domain(struct str region);
 

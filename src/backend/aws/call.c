@@ -509,7 +509,7 @@ struct err *aws_pass(struct backends *be, const struct bucket *b, const struct b
         if (rq->style.n > 0 && !str_eq(rq->style, STR("path")) && !str_eq(rq->style, STR("virtual-hosted")))
                 return err_new(ERR_INVALID, "unknown style \"" STR_FMT "\" of a signed request: expecting path or virtual-hosted", STR_ARG(rq->style));
         TRY(cloud_check_enabled(be, b));
-        (void)cloud_pace(be, b, rq->method);
+        TRY(cloud_pace(be, b, rq->method, &(int64_t){ 0 }));
         struct err *e = choose_place(&c, a, &p);
         if (e == NULL)
                 e = send_foreign(&p, rq, a, ret);

@@ -3,6 +3,7 @@
  * A request is one message with a command. The response is one message: an error code in one byte, then the program's
  * output or the error's text. One program runs at a time. */
 #include "backend/aws/aws.h"
+#include "os/stop.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -61,10 +62,11 @@ static NORETURN void serve(const struct backend_helper *h, int socket)
         prctl(PR_SET_NAME, "orlop-keys");
         prctl(PR_SET_DUMPABLE, 0);
         drop_own_variables();
+        STOP_CHILD(NULL, STOP_NODE, daemon_is_gone, &fd);
         for (ssize_t got; (got = recv(fd, command, sizeof(command), 0)) > 0;) {
                 struct str wanted = { command, (size_t)got };
                 size_t n = 0;
-                struct err *e = aws_helper_runs(h, wanted) ? aws_run(wanted, daemon_is_gone, &fd, response + 1, &n) : err_static(ERR_FORBIDDEN);
+                struct err *e = aws_helper_runs(h, wanted) ? aws_run(wanted, response + 1, &n) : err_static(ERR_FORBIDDEN);
                 response[0] = (char)err_code(e);
                 if (e != NULL)
                         n = strlen(err_text(e, response + 1, AWS_OUTPUT_MAX));
@@ -126,14 +128,14 @@ void aws_helper_stop(struct backend_helper *h)
 }
 
 /* The helper bounds the wait. A response is abandoned only at shutdown, after which no request is sent. */
-static struct err *exchange(struct backends *be, int fd, struct str command, char *text, size_t *ret_n)
+static struct err *exchange(int fd, struct str command, char *text, size_t *ret_n)
 {
         unsigned char code = 0;
         struct iovec parts[] = { { &code, 1 }, { text, AWS_OUTPUT_MAX } };
-        bool sent = !backends_are_ending(be) && send(fd, command.p, command.n, MSG_NOSIGNAL) >= 0;
-        while (sent && !backends_are_ending(be) && poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, LOOK_MS) <= 0)
+        bool sent = !stop_node_is_due() && send(fd, command.p, command.n, MSG_NOSIGNAL) >= 0;
+        while (sent && !stop_node_is_due() && poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, LOOK_MS) <= 0)
                 continue;
-        if (backends_are_ending(be))
+        if (stop_node_is_due())
                 return err_static(ERR_CANCELLED);
         ssize_t got = sent ? recvmsg(fd, &(struct msghdr){ .msg_iov = parts, .msg_iovlen = ARRAY_LEN(parts) }, 0) : -1;
         if (got <= 0)
@@ -150,7 +152,7 @@ struct err *aws_helper_run(struct backends *be, struct str command, char text[st
                 cond_wait(&h->idle, &h->lock);
         h->busy = true;
         mutex_unlock(&h->lock);
-        struct err *e = exchange(be, h->fd, command, text, ret_n);
+        struct err *e = exchange(h->fd, command, text, ret_n);
         LOCK_SCOPE(&h->lock);
         h->busy = false;
         cond_signal(&h->idle);

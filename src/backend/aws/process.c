@@ -3,6 +3,7 @@
  *
  * Errors reach clients, so they name the profile and never the command or its output. */
 #include "backend/aws/aws.h"
+#include "os/stop.h"
 
 #define RERUN_S 3600 /* keys without an expiration */
 
@@ -20,19 +21,15 @@ static struct err *read_keys(struct str text, struct buf *ret_text, int64_t *ret
         return aws_pack_keys(key, secret, token, ret_text);
 }
 
-static bool is_ending(void *be)
-{
-        return backends_are_ending(be);
-}
-
 struct err *aws_process_keys(struct aws_fetch *q, struct buf *ret_text, int64_t *ret_seconds)
 {
         char *text = arena_alloc(&q->arena, AWS_OUTPUT_MAX);
         size_t n = 0;
         if (text == NULL)
                 return err_static(ERR_NO_MEMORY);
+        STOP_SCOPE(&stop_node); /* other requests need the keys too */
         struct err *e = aws_helper_runs(q->be->o.helper, q->who->process) ? aws_helper_run(q->be, q->who->process, text, &n)
-                                                                          : aws_run(q->who->process, is_ending, q->be, text, &n);
+                                                                          : aws_run(q->who->process, text, &n);
         if (e == NULL)
                 e = read_keys((struct str){ text, n }, ret_text, ret_seconds);
         explicit_bzero(text, n);

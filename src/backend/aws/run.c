@@ -13,6 +13,7 @@
 
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/stop.h"
 
 #define RUN_NS (30 * NS_PER_SEC)
 #define LOOK_MS 200
@@ -89,23 +90,17 @@ static int spawn(char **words, int output, pid_t *ret)
         return problem;
 }
 
-struct limit {
-        int64_t deadline;
-        bool (*stop)(void *arg);
-        void *arg;
-};
-
-static struct err *check_time(const struct limit *l)
+static struct err *check_time(int64_t deadline)
 {
-        if (l->stop(l->arg))
+        if (stop_requested())
                 return err_static(ERR_CANCELLED);
-        return clock_mono_ns() < l->deadline ? NULL : err_recode(err_static(ERR_TIMEOUT), ERR_UNAVAILABLE, "the program does not finish");
+        return clock_mono_ns() < deadline ? NULL : err_recode(err_static(ERR_TIMEOUT), ERR_UNAVAILABLE, "the program does not finish");
 }
 
-static struct err *read_output(const struct limit *l, int fd, char *text, size_t *ret_n)
+static struct err *read_output(int64_t deadline, int fd, char *text, size_t *ret_n)
 {
         for (*ret_n = 0; *ret_n < AWS_OUTPUT_MAX;) {
-                TRY(check_time(l));
+                TRY(check_time(deadline));
                 if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, LOOK_MS) <= 0)
                         continue;
                 ssize_t n = read(fd, text + *ret_n, AWS_OUTPUT_MAX - *ret_n);
@@ -118,10 +113,10 @@ static struct err *read_output(const struct limit *l, int fd, char *text, size_t
         return err_new(ERR_FORBIDDEN, "the program prints more than %zu bytes", AWS_OUTPUT_MAX);
 }
 
-struct err *aws_run(struct str command, bool (*stop)(void *arg), void *arg, char text[static AWS_OUTPUT_MAX], size_t *ret_n)
+struct err *aws_run(struct str command, char text[static AWS_OUTPUT_MAX], size_t *ret_n)
 {
         AUTO_ARENA struct arena a;
-        const struct limit limit = { clock_mono_ns() + RUN_NS, stop, arg };
+        int64_t deadline = clock_mono_ns() + RUN_NS;
         int ends[2], status = 0;
         pid_t pid = 0;
         char **words;
@@ -134,10 +129,10 @@ struct err *aws_run(struct str command, bool (*stop)(void *arg), void *arg, char
         close(ends[1]);
         if (problem != 0)
                 return err_recode(err_sys(problem, "cannot start the program"), ERR_FORBIDDEN, "no keys");
-        struct err *e = read_output(&limit, output, text, ret_n);
+        struct err *e = read_output(deadline, output, text, ret_n);
         while (e == NULL && waitpid(pid, &status, WNOHANG) == 0) {
                 clock_sleep_ns(REAP_NS);
-                e = check_time(&limit);
+                e = check_time(deadline);
         }
         if (e != NULL) {
                 (void)kill(-pid, SIGKILL);

@@ -8,11 +8,11 @@
 
 #include <stdio.h>
 
-#include "backend/archived.h"
 #include "backend/patience.h"
 #include "net/processing.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "os/stop.h"
 
 #define ANSWER_MAX ((size_t)16 << 20) /* a page of 5,000 names of 1,024 bytes, with what is said of each */
 #define STEP ((size_t)256 * 1024)
@@ -67,7 +67,7 @@ struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t
                 rq.body_rewind = NULL;
         }
         rq.expect_continue = is_large_guess(c);
-        rq.connect_timeout_ns = backends_are_ending(c->be) ? LAST_CONNECT_NS : 0;
+        rq.connect_timeout_ns = stop_node_is_due() ? LAST_CONNECT_NS : 0;
         cloud_outage_watch(c->be, c->bucket, &rq);
         struct err *e = http_client_send(t->client, &rq, ret);
         enum err_code code = err_code(e);
@@ -153,8 +153,7 @@ static struct err *throttled(struct err *e)
 static struct err *error_of(enum err_code why, int status, struct str code, const char *text)
 {
         if (str_eq(code, STR("InvalidObjectState")) || str_eq(code, STR("BlobArchived")))
-                return backend_archived_error(
-                        "the object is archived, and must be restored in the cloud");
+                return err_new(ERR_ARCHIVED, "the object is archived, and must be restored in the cloud");
         if (status == 429 || status == 503 || is_throttling(code))
                 return throttled(err_new(ERR_RATE_LIMIT, "%s", text));
         if (status == 500)
@@ -296,15 +295,10 @@ struct err *cloud_check_enabled(struct backends *be, const struct bucket *b)
         return err_new(ERR_MISSING_BACKEND, "the %s backend is disabled; enable-backend turns it on again", provider_name(b->bck.provider));
 }
 
-static bool is_unwanted(void *be)
+bool cloud_pause(int64_t ns)
 {
-        return backends_are_ending(be) || cloud_caller_is_stopped();
-}
-
-bool cloud_pause(struct backends *be, int64_t ns)
-{
-        struct backoff pause = { .first_ns = ns, .cancelled = is_unwanted, .arg = be };
-        return !is_unwanted(be) && backoff_wait(&pause);
+        STOP_CHILD(stop_current(), STOP_NODE, stop_node.check, NULL); /* also in a shielded scope */
+        return stop_sleep_ns(ns);
 }
 
 bool backend_retry(struct backend_patience *p, struct err **e)
@@ -315,7 +309,7 @@ bool backend_retry(struct backend_patience *p, struct err **e)
                 return false;
         if (p->deadline_ns == 0)
                 p->deadline_ns = clock_mono_ns() + PATIENCE_NS;
-        if (clock_mono_ns() >= p->deadline_ns || !cloud_pause(p->be, backoff_next(&pause)))
+        if (clock_mono_ns() >= p->deadline_ns || !cloud_pause(backoff_next(&pause)))
                 return false;
         err_free(*e);
         *e = NULL;
@@ -332,7 +326,9 @@ static struct err *send_round(const struct cloud_call *c, cloud_once_fn *once, v
                 struct cloud_again again = { .again = false };
                 TRY(cloud_check_enabled(be, c->bucket));
                 TRY(cloud_outage_admit(be, c->bucket));
-                int64_t turn = cloud_pace(be, c->bucket, c->method), sent = clock_mono_ns();
+                int64_t turn = 0;
+                TRY(cloud_pace(be, c->bucket, c->method, &turn));
+                int64_t sent = clock_mono_ns();
                 struct err *e = try_once(c, once, arg, a, &again, ret);
                 cloud_outage_note(be, c->bucket, sent, again.silent);
                 if (e == NULL || again.throttled)
@@ -344,7 +340,7 @@ static struct err *send_round(const struct cloud_call *c, cloud_once_fn *once, v
                         return e;
                 int64_t began = clock_mono_ns();
                 struct backoff retry = { .first_ns = PAUSE_NS, .max_ns = PAUSE_MAX_NS, .jitter = true, .failures = tries - 1 };
-                if (!cloud_pause(be, again.after_ns + backoff_next(&retry)))
+                if (!cloud_pause(again.after_ns + backoff_next(&retry)))
                         return e;
                 err_free(e);
                 if (again.throttled && be->on_throttled != NULL)

@@ -44,7 +44,6 @@ struct backends {
         struct hf *hf;
         struct clusters *clusters;
         atomic_uint targets; /* that ask clouds side by side */
-        _Atomic int64_t end_ns;               /* clock_mono; 0: no shutdown has begun */
         atomic_bool disabled[PROVIDER_COUNT]; /* by disable-backend */
         struct mutex pace_lock; /* RANK_LEAF */
         struct pace {
@@ -250,13 +249,14 @@ struct cloud_again cloud_patience(const struct http_reply *r);
 MUST_CHECK struct err *cloud_check_enabled(struct backends *be, const struct bucket *b);
 /* Whether the method is GET or HEAD. */
 bool cloud_is_read(const char *method);
-/* Waits until a request may go out, if the bucket's rate is limited. Returns when its turn was assigned. */
-int64_t cloud_pace(struct backends *be, const struct bucket *b, const char *method);
-/* Adapts the bucket's rate to the outcome of a request; turn_ns is what cloud_pace() returned for it. */
+/* Waits until a request may go out, if the bucket's rate is limited. Sets *turn_ns, at first 0, to when its turn was
+ * assigned. CANCELLED. */
+MUST_CHECK struct err *cloud_pace(struct backends *be, const struct bucket *b, const char *method, int64_t *turn_ns);
+/* Adapts the bucket's rate to the outcome of a request; turn_ns is what cloud_pace() has set for it. */
 void cloud_pace_adapt(struct backends *be, const struct bucket *b, const char *method, int64_t turn_ns, bool throttled);
 
-/* Sleeps before a retry. False: a shutdown, or the caller's stop (backend_set_stopped()), has cut the pause short. */
-bool cloud_pause(struct backends *be, int64_t ns);
+/* Sleeps before a retry. False: a shutdown or the thread's token has cut the pause short. */
+bool cloud_pause(int64_t ns);
 
 /* A try from its beginning: signs, sends, and judges the answer. ret_again counts on an error. */
 typedef struct err *cloud_once_fn(const struct cloud_call *c, void *arg, struct arena *a,

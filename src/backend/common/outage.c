@@ -3,35 +3,11 @@
 
 #include "os/clock.h"
 #include "os/pool.h"
+#include "os/stop.h"
 
 #define SILENCE_MIN_NS (5 * NS_PER_SEC)
-#define STOPPED_SILENCE_NS (2 * NS_PER_SEC) /* a cloud that responds can still finish a write */
 #define PROBE_EVERY_NS NS_PER_SEC
 #define FORGET_NS (10 * NS_PER_SEC) /* without a probe */
-
-static _Thread_local struct cloud_stop stop;
-
-void backend_set_stopped(bool (*stopped)(void *arg), void *arg)
-{
-        stop.check = stopped;
-        stop.arg = arg;
-}
-
-struct cloud_stop cloud_caller_stop(void)
-{
-        return stop;
-}
-
-bool cloud_caller_is_stopped(void)
-{
-        return stop.check != NULL && stop.check(stop.arg);
-}
-
-static bool is_unwanted(void *unused, int64_t waited_ns)
-{
-        (void)unused;
-        return waited_ns >= STOPPED_SILENCE_NS && cloud_caller_is_stopped();
-}
 
 static uint64_t hash_of(const struct bucket *b)
 {
@@ -80,12 +56,12 @@ static bool blocks_other_requests(void *outage, int64_t waited_ns)
 
 static bool ends_read(void *outage, int64_t waited_ns)
 {
-        return is_unwanted(NULL, waited_ns) || blocks_other_requests(outage, waited_ns);
+        return stop_ends_silence(NULL, waited_ns) || blocks_other_requests(outage, waited_ns);
 }
 
 void cloud_outage_watch(struct backends *be, const struct bucket *b, struct http_client_request *rq)
 {
-        rq->times_out = is_unwanted;
+        rq->times_out = stop_ends_silence;
         if (be->o.pool == NULL || !cloud_is_read(rq->method))
                 return;
         rq->times_out = ends_read;

@@ -18,20 +18,13 @@ struct cloud_outage {
 
 /* UNAVAILABLE if the bucket has an outage and this request is not the next probe. */
 MUST_CHECK struct err *cloud_outage_admit(struct backends *be, const struct bucket *b);
-/* Makes a read time out early if the bucket is silent while other requests wait for workers. */
+/* Makes a request time out after two seconds of silence once the thread's token is stopped. A read also times out
+ * early if the bucket is silent while other requests wait for workers. */
 void cloud_outage_watch(struct backends *be, const struct bucket *b,
                         struct http_client_request *rq);
 /* Records how a request that was sent at began_ns has ended. */
 void cloud_outage_note(struct backends *be, const struct bucket *b, int64_t began_ns,
                        bool timed_out);
-/* See backend_set_stopped(). cloud_outage_watch() also ends the requests of such a caller. */
-bool cloud_caller_is_stopped(void);
-struct cloud_stop {
-        bool (*check)(void *arg);
-        void *arg;
-};
-/* Returns this thread's function from backend_set_stopped(). */
-struct cloud_stop cloud_caller_stop(void);
 /* Whether this thread has a fence (backend_set_fence()). */
 bool cloud_is_fenced(void);
 /* Whether requests are waiting for this node's workers. */

@@ -6,18 +6,13 @@
 #include "backend/common/common.h"
 
 #include "os/clock.h"
+#include "os/stop.h"
 
 #define GAP_MAX_NS NS_PER_SEC          /* adapting never slows a target to less than one request a second */
 #define RECOVERY 64                    /* a success shortens the gap by this part: the rate doubles in 44 requests */
 #define SETTLE_NS (250 * NS_PER_MS)    /* between two halvings: a cloud goes on refusing until its own window has passed */
 #define FORGET_NS (60 * NS_PER_SEC)    /* after this long without requests, the configured rate applies again */
-#define LOOK_NS (200 * NS_PER_MS)      /* how often a waiting request checks for shutdown */
-
-bool backends_are_ending(struct backends *be)
-{
-        int64_t end = be != NULL ? atomic_load_explicit(&be->end_ns, memory_order_relaxed) : 0;
-        return end != 0 && clock_mono_ns() >= end;
-}
+#define LOOK_NS (200 * NS_PER_MS)      /* how often a waiting request checks whether its turn still counts */
 
 bool cloud_is_read(const char *method)
 {
@@ -49,18 +44,19 @@ static void reserve(struct backends *be, struct pace *p, int64_t gap, int64_t *t
         p->next_ns = *at_ns + MAX(gap, p->gap_ns);
 }
 
-int64_t cloud_pace(struct backends *be, const struct bucket *b, const char *method)
+struct err *cloud_pace(struct backends *be, const struct bucket *b, const char *method, int64_t *turn_ns)
 {
-        int64_t gap, turn = 0, at = 0;
+        int64_t gap, at = 0;
         struct pace *p = slot_of(be, b, method, &gap);
-        while (p != NULL && !backends_are_ending(be)) {
-                reserve(be, p, gap, &turn, &at);
+        while (p != NULL && !stop_node_is_due()) {
+                reserve(be, p, gap, turn_ns, &at);
                 int64_t left = at - clock_mono_ns();
                 if (left <= 0)
                         break;
-                clock_sleep_ns(MIN(left, LOOK_NS));
+                if (!stop_sleep_ns(MIN(left, LOOK_NS)))
+                        return err_static(ERR_CANCELLED);
         }
-        return turn;
+        return NULL;
 }
 
 void cloud_pace_adapt(struct backends *be, const struct bucket *b, const char *method, int64_t turn_ns, bool throttled)

@@ -10,6 +10,7 @@
 
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "os/stop.h"
 
 #define METADATA_ATTEMPTS 20u /* about 10 seconds */
 
@@ -73,6 +74,7 @@ static int store_metadata(struct raft_core *c, const char *action,
         if (raft__disk_failed(c))
                 return 0;
         int64_t began = clock_mono_ns();
+        STOP_SHIELD();
         while ((status = store(&c->io, value)) != 0 && backoff_wait(&pause))
                 continue;
         raft__note_stored(c, began);

@@ -6,9 +6,9 @@
 #define LOG_FOLDER "flow"
 #include "flow/batch/batch_priv.h"
 
-#include "backend/backend.h"
 #include "base/log_limit.h"
 #include "os/clock.h"
+#include "os/stop.h"
 #include "os/thread.h"
 
 #define ROOM_LEFT ((size_t)16 * 1024) /* parts are full with less */
@@ -29,12 +29,6 @@ static bool any_is(const struct flow_batch *b, unsigned from, enum batch_state s
 static bool owns_all(const struct snapshot *s)
 {
         return s->placement.n == 1 && s->target && strcmp(s->placement.ids[0], s->target->id) == 0;
-}
-
-/* The node has given its requests their time to finish. cluster_is_ending() becomes true only later. */
-static bool is_stopping(const struct node *n)
-{
-        return backends_are_ending(n->backends);
 }
 
 /* Finds everything from an item on that is not known yet. */
@@ -59,7 +53,7 @@ static struct err *find(struct flow_batch *b, unsigned from, bool opening)
                 /* A target that is down may return with an intact copy. */
                 bool corrupt = err_code(failed) == ERR_CORRUPT && !snapshot_misses_target(s);
                 corruptions += corrupt;
-                if (corruptions == CORRUPT_ROUNDS || begun >= deadline || is_stopping(b->node) ||
+                if (corruptions == CORRUPT_ROUNDS || begun >= deadline || stop_requested() ||
                     (err_code(failed) == ERR_OVERLOAD && begun >= memory_deadline)) {
                         struct err *e = failed;
                         failed = NULL;

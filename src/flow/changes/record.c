@@ -22,6 +22,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/fault.h"
+#include "os/stop.h"
 
 #define LOG_COPIES 3u
 #define NAME_TRIES 64u /* times the number of names among which one is this target's */
@@ -98,6 +99,7 @@ static struct err *put_bytes(struct node *n, const struct bucket *log, struct st
 {
         char cksum[CKSUM_HEX_MAX];
         CAUSE_SCOPE((struct change_cause){ .fence = 0 });
+        STOP_SHIELD();
         cksum_of(CKSUM_XXHASH2, bytes.p, bytes.n, cksum);
         struct flow_write w = { .data = flow__memory_source(bytes), .attrs = { .cksum_type = CKSUM_XXHASH2, .cksum = str_of(cksum) } };
         TRY(flow__source_to_put(n, &(struct obj_key){ log->bid, key }, &w.data, SPACE_FOR_CLIENT, &w.put));
@@ -132,6 +134,7 @@ static void withdraw(struct node *n, struct str key)
         if (log == NULL)
                 return;
         CAUSE_SCOPE((struct change_cause){ .fence = 0 });
+        STOP_SHIELD();
         struct err *e = flow__txn_begin(n, log, key, FLOW_DELETES, NULL, &txn);
         if (e == NULL)
                 e = flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ log->bid, key }, NULL, true));

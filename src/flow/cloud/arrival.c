@@ -14,7 +14,6 @@
 
 #include <fcntl.h>
 
-#include "backend/archived.h"
 #include "backend/hub.h"
 #include "base/err_wait.h"
 #include "flow/cloud/blob.h"
@@ -26,7 +25,6 @@
 #include "flow/cloud/pieces.h"
 #include "flow/cloud/fill.h"
 #include "flow/own/begin.h"
-#include "flow/own/cause.h"
 #include "flow/own/claim.h"
 #include "flow/own/pins.h"
 #include "flow/work.h"
@@ -35,11 +33,12 @@
 #include "os/file.h"
 #include "os/memory_shares.h"
 #include "os/pool.h"
+#include "os/stop.h"
 #include "os/trace.h"
 #include "store/faults.h"
 
 #define CLAIM_WAIT_NS (300 * NS_PER_SEC) /* others may be moving a large content */
-#define LOOK_NS (200 * NS_PER_MS)        /* how often who waits is asked whether he still does */
+#define LOOK_NS (200 * NS_PER_MS)        /* how often a blob download reports its progress */
 #define FOLLOWED ((uint64_t)256 * 1024)  /* objects from this size on */
 #define READER_WAIT_NS                                                                             \
         (500 * NS_PER_MS) /* for the claim; after a short write, the object is cached */
@@ -63,10 +62,10 @@ struct flow_arrival {
         const struct bucket *bucket; /* of snap */
         struct flow_claim claim;
         struct flow_fetch_options how;
-        bool optional;       /* a full cache may refuse the copy */
-        bool by_reader;      /* the leader can read from the cloud instead */
-        atomic_bool blocked; /* the wait for the claim is longer than readers accept */
-        uint64_t reserved;   /* in the cache */
+        const struct stop *leader; /* the token of the caller of lead() */
+        bool optional;             /* a full cache may refuse the copy */
+        bool by_reader;            /* the leader can read from the cloud instead */
+        uint64_t reserved;         /* in the cache */
         struct cloud_read *in;
         int64_t begun_ns;
         struct pool_task task;
@@ -76,6 +75,7 @@ struct flow_arrival {
         struct cond moved;
         enum state state;
         bool shown;              /* somebody has been told what it is */
+        bool blocked;            /* the wait for the claim is longer than readers accept */
         bool watched, cancelled; /* see blob.h */
         struct arena arena;
         struct obj_meta meta;
@@ -89,7 +89,6 @@ struct flow_arrival {
         struct flow_object pinned; /* keeps the slices of `content` */
         bool uncached;             /* all data has arrived intact, but the copy was not stored */
         enum err_code code;
-        bool archived; /* that is the cause of the failure */
         unsigned wait_s;
         char text[256];
 
@@ -212,37 +211,12 @@ static bool is_alone(struct flow_arrival *v)
         return v->refs == 1;
 }
 
-/* The thread that does a fetch for others too. */
-struct leader {
-        struct flow_arrival *arrival;
-        struct change_cause cause;
-};
-
-static bool is_unwanted(void *leader)
+/* The fetch outlives a client, which may come back for the object. It ends with a job unless others wait for it. */
+static bool is_unwanted(void *arrival)
 {
-        const struct leader *l = leader;
-        return l->cause.stopped != NULL && l->cause.stopped(l->cause.stopped_arg) &&
-               is_alone(l->arrival);
-}
-
-/* The end of the leader's job must not fail other readers. */
-static struct change_cause shared_cause(struct leader *l)
-{
-        struct change_cause cause = l->cause;
-        cause.stopped = is_unwanted;
-        cause.stopped_arg = l;
-        return cause;
-}
-
-/* Waits for news of the fetch, with its lock held. False: this thread's job was stopped. */
-static bool await_news_locked(struct flow_arrival *v)
-{
-        if (cond_wait_until(&v->moved, &v->lock, clock_mono_ns() + LOOK_NS))
-                return true;
-        mutex_unlock(&v->lock); /* the check can take other locks */
-        bool stopped = flow_cause_is_stopped();
-        mutex_lock(&v->lock);
-        return !stopped;
+        struct flow_arrival *v = arrival;
+        enum stop_reason why = stop_reason_of(v->leader);
+        return why != STOP_NONE && why != STOP_CLIENT && is_alone(v);
 }
 
 /* ---- the work ---- */
@@ -441,7 +415,7 @@ static struct err *bring(struct flow_arrival *v)
                 if (e == NULL)
                         e = finish(v);
                 bool passes = err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_PRECONDITION;
-                if (!undo(v) || !passes || v->uncached || i == TRIES || flow_cause_is_stopped())
+                if (!undo(v) || !passes || v->uncached || i == TRIES || stop_requested())
                         return err_code(e) == ERR_PRECONDITION
                                        ? err_recode(e, ERR_UNAVAILABLE,
                                                     "the object changed in the cloud while it was "
@@ -452,20 +426,26 @@ static struct err *bring(struct flow_arrival *v)
         }
 }
 
+static void set_blocked(struct flow_arrival *v, bool blocked)
+{
+        LOCK_SCOPE(&v->lock);
+        v->blocked = blocked;
+        cond_broadcast(&v->moved);
+}
+
 static struct err *claim(struct flow_arrival *v)
 {
-        for (int64_t deadline = clock_mono_ns() + CLAIM_WAIT_NS;;) {
-                struct err *e = flow__claim(v->node, v->bucket->bid | BID_CLOUD, v->name,
-                                            clock_mono_ns() + READER_WAIT_NS, &v->claim);
-                v->blocked = e != NULL;
-                if (e == NULL || clock_mono_ns() >= deadline)
-                        return e;
-                err_free(e);
-                if (v->by_reader)
-                        return err_static(ERR_BUSY);
-                if (flow_cause_is_stopped() || backends_are_ending(v->node->backends))
-                        return err_static(ERR_CANCELLED);
-        }
+        uint64_t bid = v->bucket->bid | BID_CLOUD;
+        AUTO_ERR struct err *slow =
+                flow__claim(v->node, bid, v->name, clock_mono_ns() + READER_WAIT_NS, &v->claim);
+        if (slow == NULL)
+                return NULL;
+        set_blocked(v, true);
+        if (v->by_reader)
+                return err_static(ERR_BUSY);
+        TRY(flow__claim(v->node, bid, v->name, clock_mono_ns() + CLAIM_WAIT_NS, &v->claim));
+        set_blocked(v, false);
+        return NULL;
 }
 
 /* Who had the claim before may have brought it. */
@@ -493,7 +473,6 @@ static void land(struct flow_arrival *v, const struct err *e)
         v->state = ENDED;
         v->code = err_code(e);
         v->wait_s = err_wait_s(e);
-        v->archived = backend_is_archived(e);
         if (e != NULL)
                 err_text(e, v->text, sizeof(v->text));
         cond_broadcast(&v->moved);
@@ -503,52 +482,85 @@ static void land(struct flow_arrival *v, const struct err *e)
 
 static struct err *outcome(const struct flow_arrival *v)
 {
-        if (v->archived)
-                return backend_archived_error(v->text);
         return v->code != ERR_NONE ? err_with_wait(err_new(v->code, "%s", v->text), v->wait_s)
                                    : NULL;
 }
 
-/* Takes e, the result of a reader's wait. Other nodes know NO_SPACE as the request to read from the cloud. */
+/* Takes e, the result of a reader's wait. */
 static struct err *for_reader(struct err *e)
 {
         return err_code(e) == ERR_BUSY
-                       ? err_recode(e, ERR_NO_SPACE,
+                       ? err_recode(e, ERR_BEING_WRITTEN,
                                     "the object is not cached while it is being changed")
                        : e;
 }
 
-bool flow__arrival_is_blocked(const struct err *e)
+static bool caller_gives_up(void *options)
 {
-        while (err_code(e) == ERR_NO_SPACE)
-                e = e->cause;
-        return err_code(e) == ERR_BUSY;
+        const struct flow_fetch_options *o = options;
+        return o != NULL && o->go_on != NULL && !o->go_on(o->arg, 0);
 }
 
 static struct err *wait_end(struct flow_arrival *v, const struct flow_fetch_options *o,
                             bool is_reader)
 {
-        mutex_lock(&v->lock);
+        STOP_CHILD(stop_current(), STOP_UNNEEDED, caller_gives_up, (void *)(uintptr_t)o);
+        LOCK_SCOPE(&v->lock);
         while (v->state != ENDED) {
-                (void)cond_wait_until(&v->moved, &v->lock, clock_mono_ns() + LOOK_NS);
-                mutex_unlock(&v->lock);
-                if ((o != NULL && o->go_on != NULL && !o->go_on(o->arg, 0)) ||
-                    flow_cause_is_stopped())
-                        return err_static(ERR_CANCELLED);
                 if (is_reader && v->blocked)
                         return err_static(ERR_BUSY);
-                mutex_lock(&v->lock);
+                if (!stop_cond_wait_until(&v->moved, &v->lock, INT64_MAX))
+                        return err_static(ERR_CANCELLED);
         }
-        mutex_unlock(&v->lock);
         return outcome(v);
 }
 
-static struct err *do_all(struct flow_arrival *v)
+static void work(struct pool_task *t)
 {
-        struct leader leader = { v, flow_cause() };
-        CAUSE_SCOPE(shared_cause(&leader));
+        struct flow_arrival *v = CONTAINER_OF(t, struct flow_arrival, task);
+        TRACE_SCOPE(v->trace);
+        struct err *e = bring(v);
+        land(v, e);
+        err_free(e); /* those who follow are told */
+        close_arrival(v);
+}
+
+static bool is_blob(const struct flow_arrival *v)
+{
+        return v->how.above > 0 && v->meta.size >= v->how.above;
+}
+
+/* Has a worker do the rest. */
+static bool hand_over(struct flow_arrival *v)
+{
+        struct flow_work *w = v->node->work;
+        if (v->node->pool == NULL || (v->meta.size < FOLLOWED && !is_blob(v)))
+                return false;
+        mutex_lock(&w->lock);
+        v->refs++;
+        mutex_unlock(&w->lock);
+        mutex_lock(&v->lock);
+        v->shown = true;
+        mutex_unlock(&v->lock);
+        v->trace = trace_current();
+        v->task.run = work;
+        if (pool_submit(v->node->pool, POOL_CLOUD, &v->task))
+                return true;
+        close_arrival(v);
+        return false;
+}
+
+/* Does the fetch. With ret_coming, a worker may take over once the data is coming. */
+static struct err *lead(struct flow_arrival *v, bool *ret_coming)
+{
+        v->leader = stop_current();
+        STOP_CHILD(&stop_node, STOP_UNNEEDED, is_unwanted, v);
         bool here = false;
         struct err *e = claim_and_begin(v, &here);
+        if (e == NULL && !here && ret_coming != NULL && hand_over(v)) {
+                *ret_coming = true;
+                return NULL;
+        }
         if (e == NULL && !here)
                 e = bring(v);
         land(v, e);
@@ -567,7 +579,7 @@ static struct err *await(struct node *n, const struct bucket *b, struct str name
                         v->optional = true;
                         v->by_reader = is_reader;
                 }
-                struct err *e = mine ? do_all(v) : wait_end(v, o, is_reader);
+                struct err *e = mine ? lead(v, NULL) : wait_end(v, o, is_reader);
                 bool reader_gave_up = err_code(e) == ERR_BUSY && !is_reader && v->by_reader;
                 close_arrival(v);
                 if (!reader_gave_up)
@@ -588,11 +600,6 @@ struct err *flow__arrival_wait_for_read(struct node *n, const struct bucket *b, 
 }
 
 /* ---- blob downloads as jobs ---- */
-
-static bool is_blob(const struct flow_arrival *v)
-{
-        return v->how.above > 0 && v->meta.size >= v->how.above;
-}
 
 struct flow_arrival *flow_blob_take(const struct flow_object *o)
 {
@@ -643,60 +650,14 @@ void flow_blob_release(struct flow_arrival *v)
 
 /* ---- who reads it ---- */
 
-static void work(struct pool_task *t)
-{
-        struct flow_arrival *v = CONTAINER_OF(t, struct flow_arrival, task);
-        TRACE_SCOPE(v->trace);
-        struct err *e = bring(v);
-        land(v, e);
-        err_free(e); /* those who follow are told */
-        close_arrival(v);
-}
-
-/* Has a worker do the rest. */
-static bool hand_over(struct flow_arrival *v)
-{
-        struct flow_work *w = v->node->work;
-        if (v->node->pool == NULL || (v->meta.size < FOLLOWED && !is_blob(v)))
-                return false;
-        mutex_lock(&w->lock);
-        v->refs++;
-        mutex_unlock(&w->lock);
-        mutex_lock(&v->lock);
-        v->shown = true;
-        mutex_unlock(&v->lock);
-        v->trace = trace_current();
-        if (pool_submit(v->node->pool, POOL_CLOUD, &v->task))
-                return true;
-        close_arrival(v);
-        return false;
-}
-
-static struct err *start(struct flow_arrival *v, bool *ret_coming)
-{
-        struct leader leader = { v, flow_cause() };
-        CAUSE_SCOPE(shared_cause(&leader));
-        bool here = false;
-        struct err *e = claim_and_begin(v, &here);
-        v->task.run = work;
-        *ret_coming = e == NULL && !here && hand_over(v);
-        if (*ret_coming)
-                return NULL;
-        if (e == NULL && !here)
-                e = bring(v);
-        land(v, e);
-        return e;
-}
-
 /* Waits until there is something to follow, or the end. */
 static struct err *catch_up(struct flow_arrival *v, bool can_bypass, bool *ret_coming)
 {
         LOCK_SCOPE(&v->lock);
-        *ret_coming = false;
         while (v->state != COMING && v->state != ENDED) {
                 if (can_bypass && v->blocked)
                         return err_static(ERR_BUSY);
-                if (!await_news_locked(v))
+                if (!stop_cond_wait_until(&v->moved, &v->lock, INT64_MAX))
                         return err_static(ERR_CANCELLED);
         }
         *ret_coming = v->state == COMING;
@@ -708,7 +669,7 @@ static struct err *follow(struct node *n, const struct bucket *b, struct str nam
                           const struct flow_fetch_options *o, struct flow_arrival **ret)
 {
         struct flow_arrival *v;
-        bool mine, coming;
+        bool mine, coming = false;
         /* A range from the cloud cannot be validated. */
         bool can_bypass = flow_is_cache(b) && o != NULL &&
                           !(o->partial && b->props.checksum.validate_cold_get);
@@ -718,7 +679,7 @@ static struct err *follow(struct node *n, const struct bucket *b, struct str nam
                 v->optional = true;
                 v->by_reader = can_bypass;
         }
-        struct err *e = mine ? start(v, &coming) : catch_up(v, can_bypass, &coming);
+        struct err *e = mine ? lead(v, &coming) : catch_up(v, can_bypass, &coming);
         if (err_code(e) == ERR_BUSY && !can_bypass) { /* another reader went to the cloud */
                 err_free(e);
                 e = flow__arrival_wait(n, b, name, o);
@@ -760,11 +721,11 @@ static uint64_t readable(const struct flow_arrival *v)
         return v->state == COMING ? MIN(v->arrived, v->meta.size - 1) : 0;
 }
 
-/* False: this thread's job was stopped. */
+/* False: this thread's token is stopped. */
 static bool wait_for(struct flow_arrival *v, uint64_t offset)
 {
         while (v->state != ENDED && readable(v) <= offset)
-                if (!await_news_locked(v))
+                if (!stop_cond_wait_until(&v->moved, &v->lock, INT64_MAX))
                         return false;
         return true;
 }

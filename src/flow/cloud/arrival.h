@@ -11,11 +11,9 @@
 MUST_CHECK struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct str name,
                                           const struct flow_fetch_options *o);
 /* The same for a reader. This function and flow__arrival_open() do not wait for a slow change of the object. They
- * return NO_SPACE instead, so that the caller reads from the cloud. */
+ * return BEING_WRITTEN instead, so that the caller reads from the cloud. */
 MUST_CHECK struct err *flow__arrival_wait_for_read(struct node *n, const struct bucket *b,
                                                    struct str name);
-/* Whether a reader's error says that the object is being changed. */
-bool flow__arrival_is_blocked(const struct err *e);
 /* Opens it while it arrives. If it is cached by then, *ret is left as it is. Closing the reader does not stop the fetch.
  * Reads fail with the error of the fetch, or with CONFLICT if the copy has been dropped again. */
 MUST_CHECK struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct str name,

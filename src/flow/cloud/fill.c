@@ -6,6 +6,7 @@
 #include "meta/hub.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/stop.h"
 #include "s3/when.h"
 #include "store/faults.h"
 
@@ -46,7 +47,7 @@ struct err *flow__fill_begin(struct cache_fill *f)
 struct err *flow__fill_write(void *fill, const void *p, size_t n)
 {
         struct cache_fill *f = fill;
-        if (backends_are_ending(f->node->backends))
+        if (stop_node_is_due())
                 return err_new(ERR_UNAVAILABLE, "this node is stopping");
         cksum_update(f->stored, p, n);
         cksum_update(f->verified, p, n);

@@ -25,20 +25,20 @@
 #include "flow/own/claim.h"
 #include "flow/own/damage.h"
 #include "flow/own/kept_index.h"
-#include "flow/own/unwanted.h"
 #include "flow/protocol/table.h"
 #include "flow/txn/txn.h"
 #include "meta/features.h"
 #include "meta/validation.h"
+#include "net/processing.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/stop.h"
 #include "s3/read.h"
 #include "store/faults.h"
 #include "store/slices.h"
 #include "store/unstored.h"
 
 #define CLAIM_WAIT_NS (300 * NS_PER_SEC) /* others may be moving a large content */
-#define LOOK_NS (200 * NS_PER_MS) /* how often a waiting change checks that it is still wanted */
 #define TRIES 3
 #define WRITTEN_AGAIN_MAX ((uint64_t)64 << 20)
 
@@ -182,16 +182,8 @@ static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
 static struct err *claim_for_change(struct node *n, const struct bucket *b, struct str name,
                                     struct flow_claim *ret)
 {
-        struct change_cause cause = flow_cause();
         http_note_processing();
-        for (int64_t deadline = clock_mono_ns() + CLAIM_WAIT_NS;;) {
-                struct err *e =
-                        flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + LOOK_NS, ret);
-                if (e == NULL || clock_mono_ns() >= deadline || backends_are_ending(n->backends) ||
-                    flow__is_unwanted(&cause))
-                        return e;
-                err_free(e);
-        }
+        return flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, ret);
 }
 
 /* A change that is bound to fail must not cost a copy that is meant to outlast the cloud. */
@@ -215,24 +207,33 @@ static struct err *check_lease(void *node, bool may_wait)
                                         "change may or may not have taken effect");
 }
 
-/* Enters the gate of this snapshot's epoch for a request to the cloud. Ends with leave_gate(). */
-static struct err *enter_gate(struct node *n, const struct snapshot *s, struct gate_pass *ret)
+struct cloud_pass {
+        struct gate_pass gate;
+        const struct stop *unshielded;
+};
+
+/* Enters the gate of this snapshot's epoch for a request to the cloud. Until leave_gate(), the thread is shielded:
+ * if a change that has been sent were not awaited, a reader could cache the old object before it takes effect. */
+static struct err *enter_gate(struct node *n, const struct snapshot *s, struct cloud_pass *ret)
 {
         TRY(flow__check_fence(n, s));
-        TRY(flow__enter_epoch(n, s->placement.epoch, ret));
+        TRY(flow__enter_epoch(n, s->placement.epoch, &ret->gate));
         backend_set_fence(check_lease, n);
+        ret->unshielded = stop_swap(&stop_shield);
         return NULL;
 }
 
-static struct err *leave_gate(struct node *n, struct gate_pass pass, struct err *e)
+static struct err *leave_gate(struct node *n, struct cloud_pass pass, struct err *e)
 {
+        ASSERT(stop_current() == &stop_shield);
+        (void)stop_swap(pass.unshielded);
         backend_set_fence(NULL, NULL);
-        return flow__end(n, pass, e);
+        return flow__end(n, pass.gate, e);
 }
 
 /* Invalidates the copy and enters the gate under one epoch, so that no other owner can cache the object in between. */
 static struct err *enter_uncached(struct node *n, const struct bucket *b, struct str name,
-                                  struct gate_pass *ret, uint64_t *ret_owners_epoch)
+                                  struct cloud_pass *ret, uint64_t *ret_owners_epoch)
 {
         TRY(check_cloud_if_cached(n, b, name));
         for (int64_t deadline = clock_mono_ns() + 2 * FLOW_WAIT_NS;;) {
@@ -333,15 +334,11 @@ static struct err *check_write(struct node *n, struct backend_change *c,
         return e;
 }
 
-/* A commit that has been sent is awaited even if its client leaves, because a reader could otherwise cache the old
- * object before it takes effect. So it runs with `caller`, the cause without that condition. */
 static struct err *commit_to_cloud(struct node *n, const struct backend_change *c,
-                                   struct backend_put *there, const struct change_cause *caller,
-                                   bool *ret_sent, struct backend_object *ret,
-                                   uint64_t *ret_seen_in)
+                                   struct backend_put *there, bool *ret_sent,
+                                   struct backend_object *ret, uint64_t *ret_seen_in)
 {
-        CAUSE_SCOPE(*caller);
-        struct gate_pass pass;
+        struct cloud_pass pass;
         TRY(enter_uncached(n, c->bucket, c->name, &pass, ret_seen_in));
         *ret_sent = true;
         return leave_gate(n, pass, backend_put_commit(there, c->arena, ret));
@@ -349,8 +346,7 @@ static struct err *commit_to_cloud(struct node *n, const struct backend_change *
 
 /* One attempt of a write. *ret_seen_in is the owners' epoch of its commit. */
 static struct err *write_to_cloud(struct node *n, const struct backend_change *c, struct put *put,
-                                  const struct backend_about *about,
-                                  const struct change_cause *caller, struct backend_object *ret,
+                                  const struct backend_about *about, struct backend_object *ret,
                                   uint64_t *ret_seen_in)
 {
         struct backend_source source = { c->size, read_put, put };
@@ -360,9 +356,9 @@ static struct err *write_to_cloud(struct node *n, const struct backend_change *c
         bool sent =
                 c->size >
                 BACKEND_SMALL_WRITE; /* the write fails quickly unless some data has been sent */
-        struct err *e = commit_to_cloud(n, c, there, caller, &sent, ret, ret_seen_in);
+        struct err *e = commit_to_cloud(n, c, there, &sent, ret, ret_seen_in);
         while (sent && backend_retry(&patience, &e)) {
-                e = commit_to_cloud(n, c, there, caller, &sent, ret, ret_seen_in);
+                e = commit_to_cloud(n, c, there, &sent, ret, ret_seen_in);
                 if (err_code(e) ==
                     ERR_NOT_OWNER) /* that code would promise that the cloud is unchanged */
                         e = err_recode(e, ERR_UNAVAILABLE,
@@ -374,8 +370,7 @@ static struct err *write_to_cloud(struct node *n, const struct backend_change *c
 
 /* Ends w->put. Once the cloud has the object, the write has succeeded even if it cannot be cached. */
 static struct err *commit_both(struct node *n, struct backend_change *c,
-                               const struct backend_about *about, const struct change_cause *caller,
-                               struct flow_write *w)
+                               const struct backend_about *about, struct flow_write *w)
 {
         const struct bucket *b = c->bucket;
         struct str name = c->name;
@@ -383,13 +378,13 @@ static struct err *commit_both(struct node *n, struct backend_change *c,
         uint64_t seen_in = 0;
         struct err *e;
         do
-                e = write_to_cloud(n, c, w->put, about, caller, &o, &seen_in);
+                e = write_to_cloud(n, c, w->put, about, &o, &seen_in);
         while (backend_guard_again(c, &e));
         if (e != NULL) {
                 store_put_abort(w->put);
                 return e;
         }
-        CAUSE_SCOPE(*caller);
+        STOP_SHIELD();
         w->attrs.custom = o.custom;
         w->attrs.mtime_ns = o.mtime_ns;
         w->attrs.custom_mode = CUSTOM_REPLACE;
@@ -421,8 +416,6 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         struct backend_change c = { n->backends, b, name, .size = store_put_size(put), .arena = a };
         int64_t begun = clock_mono_ns();
         struct flow_claim claim;
-        struct change_cause caller = flow_cause();
-        CAUSE_SCOPE(flow__while_wanted(&caller));
         struct err *e = claim_for_change(n, b, name, &claim);
         if (e != NULL) {
                 store_put_abort(put);
@@ -442,7 +435,7 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         if (e == NULL)
                 e = guard(n, &c);
         if (e == NULL)
-                e = commit_both(n, &c, &about, &caller, w);
+                e = commit_both(n, &c, &about, w);
         else
                 store_put_abort(put);
         flow__unclaim(n, &claim);
@@ -456,7 +449,7 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
 struct flow_cloud_change {
         struct node *node;
         struct flow_claim claim;
-        struct gate_pass pass;
+        struct cloud_pass pass;
         struct arena arena;
         struct backend_change delete;
 };
@@ -574,7 +567,7 @@ static struct err *set_both(struct node *n, const struct bucket *b, struct str n
 {
         struct flow_object copy = { .content = NULL };
         struct backend_object now;
-        struct gate_pass pass;
+        struct cloud_pass pass;
         TRY(backend_head(n->backends, b, name, a, &now));
         bool cached = open_copy(n, b, name, &now, a, &copy);
         struct err *e = enter_uncached(n, b, name, &pass, NULL);
@@ -624,7 +617,7 @@ static struct err *set_cloud_tags(struct node *n, const struct bucket *b, struct
 {
         for (int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;;) {
                 AUTO_OWN struct flow_ownership own = { NULL, 0, false };
-                struct gate_pass pass;
+                struct cloud_pass pass;
                 TRY(flow_own(n, b, name, false, deadline, &own, NULL));
                 struct err *e = enter_gate(n, own.snap, &pass);
                 if (e == NULL)
@@ -641,6 +634,7 @@ static struct err *set_tags(struct node *n, const struct bucket *b, struct str n
         AUTO_BUF struct buf pair = BUF_INIT;
         char count[BACKEND_TAG_COUNT_MAX];
         struct err *e = set_cloud_tags(n, b, name, tags);
+        STOP_SHIELD();
         if (err_code(e) == ERR_NOT_FOUND)
                 return err_first(e, flow_drop_copy(n, b, name));
         TRY(e);

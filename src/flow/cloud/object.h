@@ -16,8 +16,8 @@ MUST_CHECK struct err *flow__cloud_set_custom(struct node *n, const struct bucke
                                               struct str custom, bool replace);
 /* For store_set_mend(): what proves bad here is made anew, from other targets if the bucket has redundancy, else from the cloud. */
 MUST_CHECK struct err *flow__mend(void *node, const struct obj_key *key);
-/* As flow_fetch(), for a reader that can read from the cloud instead. NO_SPACE: it must do that, because the cache is
- * full or the object is being written. */
+/* As flow_fetch(), for a reader that can read from the cloud instead. It must do that after NO_SPACE and
+ * BEING_WRITTEN. */
 MUST_CHECK struct err *flow__fetch_for_read(struct node *n, const struct bucket *b,
                                             struct str name);
 /* As flow_cloud_head(), with the pairs of backend/archived.h. The result must not be stored. */

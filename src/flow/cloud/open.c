@@ -33,7 +33,8 @@ struct err *flow__open_uncached(struct node *n, const struct bucket *b, struct s
 struct err *flow__bypass_full_cache(struct node *n, const struct bucket *b, struct str name,
                                     struct err *e, struct arena *a, struct flow_object *ret)
 {
-        if (!flow__cache_is_bypassed(b, e) && !(bck_is_hub(&b->bck) && err_code(e) == ERR_NO_SPACE))
+        if (err_code(e) != ERR_BEING_WRITTEN && !flow__cache_is_bypassed(b, e) &&
+            !(bck_is_hub(&b->bck) && err_code(e) == ERR_NO_SPACE))
                 return e;
         err_free(e);
         return flow__open_uncached(n, b, name, a, ret);
@@ -59,7 +60,7 @@ static struct err *open_cold(struct node *n, const struct bucket *b, struct str 
         struct err *e =
                 how != NULL ? flow__object_err(flow__arrival_open(n, b, name, how, ret), b, name)
                             : flow__fetch_for_read(n, b, name);
-        if (flow__arrival_is_blocked(e) && how != NULL && !how->partial) {
+        if (err_code(e) == ERR_BEING_WRITTEN && how != NULL && !how->partial) {
                 err_free(
                         e); /* without a HEAD request, the change cannot come between that and the GET */
                 return flow__object_err(flow__cold_input_open(n, b, name, true, ret), b, name);

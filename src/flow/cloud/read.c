@@ -4,18 +4,17 @@
  * that. So memory is bounded by n ranges, and a range is handed out while it still comes. */
 #include "flow/cloud/read.h"
 
-#include "flow/own/cause.h"
 #include "flow/work.h"
 #include "net/http_client.h"
 #include "os/clock.h"
 #include "os/memory_shares.h"
 #include "os/pool.h"
+#include "os/stop.h"
 #include "os/thread.h"
 #include "os/trace.h"
 
 #define PIECE ((size_t)256 * 1024)
 #define SOON_NS (10 * NS_PER_MS)        /* a piece that is not full by then goes as it is */
-#define LOOK_NS (200 * NS_PER_MS)       /* how often a waiting reader checks whether its job was stopped */
 #define BREAKS_MAX 4u                   /* in succession, */
 #define BREAK_STEP ((uint64_t)1 << 20)  /* with less than this in between */
 #define ABOVE ((uint64_t)32 << 20)
@@ -86,7 +85,7 @@ static struct err *read_some(const struct cloud_read *r, struct stretch *s, char
                 arena_init(&a, 2048, 0);
                 if (s->reply == NULL)
                         TRY(backend_get_range(r->node->backends, r->bucket, r->name, &r->object, s->at, s->end - s->at, &a, &s->reply));
-                struct err *e = backends_are_ending(r->node->backends) ? err_static(ERR_CANCELLED) : http_reply_read(s->reply, p, n, ret_n);
+                struct err *e = stop_node_is_due() ? err_static(ERR_CANCELLED) : http_reply_read(s->reply, p, n, ret_n);
                 if (e == NULL && *ret_n > 0) {
                         s->at += *ret_n;
                         return NULL;
@@ -97,7 +96,7 @@ static struct err *read_some(const struct cloud_read *r, struct stretch *s, char
                         e = err_new(ERR_CLOSED, "the data is cut off");
                 if (err_code(e) == ERR_CANCELLED)
                         return e;
-                if (!may_go_on(s) || flow_cause_is_stopped())
+                if (!may_go_on(s) || stop_requested())
                         return err_recode(e, ERR_UNAVAILABLE, "the cloud's response was cut off");
                 err_free(e);
         }
@@ -165,7 +164,7 @@ static void work(struct pool_task *t)
         struct worker *w = CONTAINER_OF(t, struct worker, task);
         struct cloud_read *r = w->of;
         TRACE_SCOPE(w->trace);
-        CAUSE_SCOPE(((struct change_cause){ .stopped = is_closing, .stopped_arg = r }));
+        STOP_CHILD(&stop_node, STOP_UNNEEDED, is_closing, r);
         struct err *e = fetch_ranges(w);
         LOCK_SCOPE(&r->lock);
         w->err = e;
@@ -234,15 +233,9 @@ static struct err *next_of_ranges(struct cloud_read *r, struct str *ret)
         const struct worker *w = &r->workers[r->given / r->range % r->n];
         uint64_t from = r->given - r->given % r->range;
         size_t skip = (size_t)(r->given - from), whole = (size_t)MIN(r->range, r->object.size - from), wanted = MIN(skip + PIECE, whole);
-        while (w->err == NULL && (w->from != from || w->have < wanted)) {
-                if (cond_wait_until(&r->moved, &r->lock, clock_mono_ns() + LOOK_NS))
-                        continue;
-                mutex_unlock(&r->lock); /* the check can take other locks */
-                bool stopped = flow_cause_is_stopped();
-                mutex_lock(&r->lock);
-                if (stopped)
+        while (w->err == NULL && (w->from != from || w->have < wanted))
+                if (!stop_cond_wait_until(&r->moved, &r->lock, INT64_MAX))
                         return err_static(ERR_CANCELLED);
-        }
         if (w->from != from || w->have < wanted)
                 return err_new(w->err->code, "%s", w->err->msg);
         size_t n = w->have - skip;

@@ -17,7 +17,8 @@ static struct err *replace_count(struct node *n, const struct bucket *b, struct 
         AUTO_BUF struct buf without = BUF_INIT, with = BUF_INIT;
         struct str tags = STR_NONE;
         struct err *e = flow_tags_of(n, b, name, *custom, a, &tags);
-        *ret_withheld = err_code(e) == ERR_FORBIDDEN || err_code(e) == ERR_NOT_IMPLEMENTED;
+        *ret_withheld = err_code(e) == ERR_FORBIDDEN || err_code(e) == ERR_ARCHIVED ||
+                        err_code(e) == ERR_NOT_IMPLEMENTED;
         if (!*ret_withheld && err_code(e) != ERR_NOT_FOUND) /* a cached copy may outlive its object */
                 TRY(e);
         err_free(e);

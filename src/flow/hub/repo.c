@@ -2,10 +2,10 @@
 #include "flow/hub/priv.h"
 
 #include "base/err_wait.h"
-#include "flow/own/cause.h"
 #include "meta/validation.h"
 #include "os/backoff.h"
 #include "os/date.h"
+#include "os/stop.h"
 
 #define CLOCK_SKEW_NS (2 * NS_PER_SEC)
 #define PAGE_FILES 1000u /* the hub lists so many in one response */
@@ -294,11 +294,9 @@ struct err *flow_hub_publisher(struct node *n, const struct bucket *b, struct st
 
 bool flow_hub_job_waits(struct err **e)
 {
-        struct change_cause cause = flow_cause();
-        if (err_code(*e) != ERR_RATE_LIMIT || cause.stopped == NULL || cause.client != NULL)
+        if (err_code(*e) != ERR_RATE_LIMIT || !stop_is_possible(STOP_JOB))
                 return false;
-        struct backoff pause = { .first_ns = (int64_t)(err_wait_s(*e) > 0 ? err_wait_s(*e) + 1 : HUB_THROTTLED_S) * NS_PER_SEC,
-                                 .cancelled = cause.stopped, .arg = cause.stopped_arg };
+        struct backoff pause = { .first_ns = (int64_t)(err_wait_s(*e) > 0 ? err_wait_s(*e) + 1 : HUB_THROTTLED_S) * NS_PER_SEC };
         return backoff_retry(&pause, e);
 }
 

@@ -18,6 +18,7 @@
 #include "flow/write/commit.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "os/stop.h"
 
 #define RENAME_TRIES 4u
 #define RENAME_AGAIN_NS (50 * NS_PER_MS)
@@ -146,6 +147,7 @@ static struct err *rename_away(struct node *n, const struct bucket *b, struct fl
                 FLOW_WAIT_NS + (int64_t)(old.meta.size / SLOWEST_COPY_BYTES_PER_S) * NS_PER_SEC);
         if (e == NULL)
                 e = write_renamed(n, b, from, &old, to, to_is, &a, &written);
+        STOP_SHIELD(); /* the new name may exist from here on */
         if (!flow__claim_retain(claim) && e == NULL)
                 e = err_new(ERR_UNAVAILABLE, "another request took over the old name while it was "
                                              "copied, so both names may exist");

@@ -12,16 +12,16 @@
 #include "flow/replica/holders.h"
 #include "net/rpc.h"
 #include "meta/evictable.h"
+#include "net/processing.h"
 #include "os/backoff.h"
-#include "flow/own/unwanted.h"
 #include "os/clock.h"
+#include "os/stop.h"
 #include "store/read_ahead.h"
 #include "store/unstored.h"
 
 #define NEWS_WAIT_NS (5 * NS_PER_SEC)
 #define RECORD_WAIT_NS (5 * NS_PER_SEC)
 #define FETCH_WAIT_NS (600 * NS_PER_SEC) /* a large object out of a cloud */
-#define STOPPED_WAIT_NS (2 * NS_PER_SEC)
 #define ASK_AGAIN_NS (20 * NS_PER_MS)
 #define STAT_WAIT_NS (15 * NS_PER_SEC) /* the other may have to settle first */
 #define SLOWEST_BYTES_PER_S (UINT64_C(8) << 20)
@@ -40,6 +40,8 @@ struct err *flow__peer_err(struct err *e, const char *id)
         case ERR_PRECONDITION:
         case ERR_BAD_CHECKSUM:
         case ERR_NO_SPACE:
+        case ERR_BEING_WRITTEN:
+        case ERR_ARCHIVED:
         case ERR_QUOTA:
         case ERR_NO_MEMORY:
         case ERR_CORRUPT:
@@ -119,23 +121,9 @@ bool flow__ask_again(int64_t *deadline, struct err **e)
         return false;
 }
 
-static bool is_unwanted(void *unused, int64_t waited_ns)
-{
-        (void)unused;
-        struct change_cause cause = flow_cause();
-        return waited_ns >= STOPPED_WAIT_NS && flow__is_unwanted(&cause);
-}
-
 static bool owner_calls_cloud(const struct bucket *b)
 {
         return b != NULL && bck_is_remote(&b->bck);
-}
-
-/* A stopped job, or a request whose client has left, does not wait for an owner whose cloud is silent. */
-static void end_with_job(const struct bucket *b, struct rpc_request *rq)
-{
-        if (owner_calls_cloud(b) && (flow_cause().stopped != NULL || flow_cause().client != NULL))
-                rq->gives_up = is_unwanted;
 }
 
 /* One message about an object, and its answer as it is. */
@@ -145,9 +133,10 @@ static struct err *ask_about(struct node *n, const struct cluster_member *m, con
         const struct obj_key key = { b->bid, name };
         bool answered = false;
         struct rpc_request rq = { .deadline_ns = deadline, .max = max, .ret_answered = &answered };
-        end_with_job(b, &rq);
+        if (owner_calls_cloud(b))
+                rq.gives_up = stop_ends_silence;
         struct err *e = flow__peer_err(flow__call(n, m, RPC_ARGS(spec, &key), rq, answer), m->id);
-        return answered || flow_cause_is_stopped() ? e : expect_failover(n, b, e);
+        return answered || stop_requested() ? e : expect_failover(n, b, e);
 }
 
 static struct err *ask_meta(struct node *n, const struct cluster_member *m, const struct rpc_spec *spec, const struct bucket *b, struct str name,
@@ -311,9 +300,9 @@ static struct err *send_parcels(struct node *n, const struct cluster_member *m, 
                 rq.idle_timeout_ns += (int64_t)(list->parcel.meta.size / SLOWEST_BYTES_PER_S) * 8 * NS_PER_SEC;
         if (owner_calls_cloud(b)) {
                 rq.idle_timeout_ns = CLOUD_WRITE_NS;
+                rq.gives_up = stop_ends_silence;
                 http_note_processing();
         }
-        end_with_job(b, &rq);
         struct err *e = outgoing_rewind(&o);
         if (e == NULL)
                 e = flow__call(n, m, args, rq, answer);

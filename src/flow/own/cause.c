@@ -1,8 +1,6 @@
 /* flow/own/cause.c: see cause.h. */
 #include "flow/own/cause.h"
 
-#include "backend/backend.h"
-
 static _Thread_local struct change_cause current;
 
 struct change_cause flow_cause(void)
@@ -10,16 +8,10 @@ struct change_cause flow_cause(void)
         return current;
 }
 
-bool flow_cause_is_stopped(void)
-{
-        return current.stopped != NULL && current.stopped(current.stopped_arg);
-}
-
 struct change_cause flow_cause_swap(struct change_cause cause)
 {
         struct change_cause previous = current;
         current = cause;
-        backend_set_stopped(cause.stopped, cause.stopped_arg);
         return previous;
 }
 

@@ -29,13 +29,9 @@ struct change_cause {
         const struct http_req *client; /* null, or the request that waits for the change */
         uint64_t map;   /* with `client`: the version of the cluster map in which it was sent here */
         uint64_t since; /* obj_cond.since for the writes of a job that repeats its work */
-        bool (*stopped)(void *arg); /* null, or whether the work is no longer wanted; it then stops waiting for a silent cloud */
-        void *stopped_arg;
 };
 /* This thread's. */
 struct change_cause flow_cause(void);
-/* Whether this thread's work is no longer wanted. */
-bool flow_cause_is_stopped(void);
 /* Sets it, and returns the previous one. */
 struct change_cause flow_cause_swap(struct change_cause cause);
 /* This thread's, with another `via`. VIA_MAINTENANCE stays. */

@@ -4,6 +4,7 @@
 #include "flow/work.h"
 #include "net/rpc_bulk.h"
 #include "os/clock.h"
+#include "os/stop.h"
 
 static struct flow_stripe *stripe_of(struct node *n, uint64_t bid, struct str name)
 {
@@ -39,7 +40,7 @@ struct err *flow__claim(struct node *n, uint64_t bid, struct str name, int64_t d
         if (claimed)
                 return NULL;
         rpc_bulk_suspend(); /* the lock's holder may be waiting for this thread's call */
-        while (!claimed && cond_wait_until(&stripe->ended, &stripe->lock, deadline))
+        while (!claimed && stop_cond_wait_until(&stripe->ended, &stripe->lock, deadline))
                 claimed = claim_locked(stripe, bid, name, ret);
         rpc_bulk_resume();
         return claimed ? NULL : err_new(ERR_UNAVAILABLE, "other writes of the object take too long");

@@ -17,6 +17,7 @@
 #include "flow/replica/name_limit.h"
 #include "flow/replica/sync.h"
 #include "meta/evictable.h"
+#include "os/stop.h"
 #include "store/faults.h"
 #include "store/unstored.h"
 
@@ -240,8 +241,10 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
         }
         for (;;) {
                 struct err *e = try_begin(ret, b, key, use, data);
-                if (e == NULL)
+                if (e == NULL) {
+                        ret->unshielded = stop_swap(&stop_shield);
                         return NULL;
+                }
                 if (deadline == 0)
                         deadline = clock_mono_ns() + FLOW_WAIT_NS;
                 if (e->code != ERR_CONFLICT || clock_mono_ns() >= deadline) {
@@ -369,6 +372,7 @@ static bool leave(struct ending *x)
         struct flow_txn *t = x->txn;
         ASSERT(t->replicated != NULL || !t->change.revised);
         ASSERT(t->change.nreleased <= NAME_TOUCHED_MAX);
+        ASSERT(stop_current() == &stop_shield);
         struct err *e = flow__end_now(t->node, t->pass, x->commit->err);
         if (t->replicated != NULL) {
                 x->locked = true;
@@ -498,6 +502,7 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
                           .endings = &(struct ending){ .txn = t, .commit = &commit } };
         end_committed(&p, &ended, 1);
         end_page(&p);
+        (void)stop_swap(t->unshielded);
         return commit.err;
 }
 
@@ -619,6 +624,7 @@ static bool enter_in_page(struct flow_txn *t, const struct snapshot *s, const st
 void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b,
                     struct flow_page_change *const *list, unsigned count)
 {
+        STOP_SHIELD();
         ASSERT(count <= STORE_PAGE_MAX && snapshot_bucket_is_settled(s, b->bid));
         AUTO_FREE struct flow_txn *txns = calloc(count + 1, sizeof(*txns));
         AUTO_FREE struct ending *endings = calloc(count + 1, sizeof(*endings));

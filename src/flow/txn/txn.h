@@ -2,7 +2,8 @@
  * erasure-coded. Between begin and end the caller makes exactly one changing call of the store.
  *
  * The begin makes this node the key's owner and enters the gate. In a replicated bucket the end also
- * waits until all holders have the result. Threads: workers. */
+ * waits until all holders have the result. From the begin to the end, the thread is shielded (os/stop.h).
+ * Threads: workers. */
 #ifndef ORLOP_FLOW_TXN_TXN_H
 #define ORLOP_FLOW_TXN_TXN_H
 
@@ -17,6 +18,7 @@ struct flow_txn {
         struct node *node;
         struct flow_ownership own;
         struct gate_pass pass;
+        const struct stop *unshielded; /* the caller's token, which the end restores */
         /* Replicated buckets: */
         const struct bucket *replicated; /* in own.snap; null: the bucket is not */
         struct flow_claim claim;

@@ -10,6 +10,7 @@
 #include "jobs/core/running.h"
 #include "jobs/core/snap_json.h"
 #include "jobs/core/supervisor.h"
+#include "os/stop.h"
 
 #define MESSAGE_COST 2u /* the text, and the list that is made of it */
 #define MESSAGE_MAX ((size_t)1 << 20)
@@ -54,8 +55,7 @@ static struct err *stop(struct jobs *js, struct str message, struct buf *out)
 /* A part that fails because its node is stopping does not end the job (supervisor.c). */
 static void hide_interruption(struct jobs *js, struct job_snap *part)
 {
-        if (!part->aborted || !cluster_is_ending(js->node->cluster) ||
-            !jobs_is_running(js, part->id))
+        if (!part->aborted || !stop_node_is_due() || !jobs_is_running(js, part->id))
                 return;
         part->aborted = part->idle = false;
         part->end_ns = 0;

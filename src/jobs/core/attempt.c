@@ -30,17 +30,10 @@ bool job__is_outdated(struct job *j)
         return j->outdated;
 }
 
-static bool is_stopped(void *job)
-{
-        return job__aborted(job);
-}
-
 struct change_cause job__cause(struct job *j)
 {
         return (struct change_cause){ .fence = j->plan != NULL ? job__epoch(j) : 0,
-                                      .since = j->repeats ? j->since : 0,
-                                      .stopped = is_stopped,
-                                      .stopped_arg = j };
+                                      .since = j->repeats ? j->since : 0 };
 }
 
 void job__mark_repeated(const struct job *j)
@@ -232,6 +225,9 @@ struct err *job__run_attempts(struct job *j, void *plan)
                 struct err *e = job__run_with_disks(j, p);
                 if (e != NULL)
                         await_failover(j, e);
+                else if (
+                        stop_node_is_due()) /* the stop may have failed some objects, which are due again */
+                        return job__cancelled();
                 bool again = e != NULL ? job__is_outdated(j)
                                        : j->outdated || !job__same_targets(j, epoch);
                 if (j->abort || !again)

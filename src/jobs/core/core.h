@@ -8,6 +8,7 @@
 #include "jobs/core/exclusive.h"
 #include "jobs/core/job.h"
 #include "jobs/core/kind.h"
+#include "os/stop.h"
 #include "os/thread.h"
 
 #define JOBS_LINGER_NS (20 * NS_PER_SEC) /* wire: a demand kind stays for a while, idle, before it is seen to end */
@@ -43,6 +44,7 @@ struct job {
         int64_t patience_ns; /* clock_mono until which it waits for a target that failed during the job */
         atomic_bool outdated; /* the attempt is to end, and another follows */
         atomic_bool abort;
+        struct stop stop; /* for those two; immutable */
         job_fn *run; /* worker's from here on */
         void *arg;
         void (*free_arg)(void *arg);

@@ -180,12 +180,18 @@ static void job_end(struct job *j, struct err *e)
         err_free(e);
 }
 
+static bool is_stopped(void *job)
+{
+        return job__aborted(job);
+}
+
 static void run_task(struct pool_task *t)
 {
         struct job *j = CONTAINER_OF(t, struct job, task);
 
         j->step_ns = clock_mono_ns();
         CAUSE_SCOPE(job__cause(j));
+        STOP_SCOPE(&j->stop);
         job_end(j, j->run(j, j->arg));
 }
 
@@ -196,6 +202,7 @@ static struct err *make_job(struct jobs *js, const struct job_spec *spec, struct
         if (!j)
                 return err_static(ERR_NO_MEMORY);
         j->js = js;
+        j->stop = (struct stop){ &stop_node, STOP_JOB, is_stopped, j };
         j->snap.kind = jobs__kind(js, spec->kind);
         j->snap.bck = spec->bck;
         j->snap.src = spec->src;

@@ -6,7 +6,6 @@
 #define TRIES_MAX 40
 #define FIRST_PAUSE_NS (20 * NS_PER_MS)
 #define LONGEST_PAUSE_NS (500 * NS_PER_MS)
-#define NAP_NS (100 * NS_PER_MS)
 
 bool job__is_ours(const struct snapshot *s, const struct bucket *b, struct str name)
 {
@@ -22,9 +21,8 @@ bool job__same_targets(struct job *j, uint64_t epoch)
 
 bool job__sleep(struct job *j, int64_t ns)
 {
-        for (; ns > 0 && !job__aborted(j); ns -= NAP_NS)
-                clock_sleep_ns(MIN(ns, NAP_NS));
-        return !job__aborted(j);
+        STOP_CHILD(NULL, STOP_JOB, j->stop.check, j); /* a stopping node ends its jobs in a later stage */
+        return stop_sleep_ns(ns);
 }
 
 bool job__try_again(struct job *j, struct err **e, unsigned *tries)

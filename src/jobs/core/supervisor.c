@@ -52,7 +52,7 @@ static struct err *tell(struct look *l, const struct job_doc *d, const struct jo
 {
         struct job_part_end end = { .epoch = part->epoch, .failed = part->aborted, .counts = job__counts_of_snap(part) };
 
-        if (end.failed && cluster_is_ending(l->js->node->cluster))
+        if (end.failed && stop_node_is_due())
                 return NULL; /* it goes on when this node is back */
         str_copy(end.target, sizeof(end.target), str_of(l->snap->target->id));
         str_copy(end.err, sizeof(end.err), str_of(part->err[0] ? part->err : part->abort_err));

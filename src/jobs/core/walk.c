@@ -6,7 +6,6 @@
  *
  * While a target is down or a rebalance runs, this node may own names of which it has no record. A page then comes from
  * the cluster's listing of this node's names, which is complete or fails. */
-#include "backend/archived.h"
 #include "flow/list/scoped.h"
 #include "flow/object/condition.h"
 #include "flow/repair/count.h"
@@ -386,7 +385,7 @@ struct err *job__passed_by(struct job *j, const struct job_plan *p, struct err *
                 err_free(e); /* deleted a moment ago */
                 return NULL;
         }
-        if (err_code(e) != ERR_NOT_FOUND && !backend_is_archived(e) && !p->copy.limits.continue_on_error)
+        if (err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_ARCHIVED && !p->copy.limits.continue_on_error)
                 return e;
         job_note_error(j, e);
         return NULL;

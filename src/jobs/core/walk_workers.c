@@ -10,6 +10,7 @@
 
 #include "backend/backend.h"
 #include "jobs/core/attempt.h"
+#include "jobs/core/core.h"
 #include "os/thread.h"
 
 #define WORKERS_AUTO 8
@@ -62,6 +63,7 @@ static struct err *visit(struct crew *c, bool own, unsigned i)
         cause.listed = c->listed ? &c->listed[i] : NULL;
         cause.listed_bid = c->bucket->bid;
         CAUSE_SCOPE(cause);
+        STOP_SCOPE(&c->job->stop);
         struct str name = c->names[i];
         unsigned tries = 0;
 

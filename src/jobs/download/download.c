@@ -20,6 +20,7 @@
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "os/stop.h"
 
 #define THREADS_AUTO 4
 #define PIECE ((size_t)256 * 1024)
@@ -239,7 +240,7 @@ static bool has_stalled(struct arriving *a)
 static bool is_unwanted(void *arg)
 {
         struct arriving *a = arg;
-        return job__aborted(a->of->d->job) || is_late(a) || has_stalled(a);
+        return is_late(a) || has_stalled(a);
 }
 
 /* `bytes` is 0 while another request fetches the object. That request has its own limits. */
@@ -256,10 +257,7 @@ static bool go_on(void *arg, uint64_t bytes)
 static struct err *fetch_in_time(struct arriving *a, const struct bucket *b)
 {
         struct job *job = a->of->d->job;
-        struct change_cause cause = flow_cause();
-        cause.stopped = is_unwanted;
-        cause.stopped_arg = a;
-        CAUSE_SCOPE(cause);
+        STOP_CHILD(stop_current(), STOP_UNNEEDED, is_unwanted, a);
         a->begun_ns = clock_mono_ns();
         atomic_store(&a->progress_ns, a->begun_ns);
         struct err *e = flow_fetch(job_node(job), b, a->of->link->name, &(struct flow_fetch_options){ .go_on = go_on, .arg = a });

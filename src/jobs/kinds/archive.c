@@ -5,7 +5,6 @@
  * A listed object that does not exist ends the job unless the client asked to go on; then nothing is written.
  *
  * The next owner takes over if that target fails. An append records the job's ID in the shard, so that it is not made twice. */
-#include "backend/archived.h"
 #include "flow/object/input.h"
 #include "jobs/kinds/kinds.h"
 
@@ -120,7 +119,7 @@ static struct err *add_if_there(void *archiving, struct str name, struct job_ahe
                 err_free(e);
                 return NULL;
         }
-        if (backend_is_archived(e))
+        if (err_code(e) == ERR_ARCHIVED)
                 e = err_wrap(e, "\"" STR_FMT "\" was not packed", STR_ARG(name));
         else if (!a->plan->copy.limits.continue_on_error)
                 return e;

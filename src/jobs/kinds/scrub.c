@@ -8,6 +8,7 @@
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
+#include "os/stop.h"
 #include "store/upkeep.h"
 
 #define SCHEDULED "once a week" /* the job's message */
@@ -76,7 +77,7 @@ static struct err *scheduled_scrub(struct job *j)
         TRY(store_scrub_continue(job_node(j)->store, go_on, &s, &r));
         TRY(note_finding(j, findings(r), ERR_CORRUPT));
         struct err *e = note_finding(j, flow_replica_repair(job_node(j), 0, go_on_comparing, j), ERR_UNAVAILABLE);
-        if (err_code(e) == ERR_CANCELLED || cluster_is_ending(job_node(j)->cluster))
+        if (err_code(e) == ERR_CANCELLED || stop_requested())
                 return e;
         return err_first(e, store_scrub_complete(job_node(j)->store));
 }

@@ -2,7 +2,6 @@
  * them, and, without skip-verify, removes those whose archives are gone; summary-shard counts what there is.
  *
  * An archive that can not be read is noted, and the job goes on. The summary's numbers travel in the snapshot's message, target by target. */
-#include "backend/archived.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
 
@@ -44,7 +43,7 @@ static struct err *index_visit(struct job *j, const struct bucket *b, struct str
 {
         struct err *e = archive_format_of_name(name) == ARCHIVE_NONE ? NULL : index_one(j, b, name, arg);
 
-        if (backend_is_archived(e)) {
+        if (err_code(e) == ERR_ARCHIVED) {
                 job_note_error(j, err_wrap(e, "\"" STR_FMT "\" was not indexed", STR_ARG(name)));
                 return NULL;
         }

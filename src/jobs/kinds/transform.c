@@ -25,11 +25,6 @@ static bool is_about_samples(const struct job_copy_options *o)
         return o->transform.samples || o->transform.members.n > 0;
 }
 
-static bool is_cancelled(void *job)
-{
-        return job__aborted(job);
-}
-
 static void add_text(struct digest *d, struct str s)
 {
         if (s.n > 0)
@@ -101,9 +96,7 @@ struct err *transform_begin(struct transform *t, struct job *j, const struct job
         const struct job_copy_options *o = &p->copy;
         struct digest d;
         unsigned workers;
-        *t = (struct transform){ .job = j,
-                                 .plan = p,
-                                 .pace = { .cancelled = is_cancelled, .arg = j } };
+        *t = (struct transform){ .job = j, .plan = p };
         TRY(transform_report_begin(j, job__names_prefix(p->names), &t->report));
         digest_init(&d, DIGEST_SHA256);
         TRY(etl_describe(job_node(j)->etl, o->etl, o->transform.args, &t->pace, &d, &workers));

@@ -39,7 +39,12 @@ struct commit_row {
 static inline bool store__may_have_happened(const struct err *e)
 {
         enum err_code code = err_code(e);
-        return code == ERR_IO || code == ERR_NO_SPACE || (code == ERR_UNAVAILABLE && !store__is_uncommitted(e));
+        return code == ERR_IO || code == ERR_NO_SPACE || code == ERR_UNAVAILABLE;
+}
+/* Takes e. Once the data files of a change are settled, UNCOMMITTED is UNAVAILABLE to the store's callers. */
+static inline MUST_CHECK struct err *store__for_caller(struct err *e)
+{
+        return err_code(e) == ERR_UNCOMMITTED ? err_recode(e, ERR_UNAVAILABLE, "nothing was changed") : e;
 }
 /* Adds them to a batch. */
 void store__add_rows(struct records_batch *b, struct records *r, const struct commit_row *rows, unsigned n);

@@ -210,8 +210,8 @@ static struct err *check_room(const struct mp_set *set, const struct commit_op *
 {
         if (number.want <= set->n || removes(op))
                 return NULL;
-        return store__uncommitted(err_new(ERR_UNAVAILABLE, "the bucket requires %u copies on different mountpaths, of which %u are active",
-                                          number.want, set->n));
+        return err_new(ERR_UNCOMMITTED, "the bucket requires %u copies on different mountpaths, of which %u are active",
+                       number.want, set->n);
 }
 
 static struct err *commit_home(struct leader *l, struct commit_op *op)

@@ -298,7 +298,7 @@ static struct err *try_copy_as(struct mp_set *set, const struct obj_key *from, c
         if (!e && r.where == RECORD_CHUNKS)
                 store__refresh_description(target, to);
         *ret_again = op.result.noop;
-        return e;
+        return store__for_caller(e);
 }
 
 struct err *store__copy_as(struct mp_set *set, const struct obj_key *from, const struct obj_key *to, bool fast,
