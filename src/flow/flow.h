@@ -294,9 +294,6 @@ MUST_CHECK struct err *flow_cloud_head(struct node *n, const struct bucket *b, s
 MUST_CHECK struct err *flow_compare(struct node *n, const struct bucket *b, struct str name, enum flow_there *ret);
 /* Asks the cloud, if there is one, whether what lies here is still the object, and drops it if not. NOT_OWNER. */
 MUST_CHECK struct err *flow_refresh(struct node *n, const struct bucket *b, struct str name);
-/* The cloud's names: of o, prefix, start_after and page_size count. In the arena. */
-MUST_CHECK struct err *flow_cloud_names(struct node *n, const struct bucket *b, const struct flow_list_options *o, struct arena *a, struct str **ret, unsigned *ret_n,
-                                        bool *ret_more);
 
 struct flow_summary {
         uint64_t objects, bytes, min_size, max_size;
