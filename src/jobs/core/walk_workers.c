@@ -61,7 +61,7 @@ static struct err *visit(struct crew *c, bool own, unsigned i)
 {
         struct change_cause cause = job__cause(c->job);
         cause.listed = c->listed ? &c->listed[i] : NULL;
-        cause.listed_bid = c->bucket->bid;
+        cause.listed_bid = c->listed ? c->bucket->bid : 0;
         CAUSE_SCOPE(cause);
         STOP_SCOPE(&c->job->stop);
         struct str name = c->names[i];
