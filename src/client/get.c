@@ -88,10 +88,8 @@ static enum orlop_code get_send(struct get *g, struct http_reply **ret, struct o
                 range_header(&rq, g->o);
         }
         rq.no_wait = g->no_wait;
-        rq.bucket = g->b;
-        rq.object = g->object;
         rq.is_range = is_range(g->o);
-        return client__send(g->h, &rq, ret, ret_error);
+        return client__send_read(g->h, &rq, g->b, g->object, ret, ret_error);
 }
 
 /* Offset of "bytes 5-9/100". */

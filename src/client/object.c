@@ -88,10 +88,8 @@ enum orlop_code orlop_head_custom(struct orlop *h, const struct orlop_bucket *b,
         AUTO_REQUEST struct client_request rq;
         object_request(&rq, "HEAD", b, object);
         client__query_add(&rq, "props", "name,size,checksum,atime,version,custom,location,copies,last-modified,etag");
-        rq.bucket = b;
-        rq.object = object;
         struct http_reply *r;
-        enum orlop_code code = client__send(h, &rq, &r, ret_error);
+        enum orlop_code code = client__send_read(h, &rq, b, object, &r, ret_error);
         if (code == ORLOP_NOT_FOUND && ret_error) {
                 char uri[ORLOP_OBJECT_MAX + 256];
                 if (!strstr(ret_error->message, "://"))

@@ -197,10 +197,7 @@ struct owners {
         uint32_t *weights;       /* behind the digests */
         uint64_t digests[];
 };
-/* Those of now, as far as is known; null: they are of no help. End with client__owners_unref().
- * *ret_cancelled: the caller has interrupted the request for them. */
-struct owners *client__owners(struct orlop *h, bool *ret_cancelled);
-/* The same without a request, so they are also null if they have expired. */
+/* The owners that were last requested, or null if they have expired. End with client__owners_unref(). */
 struct owners *client__owners_known(struct orlop *h);
 /* Null is fine. */
 void client__owners_unref(struct owners *o);
@@ -212,10 +209,19 @@ void client__owners_of(const struct owners *o, struct bck b, const struct orlop_
 /* Sets a place that is still null to the "http://host:port" of a URL. */
 void client__place_note(_Atomic(char *) *place, const char *url);
 
+/* ---- owners_request.c ---- */
+
+/* The current owners, or null if they are of no use. End with client__owners_unref().
+ * *ret_cancelled: the caller has interrupted the request for them. */
+struct owners *client__owners(struct orlop *h, bool *ret_cancelled);
+/* client__send() for a read of one object, which may skip the endpoint's redirect. */
+enum orlop_code client__send_read(struct orlop *h, struct client_request *rq, const struct orlop_bucket *b, const char *object,
+                                  struct http_reply **ret, struct orlop_error *ret_error);
+
 /* ---- shortcuts.c ---- */
 
-/* The URL to which a read can go instead of the endpoint, or null. The caller frees it. *ret_cancelled: as for client__owners(). */
-char *client__shortcut(struct orlop *h, const struct client_request *rq, bool *ret_cancelled);
+/* The URL to which a read can go instead of the endpoint, or null. The caller frees it. */
+char *client__shortcut(struct orlop *h, const struct client_request *rq);
 /* Notes that the endpoint has redirected a request to this absolute URL, at its object's owner. */
 void client__shortcut_learn(struct orlop *h, const struct client_request *rq, const char *location);
 /* Makes all reads begin at the endpoint for a while. */

@@ -415,12 +415,10 @@ static bool begins_relay(struct orlop *h, struct client_request *rq, bool was_se
 /* False: the read must go to the endpoint. A missing object and a range beyond its end are results, and no failures. */
 static bool send_shortcut(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *error)
 {
-        bool cancelled = false, elsewhere;
-        char *url = rq->object && !always_relays(h) ? client__shortcut(h, rq, &cancelled) : NULL;
-        if (cancelled)
-                client__error(error, ORLOP_CANCELLED, "cancelled");
+        bool elsewhere;
+        char *url = rq->object && !always_relays(h) ? client__shortcut(h, rq) : NULL;
         if (!url)
-                return cancelled;
+                return false;
         client__renew(h);
         enum orlop_code code = send_to(h, client__endpoint(h->endpoints), url, rq, &(struct feed){ .source = NULL }, &elsewhere, ret, error);
         if (!code || code == ORLOP_CANCELLED || code == ORLOP_RANGE || (code == ORLOP_NOT_FOUND && !strstr(error->tcode, "Bck")))

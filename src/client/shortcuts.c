@@ -6,8 +6,7 @@
 #include "client/priv.h"
 #include "os/clock.h"
 
-#define KEPT_NS (10 * NS_PER_SEC)  /* a signature lasts a minute by default */
-#define REDIRECTS_BEFORE_OWNERS 8u /* a few reads do not repay the request for the owners */
+#define KEPT_NS (10 * NS_PER_SEC) /* a signature lasts a minute by default */
 
 struct redirect {
         int64_t until_ns;
@@ -58,13 +57,10 @@ static _Atomic(char *) *owner_place(const struct owners *o, const struct client_
         return &o->places[owner];
 }
 
-static char *owner_url(struct orlop *h, const struct client_request *rq, bool *ret_cancelled)
+static char *owner_url(struct orlop *h, const struct client_request *rq)
 {
         AUTO_BUF struct buf url = BUF_INIT;
         struct owners *o = client__owners_known(h);
-        if (!o && h->redirected_reads >= REDIRECTS_BEFORE_OWNERS &&
-            atomic_exchange(&h->redirected_reads, 0) >= REDIRECTS_BEFORE_OWNERS)
-                o = client__owners(h, ret_cancelled);
         _Atomic(char *) *place = owner_place(o, rq);
         const char *address = place ? atomic_load(place) : NULL;
         if (address)
@@ -73,13 +69,12 @@ static char *owner_url(struct orlop *h, const struct client_request *rq, bool *r
         return url.n > 0 && !url.bad ? str_dup(buf_str(&url)) : NULL;
 }
 
-char *client__shortcut(struct orlop *h, const struct client_request *rq, bool *ret_cancelled)
+char *client__shortcut(struct orlop *h, const struct client_request *rq)
 {
-        *ret_cancelled = false;
         if (!rq->object || clock_mono_ns() < h->no_shortcuts_until_ns)
                 return NULL;
         char *url = rq->is_range ? signed_url(h, buf_str(&rq->target)) : NULL;
-        return url || h->has_token ? url : owner_url(h, rq, ret_cancelled);
+        return url || h->has_token ? url : owner_url(h, rq);
 }
 
 void client__shortcut_learn(struct orlop *h, const struct client_request *rq, const char *location)

@@ -19,7 +19,7 @@ enum stop_reason {
 
 struct stop {
         const struct stop *parent;
-        enum stop_reason reason;  /* what a true check means */
+        enum stop_reason reason;  /* the reason if the check is true */
         bool (*check)(void *arg); /* may be null; any thread calls it, with no lock held */
         void *arg;
 };
@@ -35,13 +35,13 @@ enum stop_reason stop_reason_of(const struct stop *s);
 
 /* This thread's token. */
 const struct stop *stop_current(void);
-/* Sets it, and returns the previous one. */
+/* Sets this thread's token, and returns the previous one. */
 const struct stop *stop_swap(const struct stop *s);
-/* Whether it is stopped. */
+/* Whether the current token is stopped. */
 bool stop_requested(void);
-/* For `times_out` and `gives_up` (net/http_client.h): it is stopped, and the peer has been silent for two seconds. */
+/* For `times_out` and `gives_up` (net/http_client.h): the token is stopped, and the peer has been silent for two seconds. */
 bool stop_ends_silence(void *unused, int64_t waited_ns);
-/* Whether it can be stopped for this reason. */
+/* Whether the current token can be stopped for this reason. */
 bool stop_is_possible(enum stop_reason reason);
 
 /* Sleeps. False: the current token is stopped. */

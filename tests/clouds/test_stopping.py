@@ -185,7 +185,7 @@ def test_every_wait_ends(bed: Bed, stop: Callable[[Bed], None]) -> None:
 
 
 def test_a_commit_is_awaited(bed: Bed) -> None:
-    """If it were not, a reader would cache the old object just before the cloud replaces it."""
+    """Otherwise a reader would cache the old object just before the cloud replaces it."""
     names = {cloud: bed.prepare(cloud, Wait(PUT, UPLOAD, silent="PUT .*/{cloud}/")) for cloud in ("job", "client")}
 
     def read() -> set[bytes]:

@@ -159,7 +159,7 @@ def test_a_refused_restore_or_import_changes_nothing(command, tmp_path, orlop):
 
 
 def test_the_users_of_an_earlier_release_keep_their_names(orlop):
-    """Their object ACLs have left no record."""
+    """The object ACLs of such users have left no record."""
     def run(program, *words, **how):
         if program != member.binary:
             assert member.stop() == 0

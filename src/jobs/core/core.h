@@ -44,7 +44,7 @@ struct job {
         int64_t patience_ns; /* clock_mono until which it waits for a target that failed during the job */
         atomic_bool outdated; /* the attempt is to end, and another follows */
         atomic_bool abort;
-        struct stop stop; /* for those two; immutable */
+        struct stop stop; /* obeys `outdated` and `abort`; immutable */
         job_fn *run; /* worker's from here on */
         void *arg;
         void (*free_arg)(void *arg);

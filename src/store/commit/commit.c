@@ -105,7 +105,7 @@ static void page_init(struct commit_page *page, struct mp_set *set)
         page->set = set;
 }
 
-/* Queues those changes that belong to the disk of the first one. False: the disk takes none. */
+/* Queues the changes that belong to the disk of the first one. False: the disk takes none. */
 static bool queue_on_disk(struct commit_page *page, struct commit_op *ops, unsigned n)
 {
         struct committer *c = ops->disk->committer;
