@@ -115,9 +115,12 @@ class Bed:
         w.conn.request(method, path, b"new" if method == "PUT" and not source else None, headers)
         return w
 
-    def has_ended(self, job: str) -> bool:
+    def parts(self, job: str) -> list[dict[str, Any]]:
         parts = json.loads(self.wire.expect(self.wire.request("GET", "/v1/cluster?what=qryxstats", json.dumps({"id": job})))[2])
-        return all(snap["is_idle"] for snaps in parts.values() for snap in snaps)
+        return [snap for snaps in parts.values() for snap in snaps]
+
+    def has_ended(self, job: str) -> bool:
+        return all(part["is_idle"] for part in self.parts(job))
 
 
 @pytest.fixture
@@ -158,6 +161,8 @@ def stop_the_jobs(bed: Bed) -> None:
     deadline = time.monotonic() + SOON
     for kind, job in bed.jobs.items():
         until(f"the end of the wait for the {kind}", lambda job=job: bed.has_ended(job), max(deadline - time.monotonic(), 1))
+    errors = {kind: part["err"] for kind, job in bed.jobs.items() for part in bed.parts(job) if part.get("err")}
+    assert not errors, "a stopped job blames a cloud or a node for the end of its wait"
 
 
 def stop_the_node(bed: Bed) -> None:

@@ -9,6 +9,7 @@
 #include "jobs/core/attempt.h"
 #include "jobs/core/core.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/stopped.h"
 #include "os/backoff.h"
 #include "os/clock.h"
 #include "os/load.h"
@@ -200,6 +201,10 @@ void job_note_error(struct job *j, struct err *e)
 {
         static struct log_limit jobs; /* each request can start one */
         char text[2 * OBJECT_NAME_MAX + 512];
+        if (job__is_caused_by_stop(j, e)) {
+                err_free(e);
+                return;
+        }
         err_text(e, text, sizeof(text));
         bool lasting = e->code != ERR_UNAVAILABLE,
              final = e->code == ERR_UNSUPPORTED; /* such as a copy without its tags */

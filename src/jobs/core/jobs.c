@@ -13,6 +13,7 @@
 #include "base/log_limit.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/stopped.h"
 #include "jobs/core/supervisor.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -149,6 +150,10 @@ static void job_end(struct job *j, struct err *e)
         struct jobs *js = j->js;
         char text[sizeof(j->snap.err)] = "";
 
+        if (job__is_caused_by_stop(j, e)) {
+                err_free(e);
+                e = err_static(ERR_CANCELLED);
+        }
         if (e)
                 err_text(e, text, sizeof(text));
         static struct log_limit failures;
