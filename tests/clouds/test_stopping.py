@@ -189,6 +189,13 @@ def test_every_wait_ends(bed: Bed, stop: Callable[[Bed], None]) -> None:
     stop(bed)
 
 
+def test_a_relayed_read_ends_with_its_node(bed: Bed) -> None:
+    names = bed.prepare("relayed", Wait(GET, PREFETCH, silent="GET .*/{cloud}/", elsewhere=True))
+    bed.send(GET, names)
+    bed.await_cloud("relayed")
+    assert bed.node.stop(timeout=DRAIN + 2 * SOON) == 0
+
+
 def test_a_commit_is_awaited(bed: Bed) -> None:
     """Otherwise a reader would cache the old object just before the cloud replaces it."""
     names = {cloud: bed.prepare(cloud, Wait(PUT, UPLOAD, silent="PUT .*/{cloud}/")) for cloud in ("job", "client")}
