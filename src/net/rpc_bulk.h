@@ -42,7 +42,7 @@ struct rpc_bulk_part {
         struct rpc_req rq;
         bool done; /* out: it has succeeded, and its response is empty */
 };
-/* Serves those calls together for which that is possible. */
+/* Serves as many of the calls as possible together. */
 typedef void rpc_bulk_page_fn(struct rpc_bulk_part *calls, unsigned count);
 /* Serves "PUT PATH-many": first with `page`, which may be null, and then the other calls with `handle`, the handler of
  * PATH. Both may use only the query, the arena and body_mem, and must respond from memory. MALFORMED: nothing was done. */

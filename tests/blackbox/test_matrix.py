@@ -85,6 +85,9 @@ def test_native(url):
         assert ask(url, method, path, json=body).status_code == 401, row
         assert ask(url, method, path, ADMIN & ~bits, json=body).status_code == 403, row
         cells += 2
+        if action == "delete-if":  # The result of comparing an ETag reveals the content.
+            assert ask(url, method, path, bits, json=body).status_code == 403, row
+            bits |= BITS["ACCESS_GET"]
         if bits != BITS["ACCESS_ADMIN"]:  # else it would be done
             assert ask(url, method, path, bits, json=body).status_code not in (401, 403), row
             cells += 1

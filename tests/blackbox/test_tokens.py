@@ -355,7 +355,7 @@ def test_issuers_as_they_are(tmp_path):
     Cognito's key ids are base64; some have one key without a name. Groups are roles here."""
     cert, tls_key = make_cert(tmp_path)
     shapes = (("/keys/", "a"), ("/keys?p=b2c_signin", "a"), ("/keys", "Ab1+/cD2="), ("/keys", None))
-    signer = None
+    signer = replaced = None
     with Node() as srv:
         g = Wire(srv.url)
         rule = {"id": "", "perm": str(CLUSTER_RO)}
@@ -384,6 +384,10 @@ def test_issuers_as_they_are(tmp_path):
             assert g.request("PUT", "/v1/cluster/set-config", params=options, headers=before).status_code == 200
             assert g.request("PUT", "/v1/cluster/set-config", params={"auth.client_auth_required": "true"}, headers=admin).status_code == 200, (place, kid)
             g.last = admin["Authorization"].split()[1]
+            if replaced:  # The role's groups stay with the previous issuer until they are released.
+                assert status(groups=["ml"]) == 403
+                assert g.request("POST", "/v1/authn/release", json={"name": replaced.url}, headers=admin).status_code == 200
+            replaced = issuer
             assert status(admin=True) == 200 and status() == 403
             assert status(groups=["ml"]) == 200 and status(**{"cognito:groups": ["x", "ops"]}) == 200 and status(groups=["x"]) == 403
 

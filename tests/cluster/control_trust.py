@@ -171,7 +171,8 @@ def callers(seed):
             p.close()
         # A voter's stream is for that voter alone.
         t = peer(c, m, c.targets[0])
-        status, text = t.request("GET", f"/cluster/raft?voter={identity(m)['voter']}&address=127.0.0.1:1", None, {"Upgrade": "orlop-raft", "Connection": "Upgrade"})
+        generation = t.json("GET", "/cluster/watch?generation=0&from=0")["generation"]
+        status, text = t.request("GET", f"/cluster/raft?generation={generation}&voter={identity(m)['voter']}&address=127.0.0.1:1", None, {"Upgrade": "orlop-raft", "Connection": "Upgrade"})
         assert status == 403, f"a target opened the leader's stream: {status} {text!r}"
         t.close()
         # A plain client on the public ports.

@@ -206,7 +206,7 @@ def test_a_node_dies_in_the_middle_of_a_page(nodes: Cluster, syncs: SlowSyncs, k
 
 
 def test_a_hung_disk_holds_only_its_own_names() -> None:
-    """Half of the names have no copy on that disk, and must be completed before its writes are given up.
+    """Half of the names have no copy on that disk, and must be completed before its writes time out.
 
     Each healthy target commits 200 deletes and updates in any case. It commits about 50 more for the healthy disk of the
     third owner, and about 50 confirmations of its own names, although that holder has not responded to its page."""

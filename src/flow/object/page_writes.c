@@ -19,7 +19,7 @@
 #define PAGE_BYTES_MAX ((size_t)2 << 20)
 /* The data is in the page, in its put, read back, and in the messages for the holders. */
 #define COPIES_IN_MEMORY 6u
-#define BYTES_PER_NAME 8192u /* of its transaction */
+#define BYTES_PER_NAME 8192u /* for a name's transaction */
 
 struct page_write {
         struct str name, custom, data;
@@ -49,7 +49,7 @@ static const struct bucket *bucket_for_writes(struct node *n, const struct snaps
 
 /* ---- at the owner ---- */
 
-/* What a version borrows. */
+/* The memory that a version borrows. */
 struct version_memory {
         struct flow_put_options options;
         char cksum[CKSUM_HEX_MAX];

@@ -22,6 +22,9 @@
 #include "flow/own/install.h"
 #include "flow/own/owner.h"
 #include "flow/own/test_docs.h"
+#include "flow/repair/peers.h"
+#include "flow/single/corrupt.h"
+#include "flow/single/release.h"
 #include "meta/placement.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -33,7 +36,7 @@
 #define KEYS 40
 #define BID (UINT64_C(1) << 63 | 5)
 #define LARGE (FLOW_FETCH_MAX + 4096)
-#define ROUTES_MAX 24
+#define ROUTES_MAX 32
 
 #include "flow/own/test_cluster.h"
 
@@ -474,7 +477,8 @@ static void operation(void)
 
 static void open_server(struct peer *p)
 {
-        const struct rpc_route *const tables[] = { flow__peer_routes, flow__batch_routes };
+        const struct rpc_route *const tables[] = { flow__peer_routes, flow__batch_routes, flow__repair_routes,
+                                                   flow__corrupt_routes, flow__release_routes };
         unsigned n = 0;
         for (size_t t = 0; t < ARRAY_LEN(tables); t++)
                 for (const struct rpc_route *r = tables[t]; r->method != NULL; r++) {

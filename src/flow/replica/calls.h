@@ -55,7 +55,7 @@ MUST_CHECK struct err *flow__check_row(struct node *n, const struct cluster_memb
  * without data.fetch, data. CONFLICT: another epoch has begun, or a holder does not respond. */
 MUST_CHECK struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
                                         struct data_policy data, const struct cluster_member *const *to, unsigned count);
-/* A write's state on its way to holders. */
+/* A write's state in transit to holders. */
 struct flow_update {
         struct name_state state;
         const struct cluster_member *to[BUCKET_COPIES_MAX];

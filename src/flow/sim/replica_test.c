@@ -853,7 +853,7 @@ static void begin(void)
                 sim.seed + (sim.pages ? UINT64_C(1) << 30 : 0) +
                 (sim.baselines
                          ? INT32_MAX
-                         : 0); /* it names the bucket, and all kinds of schedule use a seed */
+                         : 0); /* this names the bucket, and all kinds of schedule use a seed */
         world_reset(unique, members, copies, versions && !coded);
         sim.interleave_pct = 0;
         sim.loss_pending = false;

@@ -265,7 +265,7 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
 /* A transaction from its commit on. */
 struct ending {
         struct flow_txn *txn;
-        struct store_change *commit; /* its error becomes the transaction's */
+        struct store_change *commit; /* the transaction takes over this error */
         struct arena arena;
         struct flow_update update;
         struct revision made; /* set if the change could be read back */
@@ -414,7 +414,7 @@ struct page {
         struct ending *endings;
         struct ending *undelivered[STORE_PAGE_MAX];
         unsigned nundelivered;
-        int64_t deadline; /* for those */
+        int64_t deadline; /* for the undelivered endings */
 };
 
 static void end_confirmed(void *unused, struct store_change *const *ended, unsigned count)

@@ -28,7 +28,7 @@ struct flow_txn {
         struct layout_write *listed; /* by the record: `slices`, or those that came with the data */
         unsigned left_out; /* holders that have only a placeholder (struct sync_request) */
         bool staged_by_writer; /* the data was at the holders before the transaction began */
-        bool in_page; /* its thread holds the locks of other names, so it must not wait */
+        bool in_page; /* the thread holds the locks of other names, so it must not wait */
         bool had_versions;
         bool adds_data;
         bool writes_head; /* it stores data under the name, and not under the key of an older version */
@@ -57,7 +57,7 @@ struct flow_page_change {
 };
 /* Whether changes of the bucket can be made in pages under this snapshot. */
 bool flow__txn_takes_pages(struct node *n, const struct snapshot *s, const struct bucket *b);
-/* Makes those of at most STORE_PAGE_MAX whole transactions that can begin without waiting, with one commit on each disk
+/* Runs up to STORE_PAGE_MAX whole transactions, but only if they can begin without waiting, with one commit on each disk
  * and one call to each holder. It requires flow__txn_takes_pages(), and makes none once `s` is outdated. */
 void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b, struct flow_page_change *const *list, unsigned count);
 /* A whole transaction that changes custom metadata. `only` is the stamp that the record must have, or null. */

@@ -102,7 +102,8 @@ static void sort_by_owner(struct job *j, struct paging *p)
                 struct str name = how->changed_name != NULL
                                           ? how->changed_name(x->name, &a, p->walk->arg)
                                           : x->name;
-                if (name.p != NULL && name.n <= OBJECT_NAME_MAX) /* else its visit reports it */
+                if (name.p != NULL &&
+                    name.n <= OBJECT_NAME_MAX) /* else the visit reports the error */
                         x->owner = placement_owner(&s->placement, snapshot_digest(changed, name));
                 arena_reset(&a);
         }

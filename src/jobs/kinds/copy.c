@@ -173,7 +173,7 @@ static struct err *copy_one(struct job *j, const struct copying *c, const struct
         return count_copy(j, p, name, &result);
 }
 
-/* What becomes of an object's error, which it takes. */
+/* Decides the result of an object's error, and takes over that error. */
 static struct err *judge(struct job *j, const struct copying *c, struct str name, struct err *e)
 {
         const struct job_plan *p = c->plan;
