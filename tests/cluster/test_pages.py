@@ -81,31 +81,32 @@ def targets(c: Cluster) -> list[Member]:
 
 
 @contextlib.contextmanager
-def in_pages(c: Cluster, what: str) -> Iterator[None]:
-    """Single changes need more than one commit for every three objects, and with three copies two calls for each.
-    A commit has at most one sync, and a call is one task of a worker."""
+def in_pages(c: Cluster, what: str, copies: int) -> Iterator[None]:
+    """Single changes need more than one commit for every three copies, and with three copies two calls for each object.
+    A commit has at most one sync, and a call is one task of a worker. The limits allow for a few pages that are made
+    singly, because they have met a change of the cluster metadata, such as the end of the previous job."""
     counters = "store_commit_batches_total", "worker_tasks_total"
     before = [metric(targets(c), name) for name in counters]
     yield
     commits, tasks = ((metric(targets(c), name) - was) / COUNT for name, was in zip(counters, before, strict=True))
     print(f"{what}: {commits:.3f} commits and {tasks:.3f} tasks for each object")
-    assert commits < 0.2 and tasks < 0.5
+    assert commits < 0.2 * copies and tasks < 0.5 * copies
 
 
 @pytest.mark.parametrize("redundancy", ["1", "3"])
 def test_syncs_and_calls(nodes: Cluster, redundancy: str) -> None:
     bucket = f"costs-{redundancy}"
     fill(nodes, bucket, {}, {"redundancy": redundancy})
-    with in_pages(nodes, "copy"):
+    with in_pages(nodes, "copy", int(redundancy)):
         assert pages.wait(nodes, pages.start_copy(nodes, "small", bucket)) == ""
     assert contents(nodes, bucket) == SMALL
-    with in_pages(nodes, "delete"):
+    with in_pages(nodes, "delete", int(redundancy)):
         assert pages.wait(nodes, pages.start_delete(nodes, bucket)) == ""
     assert contents(nodes, bucket) == {}
-    with files(SMALL) as folder, in_pages(nodes, "promote"):
+    with files(SMALL) as folder, in_pages(nodes, "promote", int(redundancy)):
         assert pages.wait(nodes, start_promote(nodes, bucket, folder)) == ""
     assert contents(nodes, bucket) == SMALL
-    with nodes.wire(timeout=60) as w, in_pages(nodes, "DeleteObjects"):
+    with nodes.wire(timeout=60) as w, in_pages(nodes, "DeleteObjects", int(redundancy)):
         for keys in list(SMALL)[:1000], list(SMALL)[1000:]:
             assert pages.delete_objects(w, bucket, keys) == keys
     assert contents(nodes, bucket) == {}

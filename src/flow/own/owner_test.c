@@ -22,9 +22,6 @@
 #include "flow/own/install.h"
 #include "flow/own/owner.h"
 #include "flow/own/test_docs.h"
-#include "flow/repair/peers.h"
-#include "flow/single/corrupt.h"
-#include "flow/single/release.h"
 #include "meta/placement.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -124,7 +121,10 @@ static void pass_beside(void *arg)
 {
         struct peer *p = arg;
         struct err *e = flow_rebalance_pass(&p->node, w.now.epoch, 2, NULL, NULL, &p->moved);
+        char text[512];
         p->pass_result = err_code(e);
+        if (p->pass_result != ERR_NONE && p->pass_result != ERR_CONFLICT)
+                print_error("the pass has failed: %s\n", err_text(e, text, sizeof(text)));
         err_free(e);
 }
 
@@ -475,10 +475,21 @@ static void operation(void)
 
 /* ---- the world begins and ends ---- */
 
+/* With a common baseline, a pass waits for the passes of all other targets, but this model runs them in turn.
+ * An empty response means that there is none. The simulation has schedules with baselines. */
+static struct err *serve_no_baseline(struct rpc_req *rq)
+{
+        return rpc_reply_bytes(rq, STR(""));
+}
+
+static const struct rpc_route baseline_routes[] = {
+        { .method = "GET", .path = "/data/replica/baseline", .cls = POOL_PEER, .handle = serve_no_baseline },
+        { .method = NULL },
+};
+
 static void open_server(struct peer *p)
 {
-        const struct rpc_route *const tables[] = { flow__peer_routes, flow__batch_routes, flow__repair_routes,
-                                                   flow__corrupt_routes, flow__release_routes };
+        const struct rpc_route *const tables[] = { flow__peer_routes, flow__batch_routes, baseline_routes };
         unsigned n = 0;
         for (size_t t = 0; t < ARRAY_LEN(tables); t++)
                 for (const struct rpc_route *r = tables[t]; r->method != NULL; r++) {
