@@ -111,7 +111,7 @@ class Bed:
     def send(self, request: str, names: dict[str, str], at: Member | None = None) -> Wire:
         method, path, *source = request.format(**names).split()
         w = self.stack.enter_context(self.admin.wire(at or self.node))
-        headers = {"Authorization": f"Bearer {self.admin.token}", **{"x-amz-copy-source": s for s in source}}
+        headers = {"Authorization": f"Bearer {self.admin.token}", **({"x-amz-copy-source": source[0]} if source else {})}
         w.conn.request(method, path, b"new" if method == "PUT" and not source else None, headers)
         return w
 
