@@ -133,6 +133,16 @@ def test_each_name_has_its_own_result(nodes: Cluster) -> None:
         assert (listed.count(b"<Version>"), listed.count(b"<DeleteMarker>")) == (len(mixed) + len(old), len(mixed))
 
 
+def test_some_new_names_are_too_long(nodes: Cluster) -> None:
+    """The job reports them, and copies the others. The limit is 1,024 bytes."""
+    source = {name.ljust((10, 974, 975)[i % 3], "x"): SOME[name] for i, name in enumerate(list(SOME)[:60])}
+    prefix = "p" * 50
+    fill(nodes, "long", source)
+    errors = pages.wait(nodes, pages.start_copy(nodes, "long", "longer", prepend=prefix))
+    assert "was not copied: object name is too long" in errors
+    assert contents(nodes, "longer") == {prefix + name: data for name, data in source.items() if len(name) <= 974}
+
+
 def beside_clients(c: Cluster, bucket: str, work: Callable[[], None], made: dict[str, bytes]) -> None:
     """A client must read its own write, or else, once for each name, what `work` has made of it."""
     over, begun = threading.Event(), threading.Barrier(5)

@@ -17,8 +17,8 @@ def start(c: Cluster, method: str, path: str, action: str, value: object, name: 
         return w.expect(w.request(method, path, json.dumps({"action": action, "value": value, "name": name})))[2].decode()
 
 
-def start_copy(c: Cluster, source: str, destination: str) -> str:
-    return start(c, "POST", f"/v1/buckets/{source}?provider=ais&bck_to=ais/@%23/{destination}/", "copy-bck", {})
+def start_copy(c: Cluster, source: str, destination: str, **options: object) -> str:
+    return start(c, "POST", f"/v1/buckets/{source}?provider=ais&bck_to=ais/@%23/{destination}/", "copy-bck", options)
 
 
 def start_delete(c: Cluster, bucket: str) -> str:
