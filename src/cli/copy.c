@@ -178,7 +178,7 @@ static int upload(struct cli *c, const struct cli_args *a, bool remove)
         AUTO_FREE struct upload *u = calloc(1, sizeof(*u));
         if (!u)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
-        *u = (struct upload){ .cli = c, .t = { a, remove, n > 1, claims, NULL } };
+        *u = (struct upload){ .cli = c, .t = { a, remove, n > 1, claims, NULL, NULL } };
         int code = cli__uri(a->pos[n], &u->to);
         if (!code)
                 code = cli__check_dry_bucket(c, &u->to.bucket);

@@ -160,7 +160,7 @@ static bool read_clock(struct cluster *c, uint64_t voter, int64_t *ret)
         AUTO_ERR struct err *e = rpc_call_json(c->many->client, &peer, "GET", "/cluster/clock",
                                                NULL, sent + CALL_NS, &response);
         int64_t date = json_integer_value(json_object_get(response, "clock"));
-        if (!is_date(date))
+        if (e != NULL || !is_date(date))
                 return false;
         *ret = cluster__dates_sample(date, sent, clock_mono_ns(), *ret);
         return true;

@@ -350,7 +350,6 @@ static struct err *not_replicated(const struct bucket *b)
 
 struct err *flow_site_resync(struct node *n, const struct bucket *b, bool allow_loss)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_ARENA struct arena a;
         struct site_config config;
         arena_init(&a, 4096, 0);
