@@ -1,11 +1,17 @@
 # The tree as libraries: each folder of src/ is one, and declares whom it may use (docs/inside/architecture.md).
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
+set(compilers "GCC 16 or Clang 22, or a later release")
 find_program(ORLOP_ANY_COMPILER NAMES cc gcc clang)
 if(NOT ORLOP_ANY_COMPILER AND NOT CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
-  message(FATAL_ERROR "Orlop cannot be built without a C compiler. On Debian or Ubuntu, install one with:\n"
-                      "  sudo apt-get install gcc libc6-dev\n")
+  message(FATAL_ERROR "Orlop cannot be built without a C compiler. Install ${compilers}.")
 endif()
 project(orlop VERSION 0.8.0 LANGUAGES C)
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_C_COMPILER_ID}}")
+  message(FATAL_ERROR "${CMAKE_C_COMPILER} has version ${CMAKE_C_COMPILER_VERSION}, but Orlop requires ${compilers}. "
+                      "Name that compiler in the variable CC, and delete ${CMAKE_BINARY_DIR}.")
+endif()
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(orlop)
 enable_testing()

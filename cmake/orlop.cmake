@@ -37,7 +37,7 @@ if(missing)
 endif()
 pkg_check_modules(CMOCKA IMPORTED_TARGET cmocka) # without it no tests are built
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -64,8 +64,8 @@ add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64)
 add_compile_options(${ORLOP_DEBUG_INFO} -Wall -Wextra -Wconversion -Wshadow -Wformat=2 -Wvla -Wstrict-prototypes
   -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -fno-strict-overflow -fno-omit-frame-pointer
   -fstack-protector-strong -fstack-clash-protection ${marked_branches} -fPIC -fno-semantic-interposition)
-# Errors with the compilers that CI has (gcc 12, clang 14 and later); each later gcc brings false alarms of its own, which stay warnings.
-if(ORLOP_WERROR AND NOT (CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 13))
+# Errors with the compilers that CI has (GCC 16 and Clang 22); each later GCC brings false alarms of its own, which stay warnings.
+if(ORLOP_WERROR AND NOT (CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 17))
   add_compile_options(-Werror -Wno-error=deprecated-declarations) # a library's update must not end our build
 endif()
 foreach(flag -ftrivial-auto-var-init=zero -fzero-call-used-regs=used-gpr)

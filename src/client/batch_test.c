@@ -1,5 +1,4 @@
 /* Batches and epochs of liborlop against a small server that answers get-batch: contents are the objects' names, three times. */
-#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -408,40 +407,7 @@ static int read_in_child(const char *letter, struct orlop_epoch *of_parent)
         return 0;
 }
 
-#ifdef __SANITIZE_ADDRESS__
-enum { CHILDREN = 1 };
-
-static unsigned running_threads(void)
-{
-        unsigned n = 0;
-        glob_t g;
-        assert_int_equal(glob("/proc/self/task/*/stat", 0, NULL, &g), 0);
-        for (size_t i = 0; i < g.gl_pathc; i++) {
-                char status;
-                FILE *file = fopen(g.gl_pathv[i], "re");
-                if (!file)
-                        continue;
-                n += fscanf(file, "%*d (%*[^)]) %c", &status) == 1 && status != 'S';
-                (void)fclose(file);
-        }
-        globfree(&g);
-        return n;
-}
-
-/* GCC 12's AddressSanitizer does not lock its allocator around fork(), so the child hangs if
- * another thread was allocating. The other builds fork while those threads work. */
-static void prepare_fork(void)
-{
-        for (unsigned quiet = 0; quiet < 5; quiet = running_threads() == 1 ? quiet + 1 : 0)
-                clock_sleep_ns(5 * NS_PER_MS);
-}
-#else
 enum { CHILDREN = 3 };
-
-static void prepare_fork(void)
-{
-}
-#endif
 
 static void test_fork(void **state)
 {
@@ -458,7 +424,6 @@ static void test_fork(void **state)
                 assert_int_equal(orlop_epoch_next(e, &s, NULL), ORLOP_OK);
         for (unsigned i = 0; i < ARRAY_LEN(children); i++) {
                 const char letter[] = { (char)('a' + i), 0 };
-                prepare_fork();
                 children[i] = fork();
                 assert_true(children[i] >= 0);
                 if (children[i] == 0)

@@ -1,9 +1,6 @@
 /* os/machine.c: see machine.h. */
 #include "os/machine.h"
 
-#ifdef __x86_64__
-#include <cpuid.h>
-#endif
 #include <sys/resource.h>
 #include <sys/timex.h>
 #include <sys/utsname.h>
@@ -36,9 +33,7 @@ static json_t *missing_features(void)
 static bool has_unused_vaes(void)
 {
 #ifdef __x86_64__
-        unsigned a, b, c, d; /* clang 14 has no name for VAES in __builtin_cpu_supports() */
-        bool vaes = __get_cpuid_count(7, 0, &a, &b, &c, &d) != 0 && (c & bit_VAES) != 0;
-        return OPENSSL_version_major() == 3 && OPENSSL_version_minor() == 0 && vaes &&
+        return OPENSSL_version_major() == 3 && OPENSSL_version_minor() == 0 && __builtin_cpu_supports("vaes") &&
                __builtin_cpu_supports("vpclmulqdq") && __builtin_cpu_supports("avx512vl") &&
                __builtin_cpu_supports("avx512bw") && __builtin_cpu_supports("avx512dq");
 #else

@@ -10,7 +10,7 @@
 static void test_read(void **state)
 {
         struct sysinfo_cpu_mem a, b;
-        volatile uint64_t work = 0;
+        [[maybe_unused]] volatile uint64_t work = 0;
         int64_t until;
 
         (void)state;

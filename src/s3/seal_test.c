@@ -10,7 +10,7 @@
 #include "os/gcm.h"
 #include "s3/seal.h"
 
-static const unsigned char key[S3_SEAL_KEY] = "a key of thirty-two bytes, 01234";
+[[gnu::nonstring]] static const unsigned char key[S3_SEAL_KEY] = "a key of thirty-two bytes, 01234";
 
 static struct err *keep(void *b, const void *p, size_t n)
 {

@@ -41,7 +41,7 @@ def _shim(root):
     cc = os.environ.get("CC", "cc")
     if not shutil.which(cc):
         skip(f"no C compiler ({cc})")
-    subprocess.run([cc, "-std=gnu17", "-O1", "-Wall", "-Wextra", "-shared", "-fPIC", "-o", str(library), str(HERE / "clockshim.c"), "-ldl"], check=True)
+    subprocess.run([cc, "-std=gnu23", "-O1", "-Wall", "-Wextra", "-shared", "-fPIC", "-o", str(library), str(HERE / "clockshim.c"), "-ldl"], check=True)
     return library
 
 

@@ -25,7 +25,7 @@ class ForkServer:
         self.control, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with theirs, tempfile.TemporaryDirectory(prefix="orlop-fork-") as base:
             library = f"{base}/forkserver.so"
-            subprocess.run([os.environ.get("CC", "cc"), "-std=gnu17", "-O1", "-Wall", "-Wextra", "-shared", "-fPIC", "-o", library, str(HERE / "forkserver.c"), "-ldl"], check=True)
+            subprocess.run([os.environ.get("CC", "cc"), "-std=gnu23", "-O1", "-Wall", "-Wextra", "-shared", "-fPIC", "-o", library, str(HERE / "forkserver.c"), "-ldl"], check=True)
             env = dict(os.environ, LD_PRELOAD=library, LD_BIND_NOW="1", FORKSERVER=str(theirs.fileno()))
             self.proc = subprocess.Popen([BINARY], env=env, pass_fds=[theirs.fileno()], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
             self.spawn(["orlopd", "--help"]).wait()  # the library is loaded by then

@@ -183,10 +183,10 @@ WRAPPED(struct err *, flow__peer_write,
         struct rpc_peer peer = cluster_peer_of(m);
         struct transit t;
         if (!transit_begin(&t, n->cluster, &peer, &(struct rpc_request){ .method = "POST" }))
-                return unreachable();
+                return unreachable_error();
         virtual_time = t.virtual_time;
         struct err *e = flow__write_here(&t.to->node, b, name, o, s, ret);
-        return transit_end(&t) ? e : err_first(unreachable(), e);
+        return transit_end(&t) ? e : err_first(unreachable_error(), e);
 }
 
 /* This would run on a thread of its own. */

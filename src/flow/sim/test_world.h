@@ -553,7 +553,7 @@ static bool is_commit(const struct rpc_request *rq)
         return str_starts(rq->target, STR("/data/stream/commit"));
 }
 
-static struct err *unreachable(void)
+static struct err *unreachable_error(void)
 {
         return err_new(ERR_UNAVAILABLE, "the network lost a message");
 }
@@ -610,10 +610,10 @@ WRAPPED(struct err *, rpc_call_with,
 {
         struct transit t;
         if (!transit_begin(&t, w.caller, peer, rq))
-                return unreachable();
+                return unreachable_error();
         struct err *e = __real_rpc_call_with(c, peer, &t.rq, b);
         if (!transit_end(&t))
-                return err_first(unreachable(), e);
+                return err_first(unreachable_error(), e);
         void (*once)(void) = w.during_response;
         w.during_response = NULL;
         if (once != NULL)
@@ -665,7 +665,7 @@ static struct err *open_stream(stream_fn *real, struct rpc_client *c, const stru
 {
         struct transit t;
         if (!transit_begin(&t, w.caller, peer, rq))
-                return unreachable();
+                return unreachable_error();
         struct err *e = t.to->full && strcmp(rq->method, "POST") == 0 ? no_space()
                                                                       : real(c, peer, &t.rq, ret);
         (void)transit_end(&t);
@@ -712,7 +712,7 @@ WRAPPED(struct err *, rpc_finish,
                 return __real_rpc_finish(peer, r, max, b);
         w.cut = NULL;
         http_reply_close(r);
-        return unreachable();
+        return unreachable_error();
 }
 
 /* An update or a commit that was sent earlier arrives, again or for the first time. */

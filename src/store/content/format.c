@@ -10,9 +10,9 @@
 #include "base/hash.h"
 #include "store/content/content_priv.h"
 
-static const char footer_magic[8] = "ORLOPcf\n";
-static const char self_magic[8] = "ORLOPsd\n";
-static const char log_magic[8] = "ORLOPcl\n";
+[[gnu::nonstring]] static const char footer_magic[8] = "ORLOPcf\n";
+[[gnu::nonstring]] static const char self_magic[8] = "ORLOPsd\n";
+[[gnu::nonstring]] static const char log_magic[8] = "ORLOPcl\n";
 enum { FOOTER_VERSION = 1, SELF_VERSION = 1 };
 
 uint64_t content__blocks(uint64_t size)
