@@ -265,7 +265,7 @@ static int put_large(struct cli_work *w, const struct cli_put_how *how, int fd, 
         struct fd_source s = { .work = w, .fd = fd, .length = (int64_t)size, .type = DEFAULT_CKSUM };
         struct orlop_source source = { (int64_t)size, source_read, source_rewind, &s };
         struct orlop_info info;
-        struct orlop_error error;
+        struct orlop_error error = {};
         if (how->cksum && verify) {
                 /* Asked for by name: the server checks it before it commits, at the price of reading twice. */
                 if (!hash_file(fd, 0, (int64_t)size, how->cksum, hex))

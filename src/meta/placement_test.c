@@ -163,7 +163,7 @@ static void test_shares_are_close_to_the_placement(void **state)
                                 counts[at[i]]++;
                 }
                 for (unsigned i = 0; i < N; i++)
-                        assert_float_equal((float)shares[i], (float)counts[i] / KEYS, 0.1f);
+                        assert_float_equal((float)shares[i], (float)counts[i] / (float)KEYS, 0.1f);
         }
 }
 

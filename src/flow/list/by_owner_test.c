@@ -181,7 +181,7 @@ static void test_a_job_reads_each_record_a_few_times_at_any_size(void **state)
                 for (unsigned versions = 0; versions < 2; versions++) {
                         unsigned reads = run_job(versions, NAMES);
                         printf("%u targets: %.2f records read for each name\n", targets,
-                               (double)reads / NAMES);
+                               (double)reads / (double)NAMES);
                         assert_true(reads < 5 * NAMES);
                 }
         }

@@ -239,7 +239,7 @@ static struct err *take_record(struct upload_record *u, struct str id, const str
 
 static struct err *read_record(struct upload_record *u, struct str id, bool exclusive, struct arena *a)
 {
-        struct obj_meta m;
+        struct obj_meta m = {};
         if (exclusive) /* no object has this name, so the claim holds up no write */
                 TRY(flow__claim(u->node, u->uploads->bid, str_of(u->parts), clock_mono_ns() + FINISH_WAIT_NS, &u->claim));
         u->claimed = exclusive;
@@ -253,7 +253,7 @@ struct err *flow__upload_locate(struct node *n, const struct bucket *b, struct s
 
 struct err *flow__upload_read_anywhere(struct upload_record *u, struct str id, struct arena *a)
 {
-        struct obj_meta m;
+        struct obj_meta m = {};
         return take_record(u, id, &m, flow_head_anywhere(u->node, u->uploads, str_of(u->name), a, &m));
 }
 

@@ -86,7 +86,7 @@ static struct err *fail_over(struct node *n, const struct flow_ownership *own,
                              struct err *local, struct flow_object *ret)
 {
         struct obj_key key = { b->bid, name };
-        struct obj_meta m, after;
+        struct obj_meta m = {}, after;
         bool damaged = flow__is_damage(local);
         if ((!damaged && local->code != ERR_CONFLICT) ||
             !flow__is_replicated(own->snap, flow__bucket_now(own->snap, b)))

@@ -273,7 +273,7 @@ static void test_table_of_writes(void **state)
 {
         size_t rows = 0, different = 0;
         (void)state;
-        for (unsigned i = 0; i < CELL_KINDS * CELL_DATAS * CELL_NODES; i++) {
+        for (unsigned i = 0; i < (unsigned)CELL_KINDS * CELL_DATAS * CELL_NODES; i++) {
                 AUTO_BUF struct buf row = BUF_INIT;
                 const struct cell first = { .kind = i / CELL_NODES / CELL_DATAS,
                                             .data = i / CELL_NODES % CELL_DATAS,
