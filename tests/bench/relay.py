@@ -41,7 +41,7 @@ class Relay:
                 data = b""
             way.put((time.monotonic() + self.delay, data))
 
-    def give(self, b: socket.socket, way: "queue.Queue[tuple[float, bytes]]", room: threading.Semaphore) -> None:
+    def give(self, b: socket.socket, way: queue.Queue[tuple[float, bytes]], room: threading.Semaphore) -> None:
         with contextlib.suppress(OSError):
             while True:
                 due, data = way.get()

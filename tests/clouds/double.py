@@ -80,7 +80,7 @@ class Double:
     just before such a request; `delayed`: requests that arrive late. `modes`: behaviours of the real service
     that a test has switched on, which each double describes."""
 
-    def __init__(self, port: int, handler: type["Request"], seed: int, host: str = "127.0.0.1", context: ssl.SSLContext | None = None) -> None:
+    def __init__(self, port: int, handler: type[Request], seed: int, host: str = "127.0.0.1", context: ssl.SSLContext | None = None) -> None:
         self.buckets: dict[str, dict[str, Blob]] = {}
         self.uploads: dict[str, dict[str, bytes]] = {}
         self.marks: dict[str, str] = {}

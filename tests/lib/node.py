@@ -21,12 +21,11 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
-from typing import IO, Any, NoReturn, TypeVar
+from typing import IO, Any, NoReturn
 
 from lib import results
 from lib.wire import Access, Reply, Unavailable, Wire
 
-T = TypeVar("T")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BINARY = str(pathlib.Path(os.environ.get("ORLOPD", ROOT / "build/release/orlopd")).resolve())
 # Sanitized daemons on busy machines are slow; only a hang reaches this.
@@ -159,8 +158,8 @@ class WrongResult(AssertionError):
     """Wrong data, or a broken invariant. It ends every wait, whatever `despite` says."""
 
 
-def until(what: str, condition: Callable[[], T | None], timeout: float | None = None,
-          every: float = 0.1, despite: type[AssertionError] = Unavailable) -> T:
+def until[T](what: str, condition: Callable[[], T | None], timeout: float | None = None,
+             every: float = 0.1, despite: type[AssertionError] = Unavailable) -> T:
     """Waits for condition() to give something true, and returns it.
 
     A failed assertion is a wrong result and ends the wait. The status 503 and other exceptions,

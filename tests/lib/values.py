@@ -5,9 +5,6 @@ from __future__ import annotations
 import random
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 class Bytes:
@@ -52,7 +49,7 @@ def percentile(values: Sequence[float], p: float) -> float:
     return ordered[min(len(ordered) - 1, int(len(ordered) * p / 100))] if ordered else 0
 
 
-def counted(items: Iterable[T], total: int, what: str, seconds: float | None = None) -> Iterator[T]:
+def counted[T](items: Iterable[T], total: int, what: str, seconds: float | None = None) -> Iterator[T]:
     """The items in turn, with a line a minute about how far it is. They end early when this much
     time has passed."""
     began = told = time.monotonic()

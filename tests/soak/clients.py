@@ -9,13 +9,12 @@ import random
 import re
 import time
 from collections.abc import Callable
-from typing import BinaryIO, TypeVar
+from typing import BinaryIO
 
 from lib.cluster import Member
 from lib.node import PATIENCE, WrongResult, until
 from lib.wire import Reply, Unavailable
 
-T = TypeVar("T")
 FAILURES = (Unavailable, OSError, http.client.HTTPException)
 BUCKETS = ("copies", "slices", "versions")
 SIZES = (300_000, 40_000, 0, 100, 100, 1000, 4000, 4000)  # Further names have 100 bytes.
@@ -184,7 +183,7 @@ class Client:
         for path in self.paths:
             self.persist(self.put, path)
 
-    def persist(self, operation: Callable[[T], None], path: T) -> None:
+    def persist[T](self, operation: Callable[[T], None], path: T) -> None:
         """Repeats an operation until it succeeds, and records its failures."""
         def attempt() -> bool:
             try:

@@ -10,7 +10,7 @@ import re
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote, unquote_plus, urlencode
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
@@ -22,8 +22,6 @@ from ..errors import Error, NotFound, TimedOut, Unreachable
 from ._limits import Pool
 from ._streams import quoted
 
-T = TypeVar("T")
-R = TypeVar("R")
 AWAY = (Unreachable, TimedOut)
 _THREADS = 16
 _KEYS = 1000  # of one DeleteObjects request
@@ -101,11 +99,11 @@ def literal_start(pattern: str) -> str:
     return re.split(r"[*?[]", pattern, maxsplit=1)[0].rpartition("/")[2]
 
 
-def chunks(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
+def chunks[T](items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
     return (items[i : i + size] for i in range(0, len(items), size))
 
 
-def each(call: Callable[[T], R], items: Iterable[T]) -> list[R]:
+def each[T, R](call: Callable[[T], R], items: Iterable[T]) -> list[R]:
     """Calls in parallel. The first error cancels the calls that have not begun."""
     items = list(items)
     if len(items) <= 1 or not threading.main_thread().is_alive():  # no thread can start at exit

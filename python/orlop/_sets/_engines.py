@@ -203,7 +203,7 @@ def _start(function: Function, engine: Any, tasks: int) -> AbstractContextManage
     return _ray(function) if engine == "ray" else _dask(function, engine)
 
 
-def run(function: Function, tasks: Iterable[Any], engine: Any, count: int = sys.maxsize) -> Generator[Any, None, None]:
+def run(function: Function, tasks: Iterable[Any], engine: Any, count: int = sys.maxsize) -> Generator[Any]:
     """The result of each task. `count` is their number, if it is known."""
     with _start(function, engine, count) as workers:
         queue: deque[Callable[[], Any]] = deque()

@@ -86,7 +86,7 @@ def make_certificates(path: pathlib.Path) -> tuple[str, str, str]:
     """An authority, and a server's certificate and key: some clients take no server that is its own authority."""
     ca, cert = path / "ca.pem", path / "cert.pem"
     new = ["openssl", "req", "-x509", "-days", "2", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
-    run(*new, "-subj", "/CN=authority", "-keyout", path / "ca.key", "-out", ca)
+    run(*new, "-subj", "/CN=authority", "-addext", "keyUsage=keyCertSign", "-keyout", path / "ca.key", "-out", ca)
     run(*new, "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1", "-addext", "basicConstraints=critical,CA:FALSE",
         "-CA", ca, "-CAkey", path / "ca.key", "-keyout", path / "key.pem", "-out", cert)
     return str(ca), str(cert), str(path / "key.pem")
