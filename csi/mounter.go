@@ -183,10 +183,8 @@ func runMounter(ctx context.Context, flags *flag.FlagSet, args []string) error {
 			time.Sleep(time.Second)
 			continue
 		}
-		mounts.Add(1)
-		go func() {
-			defer mounts.Done()
+		mounts.Go(func() {
 			serveMount(ctx, conn, *program, options)
-		}()
+		})
 	}
 }

@@ -135,7 +135,7 @@ def java(kind: str, at: Place) -> None:
     path = folder / "classpath"
     if not (folder / "Clients.class").exists():
         folder.mkdir(parents=True, exist_ok=True)
-        run(need("mvn"), "-q", "-B", "dependency:build-classpath", f"-Dmdep.outputFile={path}", cwd=HERE / "java")
+        run(need("mvn"), "-q", "-B", "validate", "dependency:build-classpath", f"-Dmdep.outputFile={path}", cwd=HERE / "java")
         run(need("javac"), "-cp", path.read_text(), "-d", folder, HERE / "java" / "src/main/java/Clients.java")
     options: list[object] = []
     if at.ca:
