@@ -1,4 +1,4 @@
-# Cross-compiles for arm64 with Debian's gcc-aarch64-linux-gnu. Libraries are those of the tree ORLOP_ARM64_ROOT, programs
+# Cross-compiles for arm64 with Debian's clang-22. Libraries are those of the tree ORLOP_ARM64_ROOT, programs
 # run by qemu-user. tests/arm64 makes the tree and uses both.
 set(cpu aarch64)
 set(root $ENV{ORLOP_ARM64_ROOT})

@@ -1,7 +1,10 @@
 # Builds for ${cpu} with the headers and libraries of the Debian tree ${root}.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR ${cpu})
-set(CMAKE_C_COMPILER ${cpu}-linux-gnu-gcc)
+if(NOT cpu STREQUAL CMAKE_HOST_SYSTEM_PROCESSOR) # Debian has no GCC 16, and its Clang compiles for every processor.
+  set(CMAKE_C_COMPILER clang-22)
+  set(CMAKE_C_COMPILER_TARGET ${cpu}-linux-gnu)
+endif()
 set(CMAKE_SYSROOT ${root})
 set(CMAKE_FIND_ROOT_PATH ${root})
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

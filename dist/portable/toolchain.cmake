@@ -1,4 +1,4 @@
-# The portable build (dist/portable/make): gcc compiles for Debian 12, and `link` links for glibc 2.28.
+# The portable build (dist/portable/make): the compiler builds for Debian 12, and `link` links for glibc 2.28.
 set(cpu $ENV{PORTABLE_CPU})
 set(root $ENV{PORTABLE_WORK}/root)
 include(${CMAKE_CURRENT_LIST_DIR}/../../cmake/sysroot.cmake)

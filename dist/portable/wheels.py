@@ -3,8 +3,6 @@
     wheels.py VERSION CPU UNPACKED-ARCHIVE MODULE OUT
 """
 
-from __future__ import annotations
-
 import pathlib
 import re
 import subprocess
@@ -55,8 +53,7 @@ def main(version: str, cpu: str, *paths: str) -> None:
     platform, licences = f"manylinux_2_{GLIBC_MINOR}_{cpu}", archive / "share/doc/orlop"
     client = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"] | {"version": version}
     files = below(ROOT / "python/orlop", "orlop") | {f"orlop/{module.name}": module}
-    # The module uses buffers, which joined the stable ABI in Python 3.11 but are the same in 3.10.
-    audit(pack(client, f"cp310-abi3-{platform}", files, licences, out))
+    audit(pack(client, f"cp314-abi3-{platform}", files, licences, out))
 
     # It does not require `orlop`: pip would look for that name on PyPI.
     server = {"name": "orlop-server", "description": "Orlop's daemon and command line",
