@@ -32,6 +32,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: dist/toolchain >>"$GITHUB_PATH"
       - run: ${{ matrix.command }}
         env:
           SEED: ${{ github.run_number }}

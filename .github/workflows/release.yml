@@ -23,6 +23,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: dist/toolchain >>"$GITHUB_PATH"
       - run: ./dev test
       - run: ./dev release --publish
         env:

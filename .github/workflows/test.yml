@@ -29,4 +29,5 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: dist/toolchain >>"$GITHUB_PATH"
       - run: ./dev test ${{ matrix.part }}

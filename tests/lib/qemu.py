@@ -30,11 +30,11 @@ class System(NamedTuple):
 
 
 CLOUD = System("amd64", ("linux-image-cloud-amd64", "busybox-static"), ("qemu-system-x86_64", "-cpu", "max", "-m", "1536"), "ttyS0")
-# Debian 13's kernel with pages of 16 KiB, below Debian 12's libraries and Python.
+# Debian 13's kernel with pages of 16 KiB, below Debian 12's libraries.
 LARGE_PAGES = System(
-    "arm64", ("trixie:?reverse-depends(?exact-name(linux-image-arm64-16k))", "busybox-static", "python3-minimal", "libpython3.11-stdlib"),
+    "arm64", ("trixie:?reverse-depends(?exact-name(linux-image-arm64-16k))", "busybox-static", "libc6"),
     ("qemu-system-aarch64", "-M", "virt", "-cpu", "neoverse-n1", "-smp", "2", "-m", "4096"), "ttyAMA0",
-    ("lib/aarch64-linux-gnu", "usr/lib/aarch64-linux-gnu", "usr/lib/python3.11"))
+    ("lib/aarch64-linux-gnu", "usr/lib/aarch64-linux-gnu"))
 DRIVERS = ("virtio", "virtio_ring", "virtio_pci", "virtio_pci_legacy_dev", "virtio_pci_modern_dev", "virtio_blk", "virtio_net",
            "net_failover", "failover", "crc16", "crc32c_generic", "mbcache", "jbd2", "ext4")
 PATIENCE = 600  # seconds; every instruction is emulated

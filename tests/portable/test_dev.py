@@ -16,7 +16,7 @@ GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=fa
 def tree(tmp_path):
     shutil.copytree(ROOT / "dist", tmp_path / "dist")
     shutil.copytree(ROOT / "tests/demo", tmp_path / "tests/demo")
-    for name in ("dev", "CMakeLists.txt", "pyproject.toml", ".gitattributes", ".gitignore"):
+    for name in ("dev", ".python-version", "CMakeLists.txt", "pyproject.toml", ".gitattributes", ".gitignore"):
         shutil.copy(ROOT / name, tmp_path)
     return tmp_path
 
@@ -35,7 +35,7 @@ def stand_in(path, script):
 
 def test_without_apt(tree):
     (tree / "bin").mkdir()
-    for tool in ("bash", "dirname", "nproc", "realpath", "mkdir", "cat", "cksum", "cut", "id"):
+    for tool in ("bash", "dirname", "nproc", "realpath", "mkdir", "cat", "cksum", "cut", "id", "uname", "flock"):
         (tree / "bin" / tool).symlink_to(shutil.which(tool))
     dev = f"PATH={tree}/bin ./dev"
     assert "use Debian 12 or 13" in sh(tree, f"{dev} bench", 1)
@@ -47,7 +47,26 @@ def test_without_apt(tree):
     assert not (tree / "build").exists()
     assert re.search("(?s)no libraft.*no apt-get.*podman.*--portable", sh(tree, f"{dev} demo", 1))
     stand_in(tree / "bin/podman", 'echo "podman $*"')
-    assert re.search(f"podman run .* --volume {tree}:{tree} .* ./dev demo --once$", sh(tree, f"{dev} demo --once"))
+    assert "requires micromamba" in sh(tree, f"{dev} demo --once", 1)
+    stand_in(tree / "dist/toolchain", "true")
+    tools = tree / "build/toolchain"
+    assert re.search(f"podman run .* --volume {tree}:{tree} .*--volume {tools}:{tools} .* PATH={tools}/bin:.* ./dev demo --once$",
+                     sh(tree, f"{dev} demo --once"))
+
+
+@pytest.mark.parametrize("tool, script, required", [
+    ("cc", "echo 12.2.0", "GCC 16"), ("cc", '[ "$1" = -dumpversion ] && echo 19.1.7', "Clang 22"), ("cc", "exit 127", "GCC 16"),
+    ("cmake", "echo cmake version 3.31.6", "CMake 4.4"), ("python3", "echo Python 3.9.2", "Python 3.14"),
+    ("cc", '[ "$1" = -dumpversion ] && echo 22.1.8', None), ("cmake", "echo cmake version 4.10.0", None)])
+def test_an_old_tool_is_named(tree, tool, script, required):
+    (tree / "bin").mkdir()
+    for name in ("bash", "dirname", "nproc", "sort"):
+        (tree / "bin" / name).symlink_to(shutil.which(name))
+    current = {"pkg-config": "true", "cc": "echo 16.1.0", "cmake": "echo cmake version 4.4.0", "python3": "echo Python 3.14.0"}
+    for name, text in (current | {tool: script}).items():
+        stand_in(tree / "bin" / name, text)
+    said = sh(tree, f"PATH={tree}/bin ./dev setup short", 1 if required else 0)
+    assert not required or (required in said and "export PATH=$(dist/toolchain):$PATH" in said)
 
 
 def test_portable_files_without_git(tree):

@@ -1,6 +1,6 @@
 """The archive and the wheels of `./dev package --portable`, as their users get them.
 
-TORCH_PYTHON names a Python that has PyTorch, and OLD_PYTHON one of version 3.10. By default both are installed."""
+TORCH_PYTHON names a Python that has PyTorch. By default one is installed."""
 
 import os
 import pathlib
@@ -91,7 +91,7 @@ def environment(python, folder, *packages):
 
 @pytest.mark.parametrize("client", ["wheel", "git"])
 def test_oldest_python(tmp_path, client):
-    python = os.environ.get("OLD_PYTHON") or run(ROOT / "tests/lib/conda", "python310", "python=3.10") + "/python"
+    python = run(ROOT / "tests/lib/python")
     source = FILES.glob(f"orlop-*_{CPU}.whl") if client == "wheel" else [f"git+{ROOT.as_uri()}"]
     programs = environment(python, tmp_path, "pytest", *source, *FILES.glob(f"orlop_server-*_{CPU}.whl"))
     (tmp_path / "test_a.py").write_text("""import orlop

@@ -57,7 +57,9 @@ def install(root):
     (wheel,) = FILES.glob("orlop-*_aarch64.whl")
     zipfile.ZipFile(wheel).extractall(root / "python")
     subprocess.run([ROOT / "dist/unpack-debian", LARGE_PAGES.root, LARGE_PAGES.arch, *LARGE_PAGES.packages], check=True)
-    shutil.copy(LARGE_PAGES.root / "usr/bin/python3.11", root / "bin/python3")
+    conda = subprocess.check_output([ROOT / "tests/lib/conda", "python-arm64", "--platform=linux-aarch64", "--no-pyc", "python=3.14"], text=True)
+    for folder in ("bin", "lib"):
+        shutil.copytree(pathlib.Path(conda.strip()).with_name(folder), root / "opt" / folder, symlinks=True)
     (root / "lib/ld-linux-aarch64.so.1").symlink_to("aarch64-linux-gnu/ld-linux-aarch64.so.1")
     (root / "python/loader.py").write_text(LOADER)
     (root / "seal-keys").write_text(random.Random(1).randbytes(32).hex() + "\n")
@@ -89,7 +91,7 @@ def guest():
     with tempfile.TemporaryDirectory(prefix="orlop-qemu-", dir="/var/tmp") as name:
         install(pathlib.Path(name, "root"))
         with Guest(pathlib.Path(name), [], [], [], LARGE_PAGES) as g:
-            g.run(f"export ORLOP_ENDPOINT={NODE} ORLOP_CA_FILE=/cert.pem PYTHONHOME=/usr PYTHONPATH=/python HOME=/tmp")
+            g.run(f"export ORLOP_ENDPOINT={NODE} ORLOP_CA_FILE=/cert.pem PATH=$PATH:/opt/bin PYTHONPATH=/python HOME=/tmp")
             g.run(f"mount -t tracefs tracefs {TRACE}")
             start_node(g, 1, "--init")
             for i in (2, 3, 4):

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import ssl
 import subprocess
 import sys
 
@@ -91,7 +92,9 @@ def test_a_client_notices_a_changed_bundle_of_another_distribution(tmp_path):
     (tmp_path / "other").mkdir()
     (cert, key), (other, _) = make_cert(tmp_path), make_cert(tmp_path / "other")
     bundle = "/etc/pki/tls/certs/ca-bundle.crt"
-    system = after(f"mount -t tmpfs none /usr/lib/ssl; mount -t tmpfs none /etc; install -D {other} {bundle}")
+    # The library uses the OpenSSL that Python has loaded, which may bring its own certificates.
+    own = os.path.dirname(ssl.get_default_verify_paths().openssl_cafile)
+    system = after(f"for d in {own} /usr/lib/ssl /etc; do mount -t tmpfs none $d; done; install -D {other} {bundle}")
     with Node(args=["--tls-cert", cert, "--tls-key", key]) as node:
         done = subprocess.run([*system, sys.executable, "-c", CHANGES_THE_BUNDLE, node.url, cert, bundle], cwd=ROOT / "tests",
                               env=ENV, capture_output=True, text=True, check=False)
