@@ -1,8 +1,8 @@
 # The module of the Python package (pyproject.toml): liborlop inside, nothing of it seen outside.
 file(GLOB sources CONFIGURE_DEPENDS core/*.c)
 if(SKBUILD_SABI_COMPONENT)
-  python_add_library(orlop-python MODULE USE_SABI 3.11 WITH_SOABI ${sources})
-else() # Python 3.10 declares buffers only in its full API.
+  python_add_library(orlop-python MODULE USE_SABI 3.14 WITH_SOABI ${sources})
+else() # A free-threaded Python does not support this stable ABI.
   python_add_library(orlop-python MODULE WITH_SOABI ${sources})
   target_compile_definitions(orlop-python PRIVATE ORLOP_FULL_PYTHON_API)
 endif()

@@ -43,7 +43,8 @@ def ignore_signals(_worker: int) -> None:
 
 if __name__ == "__main__":
     data = Samples(DATA, batch_size=4, seed=7, decode=decode)
-    loader = DataLoader(data, batch_size=None, num_workers=1, worker_init_fn=ignore_signals)
+    # Not the default fork server, which Slurm's signals would kill along with its workers.
+    loader = DataLoader(data, batch_size=None, num_workers=1, worker_init_fn=ignore_signals, multiprocessing_context="fork")
     trainer = L.Trainer(
         num_nodes=int(os.environ["SLURM_NNODES"]),
         devices=int(os.environ["SLURM_NTASKS_PER_NODE"]),

@@ -1,17 +1,14 @@
 /* core.h: what the files of the module orlop._core share: the module's exceptions, and calls that wait.
  *
- * The module is made for the stable interface of Python 3.11. A call of liborlop that may wait runs without the
+ * The module is made for the stable ABI of Python 3.14. A call of liborlop that may wait runs without the
  * interpreter's lock, in WAITING(); Ctrl-C ends it (core__interrupted()). */
 #ifndef ORLOP_PYTHON_CORE_H
 #define ORLOP_PYTHON_CORE_H
 
-#define PY_SSIZE_T_CLEAN
 #ifndef ORLOP_FULL_PYTHON_API
-#define Py_LIMITED_API 0x030b0000 /* Use only functions that 3.10 has too: the wheel serves it. */
+#define Py_LIMITED_API 0x030e0000
 #endif
 #include <Python.h>
-
-#include <stdbool.h>
 
 #include <orlop.h>
 

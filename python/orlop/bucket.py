@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 
 from . import _core
-from ._client import _markers, _replication
+from ._client import _markers, _replication, _variables
 from .errors import Changed, Error, Exists, Invalid, NotFound
 
 if TYPE_CHECKING:
@@ -123,6 +123,7 @@ class Bucket:
             self._options["_login"] = _login
         if _own_patience is not None:  # Unlike the user's `patience`, the package's own does not end the wait for a rate limit.
             self._options["_own_patience"] = _own_patience
+        self._variables = _variables.current()
         self._core = _core.Bucket(uri, **self._options)
         self.uri = self._core.uri
 
@@ -130,11 +131,11 @@ class Bucket:
         return f"<orlop.Bucket {self.uri} at {self._core.endpoint}>"
 
     def __reduce__(self) -> tuple[Any, ...]:
-        options = self._options
         processes = sys.modules.get("multiprocessing.context")  # which is slow to import
         if processes and processes.get_spawning_popen() is not None:  # the child cannot ask a node that has died meanwhile
             options = {**self._options_elsewhere(), "_own_patience": self._core.patience}
-        return _open, (self.uri, options)
+            return _open_in_child, (self.uri, options, self._variables, _variables.current())
+        return _open, (self.uri, self._options)
 
     def _options_elsewhere(self) -> dict[str, Any]:
         """For another process: all known nodes, and the endpoint under which it finds the saved login."""
@@ -375,6 +376,15 @@ def locate_object(where: str, options: Mapping[str, Any]) -> tuple[Bucket, str]:
 
 def _open(uri: str, options: dict[str, Any]) -> Bucket:
     return Bucket(uri, **options)
+
+
+def _open_in_child(uri: str, options: dict[str, Any], when_opened: dict[str, str], now: dict[str, str]) -> Bucket:
+    """As after a fork, the bucket keeps its credentials, and the child has its parent's variables."""
+    _variables.restore(when_opened)
+    try:
+        return Bucket(uri, **options)
+    finally:
+        _variables.restore(now)
 
 
 def _from_file(f: Any) -> tuple[Any, Any, int]:

@@ -45,11 +45,6 @@ class Invalid(Error, ValueError):
     """An argument is wrong."""
 
 
-def _add_note(error: BaseException, note: str) -> None:
-    """BaseException.add_note(), which Python 3.10 lacks."""
-    error.__notes__ = [*getattr(error, "__notes__", ()), note]
-
-
 # The codes of `enum orlop_code` in orlop.h.
 _core.set_errors(
     {

@@ -15,7 +15,7 @@ import warnings
 from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from functools import lru_cache
 from opcode import opmap
@@ -281,7 +281,7 @@ class OrlopFileSystem(AbstractFileSystem):
 
     def modified(self, path: str) -> datetime:
         b, name = self._object(path)
-        return parsedate_to_datetime(b.info(name).last_modified).astimezone(timezone.utc)  # noqa: UP017 (Python 3.10)
+        return parsedate_to_datetime(b.info(name).last_modified).astimezone(UTC)
 
     def checksum(self, path: str) -> str:
         b, name = self._object(path)
@@ -837,11 +837,6 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
         self._opened_as, self._etag = mode, etag  # except for wb, the object must stay as it was then
         self._handling = sys.exc_info()[1]  # a file may be written in order to report this one
         self.write(begin)
-
-    def readable(self) -> bool:
-        return True
-
-    writable = seekable = readable  # the base class lacks these in Python 3.10
 
     def __exit__(self, kind: Any, value: Any, trace: Any) -> None:
         if kind is not None:

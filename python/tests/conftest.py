@@ -1,6 +1,7 @@
 """A node for all tests, and buckets that are new for each."""
 
 import itertools
+import multiprocessing
 import os
 import pathlib
 import shutil
@@ -18,6 +19,8 @@ from lib.orlop import ROOT, Node, scratch  # noqa: E402
 # Tests fork their ranks, and GNU OpenMP hangs in a child if the parent has started its threads.
 assert "torch" not in sys.modules, "PyTorch reads these when it is imported"
 os.environ.update(OMP_NUM_THREADS="1", MKL_NUM_THREADS="1")
+# Otherwise each DataLoader worker imports PyTorch, which takes seconds.
+multiprocessing.set_forkserver_preload(["orlop.torch", "pytest", "pyarrow.parquet", "torchdata.stateful_dataloader"])
 
 _numbers = itertools.count()
 

@@ -8,12 +8,12 @@ import random
 import struct
 import tarfile
 import urllib.request
+from compression import zstd
 
 import numpy
 import pyarrow
 import pyarrow.parquet
 import pytest
-import zstandard
 
 import orlop
 from orlop._tables import _formats
@@ -97,7 +97,7 @@ def build(bucket, method=3):
         files = {
             "a.jsonl": jsonl(rows(0, 40)),
             "b.jsonl.gz": gzip.compress(jsonl(rows(40, 60))) + gzip.compress(jsonl(rows(60, 75))),
-            "c.jsonl.zst": zstandard.compress(jsonl(rows(75, 101))),
+            "c.jsonl.zst": zstd.compress(jsonl(rows(75, 101))),
         }
         lines = load(frozen(bucket, "lines", files, "lines"))
         files = {"a.parquet": parquet(rows(200, 260), row_group_size=13), "b.parquet": parquet(rows(260, 283))}

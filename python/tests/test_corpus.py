@@ -6,11 +6,11 @@ import gzip
 import pickle
 import random
 from collections import Counter
+from compression import zstd
 from itertools import islice
 
 import numpy
 import pytest
-import zstandard
 from corpora import (
     SEED,
     bytes_sent,
@@ -91,7 +91,7 @@ def test_the_order_of_method_2_stays_too(bucket, monkeypatch):
         codecs.BOM_UTF8 + LINES.replace(b"\n", b"\r\n \r\n\n").rstrip(),
         LINES.decode().encode("utf-16"),
         gzip.compress(codecs.BOM_UTF8 + LINES[:333]) + gzip.compress(LINES[333:]) + bytes(9),
-        b"\x50\x2a\x4d\x18\1\0\0\0x" + b"".join(map(zstandard.compress, LINES.splitlines(True))),
+        b"\x50\x2a\x4d\x18\1\0\0\0x" + b"".join(map(zstd.compress, LINES.splitlines(True))),
     ],
     ids=["windows", "utf-16", "gzip members", "zstd frames"],
 )
@@ -109,7 +109,7 @@ def test_lines_as_people_save_them(bucket, data, monkeypatch):
         ("lines", {"a.gz": gzip.compress(LINES + b"\n{broken\n")}, "f/a.gz, line 52 is not valid JSON"),
         ("lines", {"a": b'{}\n"\xff"'}, "line 2 .*UTF-8"),
         ("lines", {"a": gzip.compress(LINES)[:-3]}, "truncated"),
-        ("lines", {"a": zstandard.compress(LINES)[:-3]}, "truncated"),
+        ("lines", {"a": zstd.compress(LINES)[:-3]}, "truncated"),
         ("lines", {"a.json": b'[{"n": 1}, {"n": 2}]'}, "one JSON array"),
         ("lines", {"a": bz2.compress(LINES)}, "compressed with bzip2"),
         ("lines", {"a": parquet(rows(0, 5))}, 'unit "rows"'),
@@ -136,7 +136,7 @@ def test_a_bad_file_is_named(bucket, unit, files, message):
     [
         ("lines", {"a": LINES}),
         ("lines", {"a": gzip.compress(LINES)}),
-        ("lines", {"a": zstandard.compress(LINES)}),
+        ("lines", {"a": zstd.compress(LINES)}),
         ("rows", {"a": parquet(rows(0, 50))}),
         ("tokens", {"a": npy(TOKENS)}),
         ("tokens", {"a.idx": megatron_index([40, 60]), "a.bin": TOKENS.tobytes()}),

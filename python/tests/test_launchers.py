@@ -3,9 +3,13 @@
 import errno
 import fcntl
 import warnings
+from functools import partial
+from itertools import chain
+from operator import attrgetter
 
 import pytest
 import torch
+from torch.utils.data import DataLoader
 
 import orlop
 from orlop._client import _launchers
@@ -60,6 +64,35 @@ def test_a_world_without_a_rank_is_refused_as_by_pytorch(read, monkeypatch, env)
     monkeypatch.setenv("WORLD_SIZE", env["WORLD_SIZE"])
     with pytest.raises(ValueError, match="RANK"):
         torch.distributed.init_process_group("gloo")
+
+
+@pytest.mark.parametrize("method", ["fork", "forkserver"])
+def test_workers_follow_the_variables_of_their_rank(filled, monkeypatch, method):
+    """A fork server keeps the environment with which it has started."""
+    monkeypatch.setenv("WORLD_SIZE", "2")
+    seen = []
+    for rank in "01":
+        monkeypatch.setenv("RANK", rank)
+        data = Samples(filled, decode=attrgetter("name"), batch_size=50)
+        seen += chain(*DataLoader(data, batch_size=None, num_workers=1, multiprocessing_context=method))
+    assert sorted(seen) == filled.names()
+
+
+def note_warnings(path, _worker):
+    def note(message, *_):
+        with path.open("a") as file:
+            print(message, file=file)
+
+    warnings.showwarning = note
+
+
+def test_the_workers_of_two_epochs_give_one_warning(filled, monkeypatch, tmp_path):
+    for name, value in SECOND_TASK.items():
+        monkeypatch.setenv(name, value)
+    data = Samples(filled, decode=len, batch_size=250)
+    loader = DataLoader(data, batch_size=None, num_workers=1, worker_init_fn=partial(note_warnings, tmp_path / "said"))
+    assert len([*loader, *loader]) == 4
+    assert (tmp_path / "said").read_text().count("reads all samples") == 1
 
 
 def test_a_batch_script_and_torchrun_get_no_warning(read):

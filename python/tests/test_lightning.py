@@ -3,6 +3,7 @@
 import copy
 import importlib
 import logging
+from operator import itemgetter
 
 import pytest
 import torch
@@ -198,7 +199,7 @@ def test_an_epoch_that_ends_early_is_followed_by_the_next(samples, tmp_path, kin
 
 def test_a_corpus_resumes_with_other_workers(corpora, tmp_path):
     def loader(workers):
-        return batches_of(Samples(corpora["lines"][0], batch_size=30, decode=lambda row: row["n"]), num_workers=workers)
+        return batches_of(Samples(corpora["lines"][0], batch_size=30, decode=itemgetter("n")), num_workers=workers)
 
     whole = Run(lambda: loader(2), tmp_path, max_epochs=2).fit()
     path, n = whole.saved[6]

@@ -9,6 +9,7 @@ import pathlib
 import pickle
 import subprocess
 from collections.abc import Iterator
+from multiprocessing.connection import Connection
 
 import pytest
 
@@ -139,3 +140,23 @@ def test_a_cluster_without_users_ignores_the_file(bucket: orlop.Bucket, saved: p
     for text in json.dumps({"endpoints": {bucket._core.endpoint: {"token": "outdated"}}}), "damaged":
         saved.write_text(text)
         assert read(bucket) == b"public"
+
+
+def send_tokens(bucket: orlop.Bucket, out: Connection) -> None:
+    out.send((bucket._core.token(), token_of(endpoint=bucket._core.endpoint)))
+
+
+@pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
+def test_a_child_has_the_token_of_its_bucket(url: str, monkeypatch: pytest.MonkeyPatch, method: str) -> None:
+    """A fork server keeps the environment with which it has started."""
+    context = multiprocessing.get_context(method)
+    for own, later in ("first", "second"), ("third", "fourth"):
+        monkeypatch.setenv("ORLOP_TOKEN", own)
+        bucket = orlop.Bucket("ais://data", endpoint=url)
+        monkeypatch.setenv("ORLOP_TOKEN", later)
+        received, out = context.Pipe()
+        child = context.Process(target=send_tokens, args=(bucket, out))
+        child.start()
+        child.join()
+        assert child.exitcode == 0 and received.recv() == (own, later)
+        assert own.encode() not in pickle.dumps(bucket)

@@ -213,7 +213,7 @@ def test_batches_have_both_names_of_a_padded_column(bucket, form):
     for objects in False, {"image": form}:
         for size in None, 4:
             data = Samples(load(table, objects=objects), batch_size=size, shuffle=False)
-            (batch,) = DataLoader(data, batch_size=None if size else 4, num_workers=1)
+            (batch,) = DataLoader(data, batch_size=None if size else 4, num_workers=1, multiprocessing_context="fork" if callable(form) else None)
             assert batch["file"] == batch[" file"] == list("abcd") and " file" not in list(batch)
 
 

@@ -219,10 +219,14 @@ def test_bad_samples(bucket, caplog):
         list(Samples(bucket, skip_bad=True, **{**options, "names": ["0", "1"]}))
 
 
+def ignore(*_):
+    pass
+
+
 @pytest.mark.parametrize("workers", [0, 2])
 def test_any_number_of_missing_samples_is_counted(filled, workers, caplog):
     names = [*filled.names(), *(f"gone{i}" for i in range(296)), "../a", "", "a\n", ("a", "..")]
-    options = {"names": names, "batch_size": 50, "decode": number, "skip_bad": lambda *_: None}
+    options = {"names": names, "batch_size": 50, "decode": number, "skip_bad": ignore}
     data = Samples(filled, max_bad=0.4, **options)
     for _ in range(2):
         assert sorted(flat(DataLoader(data, batch_size=None, num_workers=workers))) == list(range(500))

@@ -1,6 +1,7 @@
 """names_of_step() returns what a DataLoader has delivered in that step."""
 
 from itertools import islice
+from operator import attrgetter
 
 import pytest
 from torch.utils.data import DataLoader
@@ -38,7 +39,7 @@ def test_corpora(corpora, workers, own, theirs):
 
 
 def test_objects(filled):
-    data = Samples(filled, batch_size=16, seed=2, decode=lambda sample: sample.name, rank=2, world=3)
+    data = Samples(filled, batch_size=16, seed=2, decode=attrgetter("name"), rank=2, world=3)
     batches = list(DataLoader(data, batch_size=None, num_workers=2))
     assert [data.names_of_step(step, epoch=0, rank=2, world=3, workers=2) for step in range(len(batches))] == batches
 

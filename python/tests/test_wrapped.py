@@ -6,6 +6,7 @@ import io
 import random
 import resource
 import warnings
+from functools import partial
 from itertools import islice
 
 import pytest
@@ -67,6 +68,15 @@ def joined(lists):
     return [n for part in lists for n in part]
 
 
+def listed(sample, plus=0):
+    return [number(sample) + plus]
+
+
+def forked(workers):
+    """For workers that must inherit the test's patches or warning filters."""
+    return {"num_workers": workers, "multiprocessing_context": "fork" if workers else None}
+
+
 # How to wrap two data sets, and whether the number of ranks may change.
 WRAPPERS = {
     "advance": (lambda a, b: Forwarding(a), True),
@@ -102,14 +112,15 @@ def test_each_sample_arrives_once(corpora, filled, wrapper, request):
             for rank in range(world):
                 options = {"rank": rank, "world": world, "pad": False, "collate": joined}
                 options["batch_size"] = batch if own_batches else None
-                a = Samples(filled, names[:77], decode=lambda s: [number(s)], **options)
+                a = Samples(filled, names[:77], decode=listed, **options)
                 a = Samples(corpus, decode=numbers, **options) if corpus else a
-                b = Samples(filled, names[:13], decode=lambda s: [number(s) - 13], **options)
+                b = Samples(filled, names[:13], decode=partial(listed, plus=-13), **options)
                 loader = (DataLoader if wrapper == "advance" else StatefulDataLoader)(
                     wrap(a, b),
                     batch_size=1 if own_batches else batch,
                     collate_fn=joined,
                     num_workers=workers,
+                    multiprocessing_context=("fork", "forkserver")[len(runs) % 2] if workers else None,
                     persistent_workers=workers > 0 and rng.random() < 0.5,
                 )
                 holder = a if wrapper == "advance" else loader
@@ -207,7 +218,7 @@ def test_a_ragged_batch_takes_few_descriptors(bucket):
     table = [{"ids": [n] * (n % 5) if n % 7 else None} for n in range(3000)]
     data = Samples(frozen(bucket, "rows", {"a": parquet(table)}), batch_size=3000, shuffle=False)
     limit = lambda _: resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))
-    (batch,) = DataLoader(data, batch_size=None, num_workers=1, worker_init_fn=limit, timeout=200)
+    (batch,) = DataLoader(data, batch_size=None, worker_init_fn=limit, timeout=200, **forked(1))
     assert [{"ids": ids.tolist() if torch.is_tensor(ids) else ids} for ids in batch["ids"]] == table
     assert len({ids.untyped_storage().data_ptr() for ids in batch["ids"] if torch.is_tensor(ids)}) == 1
 
@@ -235,7 +246,7 @@ class Zipping(Forwarding):
 @pytest.mark.parametrize("workers", [0, 2])
 def test_an_early_end_is_reported_when_the_next_pass_begins(filled, workers):
     data = Samples(filled, decode=number)
-    loader = DataLoader(Zipping(data, range(8)), batch_size=4, num_workers=workers)
+    loader = DataLoader(Zipping(data, range(8)), batch_size=4, **forked(workers))
     first = [batch.tolist() for batch, _ in loader]
     data.set_epoch(1)
     assert [batch.tolist() for batch, _ in loader] != first
@@ -257,7 +268,7 @@ def test_an_explicit_position_does_not_depend_on_the_caller(corpora, filled, sou
     monkeypatch.setattr(_frameworks, "_frames", lambda *modules: iter(()))
     where, expected = corpora.get(source, (filled, list(range(500))))
     options = {"batch_size": 7, "pad": False, "collate": joined}
-    options["decode"] = numbers if source in corpora else lambda s: [number(s)]
+    options["decode"] = numbers if source in corpora else listed
     seen, state = [], None
     for world, workers, steps in (2, 2, 3), (3, 0, 2), (1, 3, None):
         for rank in range(world):
@@ -265,7 +276,7 @@ def test_an_explicit_position_does_not_depend_on_the_caller(corpora, filled, sou
             if state:
                 data.load_state_dict(state)
             data.set_epoch(3)
-            for batch in islice(DataLoader(Forwarding(data), batch_size=None, num_workers=workers), steps):
+            for batch in islice(DataLoader(Forwarding(data), batch_size=None, **forked(workers)), steps):
                 seen += batch
                 data.advance()
         state = data.state_dict()
@@ -304,7 +315,7 @@ def test_what_cannot_be_exact_is_said(filled):
         next(iter(StatefulDataLoader(ChainDataset([Samples(filled)]))))
 
     def packed(world):
-        data = Samples(filled, decode=lambda s: [number(s)], rank=0, world=world)
+        data = Samples(filled, decode=listed, rank=0, world=world)
         return StatefulDataLoader(Packing(data), batch_size=None, num_workers=2)
 
     first, second = packed(1), packed(2)
@@ -326,7 +337,7 @@ def test_what_cannot_be_exact_is_said(filled):
     ],
 )
 def test_a_position_that_differs_from_what_was_read_warns(filled, batch_size, wrap, options, steps, message):
-    data = Samples(filled, batch_size=batch_size, shuffle=False, decode=lambda s: [number(s)])
+    data = Samples(filled, batch_size=batch_size, shuffle=False, decode=listed)
     with pytest.warns(UserWarning, match="Samples.advance.. has counted|Samples cannot resume"):
         for _ in islice(DataLoader(wrap(data), **options), 20):
             data.advance(steps)
@@ -372,17 +383,19 @@ def datasets(monkeypatch, tmp_path):
     return datasets
 
 
-def test_within_a_hugging_face_data_set(datasets, filled):
-    def generate(parts):
-        for names in parts:
-            yield from ({"n": n} for n in Samples(filled, names, decode=number))
+def generate(bucket, parts):
+    for names in parts:
+        yield from ({"n": n} for n in Samples(bucket, names, decode=number))
 
+
+@pytest.mark.parametrize("method", ["fork", "forkserver"])
+def test_within_a_hugging_face_data_set(datasets, filled, method):
     for shards in 1, 3:
         parts = [filled.names()[i:60:shards] for i in range(shards)]
-        data, epochs = datasets.IterableDataset.from_generator(generate, gen_kwargs={"parts": parts}), []
+        data, epochs = datasets.IterableDataset.from_generator(generate, gen_kwargs={"bucket": filled, "parts": parts}), []
         for epoch in range(2):
             data.set_epoch(epoch)
-            epochs.append([row["n"] for row in DataLoader(data, batch_size=None, num_workers=2)])
+            epochs.append([row["n"] for row in DataLoader(data, batch_size=None, num_workers=2, multiprocessing_context=method)])
         assert epochs[0] != epochs[1] and sorted(epochs[0]) == sorted(epochs[1]) == list(range(60))
 
 
@@ -394,13 +407,14 @@ def test_datasets_streams_compressed_files(datasets, node, bucket):
     assert list(datasets.load_dataset("json", data_files=f"{bucket.uri}/a.jsonl.gz", **options)) == rows(0, 9)
 
 
+class OneWorker(Forwarding):
+    def __iter__(self):
+        if torch.utils.data.get_worker_info().id == self.worker:
+            yield from super().__iter__()
+
+
 def test_workers_do_not_join_an_abandoned_pass_with_the_same_seed(filled):
     """accelerate abandons a pass in prepare(), and load_state() makes PyTorch draw its seed again."""
-
-    class OneWorker(Forwarding):
-        def __iter__(self):
-            if torch.utils.data.get_worker_info().id == self.worker:
-                yield from super().__iter__()
 
     def read(data, epoch, worker):
         wrapped, seed = OneWorker(data), torch.Generator().manual_seed(1)

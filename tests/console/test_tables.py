@@ -10,11 +10,11 @@ import json
 import os
 import pathlib
 import random
+from compression import zstd
 
 import pyarrow
 import pyarrow.parquet
 import pytest
-import zstandard
 from playwright.sync_api import expect
 
 import orlop
@@ -58,7 +58,7 @@ FILES = {
     "pipes.csv": b'n|text\n1|"Well, yes" he said\n2|No, never\n',
     "packed.csv.gz": gzip.compress(delimited(ROWS[:9]).encode()),
     "lines.jsonl": lines([*ROWS, {"__proto__": {"2": float("nan"), "1": [1.0, None]}}]),
-    "packed.jsonl.zst": zstandard.compress(lines(ROWS[:9])),
+    "packed.jsonl.zst": zstd.compress(lines(ROWS[:9])),
     "groups.parquet": parquet(ROWS, row_group_size=55),
     **{f"{codec}.parquet": parquet([TYPED, {}], compression=codec) for codec in ("none", "gzip", "brotli", "zstd", "lz4")},
 }
@@ -205,7 +205,7 @@ def test_a_column_above_the_limit_is_left_out(show):
     show("huge.parquet", file.getvalue()).sees("up to 256 MiB of a row group, so it leaves out: huge", "rows 1 to 50")
 
 
-@pytest.mark.parametrize("name,pack", [("long.csv", bytes), ("long.csv.gz", gzip.compress), ("long.csv.zst", zstandard.compress)])
+@pytest.mark.parametrize("name,pack", [("long.csv", bytes), ("long.csv.gz", gzip.compress), ("long.csv.zst", zstd.compress)])
 def test_text_is_read_as_far_as_it_is_shown(show, name, pack):
     rows = [{"n": n, "text": f"row {n}é\n{os.urandom(8000).hex()}\n"} for n in range(149)]
     tab = show(name, pack(delimited(rows).encode()))

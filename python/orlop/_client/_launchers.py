@@ -36,7 +36,7 @@ def ranks() -> tuple[int, int]:
     return int(os.environ.get("RANK", task if tasks == world else 0)), world
 
 
-def _doubt() -> str | None:
+def doubt() -> str | None:
     (task, tasks), (rank, world) = _task(), ranks()
     if "WORLD_SIZE" not in os.environ and tasks > 1:
         return (
@@ -60,6 +60,6 @@ def require_rank() -> None:
 
 
 def warn_if_guessed() -> None:
-    if not _warned[0] and (doubt := _doubt()):
+    if not _warned[0] and (message := doubt()):
         _warned[0] = 1
-        warnings.warn(doubt, stacklevel=1)
+        warnings.warn(message, stacklevel=1)

@@ -18,6 +18,7 @@ from torch.utils.data import DataLoader, get_worker_info
 from torch.utils.data.dataloader import _BaseDataLoaderIter
 
 from .._client import _launchers
+from ._position import Position
 
 _TORCH = "torch.utils.data.dataloader"
 _FETCHER = "torch.utils.data._utils.fetch"
@@ -218,13 +219,16 @@ class Parent:
     def ranks(self) -> tuple[int, int]:
         return self._group_ranks() or _launchers.ranks()
 
-    def check_rank(self) -> None:
+    def check_rank(self, position: Position) -> None:
         """Call it when reading begins, because a program may ask for the length before it has a process group."""
         worker = get_worker_info()
         if not self._group_ranks():
             _launchers.require_rank()
-            if worker is None or worker.id == 0:
-                _launchers.warn_if_guessed()
+            if (worker is None or worker.id == 0) and _launchers.doubt():
+                with position.change() as state:  # It is all that the spawned workers of two epochs share.
+                    has_warned, state["warned"] = state.get("warned"), True
+                if not has_warned:
+                    _launchers.warn_if_guessed()
 
     def loader(self) -> Loader:
         return _under_datasets((self._loader if get_worker_info() else None) or calling_loader())

@@ -12,7 +12,6 @@ import sys
 import warnings
 from typing import TYPE_CHECKING, Any
 
-from ..errors import _add_note
 from . import _frameworks
 
 if TYPE_CHECKING:
@@ -139,7 +138,7 @@ class Follower:
             self._data.load_state_dict(saved)
         except ValueError as e:
             if done and self._is_within_epoch():
-                _add_note(e, "a checkpoint from the end of an epoch can be resumed with other samples")
+                e.add_note("a checkpoint from the end of an epoch can be resumed with other samples")
                 raise
             warnings.warn(f"the next epoch is read from a changed data set: {e}", stacklevel=1)
         if self._loop.restarting and saved["batches"] != self._batches_from(0):

@@ -141,7 +141,7 @@ class _Start:
         self._data, self.loader, self.loop = data, data._parent.loader(), _loop(data)
         share, info = data._share(self.loader), get_worker_info()
         if not data._ranks and not self.loader.divides_among:
-            data._parent.check_rank()
+            data._parent.check_rank(data._position)
         if share.n and share.is_over(0):
             raise ValueError(
                 f"drop_last=True leaves nothing: the data set has {share.n} samples, "

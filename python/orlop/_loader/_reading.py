@@ -16,7 +16,7 @@ from .._corpora import _orders
 from .._corpora._shares import Deal, Progress, progress
 from .._sets import _skipping
 from .._sets._source import Bad, copy_out, name_of
-from ..errors import Error, _add_note
+from ..errors import Error
 from . import _collation
 
 if TYPE_CHECKING:
@@ -148,7 +148,7 @@ class Reading:
                     continue
                 except Exception as e:
                     sample = Bad(name_of(sample), e)
-                    _add_note(e, f"while decoding the sample {sample.name!r}")
+                    e.add_note(f"while decoding the sample {sample.name!r}")
             if not skip_bad or not _skipping.is_of_the_sample(sample.error):
                 raise sample.error
             if tally:

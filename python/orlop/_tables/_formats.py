@@ -215,14 +215,23 @@ def _decode(uri: str, encoding: str, pieces: Iterator[tuple[bytes, int]]) -> Ite
         raise Invalid(f"{uri}, line {line} is not valid {encoding}: {ENCODING_ADVICE}") from None
 
 
+def _decompressor(codec: str) -> tuple[Callable[[], Any], type[Exception]]:
+    """A function that returns the decompressor of one frame, and the exception for damaged data."""
+    if codec == "gzip":
+        return lambda: zlib.decompressobj(31), zlib.error
+    from compression import zstd  # Python can be built without it.
+
+    options: dict[int, int] = {zstd.DecompressionParameter.window_log_max: 31}
+    return lambda: zstd.ZstdDecompressor(options=options), zstd.ZstdError
+
+
 def _decompress(uri: str, codec: str, pieces: Iterator[bytes], at: int) -> Iterator[tuple[bytes, int]]:
-    zstd = require("zstandard", uri) if codec == "zstd" else None
-    context = zstd and zstd.ZstdDecompressor(max_window_size=1 << 31)
-    damage, frame = zstd.ZstdError if zstd else zlib.error, None
+    new_frame, damage = _decompressor(codec)
+    frame = None
     for data in (p[i : i + _INFLATE_BYTES] for p in pieces for i in range(0, len(p), _INFLATE_BYTES)):
         at += len(data)
         while data := data if frame else data.lstrip(b"\0"):  # zeros may follow a frame
-            frame = frame or (context.decompressobj() if context else zlib.decompressobj(31))
+            frame = frame or new_frame()
             try:
                 text = frame.decompress(data)
             except damage as e:

@@ -23,7 +23,7 @@ from .._sets._indexing import Reporter
 from .._sets._source import Bad, name_of
 from .._tables import _formats
 from ..bucket import Bucket
-from ..errors import Invalid, NotFound, _add_note
+from ..errors import Invalid, NotFound
 from ._functions import code_of, settings_of, state_of
 
 TASK_BYTES = 4 << 20
@@ -59,7 +59,7 @@ class Tokenizer:
         try:
             result = self.function(sample)
         except Exception as e:
-            _add_note(e, f"while tokenizing the sample {name_of(sample)!r}")
+            e.add_note(f"while tokenizing the sample {name_of(sample)!r}")
             raise
         if result is None:
             return numpy.empty(0, "int64")
