@@ -62,7 +62,7 @@ def test_smap_nodes(smap, kind, role):
 
 def test_smap_digests(smap):
     for node in [*smap["pmap"].values(), *smap["tmap"].values()]:
-        assert node["id_digest"] == xxhash.xxh64(node["daemon_id"], seed=SEED).intdigest()
+        assert node["id_digest"] == xxhash.xxh64(node["daemon_id"].encode(), seed=SEED).intdigest()
 
 
 def test_node_ids(smap):
