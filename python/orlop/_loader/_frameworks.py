@@ -225,7 +225,7 @@ class Parent:
         if not self._group_ranks():
             _launchers.require_rank()
             if (worker is None or worker.id == 0) and _launchers.doubt():
-                with position.change() as state:  # It is all that the spawned workers of two epochs share.
+                with position.change() as state:  # Spawned workers of two epochs share only the position.
                     has_warned, state["warned"] = state.get("warned"), True
                 if not has_warned:
                     _launchers.warn_if_guessed()
