@@ -96,6 +96,7 @@
         X("abac", "b")                   \
         X("analytics", "b")              \
         X("annotation", "o")             \
+        X("default-storage-class", "b")  \
         X("intelligent-tiering", "b")    \
         X("inventory", "b")              \
         X("metadataAnnotationTable", "b") \
@@ -104,6 +105,7 @@
         X("metadataJournalTable", "b")   \
         X("metadataTable", "b")          \
         X("metrics", "b")                \
+        X("part", "o")                   \
         X("restore", "o")                \
         X("select", "o")                 \
         X("session", "b")                \

@@ -80,7 +80,7 @@ def test_on_demand_is_accepted_with_a_warning(admin, bucket):
 def test_an_unknown_s3_operation_is_not_taken_for_another(admin, bucket):
     with admin.wire() as w:
         for method in "GET", "PUT", "DELETE":
-            w.expect(w.request(method, f"/s3/{bucket}?default-storage-class"), 501)
+            w.expect(w.request(method, f"/s3/{bucket}?future-setting"), 501)
             w.expect(w.request(method, f"/s3/{bucket}?future=&id=1"), 501)
         w.expect(w.put(bucket, "a", b"kept"))
         for method in "PUT", "DELETE":

@@ -16,7 +16,7 @@ HEADER = """\
 # SCRIPT                             WALL    CPU
 """
 CORES = 2  # of the reference machine
-CALIBRATION_SECONDS = 1.9  # what the compilation in machine_speed() takes there, with GCC 16
+CALIBRATION_SECONDS = 1.9  # the time of the compilation in machine_speed() there, with GCC 16
 # Scripts that mostly wait have bursts too, so no more than five of them share a core.
 MIN_WEIGHT = 0.2
 UNRECORDED = (60.0, 36.0)

@@ -8,8 +8,8 @@ from lib.signer import Request
 # sub-resource, methods; of buckets, then of objects
 BUCKET = {"accelerate": "P", "analytics": "GPD", "inventory": "GPD", "intelligent-tiering": "GPD", "metadataConfiguration": "GOD", "metadataTable": "GOD",
           "metadataInventoryTable": "P", "metadataJournalTable": "P", "metrics": "GPD", "abac": "GP",
-          "requestPayment": "P", "session": "G", "website": "PD"}
-OBJECT = {"restore": "O", "select": "O", "torrent": "G", "encryption": "P", "annotation": "GPD"}
+          "requestPayment": "P", "session": "G", "website": "PD", "default-storage-class": "GP"}
+OBJECT = {"restore": "O", "select": "O", "torrent": "G", "encryption": "P", "annotation": "GPD", "part": "G"}
 METHODS = {"G": "GET", "P": "PUT", "O": "POST", "D": "DELETE"}
 HEADERS = ["x-amz-mfa",
            "x-amz-server-side-encryption-context"]
