@@ -60,7 +60,10 @@ def opened(case, url):
         data = Samples(URI, ["folder/", *(f"objects/{i:02}" for i in range(40))], endpoint=url, **options)
     else:
         data = Samples(f"{URI}/objects{'.frozen' if source == 'frozen' else '/'}", endpoint=url, **options)
-    return data if workers == "own" else StatefulDataLoader(data, batch_size=None, num_workers=int(workers))
+    if workers == "own":
+        return data
+    method = "fork" if int(workers) else None  # The corpus has a lambda.
+    return StatefulDataLoader(data, batch_size=None, num_workers=int(workers), multiprocessing_context=method)
 
 
 def corpus_files():
