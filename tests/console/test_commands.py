@@ -286,7 +286,10 @@ def test_the_commands_for_nodes_do_the_same(tab, root, tmp_path):
         return [(m["proxy_flags"], m["target_flags"]) for m in members() if m["id"] == node["id"]], disks.get("disabled") or [], disks.get("waiting_dd") or []
 
     def settled():
-        return until("the disks to drain", lambda: not (now := state())[2] and now)
+        def lacks_the_mark(flags):  # The primary marks a node in maintenance (4) shortly after its rebalance (16).
+            return any(target & 20 == 4 for _, target in flags)
+
+        return until("the node to settle", lambda: not (now := state())[2] and not lacks_the_mark(now[0]) and now)
 
     def press(id, button, submit):
         tab.main.locator("section").filter(has_text=id).get_by_role("button", name=button, exact=True).first.click()

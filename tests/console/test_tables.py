@@ -104,8 +104,7 @@ def bytes_read(tab, name):
 @pytest.mark.parametrize("name", FILES)
 def test_rows_equal_those_of_python(show, bucket, name):
     tab, shown = show(name, FILES[name]), []
-    encoding = "cp1252" if name == "excel-german.csv" else None
-    expected = list(map(as_text, load(freeze(bucket, name, unit="lines" if ".jsonl" in name else "rows", encoding=encoding))))
+    expected = list(map(as_text, load(freeze(bucket, name, unit="lines" if ".jsonl" in name else "rows"))))
     tab.sees(f"{len(expected)} row")
     while len(shown) < len(expected):
         if shown:
