@@ -221,9 +221,6 @@ MUST_CHECK struct err *flow_upload_abort(struct node *n, const struct bucket *b,
 /* Copies one object, also between buckets, to whoever owns the new name; custom metadata goes along, the checksum is computed in the destination's type. *ret_bytes may be null. */
 MUST_CHECK struct err *flow_copy(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to, struct str to_name,
                                  uint64_t *ret_bytes);
-/* Stores a local file (opened below dirfd, no symbolic link) as an object. overwrite false: an existing object stays, which is no error; *ret_stored tells. */
-MUST_CHECK struct err *flow_promote_file(struct node *n, const struct bucket *b, struct str name, int dirfd, const char *path, bool overwrite,
-                                         bool *ret_stored, uint64_t *ret_bytes);
 
 #define FLOW_LISTING_TARGETS_MIN 16u /* with fewer, a call to each one costs little, and `listing` below has no effect */
 /* What one listing asks for. */

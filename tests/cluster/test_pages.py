@@ -216,6 +216,30 @@ def test_a_node_dies_in_the_middle_of_a_page(nodes: Cluster, syncs: SlowSyncs, k
     assert contents(nodes.rebalanced(), bucket) == expected
 
 
+@pytest.mark.parametrize("crash", [False, True])
+def test_promote_deletes_exactly_the_sources_that_it_has_stored(nodes: Cluster, syncs: SlowSyncs, crash: bool) -> None:
+    """Two owners have read and delivered their pages, and wait for the third holder. Meanwhile a program writes some files again."""
+    bucket, (witness, owner, slow) = f"sources-{crash}".lower(), targets(nodes)
+    again = {name: bytes(byte ^ 1 for byte in data) for name, data in list(SOME.items())[::5]}
+    fill(nodes.rebalanced(), bucket, {})
+    before, failovers = metric([witness], "store_commits_total"), nodes.members[0].log().count(" is down")
+    with files(SOME) as folder:
+        with syncs.of([slow.pid], 600):
+            job = start_promote(nodes, bucket, folder, dls=True)
+            until("the pages of both owners", lambda: metric([witness], "store_commits_total") - before > 150)
+            for name, data in again.items():
+                (folder / name).write_bytes(data)
+            if crash:
+                owner.kill()
+        errors = pages.wait(nodes, job)
+        left = {path.name: path.read_bytes() for path in folder.iterdir()}
+    if crash:
+        owner.start()
+    assert left.items() <= again.items(), "a source is left although its object was stored"
+    assert contents(nodes.rebalanced(), bucket) | left == SOME | again, "a source was deleted although its bytes were not stored"
+    assert "has changed since it was read" in errors or nodes.members[0].log().count(" is down") > failovers
+
+
 def test_a_hung_disk_holds_only_its_own_names() -> None:
     """Half of the names have no copy on that disk, and must be completed before its writes time out.
 

@@ -304,7 +304,7 @@ static struct err *read_file(void *fd, uint64_t offset, void *p, size_t n)
 static const struct flow_reader_ops file_ops = { .read = read_file };
 
 /* The caller closes *ret_fd, also after an error. The source borrows it. */
-static struct err *open_file(int dirfd, const char *path, int *ret_fd, struct flow_source *ret)
+static struct err *open_file(int dirfd, const char *path, int *ret_fd, struct flow_source *ret, struct flow_file_state *ret_state)
 {
         struct stat st;
         TRY(file_open(dirfd, path, O_RDONLY | O_NONBLOCK, 0, ret_fd)); /* a pipe would wait for its writer */
@@ -312,33 +312,68 @@ static struct err *open_file(int dirfd, const char *path, int *ret_fd, struct fl
         if (!S_ISREG(st.st_mode))
                 return err_new(ERR_PROMOTE_SOURCE, "%s is not a regular file", path);
         *ret = (struct flow_source){ .size = (uint64_t)st.st_size, .reader = { &file_ops, ret_fd } };
+        *ret_state = (struct flow_file_state){ st.st_ino, ret->size, st.st_mtim };
         return NULL;
+}
+
+/* The ctime does not count, because removing another hard link changes it. */
+bool flow_file_is_unchanged(const struct flow_file_state *then, const struct stat *now)
+{
+        return then->inode == now->st_ino && then->size == (uint64_t)now->st_size &&
+               then->modified.tv_sec == now->st_mtim.tv_sec && then->modified.tv_nsec == now->st_mtim.tv_nsec;
 }
 
 bool flow_page_add_file(struct flow_page *p, struct str name, int dirfd, const char *path, struct flow_page_result *ret)
 {
         AUTO_FD int fd = -1;
         struct flow_source source;
-        AUTO_ERR struct err *e = open_file(dirfd, path, &fd, &source);
+        AUTO_ERR struct err *e = open_file(dirfd, path, &fd, &source, &ret->file);
         return e == NULL && flow__page_add(p, name, STR_NONE, &source, ret);
 }
 
-struct err *flow_promote_file(struct node *n, const struct bucket *b, struct str name, int dirfd, const char *path,
-                              bool overwrite, bool *ret_stored, uint64_t *ret_bytes)
+struct err *flow_promote(struct node *n, const struct bucket *b, struct str name, int dirfd, const char *path,
+                         bool overwrite, struct flow_file_state *ret)
 {
         AUTO_FD int fd = -1;
         struct flow_source source;
-        TRY(open_file(dirfd, path, &fd, &source));
+        TRY(open_file(dirfd, path, &fd, &source, ret));
         struct flow_put_options o = { .size = (int64_t)source.size };
         if (!overwrite)
                 o.cond.kind = COND_ABSENT;
-        struct flow_written written = { .size = 0 };
-        struct err *e = flow__write_anywhere(n, b, name, &o, &source, &written);
-        bool kept = !overwrite && err_code(e) == ERR_PRECONDITION;
-        if (e != NULL && !kept)
-                return e;
-        err_free(e);
-        *ret_stored = !kept;
-        *ret_bytes = written.size;
+        return flow__write_anywhere(n, b, name, &o, &source, NULL);
+}
+
+/* PRECONDITION: they differ. */
+static struct err *check_same_bytes(const struct flow_source *a, const struct flow_source *b)
+{
+        constexpr size_t piece = 64 * 1024;
+        if (a->size != b->size)
+                return err_static(ERR_PRECONDITION);
+        AUTO_FREE char *memory = malloc(2 * piece);
+        if (memory == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (uint64_t at = 0; at < a->size; at += piece) {
+                size_t size = (size_t)MIN(a->size - at, piece);
+                TRY(flow__source_read(a, at, memory, size));
+                TRY(flow__source_read(b, at, memory + piece, size));
+                if (memcmp(memory, memory + piece, size) != 0)
+                        return err_static(ERR_PRECONDITION);
+        }
         return NULL;
+}
+
+struct err *flow_check_promoted(struct node *n, const struct bucket *b, struct str name, int dirfd, const char *path,
+                                struct flow_file_state *ret)
+{
+        AUTO_FD int fd = -1;
+        AUTO_ARENA struct arena a;
+        struct flow_source file;
+        struct flow_object object;
+        arena_init(&a, 512, 0);
+        TRY(open_file(dirfd, path, &fd, &file, ret));
+        TRY(flow_open_input(n, b, name, (struct flow_input){ .latest = true, .at_once = true }, &a, &object));
+        const struct flow_source stored = flow__source_of(&object);
+        struct err *e = check_same_bytes(&file, &stored);
+        flow_object_close(&object);
+        return e;
 }

@@ -33,7 +33,8 @@ struct flow_page_result {
         bool done;
         struct err *err;
         uint64_t bytes;
-        struct flow_copy_loss loss; /* of a copy */
+        struct flow_copy_loss loss;  /* of a copy */
+        struct flow_file_state file; /* of a promote */
 };
 /* Writes to one bucket, at any owner. They are committed whenever the page is full or the owner changes. */
 struct flow_page;
@@ -45,7 +46,7 @@ const struct bucket *flow_page_bucket(const struct flow_page *p);
 /* Adds a flow_copy_what_fits(), and reads its source now. *ret is complete after flow_page_end(). False: the copy is left out. */
 bool flow_page_add_copy(struct flow_page *p, const struct bucket *from, struct str from_name,
                         struct str to_name, struct flow_page_result *ret);
-/* The same for flow_promote_file(), whose object stays with the error PRECONDITION if it must not be overwritten. */
+/* The same for flow_promote(). */
 bool flow_page_add_file(struct flow_page *p, struct str name, int dirfd, const char *path,
                         struct flow_page_result *ret);
 /* Commits the rest, and frees it. */

@@ -4,7 +4,8 @@
  * alone. A file becomes an object of the given name (or prefix + base name); of a directory each file becomes prefix +
  * its path below the directory. Up to SYNC_MAX files are stored before the call returns, more by a job. A file that
  * vanishes during the walk is skipped; any other failure ends the work; a source is deleted only after its object is
- * stored. Where other targets see the same directory, each file is stored by one of them (promote_shared.c). */
+ * stored, and only if it has not changed since it was opened. Where other targets see the same directory, each file is
+ * stored by one of them (promote_shared.c). */
 #include "jobs/kinds/promote_shared.h"
 
 #include <dirent.h>
@@ -145,27 +146,67 @@ static bool has_vanished(const char *path)
         return err_code(e) == ERR_NOT_FOUND;
 }
 
-/* Takes e, the result of the write. */
-static struct err *conclude(const struct walk *w, const struct bucket *b, const char *path, struct err *e, bool stored, uint64_t bytes)
+/* NOT_FOUND: another target sees the same directory, and was faster. */
+static struct err *delete_source(const struct walk *w, const char *path, const struct flow_file_state *stored)
 {
         AUTO_FD int dir = -1;
         const char *base = NULL;
+        struct stat st;
 
-        if ((err_code(e) == ERR_NOT_FOUND && has_vanished(path)) || job__was_done(e)) {
-                err_free(e);
-                return NULL;
-        }
-        if (e)
+        TRY(open_parent(path, &dir, &base));
+        TRY(file_stat_at(dir, base, &st));
+        if (flow_file_is_unchanged(stored, &st))
+                return file_unlink(dir, base);
+        struct err *e = err_new(ERR_PROMOTE_SOURCE, "%s has changed since it was read, and was not deleted: "
+                                                    "promote it again, and overwrite its object", path);
+        if (!w->job)
                 return e;
-        if (w->p->delete_source && stored && !(e = open_parent(path, &dir, &base)))
-                e = file_unlink(dir, base);
-        if (err_code(e) == ERR_NOT_FOUND) { /* another target sees the same directory, and was faster */
+        job_note_error(w->job, e);
+        return NULL;
+}
+
+/* A repeated write was refused. An earlier one may have stored the file without learning so, or a client has written
+ * the name. Only the bytes tell whether the file is still needed. PRECONDITION or NOT_FOUND: nothing was deleted. */
+static struct err *delete_if_stored(const struct walk *w, const struct bucket *b, const char *path, struct str name)
+{
+        AUTO_FD int dir = -1;
+        const char *base = NULL;
+        struct flow_file_state file;
+
+        if (!w->p->overwrite) { /* a file stays beside an object that is older than the job */
+                struct err *e = job__check_unwritten(w->job, b, name, NULL);
+
+                if (err_code(e) != ERR_PRECONDITION)
+                        return e;
                 err_free(e);
-                e = NULL;
         }
-        TRY(e);
+        TRY(open_parent(path, &dir, &base));
+        TRY(flow_check_promoted(w->node, b, name, dir, base, &file));
+        TRY(delete_source(w, path, &file));
+        job_progress(w->job, 1, file.size);
+        return NULL;
+}
+
+/* Takes e, the result of the write. */
+static struct err *conclude(const struct walk *w, const struct bucket *b, const char *path, struct str name, struct err *e,
+                            const struct flow_file_state *file)
+{
+        bool stored = !e;
+        bool refused = job__was_done(e) || (err_code(e) == ERR_PRECONDITION && !w->p->overwrite);
+
+        if (e && !refused && !(e->code == ERR_NOT_FOUND && has_vanished(path)))
+                return e;
+        err_free(e);
+        e = NULL;
+        if (w->p->delete_source && stored)
+                e = delete_source(w, path, file);
+        else if (w->p->delete_source && refused && job__repeats())
+                e = delete_if_stored(w, b, path, name);
+        if (e && e->code != ERR_NOT_FOUND && e->code != ERR_PRECONDITION)
+                return e;
+        err_free(e);
         if (w->job && stored)
-                job__stored(w->job, b->bid, bytes);
+                job__stored(w->job, b->bid, file->size);
         return NULL;
 }
 
@@ -173,15 +214,14 @@ static struct err *store_file(const struct walk *w, const struct bucket *b, cons
 {
         AUTO_FD int dir = -1;
         const char *base = NULL;
-        uint64_t bytes = 0;
-        bool stored = false;
+        struct flow_file_state file = {};
         struct err *e = w->job ? job__check_unwritten(w->job, b, name, NULL) : NULL;
 
         if (!e)
                 e = open_parent(path, &dir, &base);
         if (!e)
-                e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
-        return conclude(w, b, path, e, stored, bytes);
+                e = flow_promote(w->node, b, name, dir, base, w->p->overwrite, &file);
+        return conclude(w, b, path, name, e, &file);
 }
 
 static struct err *find_bucket(const struct walk *w, const struct snapshot *snap, const struct bucket **ret)
@@ -231,11 +271,11 @@ static struct err *conclude_in_page(struct job *j, const struct bucket *b, struc
         struct err *e = path_of(w, name, &path);
 
         (void)j;
-        if (e || (err_code(r->err) == ERR_PRECONDITION && !w->p->overwrite)) { /* the object and the file stay */
+        if (e) {
                 err_free(r->err);
                 return e;
         }
-        return conclude(w, b, buf_cstr(&path), r->err, true, r->bytes);
+        return conclude(w, b, buf_cstr(&path), name, r->err, &r->file);
 }
 
 /* Without an answer from the owner, every target that sees the file stores it. So the write follows the rule for
