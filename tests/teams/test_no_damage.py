@@ -25,9 +25,11 @@ def pictures():
     drawing.paste((0, 0, 0, 128), (60, 0, 90, 96))
     deep = smooth.convert("L").convert("I").point(lambda value: value * 257).convert("I;16")
     cmyk = Image.merge("CMYK", [*smooth.convert("CMYK").split()[:3], Image.linear_gradient("L").resize(smooth.size)])
+    banded = smooth.convert("L").point(lambda value: value // 64)  # The result of quantize(4) differs among releases of Pillow.
+    banded.putpalette([0, 0, 0, 200, 170, 160, 160, 185, 170, 195, 200, 225])
     files = {"drawing.png": saved(drawing, "PNG"), "drawing.webp": saved(drawing, "WEBP"), "grey-alpha.png": saved(drawing.convert("LA"), "PNG"),
              "palette.png": saved(smooth.quantize(), "PNG"), "palette-alpha.png": saved(drawing.quantize(), "PNG"),
-             "palette.gif": saved(smooth.quantize(4), "GIF", transparency=0), "one-bit.png": saved(drawing.getchannel("A").convert("1"), "PNG"),
+             "palette.gif": saved(banded, "GIF", transparency=0), "one-bit.png": saved(drawing.getchannel("A").convert("1"), "PNG"),
              "deep.png": saved(deep, "PNG"), "deep.tiff": saved(deep, "TIFF"), "cmyk.jpg": saved(cmyk, "JPEG"), "cmyk.tiff": saved(cmyk, "TIFF")}
     for orientation in range(2, 9):
         exif = Image.Exif()
