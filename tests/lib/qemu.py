@@ -68,7 +68,9 @@ def make_initramfs(system: System, root: pathlib.Path, programs: Iterable[str], 
     for program in programs:
         subprocess.run(["strip", "-o", root / "bin" / pathlib.Path(program).name, program], check=True)
         for library in re.findall(r"\s/(\S+) \(0x", subprocess.check_output(["ldd", program], text=True)):
-            copy(pathlib.Path("/", library), root, library)
+            # The guest has no ld.so.cache, so it would not find a compiler's libraries in their own directory.
+            path = library if library.startswith("lib") else f"lib/{pathlib.Path(library).name}"
+            copy(pathlib.Path("/", library), root, path)
     (root / "init").write_text(INIT)
     (root / "init").chmod(0o755)
     names = "".join(f"{path.relative_to(root)}\n" for path in sorted(root.rglob("*")))
