@@ -105,6 +105,7 @@ endif()
 set(CMAKE_C_FLAGS_RELEASE "-O2")
 set(CMAKE_C_FLAGS_DEBUG "${ORLOP_DEBUG_OPTIMIZATION} -DORLOP_DEBUG=1")
 add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie> -Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed)
+add_link_options(-Wl,--build-id) # for crash reports and the packages of debug symbols; not every GCC adds it
 
 # What a test is linked with that includes base/test_alloc.h.
 set(ORLOP_WRAP_ALLOC)
