@@ -76,6 +76,11 @@ def job(user, package):
             rank.wait()
 
 
+def own_lines(lines):
+    """PyTorch 2.10 reports its connections on standard output."""
+    return (line for line in lines if not line.startswith("[Gloo]"))
+
+
 def checkpoints(user, bucket):
     """The files of each step that has a marker."""
     found = {}
@@ -98,7 +103,7 @@ def test_another_cluster_resumes_with_equal_weights(link, tmp_path, seed):
     with site("--s3-day", "1s") as (cluster, admin, user), job(user, tmp_path) as (first, _):
         def begin_saves(count):
             for _ in range(count):
-                _, step, digest = first.stdout.readline().split()
+                _, step, digest = next(own_lines(first.stdout)).split()
                 weights[int(step)] = digest
                 print(file=first.stdin, flush=True)
 
@@ -124,7 +129,7 @@ def test_another_cluster_resumes_with_equal_weights(link, tmp_path, seed):
         print(f"{max(weights)} saves had begun, and the newest marker is that of step {newest}")
         with job(user, tmp_path) as ranks:
             for rank in ranks:
-                output = rank.communicate(timeout=10 * PATIENCE)[0]
+                output = "".join(own_lines(rank.communicate(timeout=10 * PATIENCE)[0].splitlines(True)))
                 assert rank.returncode == 0
                 assert output.startswith(f"loaded {newest} {weights[newest]}\nresumed from s3://archive/llm/step-{newest:08}\n")
         assert checkpoints(user, "s3://archive") == dict.fromkeys({*survivors, *range(newest, 11)}, FILES)
