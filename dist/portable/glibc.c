@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <pthread.h>
 #include <search.h>
+#include <semaphore.h>
 #include <spawn.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -28,6 +29,7 @@ const struct in6_addr portable_in6addr_any = IN6ADDR_ANY_INIT;
 
 static int (*glibc_clockwait)(pthread_cond_t *, pthread_mutex_t *, clockid_t,
                               const struct timespec *);
+static int (*glibc_sem_clockwait)(sem_t *, clockid_t, const struct timespec *);
 
 /* This runs before the constructors of the libraries. */
 __attribute__((constructor(101))) static void start(void)
@@ -38,6 +40,7 @@ __attribute__((constructor(101))) static void start(void)
         portable_progname = program_invocation_short_name;
         portable_environ = environ;
         *(void **)&glibc_clockwait = dlsym(RTLD_NEXT, "pthread_cond_clockwait");
+        *(void **)&glibc_sem_clockwait = dlsym(RTLD_NEXT, "sem_clockwait");
 }
 
 pid_t gettid(void)
@@ -68,14 +71,11 @@ uint32_t arc4random(void)
         return value;
 }
 
-/* Before glibc 2.30 this waits on the wall clock, as C++ programs there do, but only `clock` decides
- * whether the time is up. It returns after a second at most, which callers treat as a spurious wakeup. */
-int pthread_cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid_t clock,
-                           const struct timespec *end)
+/* Before glibc 2.30 a wait can only end at a time of the wall clock. This gives the end of the next
+ * wait, which is at most a second away. Only `clock` decides whether the time is up. Returns an errno. */
+static int next_wall_time(clockid_t clock, const struct timespec *end, struct timespec *ret_wall)
 {
         struct timespec now;
-        if (glibc_clockwait != NULL)
-                return glibc_clockwait(cond, mutex, clock, end);
         if (clock_gettime(clock, &now) != 0)
                 return EINVAL;
         int64_t left =
@@ -84,9 +84,40 @@ int pthread_cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid
                 return ETIMEDOUT;
         (void)clock_gettime(CLOCK_REALTIME, &now);
         left += now.tv_nsec;
-        struct timespec wall = { now.tv_sec + left / NS_PER_SEC, left % NS_PER_SEC };
-        int result = pthread_cond_timedwait(cond, mutex, &wall);
+        *ret_wall = (struct timespec){ now.tv_sec + left / NS_PER_SEC, left % NS_PER_SEC };
+        return 0;
+}
+
+/* Callers treat an early return as a spurious wakeup. */
+int pthread_cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid_t clock,
+                           const struct timespec *end)
+{
+        struct timespec wall;
+        if (glibc_clockwait != NULL)
+                return glibc_clockwait(cond, mutex, clock, end);
+        int result = next_wall_time(clock, end, &wall);
+        if (result != 0)
+                return result;
+        result = pthread_cond_timedwait(cond, mutex, &wall);
         return result == ETIMEDOUT ? 0 : result;
+}
+
+int sem_clockwait(sem_t *sem, clockid_t clock, const struct timespec *end)
+{
+        if (glibc_sem_clockwait != NULL)
+                return glibc_sem_clockwait(sem, clock, end);
+        while (sem_trywait(sem) != 0) {
+                struct timespec wall;
+                int problem = next_wall_time(clock, end, &wall);
+                if (problem != 0) {
+                        errno = problem;
+                        return -1;
+                }
+                int result = sem_timedwait(sem, &wall);
+                if (result == 0 || errno != ETIMEDOUT)
+                        return result;
+        }
+        return 0;
 }
 
 /* No open descriptor is above this. It allocates nothing, so it may run after fork(). */
