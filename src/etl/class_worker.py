@@ -202,7 +202,9 @@ def main() -> None:
     with open(os.dup(0), "rb") as questions, open(os.dup(1), "wb", 1 << 16) as answers:
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         os.dup2(2, 1)
-        faulthandler.enable(all_threads=False)
+        # A C stack would push the class's own output and traceback out of the error message.
+        brief = {"c_stack": False} if hasattr(faulthandler, "dump_c_stack") else {}
+        faulthandler.enable(all_threads=False, **brief)
         check_python()
         for requirement in listed("PACKAGES"):
             check_requirement(requirement)
