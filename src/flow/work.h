@@ -53,8 +53,10 @@ struct flow_work {
         _Atomic uint64_t range_bytes; /* in buffers of cloud/read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
         struct task grant_renewal;
-        _Atomic uint64_t cache_reserved; /* cloud/cache.c, as are the next two members */
+        _Atomic uint64_t cache_reserved; /* cloud/cache.c, as are the next four members */
         atomic_bool cache_refused;
+        atomic_bool cache_yielding;   /* copies are being evicted for writes */
+        _Atomic uint64_t cache_stuck; /* the situation in which that last evicted nothing, or 0 */
         struct flow_cache_use {
                 _Atomic uint64_t reserved, refused_bid, refused_size;
                 _Atomic uint64_t for_disks, for_quota, refusals, idle_hits; /* see struct flow_cache_demand */

@@ -186,6 +186,13 @@ struct store {
         struct pool *helpers; /* disks/handover.h */
         struct background *background;
         struct space *space;
+        struct {
+                struct mutex lock; /* RANK_LEAF: guards the next two members */
+                struct list list;
+                struct task *evictor;
+                _Atomic uint64_t served;   /* waits that have found room */
+                _Atomic unsigned freeing;  /* callers of store_await_freeing() */
+        } waits;                           /* disks/waits.c */
         struct mutex repairs_lock;         /* RANK_LEAF: orders the reservations of repairs */
         _Atomic uint64_t repairs_admitted; /* bytes reserved by repairs since the start; disks/reservation.c */
         _Atomic(struct mountpath *) starved; /* one whose reserve is used, or null: puts are refused */

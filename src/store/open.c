@@ -183,7 +183,7 @@ static const struct background_disk_task disk_tasks[] = {
 };
 static const struct background_work work = {
         .close = content__free,
-        .space = store__space_now,
+        .space = store__space_urgency,
         .hangs = store__hangs_tick,
         .store = store_tasks,
         .disk = disk_tasks,
@@ -228,6 +228,8 @@ struct err *store_open(const struct store_options *o, struct store **ret)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&s->lock, "store", RANK_STORE);
         mutex_init(&s->move_lock, "store moves", RANK_STORE_MPATH);
+        mutex_init(&s->waits.lock, "waits for space", RANK_LEAF);
+        list_init(&s->waits.list);
         mutex_init(&s->repairs_lock, "space for repairs", RANK_LEAF);
         mutex_init(&s->reads_lock, "access times", RANK_LEAF);
         mutex_init(&s->drop_lock, "dropped buckets", RANK_LEAF);
@@ -315,6 +317,7 @@ void store_close(struct store *s)
         free(s->verifying);
         free(s->refetching);
         free(s->evicting);
+        mutex_fini(&s->waits.lock);
         mutex_fini(&s->repairs_lock);
         mutex_fini(&s->reads_lock);
         buf_fini(&s->reads);

@@ -68,6 +68,31 @@ static struct err *admit(struct put *p, uint64_t size)
         return e && p->plan.spreads ? err_wrap(e, "all disks together have room for %llu bytes", (unsigned long long)room) : e;
 }
 
+struct spread {
+        struct store *store;
+        uint64_t size;
+};
+
+static struct err *check_spread(void *arg)
+{
+        const struct spread *x = arg;
+        return x->size <= chunk_room(x->store) ? NULL : err_static(ERR_NO_SPACE);
+}
+
+/* The room decides whether an object is spread over the disks, so the eviction comes before that. A refusal is left to
+ * admit(). */
+static struct err *await_room_for_chunks(struct store *s, const struct obj_key *key, int64_t size)
+{
+        struct spread x = { s, (uint64_t)size };
+        if (s->nmp == 1 || s->nrefetching == 0 || !chunk_policy_of(s, key, size).may_spread)
+                return NULL;
+        struct err *e = store__wait_for_room(s, x.size, check_spread(&x), check_spread, &x);
+        if (err_code(e) != ERR_NO_SPACE)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size, enum space_purpose purpose)
 {
         if (purpose == SPACE_FOR_REPAIR) { /* the data may be spread or mirrored */
@@ -76,7 +101,7 @@ struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t siz
                 store__put_free(p);
                 return NULL;
         }
-        TRY(store__space_check(s));
+        TRY(store__space_await(s));
         AUTO_SET struct mp_set *set = store__set_enter(s);
         AUTO_RESERVATION struct reservation space = { .purpose = purpose };
         return reservation_cover(&space, store__set_choose(set, obj_key_digest(key)), size);
@@ -98,7 +123,9 @@ struct err *store__put_new(struct store *s, enum put_kind kind, enum space_purpo
         struct str k;
         TRY(record_key(key, kb, &k)); /* the name's length */
         if (purpose != SPACE_FOR_REPLACEMENT && kind != PUT_ADOPTION)
-                TRY(store__space_check(s));
+                TRY(purpose == SPACE_FOR_CLIENT ? store__space_await(s) : store__space_check(s));
+        if (purpose == SPACE_FOR_CLIENT && size_hint >= (int64_t)STORE_SPREAD_MIN)
+                TRY(await_room_for_chunks(s, key, size_hint));
         TRY(before_commit(mp, key, store__writable(mp)));
         struct put *p = calloc(1, sizeof *p);
         char *name = str_dup(key->name);
@@ -207,7 +234,11 @@ bool store_put_disk_is_gone(const struct put *p)
 
 static struct err *create_file(struct put *p, int64_t size_hint)
 {
-        return p->under_lock ? disk_writer_new(p->mp, size_hint, &p->writer) : content_writer_new(p->mp->contents, size_hint, &p->writer);
+        TRY(reservation_begin_file(&p->space, p->mp));
+        struct err *e = p->under_lock ? disk_writer_new(p->mp, size_hint, &p->writer)
+                                      : content_writer_new(p->mp->contents, size_hint, &p->writer);
+        reservation_end_file(&p->space, p->mp);
+        return e;
 }
 
 static struct err *write_all(struct put *p, const void *data, size_t n)

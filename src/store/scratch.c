@@ -32,7 +32,7 @@ static struct err *create(struct store *s, struct mountpath **ret_mp, int *ret_f
 
         if (!info)
                 return err_static(ERR_NO_MEMORY);
-        TRY(store__space_check(s));
+        TRY(store__space_await(s));
         TRY(store_mountpaths(s, info, most, &n));
         for (unsigned i = 1; i < n; i++)
                 if (info[i].state == MOUNTPATH_ACTIVE &&

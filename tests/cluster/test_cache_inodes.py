@@ -1,11 +1,14 @@
-"""A cloud cache leaves inodes for writes, and evicts only what frees one. It requires root."""
+"""A cloud cache yields its inodes and bytes to writes, which wait for that. It requires root."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import re
 import shutil
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -18,13 +21,13 @@ import azure_double
 from double import Blob, Double
 from place import azure_environment
 
-INODES, RESERVE = 1024, 128
+INODES, RESERVE, WRITERS = 1024, 128, 8
 LARGE, SMALL = b"L" * 40_000, b"s" * 1000
 OBJECTS = {f"small{i}": SMALL for i in range(20)} | {f"large{i}": LARGE for i in range(900)}
 
 
-@pytest.fixture
-def three():
+@contextlib.contextmanager
+def cluster(nodes, mib, inodes, objects):
     """A cluster whose nodes have one disk each, and the file systems of those disks."""
     if os.geteuid() != 0:
         skip("mounting a small file system requires root")
@@ -32,16 +35,22 @@ def three():
     with contextlib.ExitStack() as stack:
         cloud = stack.enter_context(contextlib.closing(Double(free_port(), azure_double.Azure, 1)))
         cloud.buckets["source"] = {}
-        for name, data in OBJECTS.items():
+        for name, data in objects.items():
             cloud.put("source", name, Blob(data))
-        c = Cluster(0, 0, 3, mountpaths=1, faults=False)
+        c = Cluster(0, 0, nodes, mountpaths=1, faults=False)
         stack.callback(shutil.rmtree, c.root, ignore_errors=True)
-        disks = [stack.enter_context(sick.own_file_system(m, 0, 4000, INODES)) for m in c.members]
+        disks = [stack.enter_context(sick.own_file_system(m, 0, mib, inodes)) for m in c.members]
         for member in c.members:
             member.env.update(azure_environment(cloud.port))
         stack.enter_context(c).rebalanced().admin("set-config", {"backend": {"azure": {}}})
         until("the reserves", lambda: all(sick.has_reserve(m.dirs[0]) for m in c.members))
         yield c, disks
+
+
+@pytest.fixture
+def three():
+    with cluster(3, 4000, INODES, OBJECTS) as started:
+        yield started
 
 
 def metric(member, name):
@@ -53,6 +62,31 @@ def usable_bytes(member):
     with member.wire() as w:
         text = w.expect(w.request("GET", "/metrics"))[2].decode()
     return [int(n) for n in re.findall(r'^orlop_health_usable_bytes{.*redundancy="3".*} (\d+)$', text, re.M)]
+
+
+def write_until_full(c, data, cloud_names, headers=None):
+    """Writes beside a reader of the cloud until each writer gets 507. Returns the number of stored objects."""
+    numbers, full = itertools.count(), threading.Event()
+
+    def read():
+        with c.wire(timeout=60) as w:
+            for name in itertools.takewhile(lambda _: not full.wait(0.01), itertools.cycle(cloud_names)):
+                w.expect(w.request("GET", f"/v1/objects/source/{name}?provider=azure", None, headers), 200, 206)
+
+    def write(_):
+        with c.wire(timeout=60) as w:
+            for stored in itertools.count():
+                if w.expect(w.put("data", f"o{next(numbers)}", data), 200, 507)[0] == 507:
+                    return stored
+
+    with ThreadPoolExecutor(1 + WRITERS) as pool:
+        reader = pool.submit(read)
+        try:
+            stored = sum(pool.map(write, range(WRITERS)))
+        finally:
+            full.set()
+        reader.result()
+    return stored
 
 
 def test_the_cache_yields_its_inodes_to_writes(three):
@@ -77,9 +111,34 @@ def test_the_cache_yields_its_inodes_to_writes(three):
         assert metric(c.members[0], "orlop_mountpath_free_inodes") < INODES // 3
         until("an estimate by the inodes", lambda: 0 < max(usable_bytes(c.primary()), default=0) < 200 << 20)
 
-        # These writes take twice as many inodes as were free, in bursts that each fit.
-        for burst in range(4):
-            for i in range(60):
-                w.expect(w.put("data", f"{burst}-{i}", LARGE))
-            until("an eviction", lambda: least_free() >= RESERVE + INODES // 100 * 9)
+        for i in range(60):  # These writes fit, and pass the mark.
+            w.expect(w.put("data", f"first{i}", LARGE))
+        until("an eviction", lambda: least_free() >= RESERVE + INODES // 100 * 9)
+
+        write_until_full(c, LARGE, [name for name in OBJECTS if name.startswith("large")])
+        assert not any(is_cached(name) for name, data in OBJECTS.items() if data == LARGE)
         assert all(is_cached(name) for name, data in OBJECTS.items() if data == SMALL)
+        assert least_free() >= RESERVE // 2
+
+
+@pytest.mark.parametrize("cached, written, props", [
+    (1 << 20, 3 << 20, {}),
+    (30_000, 30_000, {}),
+    (1 << 20, 1 << 20, {"extra": {"cold_range": "pieces"}}),
+], ids=["files", "small", "pieces"])
+def test_the_cache_yields_its_bytes_to_writes(cached, written, props):
+    objects = dict.fromkeys((f"o{i}" for i in range((150 << 20) // cached)), os.urandom(cached))
+    headers = {"Range": f"bytes=1-{cached - 2}"} if props else {}
+    with cluster(1, 200, None, objects) as (c, [fs]), c.wire(timeout=60) as w:
+        w.expect(w.create_bucket("data"))
+        w.expect(w.request("HEAD", "/v1/buckets/source?provider=azure"))
+        if props:
+            w.expect(w.action("PATCH", "/v1/buckets/source?provider=azure", "set-bprops", props))
+        empty = shutil.disk_usage(fs.mnt).free
+        for name in objects:
+            w.expect(w.request("GET", f"/v1/objects/source/{name}?provider=azure", None, headers), 200, 206)
+        assert shutil.disk_usage(fs.mnt).free < empty // 2
+
+        w.expect(w.put("data", "large", os.urandom(empty // 2)))
+        stored = empty // 2 + written * write_until_full(c, os.urandom(written), list(objects), headers)
+        assert stored > (empty - shutil.disk_usage(fs.mnt).total // 8) * 0.75

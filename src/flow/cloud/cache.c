@@ -3,6 +3,7 @@
 
 #include "flow/layout/layout.h"
 #include "flow/cloud/holders.h"
+#include "flow/cloud/pieces.h"
 #include "flow/own/limits.h"
 #include "flow/own/limits_priv.h"
 #include "flow/replica/holders.h"
@@ -11,8 +12,10 @@
 #include "meta/hub.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/stop.h"
 #include "store/space.h"
 #include "store/unstored.h"
+#include "store/waits.h"
 
 #define BELOW_HIGH_PCT 2   /* a full cache must not raise the alarms of space.highwm */
 #define YIELD_PCT 4        /* below the limit for writes */
@@ -35,24 +38,45 @@ static uint64_t on_disks(const struct bucket *b, uint64_t size)
         return size * (b->props.mirror.enabled ? (uint64_t)b->props.mirror.copies : 1);
 }
 
-/* The room beside a refused write and `pct` percent of each disk. A write that no eviction could
- * make room for does not count. */
+/* An estimate of the bytes that evicting all of a bucket frees on this target. Pieces and other
+ * owners' copies are not counted anywhere, so they may be all that the disks hold. */
+static uint64_t evictable_bytes(struct node *n, const struct bucket *b, uint64_t used)
+{
+        struct store_held held;
+        if (!bucket_is_evictable_cache(b))
+                return 0;
+        store_held(n->store, b->bid, &held);
+        if (flow__has_pieces(n, b) || (held.objects == 0 && flow_cache_holds_for_others(n, b)))
+                return used;
+        return on_disks(b, held.bytes) * bucket_copies(&b->props);
+}
+
+static uint64_t all_evictable_bytes(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        struct store_usage u;
+        uint64_t sum = 0;
+        store_usage(n->store, &u);
+        for (size_t i = 0; i < s->bucket_count && sum < u.used; i++)
+                sum += evictable_bytes(n, snapshot_bucket_at(s, i), u.used);
+        return MIN(sum, u.used);
+}
+
+bool flow_cache_can_yield(struct node *n, const struct bucket *b)
+{
+        return evictable_bytes(n, b, 1) > 0;
+}
+
+/* The room beside the waiting writes, or a refused one, and `pct` percent of each disk. A write that
+ * no eviction could make room for does not count. */
 static int64_t room_beside_write(struct node *n, int pct)
 {
-        uint64_t wanted = store_room_wanted(n->store), evictable = 0;
-        if (wanted == 0)
-                return INT64_MAX;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        for (size_t i = 0; i < s->bucket_count; i++) {
-                const struct bucket *b = snapshot_bucket_at(s, i);
-                struct store_held held = { .bytes = 0 };
-                if (bucket_is_evictable_cache(b))
-                        store_held(n->store, b->bid, &held);
-                evictable += on_disks(b, held.bytes) * bucket_copies(&b->props);
-        }
-        if (store_room_below(n->store, 0, wanted) + (int64_t)evictable < (int64_t)wanted)
-                return INT64_MAX;
-        return store_room_below(n->store, pct, wanted) - (int64_t)wanted;
+        uint64_t wanted = store_room_wanted(n->store), awaited = store_room_awaited(n->store);
+        if (wanted > 0 && store_room_below(n->store, 0, wanted) + (int64_t)all_evictable_bytes(n) <
+                                  (int64_t)wanted)
+                wanted = 0;
+        wanted = MAX(wanted, awaited);
+        return wanted == 0 ? INT64_MAX : store_room_below(n->store, pct, wanted) - (int64_t)wanted;
 }
 
 /* The room on the disks for copies. It is exact unless it is far above `wanted`. */
@@ -214,6 +238,58 @@ int64_t flow_cache_inode_room(struct node *n)
 bool flow_cache_must_yield_inodes(struct node *n)
 {
         return store_inodes_below(n->store, INODES_YIELD_PCT) < 0;
+}
+
+bool flow_cache_is_short(struct node *n)
+{
+        return flow_cache_must_yield(n) || flow_cache_must_yield_inodes(n);
+}
+
+/* A number that changes with the cached data, and with the kind of the shortage. It is never 0. */
+static uint64_t situation(struct node *n)
+{
+        return all_evictable_bytes(n) << 2 | (flow_cache_must_yield_inodes(n) ? 3u : 1u);
+}
+
+bool flow_cache_judge_waits(struct node *n)
+{
+        uint64_t evictable = all_evictable_bytes(n);
+        int64_t room = -1;
+        if (evictable > 0 && n->work->cache_stuck != situation(n))
+                room = store_room_below(n->store, 0, 0) + (int64_t)evictable;
+        if (n->work->cache_yielding) /* the space of evicted copies is in neither number */
+                return false;
+        store_judge_waits(n->store, room);
+        return store_room_awaited(n->store) > 0 && flow_cache_is_short(n);
+}
+
+bool flow_cache_begin_yield(struct node *n)
+{
+        return flow_cache_is_short(n) && !atomic_exchange(&n->work->cache_yielding, true);
+}
+
+struct freeing {
+        struct node *node;
+        uint64_t served; /* store_waits_served() after the eviction */
+};
+
+/* Writes can take the space as fast as it returns. Another eviction then follows. */
+static bool has_freed(void *arg)
+{
+        const struct freeing *f = arg;
+        return !flow_cache_is_short(f->node) || (store_waits_served(f->node->store) != f->served &&
+                                                 all_evictable_bytes(f->node) > 0);
+}
+
+void flow_cache_end_yield(struct node *n, bool evicted, bool of_all)
+{
+        struct freeing f = { n, store_waits_served(n->store) };
+        STOP_CHILD(stop_current(), STOP_UNNEEDED, has_freed, &f);
+        if (evicted)
+                store_await_freeing(n->store);
+        if (of_all)
+                n->work->cache_stuck = !evicted && flow_cache_is_short(n) ? situation(n) : 0;
+        n->work->cache_yielding = false;
 }
 
 uint64_t flow_cache_beyond_quota(struct node *n, const struct bucket *b)

@@ -39,12 +39,24 @@ struct flow_cache_demand flow_cache_take_demand(struct node *n, const struct buc
 bool flow_cache_has_refused(struct node *n);
 /* The bytes by which the disks are beyond the limit for cached copies. */
 uint64_t flow_cache_excess(struct node *n);
+/* Whether this target stores anything of the bucket that may be evicted for writes. */
+bool flow_cache_can_yield(struct node *n, const struct bucket *b);
 /* Whether writes are about to run out of space, so that copies must go whatever their age. */
 bool flow_cache_must_yield(struct node *n);
 /* How many more inodes cached copies may take. The number is negative beyond their limit. */
 int64_t flow_cache_inode_room(struct node *n);
 /* As flow_cache_must_yield(), for inodes. */
 bool flow_cache_must_yield_inodes(struct node *n);
+/* Whether copies must go for either reason. */
+bool flow_cache_is_short(struct node *n);
+/* Refuses the waiting writes that no eviction can help (store/waits.h). Returns whether an eviction
+ * should begin for the others. */
+bool flow_cache_judge_waits(struct node *n);
+/* Whether the caller is to evict for writes. Only one caller at a time does, until flow_cache_end_yield(). */
+bool flow_cache_begin_yield(struct node *n);
+/* Awaits the freed space, so that nobody evicts for the same shortage again. If nothing was evicted
+ * although all caches were tried (`of_all`), writes stop waiting until the cached data changes. */
+void flow_cache_end_yield(struct node *n, bool evicted, bool of_all);
 /* The bytes by which this target exceeds its share of the bucket's quota; 0 during a rebalance. */
 uint64_t flow_cache_beyond_quota(struct node *n, const struct bucket *b);
 /* Fails if the cache has redundancy and its cloud is down. The copies are there for that case, so they must stay.

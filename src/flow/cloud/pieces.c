@@ -93,6 +93,24 @@ void flow__piece_keep(const struct flow_pieces *p, uint64_t index, struct str da
                 err_free(keep(p, index, data));
 }
 
+bool flow__has_pieces(struct node *n, const struct bucket *b)
+{
+        char stem[OBJECT_STEM + 1];
+        struct scan *scan;
+        struct str key;
+        struct obj_meta m;
+        if (!flow_keeps_pieces(b))
+                return false;
+        object_stem(b, STR(""), stem);
+        AUTO_ERR struct err *e = store_scan_open(n->store, FLOW_SHARD_BID,
+                                                 (struct str){ stem, BUCKET_STEM }, STR(""), &scan);
+        if (e != NULL)
+                return false;
+        bool any = store_scan_next(scan, true, &key, &m);
+        err_free(store_scan_close(scan));
+        return any;
+}
+
 /* ---- removal ---- */
 
 struct chosen {

@@ -28,6 +28,8 @@ bool flow__piece_is_here(const struct flow_pieces *p, uint64_t index);
 bool flow__piece_read(const struct flow_pieces *p, uint64_t index, char *to, size_t size);
 /* Caches a piece, unless a disk is above the high watermark. */
 void flow__piece_keep(const struct flow_pieces *p, uint64_t index, struct str data);
+/* Whether any piece of a bucket that caches pieces is here. */
+bool flow__has_pieces(struct node *n, const struct bucket *b);
 /* Removes the pieces of all versions of an object. */
 void flow__pieces_forget(struct node *n, const struct bucket *b, struct str name);
 

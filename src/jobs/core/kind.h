@@ -47,6 +47,7 @@ struct job_work {
          * no work. */
         struct err *(*look)(struct jobs *js, const struct snapshot *snap);
         int64_t look_every_ns;
+        bool evicts; /* writes that wait for space cause further looks (store/waits.h) */
 
         /* At the leader, by the thread of supervisor.c: after each change of the cluster's
          * state, starts what follows from it; */

@@ -3,6 +3,7 @@
 #include "jobs/core/core.h"
 
 #include "os/background.h"
+#include "store/waits.h"
 
 /* One per kind. */
 struct regular {
@@ -32,6 +33,8 @@ struct err *jobs__regular_start(struct jobs *js, struct regular **ret)
                 *r = (struct regular){ .js = js, .kind = k, .task.status.subject = k->name };
                 task_wake(&r->task);
                 TRY(task_start(&r->task, "schedule", k->work->look_every_ns, look, r));
+                if (k->work->evicts)
+                        store_set_evictor(js->node->store, &r->task);
                 r++;
         }
         return NULL;
@@ -39,6 +42,8 @@ struct err *jobs__regular_start(struct jobs *js, struct regular **ret)
 
 void jobs__regular_stop(struct regular *r)
 {
+        if (r && r->js)
+                store_set_evictor(r->js->node->store, NULL);
         for (struct regular *each = r; each && each->js; each++)
                 task_stop(&each->task);
         free(r);

@@ -10,7 +10,10 @@
  *
  * Cached copies of cloud objects are also evicted below that mark, by the same walks (flow/cloud/cache.h): unused
  * ones for copies that were refused, and any when writes are about to run out of space or a quota is exceeded.
- * The same holds for inodes, but then only objects with files of their own are evicted. */
+ * The same holds for inodes, but then only objects with files of their own are evicted.
+ *
+ * Writes that wait for space (store/waits.h) start a run at once, which only evicts cached copies. It does not wait for
+ * another run, whose walks can be long and whose deletes can themselves wait for space. */
 #include "jobs/kinds/lru_plan.h"
 
 #include "flow/cloud/cache.h"
@@ -28,8 +31,10 @@
 #include "os/date.h"
 #include "os/thread.h"
 #include "store/atime.h"
+#include "store/waits.h"
 
 #define YIELD_EVERY_NS (5 * NS_PER_SEC)
+#define FOR_WRITES "writes wait for space" /* the message of such a run */
 #define IDLE_HITS_SHARE 32u /* fewer idle hits than this part of the refusals are strays */
 
 struct wishes {
@@ -47,6 +52,8 @@ struct lru {
         const int64_t *min_idle_ns; /* replaces the bucket's dont_evict_time; may be null */
         bool by_size;               /* objects count as for a quota */
         bool by_inodes;             /* objects count by their files */
+        bool yielding;              /* pieces are evicted whatever their age */
+        atomic_bool evicted;        /* anything */
         unsigned disk_of[CLUSTER_MOUNTPATHS_MAX]; /* by index of the mountpath */
         unsigned n;
         struct lru_disk *disks;
@@ -88,15 +95,17 @@ static bool is_wanted(const struct lru *l, const struct bucket *b)
 /* ---- disks ---- */
 
 /* *ret_any: something is to be freed. */
-static struct err *look_at_disks(struct lru *l, struct store *s, const struct config *c, bool *ret_any)
+static struct err *look_at_disks(struct lru *l, struct node *node, bool *ret_any)
 {
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(node->cluster);
+        const struct config *c = snap->config;
         AUTO_FREE struct mountpath_info *mp = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*mp));
         int low = (int)config_int(c, "space.lowwm"), high = (int)config_int(c, "space.highwm");
         unsigned n;
 
         if (!mp)
                 return err_static(ERR_NO_MEMORY);
-        TRY(store_mountpaths(s, mp, CLUSTER_MOUNTPATHS_MAX, &n));
+        TRY(store_mountpaths(node->store, mp, CLUSTER_MOUNTPATHS_MAX, &n));
         l->disks = calloc(n + 1, sizeof(*l->disks));
         if (!l->disks)
                 return err_static(ERR_NO_MEMORY);
@@ -243,6 +252,7 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
         }
         TRY(e);
         count_eviction(j, meta.size);
+        l->evicted = true;
         return NULL;
 }
 
@@ -286,6 +296,13 @@ struct piece_walk {
         struct lru *lru;
 };
 
+static bool piece_may_go(const struct lru *l, const struct bucket *b, const struct obj_meta *piece)
+{
+        if (l->yielding)
+                return bucket_is_evictable_cache(b) && (!l->wishes.bids || is_named(l, b->bid));
+        return is_wanted(l, b) && l->latest_ns - piece->atime_ns >= b->props.lru.dont_evict_time_ns;
+}
+
 static bool piece_goes(void *arg, const struct bucket *b, struct str name, const struct obj_meta *piece)
 {
         struct lru *l = ((struct piece_walk *)arg)->lru;
@@ -296,7 +313,7 @@ static bool piece_goes(void *arg, const struct bucket *b, struct str name, const
         struct lru_disk *d = &l->disks[l->disk_of[piece->mountpath]];
         bool orphan = !b || !flow_keeps_pieces(b);
 
-        if (!orphan && (d->want == 0 || !is_wanted(l, b) || l->latest_ns - piece->atime_ns < b->props.lru.dont_evict_time_ns))
+        if (!orphan && (d->want == 0 || !piece_may_go(l, b, piece)))
                 return false;
         bool has_file =
                 piece->size > store_small_max(job_node(((struct piece_walk *)arg)->job)->store);
@@ -318,18 +335,13 @@ static struct err *evict_pieces(struct job *j, struct lru *l)
         struct err *e = flow_pieces_sweep(job_node(j), &s);
 
         job_progress(j, 0, s.bytes);
+        l->evicted = l->evicted || s.bytes > 0;
         stat_add(&job_node(j)->stats, STAT_LRU_EVICT_SIZE, (int64_t)s.bytes);
         return e;
 }
 
 static struct err *make_room(struct job *j, struct lru *l)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
-        bool any = false;
-
-        TRY(look_at_disks(l, job_node(j)->store, snap->config, &any));
-        if (!any)
-                return NULL;
         TRY(evict_pieces(j, l));
         TRY(walk(j, l, count));
         for (unsigned i = 0; i < l->n; i++)
@@ -344,17 +356,6 @@ struct cache {
         struct flow_cache_demand demand;
         int64_t min_idle_ns; /* INT64_MAX: nothing is evicted */
 };
-
-/* Whether the bucket's copies may be evicted for writes. */
-static bool yields(struct node *n, const struct bucket *b)
-{
-        struct store_held held;
-
-        if (!bucket_is_evictable_cache(b))
-                return false;
-        store_held(n->store, b->bid, &held);
-        return held.objects > 0 || flow_cache_holds_for_others(n, b);
-}
 
 /* Copies are spread evenly over the disks, so all disks count as one here. */
 static struct err *shrink(struct job *j, struct lru *l, const struct cache *caches, size_t n, uint64_t bytes)
@@ -379,17 +380,52 @@ static bool evicted_by_owner(void *job, uint64_t size)
         return job_go_on(job);
 }
 
-/* This target's own objects go first, because only an owner knows when an object was read. */
-static struct err *yield_to_writes(struct job *j, struct lru *l, const struct cache *caches,
-                                   size_t n, uint64_t excess)
+/* Pieces go first, and then this target's own objects, because only an owner knows when an object was read. */
+static struct err *yield(struct job *j, struct lru *l, const struct cache *caches, size_t n,
+                         uint64_t excess)
 {
-        TRY(shrink(j, l, caches, n, excess));
-        for (size_t i = 0; i < n; i++)
+        memset(l->disk_of, 0, sizeof(l->disk_of));
+        l->disks->want = excess;
+        TRY(evict_pieces(j, l));
+        TRY(shrink(j, l, caches, n, l->disks->want));
+        uint64_t left = l->disks->want;
+        struct err *e = NULL;
+        for (size_t i = 0; i < n && !e; i++)
                 if (caches[i].min_idle_ns != INT64_MAX)
-                        TRY(flow_cache_evict_for_others(job_node(j), caches[i].bucket,
+                        e = flow_cache_evict_for_others(job_node(j), caches[i].bucket,
                                                         &l->disks->want, l->by_inodes,
-                                                        evicted_by_owner, j));
-        return NULL;
+                                                        evicted_by_owner, j);
+        l->evicted = l->evicted || l->disks->want < left;
+        return e;
+}
+
+static struct err *yield_what_is_short(struct job *j, struct lru *l, const struct cache *caches,
+                                       size_t n)
+{
+        struct node *node = job_node(j);
+
+        if (!flow_cache_must_yield_inodes(node))
+                return yield(j, l, caches, n, flow_cache_excess(node));
+        int64_t room = flow_cache_inode_room(node);
+        l->by_inodes = true;
+        struct err *e = yield(j, l, caches, n, (uint64_t)-MIN(room, (int64_t)0));
+        l->by_inodes = false;
+        if (e || !flow_cache_must_yield(node))
+                return e;
+        return yield(j, l, caches, n, flow_cache_excess(node));
+}
+
+static struct err *yield_to_writes(struct job *j, struct lru *l, const struct cache *caches,
+                                   size_t n)
+{
+        if (!flow_cache_begin_yield(job_node(j)))
+                return NULL;
+        l->yielding = true;
+        l->evicted = false;
+        struct err *e = yield_what_is_short(j, l, caches, n);
+        l->yielding = false;
+        flow_cache_end_yield(job_node(j), l->evicted, l->wishes.bids == NULL);
+        return e;
 }
 
 /* When an epoch takes longer than dont_evict_time, idle copies are still going to be read. */
@@ -397,19 +433,8 @@ static int64_t unused_after(const struct cache *c, uint64_t refusals)
 {
         bool reread = c->demand.idle_hits * IDLE_HITS_SHARE >= refusals;
 
-        return MAX(c->bucket->props.lru.dont_evict_time_ns, reread ? 2 * c->demand.longest_idle_ns : 0);
-}
-
-static struct err *yield_inodes(struct job *j, struct lru *l, const struct cache *caches, size_t n)
-{
-        if (!flow_cache_must_yield_inodes(job_node(j)))
-                return NULL;
-        int64_t room = flow_cache_inode_room(job_node(j));
-
-        l->by_inodes = true;
-        struct err *e = yield_to_writes(j, l, caches, n, (uint64_t)-MIN(room, (int64_t)0));
-        l->by_inodes = false;
-        return e;
+        return MAX(c->bucket->props.lru.dont_evict_time_ns,
+                   reread ? 2 * c->demand.longest_idle_ns : 0);
 }
 
 /* Evicts unused copies for those that were refused while the cache had no inodes. */
@@ -429,7 +454,7 @@ static struct err *reuse_inodes(struct job *j, struct lru *l, const struct cache
         return e;
 }
 
-static struct err *shrink_caches(struct job *j, struct lru *l)
+static struct err *shrink_caches(struct job *j, struct lru *l, bool for_writes)
 {
         struct node *node = job_node(j);
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(node->cluster);
@@ -444,13 +469,19 @@ static struct err *shrink_caches(struct job *j, struct lru *l)
 
                 if (!flow_is_cache(b) || (l->wishes.bids && !is_named(l, b->bid)) || awaits_cloud(j, b))
                         continue;
-                caches[n] = (struct cache){ b, flow_cache_take_demand(node, b), yields(node, b) ? INT64_MIN : INT64_MAX };
+                caches[n] =
+                        (struct cache){ .bucket = b,
+                                        .min_idle_ns = flow_cache_can_yield(node, b) ? INT64_MIN
+                                                                                     : INT64_MAX };
+                if (!for_writes)
+                        caches[n].demand = flow_cache_take_demand(node, b);
                 wanted += caches[n].demand.for_disks;
                 refusals += caches[n++].demand.refusals;
         }
-        TRY(yield_inodes(j, l, caches, n));
-        if (flow_cache_must_yield(node))
-                return yield_to_writes(j, l, caches, n, flow_cache_excess(node));
+        bool lacks_bytes = flow_cache_must_yield(node);
+        TRY(yield_to_writes(j, l, caches, n));
+        if (for_writes || lacks_bytes)
+                return NULL;
         l->by_size = true;
         for (struct cache *c = caches; c < caches + n; c++) {
                 TRY(shrink(j, l, c, 1, flow_cache_beyond_quota(node, c->bucket)));
@@ -474,9 +505,12 @@ static struct err *lru(struct job *j, void *plan)
 
         TRY(job__plan_args(plan, fields, ARRAY_LEN(fields), &l.wishes, &doc));
         mutex_init(&l.lock, "lru", RANK_LEAF);
-        e = make_room(j, &l);
+        bool any = false, for_writes = strcmp(((struct job_plan *)plan)->ctlmsg, FOR_WRITES) == 0;
+        e = look_at_disks(&l, job_node(j), &any);
+        if (!e && any && !for_writes)
+                e = make_room(j, &l);
         if (!e)
-                e = shrink_caches(j, &l);
+                e = shrink_caches(j, &l, for_writes);
         mutex_fini(&l.lock);
         free(l.disks);
         return e;
@@ -522,13 +556,43 @@ static bool any_beyond_quota(struct node *n, const struct snapshot *snap)
         return false;
 }
 
-static struct err *look(struct jobs *js, const struct snapshot *snap)
+/* As jobs__ran_within(), either for the runs for waiting writes or for the others. */
+static struct err *ran_within(struct jobs *js, bool for_writes, int64_t within_ns, bool *ret)
+{
+        const struct job_query q = { .kind = STR("lru") };
+        AUTO_ARENA struct arena a;
+        struct job_snap *runs;
+        unsigned n;
+
+        arena_init(&a, 16 * 1024, 0);
+        TRY(jobs_query(js, &q, &a, &runs, &n));
+        *ret = false;
+        for (const struct job_snap *r = runs; r < runs + n && !*ret; r++)
+                *ret = r->bck.name[0] == '\0' &&
+                       (strcmp(r->ctlmsg, FOR_WRITES) == 0) == for_writes &&
+                       (r->end_ns == 0 || (within_ns > 0 && date_is_within(r->end_ns, within_ns)));
+        return NULL;
+}
+
+static struct err *look_at_waits(struct jobs *js, const struct snapshot *snap)
+{
+        bool running;
+
+        if (!store_has_waits(jobs__node(js)->store))
+                return NULL;
+        TRY(ran_within(js, true, 0, &running));
+        if (running || !flow_cache_judge_waits(jobs__node(js)))
+                return NULL;
+        return jobs__start_here(js, snap, "lru", FOR_WRITES);
+}
+
+static struct err *look_at_marks(struct jobs *js, const struct snapshot *snap)
 {
         struct node *n = jobs__node(js);
         struct store_usage u;
         char why[40];
         bool any = false, urgent = any_beyond_quota(n, snap), recent,
-             short_of_space = flow_cache_must_yield(n) || flow_cache_must_yield_inodes(n);
+             short_of_space = flow_cache_is_short(n);
 
         store_usage(n->store, &u);
         if (u.state < SPACE_HIGH && !urgent && !short_of_space && !flow_cache_has_refused(n))
@@ -537,11 +601,13 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
                 const struct bucket *b = snapshot_bucket_at(snap, i);
 
                 any = any || (may_evict(b) && (u.state >= SPACE_HIGH || flow_is_cache(b)));
-                urgent = urgent || (short_of_space && yields(n, b));
+                urgent = urgent || (short_of_space && flow_cache_can_yield(n, b));
         }
         if (!any && !urgent)
                 return NULL;
-        TRY(jobs__ran_within(js, "lru", urgent ? YIELD_EVERY_NS : config_int(snap->config, "lru.capacity_upd_time"), &recent));
+        TRY(ran_within(js, false,
+                       urgent ? YIELD_EVERY_NS : config_int(snap->config, "lru.capacity_upd_time"),
+                       &recent));
         if (recent)
                 return NULL;
         if (u.state < SPACE_HIGH)
@@ -550,7 +616,16 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
         return jobs__start_here(js, snap, "lru", why);
 }
 
-const struct job_work job_work_lru = {
-        .part = lru, .start = start, .takes = { .node = true, .buckets = true }, .destroys = true,
-        .look = look, .look_every_ns = 5 * NS_PER_SEC
-};
+static struct err *look(struct jobs *js, const struct snapshot *snap)
+{
+        TRY(look_at_waits(js, snap));
+        return look_at_marks(js, snap);
+}
+
+const struct job_work job_work_lru = { .part = lru,
+                                       .start = start,
+                                       .takes = { .node = true, .buckets = true },
+                                       .destroys = true,
+                                       .look = look,
+                                       .look_every_ns = 5 * NS_PER_SEC,
+                                       .evicts = true };

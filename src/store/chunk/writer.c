@@ -141,7 +141,10 @@ static struct err *begin_chunk(struct chunk_writer *w)
         w->size = chunk_plan_next(&w->plan, w->into->n, w->offset);
         uint64_t needed = w->plan.size < 0 ? MIN(w->size, ROOM_UNKNOWN) : w->size;
         w->disk = joined_choose(w->into, w->home, needed, w->plan.turn);
-        TRY(blame(w->disk, joined_create(w->home, w->disk, w->size, &w->file)));
+        TRY(reservation_begin_file(w->into->space, w->disk));
+        struct err *e = joined_create(w->home, w->disk, w->size, &w->file);
+        reservation_end_file(w->into->space, w->disk);
+        TRY(blame(w->disk, e));
         if (w->plan.direct)
                 disk_writer_go_direct(w->disk, w->file, (int64_t)w->size);
         return NULL;

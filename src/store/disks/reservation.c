@@ -50,6 +50,12 @@ static void keep_at_most(struct reservation *r, uint64_t promised)
 
 /* ---- admission ---- */
 
+static struct err *take_bytes(void *need)
+{
+        const struct space_need *n = need;
+        return store__space_take(n->disk, n->bytes);
+}
+
 static struct err *take_for_client(struct reservation *r, uint64_t bytes)
 {
         struct store *s = r->disk->store;
@@ -57,7 +63,10 @@ static struct err *take_for_client(struct reservation *r, uint64_t bytes)
                 r->bytes += bytes; /* a promise would make all small writes share a cache line */
                 return NULL;
         }
-        TRY(store__space_take(r->disk, bytes));
+        /* An eviction frees all disks alike. */
+        struct space_need need = { r->disk, bytes };
+        uint64_t room = MIN(bytes, (uint64_t)INT64_MAX / STORE_MOUNTPATHS_MAX) * s->nmp;
+        TRY(store__wait_for_room(s, room, take_bytes(&need), take_bytes, &need));
         promise(r, MIN(bytes, CLIENT_AHEAD_MAX));
         return NULL;
 }
@@ -139,6 +148,24 @@ struct err *reservation_cover(struct reservation *r, struct mountpath *disk, uin
                 return reservation_take_all(r, &(struct space_need){ disk, bytes }, 1);
         return r->purpose == SPACE_FOR_CLIENT ? take_for_client(here, bytes)
                                               : take_for_replacement(here, bytes, first);
+}
+
+static struct err *take_inode(void *disk)
+{
+        return store__space_take_inode(disk);
+}
+
+struct err *reservation_begin_file(const struct reservation *r, struct mountpath *disk)
+{
+        if (r->purpose != SPACE_FOR_CLIENT)
+                return NULL;
+        return store__wait_for_room(disk->store, 0, take_inode(disk), take_inode, disk);
+}
+
+void reservation_end_file(const struct reservation *r, struct mountpath *disk)
+{
+        if (r->purpose == SPACE_FOR_CLIENT)
+                store__space_return_inode(disk);
 }
 
 bool reservation_has(const struct reservation *r, const struct mountpath *disk, uint64_t bytes)

@@ -5,7 +5,8 @@
  *
  * Set only `purpose` in a new reservation, and end it with reservation_end(). One thread at a time
  * owns a reservation. Calls that admit bytes may measure a disk, which the caller has entered. An
- * event loop may reserve only for a client, and gets NO_SPACE instead of a measurement. */
+ * event loop may reserve only for a client, and gets NO_SPACE instead of a measurement. Other
+ * threads wait while cached data is evicted for a client, and can get OVERLOAD (store/waits.h). */
 #ifndef ORLOP_STORE_DISKS_RESERVATION_H
 #define ORLOP_STORE_DISKS_RESERVATION_H
 
@@ -35,6 +36,11 @@ MUST_CHECK struct err *reservation_cover(struct reservation *r, struct mountpath
  * never waits for space. NO_SPACE, with the numbers. */
 MUST_CHECK struct err *reservation_take_all(struct reservation *r, const struct space_need *needs,
                                             unsigned n);
+/* Admits a file that the caller creates next. On success, reservation_end_file() must follow the
+ * attempt. Only a client is refused here, because the others stop earlier or replace a file. NO_SPACE. */
+MUST_CHECK struct err *reservation_begin_file(const struct reservation *r, struct mountpath *disk);
+/* See reservation_begin_file(). */
+void reservation_end_file(const struct reservation *r, struct mountpath *disk);
 /* Whether so many bytes are reserved on the disk. */
 bool reservation_has(const struct reservation *r, const struct mountpath *disk, uint64_t bytes);
 /* Measures how many more bytes this purpose could reserve on the disk, or 0 if the disk has failed. */

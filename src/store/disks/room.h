@@ -10,10 +10,25 @@ void store__space_tick(struct store *s);
 enum space_state store__space_now(struct store *s);
 /* ERR_NO_SPACE when writes must be refused. Cheap. disks/space.c */
 MUST_CHECK struct err *store__space_check(struct store *s);
+/* As store__space_check() for a client's write, which waits for an eviction. */
+MUST_CHECK struct err *store__space_await(struct store *s);
+/* Takes a new sample, unless the last one is later than this time. */
+void store__space_resample(struct store *s, int64_t not_after_ns);
+/* The bytes that a mountpath's file system does not count yet: promised ones, and those in memory. */
+uint64_t store__space_pending(const struct mountpath *mp);
 /* The most that a client could write to a mountpath now. */
 uint64_t store__space_room(struct mountpath *mp);
 
-/* Writers take a reservation (reservation.h) instead of calling the next six functions. */
+typedef struct err *space_attempt_fn(void *arg);
+/* Repeats an attempt that has failed with `refusal`, for as long as an eviction can make `room`
+ * (store/waits.h). Takes the refusal, which may be null or any error. OVERLOAD: the eviction is too
+ * slow, or the thread's token is stopped. A loop does not wait. disks/waits.c */
+MUST_CHECK struct err *store__wait_for_room(struct store *s, uint64_t room, struct err *refusal,
+                                            space_attempt_fn *attempt, void *arg);
+/* The state by which the background frees space. It is higher while somebody waits. disks/waits.c */
+enum space_state store__space_urgency(struct store *s);
+
+/* Writers take a reservation (reservation.h) instead of calling the next eight functions. */
 
 /* Whether every disk is so far from its limit that small writes need no admission. */
 bool store__space_is_plenty(const struct store *s);
@@ -22,6 +37,10 @@ uint64_t store__space_promised(const struct mountpath *mp);
 /* Accounts for bytes that are about to be written to a mountpath. NO_SPACE: they would fill it beyond the limit, or this
  * is a loop, which cannot find out. */
 MUST_CHECK struct err *store__space_take(struct mountpath *mp, uint64_t bytes);
+/* Accounts for a file that is about to be created, until store__space_return_inode(). NO_SPACE. */
+MUST_CHECK struct err *store__space_take_inode(struct mountpath *mp);
+/* Ends that, because the file system counts the file, or because it was not created. */
+void store__space_return_inode(struct mountpath *mp);
 /* Accounts for the bytes of a repair without a system call. Returns false if the disk must be measured instead. */
 bool store__take_repair_credit(struct mountpath *mp, uint64_t bytes);
 /* Measures the most that repairs may still reserve on a mountpath. Returns false if the disk has failed. */

@@ -12,7 +12,8 @@
  * Between samples, each write takes its size from its disk's credit, which is a part of the room that was last measured.
  * A write that finds too little credit measures again, and is refused if it would pass the limit.
  *
- * Clients may use all inodes but a reserve. Repairs and caches stop at a share of the inodes above it.
+ * Clients may use all inodes but a reserve, which is measured for each new file when few are left. Repairs and caches stop
+ * at a share of the inodes above it.
  *
  * The share of a file system that is full is what df says: used / (used + available to ordinary users), rounded up. A
  * file system that can not be asked is left out of the sample. */
@@ -68,6 +69,7 @@ struct space {
         _Atomic int64_t
                 least_inodes;        /* above the reserve, on the file system that has the fewest */
         _Atomic uint64_t most_files; /* all inodes of the file system that has the most */
+        _Atomic int64_t new_files;   /* store__space_take_inode(), on all disks */
         _Atomic uint64_t refused; /* the size of the last large write that did not fit, until one as large does */
         _Atomic int64_t refused_ns, move_refused_ns;
         struct mutex lock; /* RANK_LEAF: guards the rest */
@@ -182,6 +184,11 @@ uint64_t store__space_promised(const struct mountpath *mp)
         return sum;
 }
 
+uint64_t store__space_pending(const struct mountpath *mp)
+{
+        return store__space_promised(mp) + records_unflushed(mp->records);
+}
+
 uint64_t store_reserved(struct store *s)
 {
         uint64_t sum = 0;
@@ -205,7 +212,7 @@ static struct err *measure(struct mountpath *mp, uint64_t bytes, struct disk_roo
 {
         struct store *s = mp->store;
         unsigned nmp = atomic_load(&s->nmp);
-        uint64_t pending = store__space_promised(mp) + records_unflushed(mp->records);
+        uint64_t pending = store__space_pending(mp);
 
         TRY(store__disk_usage(mp, &ret->fs));
         uint64_t room = room_of(s->space, &ret->fs, reserve_of(&ret->fs) / 4 * 3);
@@ -399,7 +406,7 @@ static void sample(struct store *s, struct space *sp)
 }
 
 /* One sample at a time: whoever comes while one is taken does without. */
-static void sample_once(struct store *s, int64_t not_after_ns)
+void store__space_resample(struct store *s, int64_t not_after_ns)
 {
         struct space *sp = s->space;
         int64_t now = clock_mono_ns();
@@ -420,7 +427,7 @@ static void sample_once(struct store *s, int64_t not_after_ns)
 
 void store__space_tick(struct store *s)
 {
-        sample_once(s, INT64_MAX);
+        store__space_resample(s, INT64_MAX);
 }
 
 enum space_state store__space_now(struct store *s)
@@ -428,6 +435,14 @@ enum space_state store__space_now(struct store *s)
         struct store_usage u;
         store_usage(s, &u);
         return u.state;
+}
+
+static struct err *lack_of_inodes(const struct mountpath *mp, uint64_t left)
+{
+        return err_new(ERR_NO_SPACE,
+                       "out of space: disk %s of node %s has %llu inodes left; writes stop before "
+                       "the last",
+                       mp->path, mp->store->target_id, (unsigned long long)left);
 }
 
 struct err *store__space_check(struct store *s)
@@ -446,7 +461,7 @@ struct err *store__space_check(struct store *s)
         if (LIKELY(atomic_load_explicit(&sp->plenty, memory_order_relaxed)))
                 return NULL;
         if (thread_role() != THREAD_LOOP) /* it may block */
-                sample_once(s, clock_mono_ns() - RESAMPLE_NS);
+                store__space_resample(s, clock_mono_ns() - RESAMPLE_NS);
         mutex_lock(&sp->lock);
         u = sp->usage;
         f = sp->fullest;
@@ -456,11 +471,21 @@ struct err *store__space_check(struct store *s)
         if (u.state != SPACE_OUT)
                 return NULL;
         if (f.files_left < RESERVE_FILES)
-                return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has %llu inodes left; writes stop before "
-                                             "the last", s->mp[f.mp]->path, s->target_id, (unsigned long long)f.files_left);
+                return lack_of_inodes(s->mp[f.mp], f.files_left);
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s: %d%% used, %llu MiB left; writes stop at %d%%, or "
                                      "at less than %llu MiB", s->mp[f.mp]->path, s->target_id, u.pct_max,
                        (unsigned long long)(least >> 20), mark, (unsigned long long)(RESERVE >> 20));
+}
+
+static struct err *check_again(void *store)
+{
+        return store__space_check(store);
+}
+
+struct err *store__space_await(struct store *s)
+{
+        struct err *e = store__space_check(s);
+        return e ? store__wait_for_room(s, 0, e, check_again, s) : NULL;
 }
 
 bool store__space_is_plenty(const struct store *s)
@@ -510,6 +535,26 @@ struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
         }
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes, and the write requires %llu",
                        mp->path, s->target_id, (unsigned long long)room, (unsigned long long)bytes);
+}
+
+struct err *store__space_take_inode(struct mountpath *mp)
+{
+        struct space *sp = mp->store->space;
+        int64_t others = sp->new_files++;
+        struct fs_usage fs;
+
+        if (sp->least_inodes > FEW_INODES)
+                return NULL;
+        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+        if (e || inodes_below(&fs, 0) >= others)
+                return NULL; /* the write itself reports a broken disk */
+        sp->new_files--;
+        return lack_of_inodes(mp, fs.files_free);
+}
+
+void store__space_return_inode(struct mountpath *mp)
+{
+        mp->store->space->new_files--;
 }
 
 bool store__take_repair_credit(struct mountpath *mp, uint64_t bytes)
@@ -621,7 +666,7 @@ void store__space_throttle(struct store *s, const struct obj_key *key)
         unsigned rests = atomic_load(&mp->reclaim_rests);
         int64_t end = clock_mono_ns() + THROTTLE_NS;
         while (is_running_out(mp) && atomic_load(&mp->reclaim_rests) - rests < 2 && clock_mono_ns() < end) {
-                sample_once(s, clock_mono_ns() - RESAMPLE_NS);
+                store__space_resample(s, clock_mono_ns() - RESAMPLE_NS);
                 store__trash_kick(s);
                 clock_sleep_ns(THROTTLE_LOOK_NS);
         }
@@ -647,7 +692,7 @@ uint64_t store_room(struct store *s)
 struct store_forecast store_forecast(struct store *s, bool measure)
 {
         if (measure)
-                sample_once(s, INT64_MAX);
+                store__space_resample(s, INT64_MAX);
         uint64_t by_inodes = s->space->room_by_inodes, below_high = s->space->room_below_high;
         uint64_t room = MIN(store_room(s), by_inodes);
 

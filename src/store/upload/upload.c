@@ -200,7 +200,7 @@ struct err *store_upload_create(struct store *s, const struct obj_key *key, stru
         struct commit_row change = { .family = RECORDS_UPLOADS };
 
         TRY(record_key(key, record_raw, &change.key)); /* the name's rules */
-        TRY(store__space_check(s));
+        TRY(store__space_await(s));
         if (store__dropped(s, key->bid))
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
         if (custom.n > RECORD_CUSTOM_MAX || !record_custom_check(custom))
