@@ -18,6 +18,9 @@
 #include "store/mirror/move.h"
 #include "store/mirror/rescue.h"
 
+/* A write of a key waits while its lock is held, and each of these keys can take a read from the disk. */
+#define LOCKED_MAX 32u
+
 enum held { NOTHING, RECORD, BAD }; /* BAD: a record that can not be read */
 
 /* What one mountpath has of a key. */
@@ -230,12 +233,14 @@ static struct err *gather_chunks(struct mountpath *home, const struct obj_key *k
         return mirror__copy(home, home, key, &r, false, (struct placing){ .again = true, .space = &space });
 }
 
-/* All of mirror__arrange_locked() but the removal of copies elsewhere. *ret_raised: the key is gone. */
-static struct err *fill_places(struct mp_set *set, const struct obj_key *key, bool lazy, bool *ret_raised)
+/* All of mirror__arrange_locked() but the removal of copies elsewhere. With `later`, the records are not synced, and
+ * small ones wait there. *ret_raised: the key is gone. */
+static struct err *fill_places(struct mp_set *set, const struct obj_key *key,
+                               struct placements *later, bool *ret_raised)
 {
         struct mirror_number number = mirror__number(set, key->bid);
         struct mountpath *home = store__set_choose(set, obj_key_digest(key));
-        const struct placing how = { .lazy = lazy };
+        const struct placing how = { .lazy = later != NULL, .later = later };
         *ret_raised = false;
         if (set->mixed && object_is_older(key->name))
                 TRY(forget_raised(set, key, ret_raised));
@@ -243,7 +248,7 @@ static struct err *fill_places(struct mp_set *set, const struct obj_key *key, bo
                 return NULL;
         TRY(store__rescue(set, key, true));
         if (set->mixed)
-                TRY(bring_home(set, home, key, lazy));
+                TRY(bring_home(set, home, key, how.lazy));
         struct err *e = mirror__follow(set, key, number, how);
         if (mirror__is_bad(e)) { /* perhaps at home, and a copy is whole */
                 struct err *e2 = mend(set, home, key);
@@ -259,24 +264,43 @@ static struct err *fill_places(struct mp_set *set, const struct obj_key *key, bo
 struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key)
 {
         bool raised;
-        TRY(fill_places(set, key, false, &raised));
+        TRY(fill_places(set, key, NULL, &raised));
         return raised ? NULL : forget_rest(set, key, NULL);
 }
 
-struct err *mirror__arrange_lazily(struct mp_set *set, const struct obj_key *key, bool *ret_has_rest)
+/* The caller holds the locks of all keys. */
+static struct err *arrange_together(struct mp_set *set, struct arranging *keys, unsigned n)
+{
+        struct placements later = {};
+        arena_init(&later.arena, 64 * 1024, 0);
+        for (struct arranging *x = keys; x < keys + n; x++) {
+                struct stamp unused;
+                unsigned i = 0;
+                bool raised;
+                x->err = fill_places(set, &x->key, &later, &raised);
+                if (!x->err && !raised)
+                        x->err = find_rest(set, &x->key, &i, &unused);
+                x->has_rest = !x->err && !raised && i < set->nall;
+        }
+        return store__place_waiting(&later);
+}
+
+/* The locks stay until the copies are committed. Otherwise a delete could miss a copy that is about to appear. The thread
+ * waits only for its first lock. */
+struct err *mirror__arrange_lazily(struct mp_set *set, struct arranging *keys, unsigned n)
 {
         struct store *s = set->mp[0]->store;
-        uint64_t digest = obj_key_digest(key);
-        struct stamp unused;
-        unsigned i = 0;
-        bool raised;
-        mirror__lock(s, digest);
-        struct err *e = fill_places(set, key, true, &raised);
-        if (!e && !raised)
-                e = find_rest(set, key, &i, &unused);
-        mirror__unlock(s, digest);
-        *ret_has_rest = !raised && i < set->nall;
-        return e;
+        for (unsigned locked; n > 0; keys += locked, n -= locked) {
+                mirror__lock(s, obj_key_digest(&keys->key));
+                for (locked = 1; locked < MIN(n, LOCKED_MAX) &&
+                                 mirror__trylock(s, obj_key_digest(&keys[locked].key));)
+                        locked++;
+                struct err *e = arrange_together(set, keys, locked);
+                for (unsigned i = 0; i < locked; i++)
+                        mirror__unlock(s, obj_key_digest(&keys[i].key));
+                TRY(e);
+        }
+        return NULL;
 }
 
 struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX])

@@ -71,6 +71,7 @@ struct leader {
         bool spare_rest;     /* copies too many of a live record are left to who reads before he removes */
         bool fast, lazy;     /* as in struct placing */
         struct reservation *space; /* for the files of the copies; may be null */
+        struct placements *later;  /* as in struct placing */
 };
 
 static struct err *read_leader(struct leader *l)
@@ -133,7 +134,11 @@ static struct err *follow_one(const struct leader *l, struct mountpath *mp, bool
                 return store__place(mp, l->key, &old, STR_NONE, (struct placing){ .again = true, .fast = l->fast, .lazy = l->lazy });
         }
         r.copy = true;
-        struct placing how = { .again = equal, .fast = l->fast, .lazy = l->lazy, .space = l->space };
+        struct placing how = { .again = equal,
+                               .fast = l->fast,
+                               .lazy = l->lazy,
+                               .space = l->space,
+                               .later = l->later };
         if (record_alive(&r) && present && l->same_content && stamp_cmp(old.stamp, l->before) == 0) {
                 record_take_content(&r, &old); /* it may be cut otherwise */
                 return store__place(mp, l->key, &r, STR_NONE, how);
@@ -183,10 +188,13 @@ static struct err *follow_all(const struct leader *l, struct mp_set *set, struct
 
 struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, struct placing how)
 {
-        struct leader l = {
-                .key = key, .home = store__set_choose(set, obj_key_digest(key)), .fast = how.fast, .lazy = how.lazy,
-                .spare_rest = true, .space = how.space
-        };
+        struct leader l = { .key = key,
+                            .home = store__set_choose(set, obj_key_digest(key)),
+                            .fast = how.fast,
+                            .lazy = how.lazy,
+                            .spare_rest = true,
+                            .space = how.space,
+                            .later = how.later };
         struct err *e = read_leader(&l);
         if (!e)
                 e = follow_all(&l, set, number, NULL, 0);

@@ -75,9 +75,16 @@ MUST_CHECK struct err *mirror__forget(struct mountpath *mp, const struct obj_key
 
 /* Puts a key in order: see there. CORRUPT: no whole content is left. */
 MUST_CHECK struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key);
-/* The first half of mirror__arrange(): adds the missing copies without syncing their records, and removes nothing.
- * *ret_has_rest: other mountpaths have the key too. */
-MUST_CHECK struct err *mirror__arrange_lazily(struct mp_set *set, const struct obj_key *key, bool *ret_has_rest);
+struct arranging {
+        struct obj_key key;
+        uint64_t size;
+        struct err *err; /* the outcome, which the caller takes */
+        bool has_rest;   /* mountpaths other than its places have the key too */
+};
+/* The first half of mirror__arrange() for several keys: adds the missing copies without syncing their records, and removes
+ * nothing. After an error, any of the keys may lack copies. */
+MUST_CHECK struct err *mirror__arrange_lazily(struct mp_set *set, struct arranging *keys,
+                                              unsigned n);
 /* The second half, in the same stay in the set, after the key's places were synced: removes the other copies, and
  * marks their mountpaths in `unsynced`, by index. */
 MUST_CHECK struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX]);

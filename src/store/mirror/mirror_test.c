@@ -589,6 +589,46 @@ static bool has_record(struct mountpath *mp, const char *name)
         return !e;
 }
 
+#define PAGED 3000u
+
+static void delete_odd_names(void *store)
+{
+        for (unsigned i = 1; i < PAGED; i += 2) {
+                char name[16];
+                snprintf(name, sizeof name, "o%04u", i);
+                const struct obj_key key = test_key(name);
+                assert_ok(store_delete(store, &key, NULL, true));
+        }
+}
+
+/* New copies of small objects share their commits, and none appears after its object's deletion. */
+static void test_pages_of_copies(void **state)
+{
+        (void)state;
+        struct test_store t;
+        struct thread *deleter;
+        char name[16];
+        begin(&t, 3, 1);
+        for (unsigned i = 0; i < PAGED; i++) {
+                snprintf(name, sizeof name, "o%04u", i);
+                assert_ok(test_put(t.s, name, str_of(name)));
+        }
+        assert_ok(store_bucket_copies(t.s, BID, 2));
+        uint64_t batches = atomic_load(&t.s->stat_batches);
+        assert_ok(store_mirror(t.s, BID, NULL, NULL));
+        assert_in_range(atomic_load(&t.s->stat_batches) - batches, 1, PAGED / 4);
+
+        assert_ok(store_bucket_copies(t.s, BID, 3));
+        assert_ok(thread_start(&deleter, "deleter", THREAD_WORKER, delete_odd_names, t.s));
+        assert_ok(store_mirror(t.s, BID, NULL, NULL));
+        thread_join(deleter);
+        for (unsigned i = 0; i < PAGED; i++) {
+                snprintf(name, sizeof name, "o%04u", i);
+                assert_int_equal(holders(t.s, name), i % 2 ? 0 : 3);
+        }
+        test_store_end(&t);
+}
+
 /* While no sync succeeds, no old record goes: neither in a resilver's page, nor when another thread finds its copies. */
 static void test_nothing_is_forgotten_before_a_sync(void **state)
 {
@@ -612,9 +652,10 @@ static void test_nothing_is_forgotten_before_a_sync(void **state)
                         const struct obj_key key = test_key(names[i]);
                         moving += place(t.s, names[i], 0)->index >= 2;
                         struct mp_set *set = store__set_enter(t.s);
-                        bool has_rest;
+                        struct arranging lazy = { .key = key };
                         if (how == OTHER_THREAD) {
-                                err_free(mirror__arrange_lazily(set, &key, &has_rest));
+                                err_free(mirror__arrange_lazily(set, &lazy, 1));
+                                err_free(lazy.err);
                                 err_free(mirror__arrange(set, &key));
                         }
                         store__set_leave(set);
@@ -628,14 +669,23 @@ static void test_nothing_is_forgotten_before_a_sync(void **state)
 
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_writes), cmocka_unit_test(test_loss),
-                                            cmocka_unit_test(test_flips), cmocka_unit_test(test_numbers),
-                                            cmocka_unit_test(test_fsck),   cmocka_unit_test(test_failing_disk),
-                                            cmocka_unit_test(test_deletes_on_full_disks),
-                                            cmocka_unit_test(test_a_change_that_was_read_survives_its_home),
-                                            cmocka_unit_test(test_counted), cmocka_unit_test(test_scrub),  cmocka_unit_test(test_made_anew),
-                                            cmocka_unit_test(test_nothing_is_forgotten_before_a_sync),
-                                            cmocka_unit_test(test_lost_before), cmocka_unit_test(test_rename_of_damaged_copy) };
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_writes),
+                cmocka_unit_test(test_loss),
+                cmocka_unit_test(test_flips),
+                cmocka_unit_test(test_numbers),
+                cmocka_unit_test(test_fsck),
+                cmocka_unit_test(test_failing_disk),
+                cmocka_unit_test(test_deletes_on_full_disks),
+                cmocka_unit_test(test_a_change_that_was_read_survives_its_home),
+                cmocka_unit_test(test_counted),
+                cmocka_unit_test(test_scrub),
+                cmocka_unit_test(test_made_anew),
+                cmocka_unit_test(test_nothing_is_forgotten_before_a_sync),
+                cmocka_unit_test(test_pages_of_copies),
+                cmocka_unit_test(test_lost_before),
+                cmocka_unit_test(test_rename_of_damaged_copy)
+        };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
 #else

@@ -17,6 +17,7 @@
 #include "store/mirror/mirror.h"
 
 #define TRIES 16u /* of a copy that a newer write overtakes */
+#define WAITING_MAX 64u
 
 static void remove_files(struct mountpath *mp, const struct record *r, unsigned n)
 {
@@ -114,6 +115,43 @@ static void settle(struct mountpath *to, const struct record *r, const struct er
                 settle_files(to, r);
 }
 
+static void commit_together(struct commit_op *ops, unsigned n)
+{
+        struct commit_page page;
+        store__page_queue(&page, NULL, ops, n);
+        (void)store__page_wait(&page, 0);
+}
+
+/* Copies a change that places a small record. False: the caller commits the change itself. */
+static bool place_later(struct placements *p, const struct commit_op *op)
+{
+        if (!p->ops)
+                p->ops = arena_alloc(&p->arena, WAITING_MAX * sizeof(*p->ops));
+        struct record *r = p->ops && p->n < WAITING_MAX ? arena_alloc(&p->arena, sizeof(*r)) : NULL;
+        if (!r)
+                return false;
+        struct commit_op *copy = &p->ops[p->n];
+        *r = *op->record;
+        r->custom = str_arena(&p->arena, r->custom);
+        *copy = *op;
+        copy->record = r;
+        copy->key.name = str_arena(&p->arena, op->key.name);
+        copy->small = str_arena(&p->arena, op->small);
+        bool copied = r->custom.n == op->record->custom.n && copy->key.name.p && copy->small.p;
+        p->n += copied;
+        return copied;
+}
+
+struct err *store__place_waiting(struct placements *p)
+{
+        struct err *e = NULL;
+        commit_together(p->ops, p->n);
+        for (unsigned i = 0; i < p->n; i++)
+                e = err_first(e, p->ops[i].err);
+        arena_fini(&p->arena);
+        return e;
+}
+
 struct err *store__place(struct mountpath *to, const struct obj_key *key, const struct record *r, struct str small,
                          struct placing how)
 {
@@ -122,6 +160,9 @@ struct err *store__place(struct mountpath *to, const struct obj_key *key, const 
         };
         if (how.older)
                 op.to = *how.older;
+        op.disk = to;
+        if (how.later && small.n > 0 && !how.older && place_later(how.later, &op))
+                return NULL;
         struct err *e = store__commit(to, &op);
         settle(to, r, e, op.result.noop);
         return e;
@@ -217,13 +258,6 @@ static struct commit_op forget_op(struct move *m, const struct commit_op *placed
                 store__refresh_description(m->to, &m->key);
         m->same = (struct obj_cond){ .kind = COND_STAMP, .stamp = m->record.stamp };
         return (struct commit_op){ .kind = COMMIT_FORGET, .disk = m->err ? NULL : m->from, .key = m->key, .cond = &m->same };
-}
-
-static void commit_together(struct commit_op *ops, unsigned n)
-{
-        struct commit_page page;
-        store__page_queue(&page, NULL, ops, n);
-        (void)store__page_wait(&page, 0);
 }
 
 void store__move_all(struct move *moves, struct commit_op *ops, unsigned n)

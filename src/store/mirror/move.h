@@ -23,12 +23,21 @@ MUST_CHECK struct err *store__move_prepare(struct move *m);
 /* Commits the records at their new places, and only then forgets the old ones. `ops` is scratch memory for n changes.
  * Of each move, only `err` and the record's numbers are valid afterwards. */
 void store__move_all(struct move *moves, struct commit_op *ops, unsigned n);
+/* Small records that wait to be placed together. */
+struct placements {
+        struct arena arena; /* has the changes, and what they point to */
+        struct commit_op *ops;
+        unsigned n;
+};
+/* Commits the waiting records, with one batch for each disk, and frees them. Returns the first error. */
+MUST_CHECK struct err *store__place_waiting(struct placements *p);
 struct placing {
         bool again;                  /* also in place of a record with the same stamp */
         bool fast;                   /* without waiting for stable storage */
         bool lazy;                   /* files are synced, and the record is not */
         const struct obj_key *older; /* commit_op.to; null: none */
         struct reservation *space;   /* the copied files use it up; may be null */
+        struct placements *later;    /* a small record may wait there; may be null */
 };
 /* Has `to` hold this record, whose files, if any, lie there; they are removed if it does not come to that. */
 MUST_CHECK struct err *store__place(struct mountpath *to, const struct obj_key *key, const struct record *r,

@@ -63,11 +63,11 @@ struct page {
         struct mountpath *mp;
         struct mp_set *set; /* null while nothing is pending */
         struct arena arena;
-        unsigned keys, nmoves, nrest;
+        unsigned keys, nmoves, nmirrored, narranged;
         uint64_t bytes;
         struct pending moved[PAGE_KEYS];
         struct move moves[PAGE_KEYS];
-        struct pending rest[PAGE_KEYS];      /* mirrored keys with copies to remove */
+        struct arranging mirrored[PAGE_KEYS]; /* the first `narranged` have their copies */
         bool unsynced[STORE_MOUNTPATHS_MAX]; /* by index: it may have lazy copies */
         struct commit_op ops[STORE_MOUNTPATHS_MAX];
 };
@@ -195,11 +195,32 @@ static struct err *unless_corrupt(struct page *p, const struct obj_key *key, str
         return NULL;
 }
 
+/* Adds the copies of the mirrored keys that wait. After an error, no copy of those keys is removed. */
+static struct err *add_copies(struct page *p)
+{
+        struct arranging *first = &p->mirrored[p->narranged], *end = &p->mirrored[p->nmirrored];
+        struct err *e = mirror__arrange_lazily(p->set, first, (unsigned)(end - first));
+        for (struct arranging *x = first; x < end; x++) {
+                if (!e && !x->err) {
+                        p->walk->objects++;
+                        p->walk->bytes += x->size;
+                }
+                e = err_first(e, unless_corrupt(p, &x->key, x->err));
+        }
+        if (e)
+                p->nmirrored = p->narranged;
+        p->narranged = p->nmirrored;
+        return e;
+}
+
 static struct err *end_copies(struct page *p)
 {
-        TRY(sync_disks(p));
-        for (unsigned i = 0; i < p->nrest; i++)
-                TRY(unless_corrupt(p, &p->rest[i].key, mirror__forget_rest(p->set, &p->rest[i].key, p->unsynced)));
+        struct err *e = add_copies(p);
+        TRY(err_first(e, sync_disks(p)));
+        for (const struct arranging *x = p->mirrored; x < p->mirrored + p->nmirrored; x++)
+                if (x->has_rest)
+                        TRY(unless_corrupt(p, &x->key,
+                                           mirror__forget_rest(p->set, &x->key, p->unsynced)));
         return sync_disks(p);
 }
 
@@ -213,7 +234,7 @@ static struct err *page_end(struct page *p)
                 e = err_first(e, end_copies(p));
         store__set_leave(p->set);
         p->set = NULL;
-        p->keys = p->nmoves = p->nrest = 0;
+        p->keys = p->nmoves = p->nmirrored = p->narranged = 0;
         p->bytes = 0;
         arena_reset(&p->arena);
         return e;
@@ -255,23 +276,19 @@ static struct err *move_one(struct page *p, struct mountpath *chosen, struct str
 /* Begins to put a key with copies in order: once, where its own record is met, or where that is missing. */
 static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct str k, const struct record *r)
 {
-        struct pending *x = &p->rest[p->nrest];
         struct mountpath *at[MIRROR_MAX];
+        struct pending x;
         struct record own;
-        bool has_rest;
         if (!p->walk->alone && p->mp != chosen && brief_of(chosen, k, &own) && stamp_cmp(own.stamp, r->stamp) >= 0)
                 return NULL;
-        TRY(page_add(p, k, r, x));
-        unsigned n = mirror__places(p->set, obj_key_digest(&x->key), mirror__number(p->set, x->key.bid).want, at);
+        TRY(page_add(p, k, r, &x));
+        unsigned n = mirror__places(p->set, obj_key_digest(&x.key),
+                                    mirror__number(p->set, x.key.bid).want, at);
         for (unsigned i = 0; i < n; i++)
                 p->unsynced[at[i]->index] = true;
-        struct err *e = mirror__arrange_lazily(p->set, &x->key, &has_rest);
-        if (e)
-                return unless_corrupt(p, &x->key, e);
-        p->nrest += has_rest;
-        p->walk->objects++;
-        p->walk->bytes += r->size;
-        return NULL;
+        p->mirrored[p->nmirrored++] = (struct arranging){ .key = x.key, .size = r->size };
+        /* Files are copied while the caller has their space. A key away from its home must get there before another walk meets it. */
+        return r->where == RECORD_SMALL && p->mp == chosen ? NULL : add_copies(p);
 }
 
 /* Admits the copies that the mountpaths of a key lack. A move within one file system takes no space. */
