@@ -53,6 +53,7 @@ def files(objects: dict[str, bytes]) -> Iterator[pathlib.Path]:
     PROMOTE_ROOT.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=PROMOTE_ROOT) as folder:
         for name, data in objects.items():
+            pathlib.Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
             pathlib.Path(folder, name).write_bytes(data)
         yield pathlib.Path(folder)
 
@@ -131,6 +132,16 @@ def test_each_name_has_its_own_result(nodes: Cluster) -> None:
         assert pages.wait(nodes, pages.start_delete(nodes, "versions")) == ""
         listed = w.expect(w.request("GET", "/s3/versions?versions"))[2]
         assert (listed.count(b"<Version>"), listed.count(b"<DeleteMarker>")) == (len(mixed) + len(old), len(mixed))
+
+
+def test_files_of_many_shared_folders_are_stored_once(nodes: Cluster) -> None:
+    nested = {f"{folder}{i}": f"{folder}{i}".encode() for folder in ("", "a/", "a/a/", "ab/", "b/a/") for i in range(30)}
+    fill(nodes, "nested", {})
+    with nodes.wire(timeout=60) as w, files(nested) as folder:
+        w.expect(w.request("PUT", "/s3/nested?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"))
+        assert pages.wait(nodes, start_promote(nodes, "nested", folder, rcr=True, ovw=True)) == ""
+        assert w.expect(w.request("GET", "/s3/nested?versions"))[2].count(b"<Version>") == len(nested)
+    assert contents(nodes, "nested") == nested
 
 
 def test_some_new_names_are_too_long(nodes: Cluster) -> None:

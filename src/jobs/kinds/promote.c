@@ -49,6 +49,7 @@ struct walk {
         struct arena arena;          /* their texts */
         struct job_found *found;
         unsigned nfound;
+        struct job_last_dir last_dir;
         bool one_file;           /* the source is no directory */
         struct pending *pending; /* of a job */
 };
@@ -141,7 +142,7 @@ static struct err *walk(struct walk *w)
 static bool has_vanished(const char *path)
 {
         struct stat st;
-        AUTO_ERR struct err *e = job__promote_stat(path, strlen(path), &st);
+        AUTO_ERR struct err *e = job__promote_stat(NULL, path, strlen(path), &st);
 
         return err_code(e) == ERR_NOT_FOUND;
 }
@@ -369,7 +370,7 @@ static struct err *take_file(struct walk *w, const char *path, struct str name)
                 return store_now(w, path, name);
         if (!owner || owner == w->snap->target)
                 return add_pending(w, name);
-        struct err *e = job__promote_stat(path, strlen(path), &st);
+        struct err *e = job__promote_stat(&w->last_dir, path, strlen(path), &st);
         if (err_code(e) == ERR_NOT_FOUND) { /* vanished, or another target stored and removed it */
                 err_free(e);
                 return NULL;
@@ -458,15 +459,43 @@ static struct err *one_file(struct walk *w)
         return take_file(w, p->source, (struct str){ name, (size_t)n });
 }
 
-/* NOT_FOUND when there is none; whatever else is wrong with it, it is no source. */
-static struct err *stat_source(const char *path, struct stat *ret)
+void job__last_dir_close(struct job_last_dir *d)
 {
-        AUTO_FD int dir = -1;
+        if (d->path.n > 0)
+                cleanup_fd(&d->fd);
+        buf_fini(&d->path);
+}
+
+/* open_parent(), unless `last` is that directory already. The descriptor is last->fd. */
+static struct err *reach_parent(struct job_last_dir *last, const char *path, const char **ret_base)
+{
+        AUTO_FD int fd = -1;
+        const char *base = strrchr(path, '/') + 1;
+        struct str dir = { path, (size_t)(base - path) };
+
+        if (base[0] != '\0' && str_eq(dir, buf_str(&last->path))) {
+                *ret_base = base;
+                return NULL;
+        }
+        job__last_dir_close(last);
+        TRY(open_parent(path, &fd, ret_base));
+        buf_adds(&last->path, *ret_base == base ? dir : STR(".")); /* "." matches no path */
+        TRY(buf_err(&last->path));
+        last->fd = fd;
+        fd = -1;
+        return NULL;
+}
+
+/* NOT_FOUND when there is none; whatever else is wrong with it, it is no source. `last` may be null. */
+static struct err *stat_source(struct job_last_dir *last, const char *path, struct stat *ret)
+{
+        struct job_last_dir own = {}, *dir = last ? last : &own;
         const char *base;
-        struct err *e = open_parent(path, &dir, &base);
+        struct err *e = reach_parent(dir, path, &base);
 
         if (!e)
-                e = file_stat_at(dir, base, ret);
+                e = file_stat_at(dir->fd, base, ret);
+        job__last_dir_close(&own);
         return !e || err_code(e) == ERR_NOT_FOUND ? e : err_recode(e, ERR_PROMOTE_SOURCE, "promote source");
 }
 
@@ -498,7 +527,7 @@ struct err *job__promote_list(struct str source, bool recursive, size_t max, str
         TRY(check_text(source));
         if (!texts(&p, source, STR("")))
                 return err_new(ERR_PROMOTE_SOURCE, "promote source is too long");
-        struct err *e = stat_source(p.source, &st);
+        struct err *e = stat_source(NULL, p.source, &st);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 buf_adds(out, STR("null"));
@@ -556,10 +585,11 @@ static struct err *make_plan(struct jobs *js, const struct bucket *b, const stru
         return NULL;
 }
 
-struct err *job__promote_stat(const char *path, size_t n, struct stat *ret)
+struct err *job__promote_stat(struct job_last_dir *last, const char *path, size_t n,
+                              struct stat *ret)
 {
         TRY(check_text((struct str){ path, n }));
-        return stat_source(path, ret);
+        return stat_source(last, path, ret);
 }
 
 /* A target that is down may have files that no other one sees, unless the source is a shared file system. */
@@ -577,7 +607,7 @@ static void note_absent_targets(struct walk *w, const struct snapshot *snap)
         for (unsigned i = 0; i < snap->node_count; i++)
                 if (snap->nodes[i].target && strcmp(snap->nodes[i].id, snap->target->id) != 0)
                         source.owner = &snap->nodes[i];
-        AUTO_ERR struct err *e = job__promote_stat(source.path.p, source.path.n, &st);
+        AUTO_ERR struct err *e = job__promote_stat(NULL, source.path.p, source.path.n, &st);
         if (!e && source.owner) {
                 job__file_text(&st, source.is);
                 job__ask_owners(w->job, snap, &source, 1);
@@ -604,6 +634,7 @@ static struct err *walk_shared(struct walk *w, const struct job_plan *plan, bool
         arena_init(&w->arena, 16384, 0);
         arena_init(&pending->arena, 16384, 0);
         struct err *e = dir ? walk(w) : one_file(w);
+        job__last_dir_close(&w->last_dir);
         if (!e)
                 e = store_found(w);
         if (!e)
@@ -627,7 +658,7 @@ static struct err *promote(struct job *j, void *arg)
         if (!e && !texts(&p, o->source, o->object))
                 e = err_new(ERR_PROMOTE_SOURCE, "promote source or object name is too long");
         if (!e)
-                e = stat_source(p.source, &st);
+                e = stat_source(NULL, p.source, &st);
         bool everywhere = plan->node[0] == '\0';
         if (!e) {
                 TRY(walk_shared(&w, plan, S_ISDIR(st.st_mode)));
@@ -650,7 +681,7 @@ static struct err *check(const struct job_plan *plan)
         TRY(check_source(plan->promote.source));
         if (!texts(&p, plan->promote.source, plan->promote.object))
                 return err_new(ERR_PROMOTE_SOURCE, "promote source or object name is too long");
-        return stat_source(p.source, &st);
+        return stat_source(NULL, p.source, &st);
 }
 
 struct err *job_start_promote(struct jobs *js, const struct bucket *b, const struct job_promote_options *o,
@@ -676,7 +707,7 @@ struct err *job_start_promote(struct jobs *js, const struct bucket *b, const str
                 str_copy(plan->node, sizeof(plan->node), o->node);
                 return jobs__launch(js, plan, ret_id);
         }
-        TRY(stat_source(p.source, &st));
+        TRY(stat_source(NULL, p.source, &st));
         if (S_ISDIR(st.st_mode)) {
                 TRY(make_plan(js, b, &p, &plan));
                 return start_dir(js, &p, plan, ret_id);

@@ -115,7 +115,7 @@ static bool runs_here(struct jobs *js, struct str id)
         return str_copy(text, sizeof(text), id) && jobs__knows(js, text);
 }
 
-static bool is_same(const json_t *file)
+static bool is_same(struct job_last_dir *last, const json_t *file)
 {
         struct str hex = json_str(json_object_get(file, "path"));
         char path[JOB_PATH_MAX + 1], is[JOB_FILE_TEXT];
@@ -124,7 +124,7 @@ static bool is_same(const json_t *file)
         if (hex.n % 2 || hex.n / 2 >= sizeof(path) || !str_from_hex(hex, path, hex.n / 2))
                 return false;
         path[hex.n / 2] = '\0';
-        struct err *e = job__promote_stat(path, hex.n / 2, &st);
+        struct err *e = job__promote_stat(last, path, hex.n / 2, &st);
         if (e) {
                 err_free(e);
                 return false;
@@ -138,13 +138,15 @@ static struct err *answer(struct jobs *js, struct str message, struct buf *out)
 {
         AUTO_JSON json_t *doc = NULL;
         AUTO_BUF struct buf same = BUF_INIT;
+        struct job_last_dir last = {};
         struct json_w w;
 
         TRY(json_parse(message, SIZE_MAX, &doc));
         const json_t *files = json_object_get(doc, "files");
         bool runs = runs_here(js, json_str(json_object_get(doc, "job")));
         for (size_t i = 0; runs && i < json_array_size(files); i++)
-                buf_addc(&same, is_same(json_array_get(files, i)) ? '1' : '0');
+                buf_addc(&same, is_same(&last, json_array_get(files, i)) ? '1' : '0');
+        job__last_dir_close(&last);
         TRY(buf_err(&same));
         jw_init(&w, out, false);
         jw_object(&w, NULL);

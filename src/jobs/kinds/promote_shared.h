@@ -23,8 +23,17 @@ void job__file_text(const struct stat *st, char ret[static JOB_FILE_TEXT]);
 void job__ask_owners(struct job *j, const struct snapshot *snap, struct job_found *files, unsigned n);
 /* What owners are asked. */
 extern const struct job_route job__promote_routes[];
-/* promote.c: a file below the promote directory, no symbolic link followed on the way. Errors of a promote's source, NOT_FOUND. */
-MUST_CHECK struct err *job__promote_stat(const char *path, size_t n, struct stat *ret);
+/* The directory of the previous file, which stays open because the next file is probably there too. Begins as all zero. */
+struct job_last_dir {
+        struct buf path; /* up to its final slash; empty while `fd` is not open */
+        int fd;
+};
+/* Closes the directory. `d` can then be used again. */
+void job__last_dir_close(struct job_last_dir *d);
+/* promote.c: a file below the promote directory, no symbolic link followed on the way. Errors of a promote's source, NOT_FOUND.
+ * `last` may be null. */
+MUST_CHECK struct err *job__promote_stat(struct job_last_dir *last, const char *path, size_t n,
+                                         struct stat *ret);
 /* promote.c: appends this target's member of job_promote_preview(). TOO_LARGE beyond `max` bytes. */
 MUST_CHECK struct err *job__promote_list(struct str source, bool recursive, size_t max, struct buf *out);
 
