@@ -6,6 +6,7 @@
 
 #include "base/digest.h"
 #include "cli/s3_call.h"
+#include "os/clock.h"
 
 bool cli_page_accepts(const char *name)
 {
@@ -21,8 +22,12 @@ static void write_request(const struct cli_page *page, struct buf *body)
 {
         xml_open(body, "Delete");
         for (unsigned i = 0; i < page->n; i++) {
+                char date[32];
                 xml_open(body, "Object");
                 xml_cstr(body, "Key", page->keys[i].name);
+                if (page->keys[i].written_s != 0)
+                        xml_cstr(body, "LastModifiedTime",
+                                 clock_http_date(page->keys[i].written_s * NS_PER_SEC, date));
                 xml_close(body, "Object");
         }
         xml_close(body, "Delete");

@@ -13,8 +13,9 @@
 #include "cli/priv.h"
 #include "cli/s3_call.h"
 #include "os/clock.h"
+#include "s3/when.h"
 
-#define PAGE_LEAST 32u /* fewer objects are deleted singly, which takes no longer */
+#define PAGE_LEAST 32u /* fewer objects are deleted singly, which takes no longer, except by age */
 
 struct removal {
         struct cli *cli;
@@ -33,6 +34,27 @@ struct removal {
         struct cli_page page; /* listed, and not yet deleted */
 };
 
+/* Another client may have written the object since the listing. Status 412: it has, so the object
+ * stays. */
+static enum orlop_code remove_if_old(const struct removal *r, const struct orlop_bucket *b,
+                                     const char *name, struct orlop_error *ret_error)
+{
+        struct orlop_info info;
+        int64_t written_s;
+        enum orlop_code code = orlop_head(r->cli->h, b, name, &info, ret_error);
+        if (code)
+                return code;
+        if (s3_when_http(str_of(info.last_modified), &written_s) && written_s > r->until_s) {
+                *ret_error = (struct orlop_error){ .code = ORLOP_CONFLICT, .status = 412 };
+                return ORLOP_CONFLICT;
+        }
+        code = info.etag[0] ? orlop_remove_if(r->cli->h, b, name, info.etag, ret_error)
+                            : ORLOP_UNSUPPORTED;
+        if (code == ORLOP_UNSUPPORTED) /* a store without conditions */
+                return orlop_remove(r->cli->h, b, name, ret_error);
+        return code;
+}
+
 static int remove_item(struct cli_work *w, struct cli_item *item)
 {
         struct removal *r = w->arg;
@@ -46,7 +68,11 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
                 return CLI_USAGE;
         const struct orlop_bucket *b = &u.bucket;
         struct orlop_info info;
-        enum orlop_code code = w->cli->dry ? orlop_head(w->cli->h, b, item->from, &info, &e) : orlop_remove(w->cli->h, b, item->from, &e);
+        enum orlop_code code = w->cli->dry ? orlop_head(w->cli->h, b, item->from, &info, &e)
+                               : r->by_age ? remove_if_old(r, b, item->from, &e)
+                                           : orlop_remove(w->cli->h, b, item->from, &e);
+        if (r->by_age && code && e.status == 412)
+                return CLI_OK;
         if (!code && w->cli->dry)
                 cli__would(w->cli, "remove", NULL, orlop_uri_text(b, item->from, uri, sizeof(uri)));
         bool was_in_page = item->shared != NULL; /* that request may have deleted it */
@@ -90,7 +116,7 @@ static bool remove_singly(struct removal *r, const char *name, uint64_t size, bo
 static bool remove_page(struct removal *r)
 {
         const struct orlop_bucket *b = &r->u.bucket;
-        if (r->pages == PAGES_UNTRIED && r->page.n >= PAGE_LEAST)
+        if (r->pages == PAGES_UNTRIED && r->page.n >= (r->by_age ? 1 : PAGE_LEAST))
                 r->pages = strcmp(b->provider, "ais") == 0 && !b->namespace_[0] && cli_s3_is_unique(r->cli, b) ? PAGES_USED : PAGES_UNUSABLE;
         int64_t start = clock_mono_ns();
         bool go_on = !cli__interrupted(), sent = go_on && r->pages == PAGES_USED && r->page.n > 0;
@@ -126,6 +152,7 @@ static bool remove_found(void *arg, const struct orlop_entry *e)
         struct cli_page_key *key = &r->page.keys[r->page.n++];
         str_copy(key->name, sizeof(key->name), str_of(e->name));
         key->size = e->size;
+        key->written_s = r->by_age ? cli__when_s(e->modified) : 0;
         key->deleted = false;
         return r->page.n < CLI_PAGE_KEYS ? !cli__interrupted() : remove_page(r);
 }

@@ -7,7 +7,7 @@ import pytest
 
 from lib.fixtures import Account
 from lib.interleave import relayed
-from lib.orlop import PATIENCE, Cluster
+from lib.orlop import PATIENCE, Cluster, until
 from lib.wire import Follower
 
 ODD = ["<a>&amp;", " spaces ", "é", "a%20b+c", "a//b", "\uffff"]
@@ -84,6 +84,23 @@ def test_rm_with_a_lost_response_leaves_one_delete_marker(anyone, relay):
     with anyone.wire() as w:
         versions = w.expect(w.request("GET", f"/s3/{bucket}?versions"))[2]
     assert versions.count(b"<Version>") == versions.count(b"<DeleteMarker>") == 40
+
+
+@pytest.mark.parametrize("namespace", ["", "#team/"], ids=["by pages", "singly"])
+def test_old_objects_that_are_written_again_stay(anyone, namespace):
+    anyone.orlop("bucket", "create", uri := f"ais://{namespace}aged{len(namespace)}")
+
+    def write(name):
+        anyone.orlop("put", "-", f"{uri}/{name}", stdin="same")
+
+    for name in "abc":
+        write(name)
+    until("the objects to age", lambda: "/c" in anyone.orlop("find", uri, "--older-than", "2s", status=None).stdout)
+    with relayed(anyone.cluster.members[0].port) as (url, events):
+        events.append((b"pagesize", "after", lambda: write("b")))
+        done = anyone.json("--endpoint", url, "rm", "-r", uri, "--older-than", "1s")
+    assert (done["objects"], done["failed"]) == (2, 0)
+    assert anyone.orlop("find", uri).stdout.split() == [f"{uri}/b"]
 
 
 def hold_until_later(events, bucket):
