@@ -242,6 +242,46 @@ static PyObject *bucket_get_into(PyObject *self, PyObject *args)
                              info.cksum_value, info.version, info.etag);
 }
 
+struct stream {
+        PyObject *begin, *write;
+};
+
+static bool stream_begin(void *arg, const struct orlop_info *info, uint64_t length)
+{
+        struct stream *s = arg;
+        (void)info;
+        WITH_PYTHON(s->write = PyObject_CallFunction(s->begin, "K", (unsigned long long)length));
+        return s->write != NULL;
+}
+
+static bool stream_write(void *arg, const void *p, size_t n)
+{
+        const struct stream *s = arg;
+        bool ok;
+        WITH_PYTHON({
+                PyObject *r = PyObject_CallFunction(s->write, "y#", p, (Py_ssize_t)n);
+                ok = r != NULL;
+                Py_XDECREF(r);
+        });
+        return ok;
+}
+
+/* get_to(object, begin): begin(size) is called once the object is found, and returns write(bytes) */
+static PyObject *bucket_get_to(PyObject *self, PyObject *args)
+{
+        struct core_bucket *b = (struct core_bucket *)self;
+        const struct orlop_get_options o = { .on_info = stream_begin };
+        struct stream s = { .write = NULL };
+        const char *object;
+        struct orlop_error e;
+        enum orlop_code code;
+        if (!PyArg_ParseTuple(args, "yO:get_to", &object, &s.begin))
+                return NULL;
+        WAITING(code = orlop_get(b->h, &b->b, object, &o, stream_write, &s, NULL, &e));
+        Py_XDECREF(s.write);
+        return code ? core__raise(&e) : Py_NewRef(Py_None);
+}
+
 /* huge_pages(buffer): for fresh memory that get_into() is about to fill */
 static PyObject *bucket_huge_pages(PyObject *self, PyObject *args)
 {
@@ -733,6 +773,7 @@ static PyGetSetDef members[] = {
 static PyMethodDef methods[] = {
         { "get", bucket_get, METH_VARARGS,
           "get(object, member=None, offset=0, length=0) -> bytearray" },
+        { "get_to", bucket_get_to, METH_VARARGS, "get_to(object, begin)" },
         { "get_into", bucket_get_into, METH_VARARGS, "get_into(object, offset, buffer) -> tuple" },
         { "huge_pages", bucket_huge_pages, METH_VARARGS, "huge_pages(buffer)" },
         { "token", bucket_token, METH_NOARGS, "token() -> str" },
@@ -753,7 +794,8 @@ static PyMethodDef methods[] = {
         { "put_from", bucket_put_from, METH_VARARGS,
           "put_from(object, read, rewind, length, metadata)" },
         { "send", bucket_send, METH_VARARGS, "send(path, query, read, rewind, length)" },
-        { "put_if", bucket_put_if, METH_VARARGS, "put_if(object, etag, read, rewind, length[, metadata])" },
+        { "put_if", bucket_put_if, METH_VARARGS,
+          "put_if(object, etag, read, rewind, length[, metadata])" },
         { "remove_if", bucket_remove_if, METH_VARARGS, "remove_if(object, etag)" },
         { "same", bucket_same, METH_VARARGS, "same(bucket) -> bool" },
         { "remove", bucket_remove, METH_VARARGS, "remove(object)" },

@@ -13,11 +13,11 @@ import shutil
 import sys
 import warnings
 from collections import deque
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from opcode import opmap
 from tempfile import SpooledTemporaryFile
 from types import FrameType
@@ -38,7 +38,8 @@ from .errors import Changed, Denied, Error, Invalid, NotFound
 
 _ABSENT = (FileNotFoundError, IsADirectoryError)
 _BATCH, _SMALL = 128, 1 << 20  # objects in one get-batch request; the largest that get() puts there
-_WHOLE = 16 << 20  # put() and get() transfer files up to this size in parallel, each in one request
+_WHOLE = 16 << 20  # put() sends files up to this size in parallel, each in one request
+_ONE_STREAM = 64 << 20  # get() reads files below this size in parallel; a larger one has several connections
 _MODES = ("rb", "wb", "ab", "xb")
 _IN_MEMORY = (
     64 << 20
@@ -391,8 +392,8 @@ class OrlopFileSystem(AbstractFileSystem):
             each(plan.kind, (p for p, _ in some if p not in plan.known))
             files = {os.path.realpath(local) for _, local in some if isinstance(local, (str, os.PathLike))}
             if not kwargs and len(files) == len(some):  # otherwise the order matters
-                medium = {p for p, _ in some if plan.kind(p) == "file" and _SMALL < plan.size(p) <= _WHOLE}
-                transfer(self._get_whole, (pair for pair in some if pair[0] in medium), callback)
+                medium = {p for p, _ in some if plan.kind(p) == "file" and _SMALL < plan.size(p) < _ONE_STREAM}
+                transfer(self.get_file, (pair for pair in some if pair[0] in medium), callback)
                 some = [pair for pair in some if pair[0] not in medium]
             small = [p for p, _ in some if not kwargs and plan.kind(p) == "file" and plan.size(p) <= _SMALL]
             data = dict(zip(small, self.cat_ranges(small, None, None, on_error="raise"), strict=True))
@@ -405,9 +406,29 @@ class OrlopFileSystem(AbstractFileSystem):
                     else:
                         self.get_file(path, local, callback=child, **kwargs)
 
-    def _get_whole(self, path: str, local: Any, callback: Any) -> None:
-        b, name = self._object(path)
-        _write_local(local, b.get(name), callback)
+    def get_file(
+        self, rpath: str, lpath: Any = None, callback: Any = DEFAULT_CALLBACK, outfile: Any = None, **kwargs: Any
+    ) -> None:
+        """Streams one version into a local file, and verifies its checksum."""
+        if outfile is not None or kwargs or not isinstance(lpath, (str, os.PathLike)):
+            return super().get_file(rpath, lpath, callback, outfile, **kwargs)
+
+        def begin(size: int) -> Callable[[bytes], object]:
+            if size == 0 and self.isdir(rpath):
+                raise IsADirectoryError(rpath)
+            os.makedirs(os.path.dirname(lpath) or ".", exist_ok=True)
+            file = files.enter_context(open(lpath, "wb"))
+            callback.set_size(size)
+            return lambda data: callback.relative_update(file.write(data))
+
+        try:
+            b, name = self._object(rpath)
+            with ExitStack() as files:
+                b._core.get_to(_raw(name), begin)
+        except (Denied, *_ABSENT):
+            if not self.isdir(rpath):
+                raise
+            os.makedirs(lpath, exist_ok=True)
 
     def put(
         self,
@@ -436,6 +457,25 @@ class OrlopFileSystem(AbstractFileSystem):
         for local, path in callback.wrap(pair for pair in plan.pairs if pair[1] not in whole):
             with callback.branched(local, path) as child:
                 self.put_file(local, path, callback=child, **kwargs)
+
+    def put_file(
+        self, lpath: Any, rpath: str, callback: Any = DEFAULT_CALLBACK, mode: str = "overwrite", **kwargs: Any
+    ) -> None:
+        """Sends the parts straight from the local file, instead of from a temporary copy."""
+        if mode != "overwrite" or kwargs or self._intrans or not os.path.isfile(lpath):
+            return super().put_file(lpath, rpath, callback, mode, **kwargs)
+        b, name = self._object(rpath)
+
+        def send(parts: Any) -> None:
+            file.seek(0)
+            while data := file.read(1 << 20):
+                parts.write(data)
+                callback.absolute_update(file.tell())
+
+        with open(lpath, "rb") as file:
+            callback.set_size(os.fstat(file.fileno()).st_size)
+            self._create_if_absent(self._split(rpath)[0])
+            _streams.upload(b, name, send)
 
     def _put_whole(self, local: Any, path: str, callback: Any) -> None:
         if os.path.isdir(local):  # directories need no creation
@@ -715,13 +755,20 @@ def _listing(bucket: Bucket, prefix: str, recursive: bool) -> Iterator[tuple[Ent
         after = page[-1][0]
 
 
+def _is_folder(bucket: Bucket, name: str) -> bool:
+    try:
+        return bucket._has_prefix(name + "/")
+    except Invalid:  # such as "a/.", which still begins "a/.hidden"
+        return False
+
+
 def _level(bucket: Bucket, folder: str, begins: str) -> list[tuple[Entry, str]]:
     """At least those entries of a folder whose names have this beginning.
 
     The cluster takes a prefix that is the whole name of a folder as that folder, so such a prefix is shortened."""
     for length in range(len(begins), 0, -1):
         prefix = folder + begins[:length]
-        if not bucket._has_prefix(prefix + "/"):
+        if not _is_folder(bucket, prefix):
             found = list(_listing(bucket, prefix, recursive=False))
             if not any(e.name.startswith(prefix + "/") for e, _ in found):  # unless that folder is new
                 return found
@@ -751,6 +798,7 @@ class _ProportionalCache(BaseCache):
 
     name = "proportional"
     _SMALLEST, _PIECES = 2048, 4
+    _FROM_START = 8  # A reader that has never skipped anything will probably read the whole file.
 
     def __init__(self, *args: Any) -> None:
         super().__init__(*args)
@@ -765,13 +813,13 @@ class _ProportionalCache(BaseCache):
             at += len(parts[-1])
         return b"".join(parts)
 
-    def until(self, at: int, byte: bytes) -> bytes:
-        """The data from `at` up to and including this byte, or to the end of the file."""
+    def until(self, at: int, byte: bytes, stop: int) -> bytes:
+        """The data from `at` up to and including this byte, or to `stop`, which is within the file."""
         line = []
-        while at < self.size:
+        while at < stop:
             piece = self._piece(at, at + 1)
-            end = piece.data.find(byte, at - piece.start) + 1
-            line.append(piece.data[at - piece.start : end or None])
+            end = piece.data.find(byte, at - piece.start, stop - piece.start) + 1
+            line.append(piece.data[at - piece.start : end or stop - piece.start])
             if end:
                 break
             at += len(line[-1])
@@ -785,7 +833,8 @@ class _ProportionalCache(BaseCache):
 
     def _load(self, start: int, stop: int) -> _Piece:
         run = max((p.run for p in self._pieces if p.start + len(p.data) == start), default=0)
-        stop = max(stop, start + min(max(run, self._SMALLEST), self.blocksize))
+        ahead = run * self._FROM_START if run == start else run
+        stop = max(stop, start + min(max(ahead, self._SMALLEST), self.blocksize))
         data = self.fetcher(start, min([stop, *(p.start for p in self._pieces if p.start > start)]))
         piece = _Piece(start, data, run + len(data))
         if len(data) <= self.blocksize:
@@ -797,16 +846,27 @@ class _Reader(AbstractBufferedFile):
     """Reads the version that was current when the file was opened, or raises `orlop.Changed`."""
 
     def __init__(self, version: _streams.Version, *args: Any, **kwargs: Any) -> None:
-        self._version = version
+        self._version, self._options = version, kwargs
         super().__init__(*args, **kwargs)
         if "cache_type" not in kwargs:
             self.cache = _ProportionalCache(self.blocksize, version.read, self.size)
 
-    def readuntil(self, char: bytes = b"\n", blocks: int | None = None) -> bytes:
-        if len(char) == 1 and not self.closed and isinstance(self.cache, _ProportionalCache):
-            line = self.cache.until(self.loc, char)
+    def __reduce__(self) -> tuple[Any, ...]:
+        """The copy reads the same version, from the same position."""
+        return partial(_Reader, **self._options), (self._version, self.fs, self.path, "rb", self.blocksize), {"loc": self.loc}
+
+    def readline(self, size: int | None = -1, /) -> bytes:
+        stop = self.size if size is None or size < 0 else min(self.loc + size, self.size)
+        if isinstance(self.cache, _ProportionalCache) and not self.closed:
+            line = self.cache.until(self.loc, b"\n", stop)
             self.loc += len(line)
             return line
+        start = self.loc
+        line = self.readuntil()[: max(stop - start, 0)]
+        self.loc = start + len(line)
+        return line
+
+    def readuntil(self, char: bytes = b"\n", blocks: int | None = None) -> bytes:
         # fsspec reads a whole block for each line. It misses a longer separator that spans two reads.
         return bytes(super().readuntil(char, blocks or (2048 if len(char) == 1 else None)))
 

@@ -4,6 +4,8 @@ import contextlib
 import gc
 import io
 import itertools
+import pickle
+import random
 import re
 import subprocess
 import sys
@@ -412,12 +414,12 @@ def requests(node):
 
 
 def test_glob_and_du_agree_with_fsspec(node, fs, monkeypatch):
-    names = "a", "ab", "ab/c", "abc/d/e", "ac/", "ad", "ad/x", "b/ab", "b/c"
+    names = "a", "ab", "ab/c", "abc/d/e", "ac/", "ad", "ad/x", "b/ab", "b/c", ".h", "..h/x"
     wire = node.wire()
     for name in names:
         wire.expect(wire.request("PUT", f"/s3/fs/glob/{name}", b"" if name in ("ac/", "ad") else name.encode()))
-    patterns = "a*", "ab*", "ac*", "b*", "a*/", "a?", "a[bc]*", "a*/*", "ab*/**", "*b", "b/a*", "a/x*", "z*", "z*/*", "ab"
-    for pattern in "fs/gl*", "fs/gl*/a*", "no-bucket/a*", "f*/glob", *(f"ais://fs/glob/{p}" for p in patterns):
+    patterns = "a*", "ab*", "ac*", "b*", "a*/", "a?", "a[bc]*", "a*/*", "ab*/**", "*b", "b/a*", "a/x*", "z*", "z*/*", "ab", ".*", "..*"
+    for pattern in "fs/gl*", "fs/~*", "fs/gl*/a*", "no-bucket/a*", "f*/glob", *(f"ais://fs/glob/{p}" for p in patterns):
         for how in {}, {"withdirs": False}, {"maxdepth": 1}, {"detail": True}:
             assert fs.glob(pattern, **how) == fsspec.AbstractFileSystem.glob(fs, pattern, **how), (pattern, how)
     for path in "fs/glob", "fs/glob/a", "fs/glob/b", "fs/none":
@@ -431,6 +433,7 @@ def test_glob_and_du_agree_with_fsspec(node, fs, monkeypatch):
 
 def test_put_and_get_of_a_folder(fs, requests, tmp_path, monkeypatch):
     monkeypatch.setattr(orlop.fs, "_WHOLE", 2 << 20)
+    monkeypatch.setattr(orlop.fs, "_ONE_STREAM", 2 << 20)
     files = {f"{i % 5}/{i}": b"%d" % i for i in range(50)} | {f"m{i}": bytes([i]) * (i << 19) for i in range(6)}
     for name, data in files.items():
         (tmp_path / "up" / name).parent.mkdir(parents=True, exist_ok=True)
@@ -460,16 +463,62 @@ def test_lines_take_few_requests(fs, requests, mode):
     before = requests()
     with fs.open("fs/lines", mode) as file:
         assert [line if mode == "rb" else line.encode() for line in file] == lines
-    assert requests() - before <= 15
+    assert requests() - before <= 9
 
 
-def test_a_range_takes_one_request(fs, requests):
+@pytest.mark.parametrize("options", [{}, {"block_size": 100}, {"cache_type": "bytes"}])
+def test_a_line_can_be_limited(fs, options):
+    fs.pipe("fs/limited", data := b"".join(b"x" * n + b"\n" for n in (0, 1, 5, 2040, 5000, 3)) + b"end")
+    for sizes in [1, 0, 4, 2049], [-1, 2, None], [3000]:
+        with fs.open("fs/limited", **options) as file, io.BytesIO(data) as reference:
+            assert [file.readline(n) for n in sizes * 12] == [reference.readline(n) for n in sizes * 12]
+            file.seek(len(data) + 5)
+            assert file.readline(9) == b"" and file.tell() == len(data) + 5
+
+
+@pytest.mark.parametrize("options", [{}, {"cache_type": "none"}])
+def test_a_pickled_file_keeps_its_version_and_position(fs, options):
+    fs.pipe("fs/pickled", b"0123456789")
+    with fs.open("fs/pickled", **options) as file:
+        file.read(3)
+        pickled = pickle.dumps(file)
+    assert pickle.loads(pickled).read() == b"3456789"
+    fs.pipe("fs/pickled", b"abcdefghij")
+    with pytest.raises(orlop.Changed):
+        pickle.loads(pickled).read()
+
+
+def test_a_large_file_is_streamed(fs, requests, tmp_path, monkeypatch):
+    (tmp_path / "up").write_bytes(data := random.randbytes(40 << 20))
+    monkeypatch.delattr(orlop.fs, "_Writer")  # which would copy the file first
+    sent, received = fsspec.Callback(), fsspec.Callback()
+    fs.put_file(tmp_path / "up", "fs/streamed/large", callback=sent)
+    before = requests()
+    fs.get_file("fs/streamed/large", down := tmp_path / "new/down", callback=received)
+    assert requests() - before <= 3 and down.read_bytes() == data
+    assert sent.size == sent.value == received.size == received.value == len(data)
+    with pytest.raises(FileNotFoundError):
+        fs.get_file("fs/streamed/missing", down)
+    assert down.stat().st_size == len(data)
+    with pytest.raises(OSError, match="No space"):
+        fs.get_file("fs/streamed/large", "/dev/full")
+    fs.get_file("fs/streamed", tmp_path / "folder")
+    fs.pipe({"fs/streamed": b"", "fs/streamed/empty": b""})
+    fs.get_file("fs/streamed", tmp_path / "beside")
+    fs.get_file("fs/streamed/empty", down)
+    assert (tmp_path / "folder").is_dir() and (tmp_path / "beside").is_dir() and down.read_bytes() == b""
+    fs.rm("fs/streamed", recursive=True)
+
+
+def test_a_range_takes_one_request(node, fs):
     fs.pipe("fs/range", data := b"0123456789")
     fs.pipe("fs/no-range", b"")
-    idle = -(requests() - requests())
-    before = requests()
-    assert [fs.cat_file("fs/range", *span) for span in ((None, 2), (3, 5), (8, 99))] == [data[:2], data[3:5], data[8:]]
-    assert requests() - before == 3 + idle
+    with relayed(node.port) as (url, events):  # The node counts a request only after its response.
+        through, seen = OrlopFileSystem(endpoint=url), []
+        events += [(b" /v1/objects/", "before", lambda: seen.append(1))] * 9
+        assert [through.cat_file("fs/range", *span) for span in ((None, 2), (3, 5), (8, 99))] == [data[:2], data[3:5], data[8:]]
+        events.clear()
+    assert len(seen) == 3
     assert fs.cat_file("fs/range", 10, 12) == fs.cat_file("fs/no-range", 0, 5) == b""
     with pytest.raises(FileNotFoundError):
         fs.cat_file("fs/no-such-range", 1, 2)
