@@ -845,6 +845,8 @@ class _ProportionalCache(BaseCache):
 class _Reader(AbstractBufferedFile):
     """Reads the version that was current when the file was opened, or raises `orlop.Changed`."""
 
+    loc: int
+
     def __init__(self, version: _streams.Version, *args: Any, **kwargs: Any) -> None:
         self._version, self._options = version, kwargs
         super().__init__(*args, **kwargs)

@@ -11,7 +11,7 @@ struct cli_page {
         struct cli_page_key {
                 char name[ORLOP_OBJECT_MAX + 1];
                 uint64_t size;
-                int64_t written_s; /* unless it is 0, an object of another time stays */
+                int64_t written_s; /* an object of another time stays; 0: any time */
                 bool deleted;
         } keys[CLI_PAGE_KEYS];
 };
