@@ -129,6 +129,10 @@ static void test_set_by_path(void **state)
         assert_string_equal(config_str(c, "write_policy.md"), "immediate");
         assert_null(set(c, "auth.required_claims.aud", "[a b]"));
         assert_string_equal(config_str(c, "auth.required_claims.aud"), "[\"a\",\"b\"]");
+        assert_null(set(c, "auth.oidc.allowed_iss", "https://a,https://b/x,y, https://c"));
+        assert_string_equal(config_str(c, "auth.oidc.allowed_iss"),
+                            "[\"https://a\",\"https://b/x,y\",\"https://c\"]");
+        assert_null(set(c, "auth.oidc.allowed_iss", "none"));
         assert_null(set(c, "auth.required_claims.aud", "none"));
         assert_string_equal(config_str(c, "auth.required_claims.aud"), "");
         assert_null(set(c, "backend", "{\"aws\":{}}"));

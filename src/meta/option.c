@@ -227,7 +227,7 @@ static struct err *option_json_set(const struct option *o, const json_t *j, stru
         return e;
 }
 
-/* A list as JSON text from "[a b]" (the wire's path form), "none", or JSON. */
+/* A list as JSON text from "[a b]" (the wire's path form), "none", or JSON. Commas can separate URLs too. */
 static struct err *option_list_set(const struct option *o, struct str text, struct option_value *v)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -247,6 +247,11 @@ static struct err *option_list_set(const struct option *o, struct str text, stru
         jw_array(&w, NULL);
         while (rest.n) {
                 struct str item = str_cut(&rest, ' ');
+                for (ptrdiff_t at; (at = str_find_str(item, STR(",https://"))) > 0;
+                     item = str_skip(item, (size_t)at + 1))
+                        jw_str(&w, NULL, (struct str){ item.p, (size_t)at });
+                if (str_ends(item, STR(",")) && str_starts(str_trim(rest), STR("https://")))
+                        item.n--;
                 if (item.n)
                         jw_str(&w, NULL, item);
         }
