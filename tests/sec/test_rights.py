@@ -1,6 +1,7 @@
 """A typing mistake or a reused name gives nobody a right, and a rule means what it says."""
 
 import json
+import urllib.parse
 
 import pytest
 from botocore.exceptions import ClientError
@@ -59,7 +60,7 @@ def test_a_rule_that_forbids_deleting_protects_the_bucket(admin, bucket):
 
 
 def test_a_condition_on_the_etag_requires_reading(admin, user, bucket):
-    writer = admin.add_user(f"--bucket={bucket}=PUT,DELETE-OBJECT")
+    writer = admin.add_user(f"--bucket={bucket}=PUT,DELETE-OBJECT,MOVE-OBJECT")
     s3, path = writer.s3(), f"/v1/objects/{bucket}/o"
     right = s3.put_object(Bucket=bucket, Key="o", Body=b"yes", IfNoneMatch="*")["ETag"]
     for etag in right, '"0"':
@@ -69,6 +70,10 @@ def test_a_condition_on_the_etag_requires_reading(admin, user, bucket):
         assert s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": "o", "ETag": etag}]})["Errors"][0]["Code"] == "AccessDenied"
         for method, header in ("PUT", "If-Match"), ("PUT", "If-None-Match"), ("DELETE", "If-Match"):
             assert writer.wire().request(method, path, b"", {header: etag})[0] == 403
+        for source, parameter, to in ("o", "from-if", "other"), ("other", "to-if", "o"):
+            query = urllib.parse.urlencode({parameter: etag})
+            rename = json.dumps({"action": "rename-obj", "name": to})
+            assert writer.wire().request("POST", f"/v1/objects/{bucket}/{source}?{query}", rename)[0] == 403
     user.s3().put_object(Bucket=bucket, Key="o", Body=b"yes", IfMatch=right)
     assert user.wire().request("PUT", path, b"no", {"If-Match": right})[0] == 200
 

@@ -69,10 +69,11 @@ static bool has_etag(struct api_req *r, struct str header)
 
 struct err *api__permit_conditions(struct api_req *r)
 {
-        struct str edit = api_param(r, "edit-if");
+        struct str edit = api_param(r, "edit-if"), to = api_param(r, "to-if");
         bool compares =
                 has_etag(r, MATCH) || has_etag(r, NONE_MATCH) ||
-                str_eq(r->env.action, STR("delete-if")) ||
+                str_eq(r->env.action, STR("delete-if")) || api_param(r, "from-if").n > 0 ||
+                (to.n > 0 && !str_eq(to, STR(EDIT_ABSENT))) ||
                 (edit.n > 0 && !str_eq(edit, STR(EDIT_ABSENT)) && !str_eq(edit, STR("any")));
         return r->of_object && compares ? api_permit(r, &r->bck, ACCESS_GET) : NULL;
 }
