@@ -118,6 +118,9 @@ static struct err *check_item(const struct provision_item *item)
         if (item->kind == PROVISION_BUCKET)
                 return check_bucket(&a, item);
         TRY(item->kind == PROVISION_ROLE ? authn_check_name("role", item->name) : authn_check_user_name(item->name));
+        if (item->kind == PROVISION_ROLE && str_eq(item->name, STR(USERS_ADMIN_ROLE)))
+                return err_new(ERR_INVALID, "that role is built in, and its users may do "
+                                            "everything: choose another name");
         for (size_t i = 0; i < json_array_size(item->roles); i++)
                 TRY(authn_check_name("role", json_str(json_array_get(item->roles, i))));
         if (item->access_key.n > 0)
@@ -303,9 +306,14 @@ static struct err *user_step(struct api *api, struct arena *a, const struct prov
                 return NULL;
         TRY(check_user(api, a, user));
         random_id(unknown, sizeof(unknown) - 1);
-        return call_json(api, a, STR("POST /v1/authn/users"),
-                         json_pack("{s:s, s:s, s:O*, s:O*}", "id", user->name.p, "pass", user->password.n > 0 ? user->password.p : unknown,
-                                   "roles", user->roles, "policy", user->policy));
+        struct err *e = call_json(api, a, STR("POST /v1/authn/users"),
+                                  json_pack("{s:s, s:s, s:O*, s:O*}", "id", user->name.p, "pass",
+                                            user->password.n > 0 ? user->password.p : unknown,
+                                            "roles", user->roles, "policy", user->policy));
+        /* The name is reserved. The next start tries again, because it may have been released. */
+        return err_code(e) == ERR_EXISTS
+                       ? err_recode(e, ERR_INVALID, "user " STR_FMT, STR_ARG(user->name))
+                       : e;
 }
 
 /* ---- all items ---- */
