@@ -992,14 +992,14 @@ static const struct cli_command commands[] = {
           .examples = "  orlop user rm alice",
           .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_user_rm,
           .preview = cli__preview_user_rm },
-        { .name = "user release", .synopsis = "NAME", .summary = "let somebody else have a name, with the rights that it was given",
+        { .name = "user release", .synopsis = "NAME...", .summary = "let somebody else have a name, with the rights that it was given",
           .details = "A name in an ACL, a bucket policy or a bucket's owner stays reserved for the local user or the provider\n"
                      "that it meant. After this command, whoever has the name next gets those rights. NAME is a user, ISSUER:\n"
                      "for an issuer's name, a provider's URL for all of its names, or * for names without a prefix in general.\n"
                      "*: ends the search for the names of removed providers that follows an upgrade.",
-          .examples = "  orlop user release carol\n"
+          .examples = "  orlop user release carol dave\n"
                       "  orlop user release corp:",
-          .min_args = 1, .max_args = 1, .run = cli__run_user_release },
+          .min_args = 1, .max_args = 1000, .run = cli__run_user_release },
         { .name = "role add", .synopsis = "NAME", .summary = "create a role: a named set of permissions",
           .details = "Every role also allows viewing the cluster and listing bucket names. A change to a role applies to\n"
                      "tokens and keys immediately.",

@@ -357,7 +357,6 @@ int cli__run_user_add(struct cli *c, const struct cli_args *a)
         jw_init(&w, &body, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "id", a->pos[0]);
-        jw_bool(&w, "warn", true);
         if (without)
                 jw_bool(&w, "no_password", true);
         else
@@ -489,13 +488,16 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
 
 int cli__run_user_release(struct cli *c, const struct cli_args *a)
 {
-        AUTO_BUF struct buf body = BUF_INIT;
-        buf_adds(&body, STR("{\"name\":"));
-        json_quote(&body, str_of(a->pos[0]));
-        buf_addc(&body, '}');
-        int code = cli__authn_call(c, "POST", "/v1/authn/release", NULL, &body, NULL);
-        if (!code)
-                cli__done(c, a->pos[0], "released");
+        int code = CLI_OK;
+        for (unsigned i = 0; i < a->npos && !code; i++) {
+                AUTO_BUF struct buf body = BUF_INIT;
+                buf_adds(&body, STR("{\"name\":"));
+                json_quote(&body, str_of(a->pos[i]));
+                buf_addc(&body, '}');
+                code = cli__authn_call(c, "POST", "/v1/authn/release", NULL, &body, NULL);
+                if (!code)
+                        cli__done(c, a->pos[i], "released");
+        }
         return code;
 }
 

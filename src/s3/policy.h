@@ -77,6 +77,9 @@ enum s3_condition {
 };
 
 #define S3_C_BIT(name) (UINT64_C(1) << S3_C_##name)
+/* The keys that tell one user from another. */
+#define S3_IDENTITY_KEYS                                                                           \
+        (S3_C_BIT(USERNAME) | S3_C_BIT(USERID) | S3_C_BIT(PRINCIPAL_ARN) | S3_C_BIT(JWT))
 
 struct s3_policy;
 /* Parses and checks. MalformedPolicy with what is wrong; NotImplemented; SlowDown when the arena is full. */

@@ -258,7 +258,7 @@ def test_a_backup_carries_the_reservation_of_a_home(old, issuer, other, tmp_path
     allow_issuers(old, issuer.cert)
     upgrade(old)
     old.orlop("backup", "--all", tmp_path / "saved")
-    assert "gets their rights" in old.orlop("user", "add", "leo", "--password-file", "-").stderr
+    assert "orlop user release 'leo'" in old.orlop("user", "add", "leo", check=False).stderr
     assert "such as homes" in add(old, "new", other).stderr
     with second_site() as site:
         site.orlop("restore", tmp_path / "saved", "--state", check=False)

@@ -881,10 +881,10 @@ def test_a_new_user_is_told_what_the_name_has(alone):
     alone.user("ann")
     put_policy(alone, says("Allow", "s3:GetObject", "data/*", Principal={"AWS": "ann"}))
     alone.orlop("user", "rm", "ann")
-    assert "orlop user release 'ann'" in alone.orlop("user", "add", "ann", check=False).stderr
+    said = alone.orlop("user", "add", "ann", check=False).stderr
+    assert "orlop user release 'ann'" in said and "ais://data" in said, said
     alone.orlop("user", "release", "ann")
-    said = alone.orlop("user", "add", "ann").stderr
-    assert "ais://data" in said and "object ACLs" in said, said
+    assert "warning" not in alone.orlop("user", "add", "ann").stderr
     assert alone.orlop("user", "add", "bob").stderr == ""
 
 

@@ -6,6 +6,7 @@ import json
 import pathlib
 import subprocess
 import threading
+import types
 import zipfile
 
 import pytest
@@ -189,6 +190,130 @@ def test_the_users_of_an_earlier_release_keep_their_names(orlop):
         assert "object ACLs" in run(BINARY, "user", "add", "early", status=1), "a release holds once"
 
 
+def allow(bucket, folder="", **more):
+    return {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{bucket}/{folder}*", **more}
+
+
+@pytest.fixture
+def sites(tmp_path, orlop):
+    """A source and an empty cluster. `carry` brings a bucket from one to the other."""
+    def run(node, *words, **how):
+        return orlop(node, *words, **KEY, **how)
+
+    def s3(node, method, path, query=None, key=None, **more):
+        return Request(node.url, method, f"/s3/{path}", query=query or {}, **more).sign(*(key or KEY.values())).send()[0]
+
+    def carry(way, bucket, *options):
+        if way == "restore":
+            run(source, "backup", f"ais://{bucket}", tmp_path / "backup")
+            run(here, "restore", tmp_path / "backup", f"ais://{bucket}", *options)
+        elif way == "import":
+            run(here, "import", f"http://127.0.0.1:{ports[0]}", bucket, *options,
+                AWS_ACCESS_KEY_ID=KEY["ORLOP_ACCESS_KEY"], AWS_SECRET_ACCESS_KEY=KEY["ORLOP_SECRET_KEY"])
+        else:
+            run(source, "replication", "set", f"ais://{bucket}", f"s3://{bucket}", "--aws-profile", "here", *options)
+            run(source, "replication", "wait", f"ais://{bucket}")
+
+    ports = free_port(), free_port()
+    (tmp_path / "profiles").write_text(f"[here]\nendpoint_url = http://127.0.0.1:{ports[1]}\n"
+                                       "aws_access_key_id = root-key\naws_secret_access_key = its long secret\n")
+    env = {**KEY, "AWS_SHARED_CREDENTIALS_FILE": str(tmp_path / "profiles")}
+    with Node(args=["--s3-listen", f"127.0.0.1:{ports[0]}"], env=env, closes=True) as source, \
+            Node(args=["--s3-listen", f"127.0.0.1:{ports[1]}"], env=KEY, closes=True) as here:
+        for node in source, here:
+            run(node, "user", "add", "main", "--admin")
+        yield types.SimpleNamespace(source=source, here=here, run=run, s3=s3, carry=carry)
+
+
+def assert_reserved(sites, *names):
+    for name in names:
+        for words in ["user", "add", name], ["s3", "key", "add", name, "--prefix=other=ro"]:
+            assert f"orlop user release '{name}'" in sites.run(sites.here, *words, status=1)
+        assert name not in sites.run(sites.here, "user", "ls").split()
+
+
+def new_reader(sites, name, path):
+    """Adds a user without roles, and returns the status of their read."""
+    sites.run(sites.here, "user", "add", name)
+    key = sites.run(sites.here, "s3", "key", "add", name, "--format=token").strip().split(":")
+    return sites.s3(sites.here, "GET", path, key=key)
+
+
+@pytest.mark.parametrize("way", ["restore", "replication", "import"])
+def test_the_users_in_another_clusters_policy(sites, way):
+    run, source, here = sites.run, sites.source, sites.here
+    statements = [allow("data", Principal={"AWS": ["arn:aws:iam::1:user/ann", "bob", "cy"]}),
+                  allow("data", Effect="Deny", Principal={"AWS": "denied"})]
+    run(source, "mb", "data")
+    run(source, "put", "-", "ais://data/o")
+    run(source, "bucket", "settings", "set", "data", "policy", json.dumps({"Statement": statements}))
+    for name in "ann", "bob", "cy":  # a policy can be written before its users are added
+        run(source, "user", "add", name)
+    run(here, "user", "add", "cy")
+    sites.carry(way, "data")
+    assert_reserved(sites, "ann", "bob")
+    assert new_reader(sites, "denied", "data/o") == 403
+    run(here, "s3", "key", "add", "cy")
+    run(here, "user", "release", "ann", "bob")
+    sites.carry(way, "data")
+    assert new_reader(sites, "ann", "data/o") == new_reader(sites, "bob", "data/o") == 200
+    run(here, "user", "rm", "ann")
+    assert_reserved(sites, "ann")
+
+
+@pytest.mark.parametrize("way", ["restore", "replication", "import"])
+def test_the_users_in_another_clusters_conditions_and_variables(sites, way):
+    statements = [allow("data", "${aws:username}/"), allow("data", Condition={"ArnLike": {"aws:PrincipalArn": "arn:aws:iam::*:user/bob"}})]
+    for words in (["user", "add", "ann"], ["user", "add", "left"], ["user", "rm", "left"], ["mb", "data"], ["put", "-", "ais://data/ann/o"],
+                  ["bucket", "settings", "set", "data", "policy", json.dumps({"Version": "2012-10-17", "Statement": statements})]):
+        sites.run(sites.source, *words)
+    sites.carry(way, "data")
+    assert_reserved(sites, "bob", *(["ann", "left"] if way != "import" else []))  # S3 does not list a service's users
+    assert new_reader(sites, "newcomer", "data/ann/o") == 403
+
+
+@pytest.mark.parametrize("way", ["restore", "replication"])
+def test_the_users_in_another_clusters_acls(sites, way):
+    run, source, here = sites.run, sites.source, sites.here
+    for name in "ann", "bob", "cy":
+        run(source, "user", "add", name, "--admin")
+    owner = run(source, "s3", "key", "add", "cy", "--format=token").strip().split(":")
+    assert sites.s3(source, "PUT", "data", key=owner, headers={"x-amz-grant-read": "id=ann"}) == 200
+    assert sites.s3(source, "PUT", "data/o", body=b"x", headers={"x-amz-grant-read": "id=bob"}) == 200
+    sites.carry(way, "data")
+    assert_reserved(sites, "ann", "bob", *(["cy"] if way == "restore" else []))  # the owner follows only with --users
+    run(here, "user", "release", "bob")
+    assert new_reader(sites, "bob", "data/o") == 200
+    run(here, "user", "rm", "bob")
+    assert_reserved(sites, "bob")
+
+
+@pytest.mark.parametrize("way", ["restore", "replication"])
+def test_the_other_clusters_users_can_follow_their_rights(sites, way, tmp_path):
+    for words in (["user", "add", "ann"], ["mb", "data"],
+                  ["bucket", "settings", "set", "data", "policy", json.dumps({"Statement": [allow("data", Principal={"AWS": "ann"})]})]):
+        sites.run(sites.source, *words)
+    sites.carry(way, "data")
+    if way == "restore":
+        sites.run(sites.source, "backup", "--all", tmp_path / "all")
+        sites.run(sites.here, "restore", tmp_path / "all", "--state")
+    else:  # the site's own user "main" stays, which `wait` would report
+        sites.run(sites.source, "replication", "set", "ais://data", "s3://data", "--users")
+    until("the user", lambda: "ann" in sites.run(sites.here, "user", "ls").split())
+
+
+def test_a_bucket_policy_of_minio_gives_users_nothing(sites, tmp_path):
+    with zipfile.ZipFile(tmp_path / "iam.zip", "w") as export:
+        for name in "policies", "groups", "group_mappings", "svcaccts", "users", "user_mappings":
+            export.writestr(f"iam-assets/{name}.json", "{}")
+    statements = [allow("data", "${aws:username}/"), allow("data", Condition={"Null": {"aws:username": "false"}})]
+    for words in (["mb", "data"], ["put", "-", "ais://data/ann/o"],
+                  ["bucket", "settings", "set", "data", "policy", json.dumps({"Version": "2012-10-17", "Statement": statements})]):
+        sites.run(sites.source, *words)
+    sites.carry("import", "data", "--iam-file", tmp_path / "iam.zip")
+    assert new_reader(sites, "ann", "data/ann/o") == ask(sites.here.port, "/s3/data/ann/o")[0] == 403
+
+
 def test_provisioning_says_that_a_name_is_reserved(orlop, tmp_path):
     statement = {"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam:::user/app"}, "Action": "s3:GetObject", "Resource": "arn:aws:s3:::private/*"}
     (tmp_path / "users").touch(0o600)
@@ -202,6 +327,10 @@ def test_provisioning_says_that_a_name_is_reserved(orlop, tmp_path):
         node.start()
         assert "app" not in orlop(node, "user", "ls", **KEY)
         assert "orlop user release 'app'" in node.log()
+        orlop(node, "user", "release", "app", **KEY)
+        node.stop()
+        node.start()
+        assert "app" in orlop(node, "user", "ls", **KEY)
 
 
 def test_the_key_of_the_environment_ends_with_its_user(orlop):

@@ -275,6 +275,20 @@ static struct err *find_reserved(struct cluster *c, struct str name, json_t **re
         return NULL;
 }
 
+/* The node's own keys are in no document, but their names are in use. */
+static struct err *check_not_stranger(struct api_req *r, struct str name)
+{
+        bool stranger;
+        TRY(flow_holder_is_stranger(r->node->cluster, name, &stranger));
+        if (!stranger || json_object_getn(r->api->own_keys, name.p, name.n) != NULL)
+                return NULL;
+        return err_new(ERR_EXISTS,
+                       "the name " STR_FMT " is reserved for a user whose rights were restored, "
+                       "replicated, imported or migrated: choose another name, or run "
+                       "`orlop user release '" STR_FMT "'` to pass on those rights",
+                       STR_ARG(name), STR_ARG(name));
+}
+
 struct err *authn_check_name_unused(struct api_req *r, struct str name)
 {
         AUTO_JSON json_t *note = NULL;
@@ -283,7 +297,7 @@ struct err *authn_check_name_unused(struct api_req *r, struct str name)
         unsigned n;
         TRY(find_reserved(r->node->cluster, name, &note));
         if (note == NULL)
-                return NULL;
+                return check_not_stranger(r, name);
         TRY(flow_names_rights_of(r->node->cluster, name, &places));
         TRY(etl_record_list(r->node->etl, r->arena, &etls, &n));
         for (unsigned i = 0; i < n; i++)
@@ -305,8 +319,10 @@ static struct err *starts_recorded(struct cluster *c, struct str name, bool *ret
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_JSON json_t *note = NULL;
+        bool released;
         TRY(users_get(c, USERS_REMOVED, name, &note));
-        *ret = s->feature_level >= FEATURE_LEVEL_14 &&
+        TRY(flow_holder_was_released(c, name, &released));
+        *ret = s->feature_level >= FEATURE_LEVEL_14 && !released &&
                (note == NULL || (json_is_true(json_object_get(note, RECORDED)) &&
                                  json_object_get(note, "released") == NULL));
         return NULL;
@@ -346,17 +362,6 @@ struct err *authn_make_user(struct token_keys *k, struct cluster *c, struct str 
         return make_user(k, c, name, password, roles, NULL);
 }
 
-static struct err *warn_of_rights(struct api_req *r, struct str name)
-{
-        AUTO_BUF struct buf buckets = BUF_INIT;
-        TRY(flow_names_buckets_of(r->node->cluster, name, &buckets));
-        struct str text = str_printf(r->arena,
-                                     "another user has had this name, and the new user gets their "
-                                     "rights in " STR_FMT "%sany object ACLs",
-                                     STR_ARG(buf_str(&buckets)), buckets.n > 0 ? "and in " : "");
-        return authn_reply(r, json_pack("{s:s}", "warning", text.p));
-}
-
 struct err *authn_user_add(struct api_req *r)
 {
         json_t *roles;
@@ -374,12 +379,6 @@ struct err *authn_user_add(struct api_req *r)
         TRY(authn_check_name_unused(r, name));
         TRY(read_roles(r, &roles));
         TRY(make_user(r->api->token_keys, r->node->cluster, name, password, roles, policy));
-        AUTO_JSON json_t *note = NULL, *holder = NULL;
-        TRY(users_get(r->node->cluster, USERS_REMOVED, name, &note));
-        TRY(flow_holder_get(r->node->cluster, HELD_USER, name, &holder));
-        bool again = json_object_get(note, "released") != NULL || holder != NULL;
-        if (again && json_is_true(json_object_get(r->env.doc, "warn"))) /* AIStore sends no body */
-                return warn_of_rights(r, name);
         api_reply_empty(r, 200);
         return NULL;
 }

@@ -115,7 +115,7 @@ static struct err *show(struct api_req *r)
         snprintf(quota_key, sizeof(quota_key), LIMITS_DOC "%016lx", (unsigned long)r->bucket->bid);
         TRY(cluster_doc_get(r->node->cluster, str_of(quota_key), r->arena, &quota));
         AUTO_JSON json_t *names = NULL;
-        TRY(flow_names_of(r->node->cluster, true, &names));
+        TRY(flow_names_for_bucket(r->node->cluster, r->bucket->bid, &names));
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_int(&w, "now", cluster_time_ns(r->node->cluster));

@@ -4,12 +4,15 @@
  *   PUT    /v1/settings/BUCKET               {"action": "set-setting", "name": NAME, "value": value}
  *   DELETE /v1/settings/BUCKET?name=NAME
  *
- * With ?object=NAME[&version=ID] they are about one version of an object. */
+ * With ?object=NAME[&version=ID] they are about one version of an object. A bucket policy from another S3 service comes
+ * with ?imported=true, which reserves the names of its users. */
+#include "api/request/access.h"
 #include "api/request/author.h"
 #include "api/request/reply.h"
 #include "api/route.h"
 #include "api/s3/kms.h"
 #include "api/s3/native.h"
+#include "flow/accounts/names.h"
 #include "flow/crypt/data_key.h"
 #include "s3/setting.h"
 
@@ -120,6 +123,12 @@ static struct err *set(struct api_req *r)
         TRY(s3_setting_find(table_of(r), r->env.name, &s));
         if (r->env.value == NULL)
                 return err_new(ERR_INVALID, "%s: the message has no value", s->name);
+        bool imported;
+        TRY(api_param_bool(r, "imported", &imported));
+        if (imported && s->put == S3_OP_PUT_POLICY) {
+                TRY(api_permit(r, NULL, ACCESS_ADMIN));
+                TRY(flow_names_hold_imported(r->node->cluster, r->env.value));
+        }
         return change(r, s, s->put, r->env.value);
 }
 

@@ -164,6 +164,8 @@ static struct err *write_setting(struct import_bucket *b, const char *name, cons
                 TRY(import_range_is_shared(b, &shared));
         if (shared)
                 return value != NULL ? shared_error(b) : NULL;
+        if (strcmp(name, "policy") == 0 && !b->import->minio) /* MinIO's gives users no rights */
+                snprintf(query, sizeof(query), "provider=ais&name=policy&imported=true");
         return import_call(b->import, (struct orlop_call){ .method = value != NULL ? "PUT" : "DELETE", .path = path, .query = query,
                                                            .action = value != NULL ? "set-setting" : NULL, .name = name }, value, NULL);
 }

@@ -132,8 +132,22 @@ static void drop_inapplicable(json_t *statement)
                         json_array_remove(actions, i);
 }
 
+static bool reads_names(json_t *statement)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *whole =
+                json_pack("{s:s, s:[O]}", "Version", "2012-10-17", "Statement", statement);
+        AUTO_FREE char *text = json_dumps(whole, JSON_COMPACT);
+        const struct s3_policy *p;
+        struct s3_fault fault;
+        arena_init(&a, 4096, 0);
+        return text != NULL && s3_policy_parse(&a, str_of(text), &p, &fault) == S3_OK &&
+               s3_policy_reads(p, S3_IDENTITY_KEYS);
+}
+
 /* MinIO consults a bucket's policy only for requests without credentials. An Allow for everybody gives users nothing that
- * they could not have without their keys, so it stays as it is, unless the policy also denies something. */
+ * they could not have without their keys, so it stays as it is, unless the policy also denies something or
+ * reads their names. */
 static void limit_to_anonymous(json_t *statements)
 {
         bool needed = false;
@@ -142,11 +156,19 @@ static void limit_to_anonymous(json_t *statements)
         json_array_foreach(statements, i, statement) {
                 const json_t *principal = json_object_get(statement, "Principal");
                 AUTO_JSON json_t *names = as_list(json_is_object(principal) ? json_object_get(principal, "AWS") : principal);
-                needed = needed || !str_eq(json_str(json_object_get(statement, "Effect")), STR("Allow")) ||
-                         !str_eq(json_str(json_array_get(names, 0)), STR("*"));
+                needed = needed ||
+                         !str_eq(json_str(json_object_get(statement, "Effect")), STR("Allow")) ||
+                         !str_eq(json_str(json_array_get(names, 0)), STR("*")) ||
+                         reads_names(statement);
         }
         json_array_foreach(needed ? statements : NULL, i, statement) {
-                AUTO_JSON json_t *more = json_pack("{s:{s:{s:s}}}", "Condition", "Null", "aws:username", "true");
+                /* The statement's own condition on one of these keys must stay. */
+                const json_t *own =
+                        json_object_get(json_object_get(statement, "Condition"), "Null");
+                const char *key =
+                        json_object_get(own, "aws:username") ? "aws:userid" : "aws:username";
+                AUTO_JSON json_t *more =
+                        json_pack("{s:{s:{s:s}}}", "Condition", "Null", key, "true");
                 json_object_update_recursive(statement, more);
         }
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "cluster/document.h"
+#include "cluster/many_docs.h"
 #include "flow/accounts/issuers.h"
 #include "flow/accounts/names.h"
 #include "flow/own/teams.h"
@@ -122,6 +123,26 @@ struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name
                 e = swap(c, kind, name, holder, from);
         while (cluster_doc_retry(c, &tries, &e));
         return e;
+}
+
+struct err *flow_holders_put_users(struct cluster *c, json_t *names, struct str from)
+{
+        AUTO_JSON json_t *texts = json_object(),
+                         *doc = json_pack("{s:b, s:o*}", "holder", 1, "from",
+                                          from.n > 0 ? json_stringn(from.p, from.n) : NULL);
+        AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
+        const char *name;
+        json_t *unused;
+        json_object_foreach (names, name, unused) {
+                char key[sizeof(HOLDER_DOC HELD_USER) + NAME_BYTES_MAX];
+                if (strlen(name) > NAME_BYTES_MAX)
+                        continue;
+                snprintf(key, sizeof(key), HOLDER_DOC HELD_USER "%s", name);
+                if (!cluster_doc_exists(c, str_of(key)) &&
+                    json_object_set_new(texts, key, json_string(text)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return cluster_docs_add(c, texts);
 }
 
 static struct err *update_keys(struct cluster *c, const char *key, const struct issuer *issuer)
@@ -355,6 +376,25 @@ struct err *flow_holders_check_user(struct cluster *c, struct str name)
                        : NULL;
 }
 
+struct err *flow_holder_was_released(struct cluster *c, struct str name, bool *ret)
+{
+        return exists(c, HOLDER_DOC HELD_RELEASED, name, ret);
+}
+
+/* A replica or a repeated restore records a released name again, so the release is checked too. */
+struct err *flow_holder_is_stranger(struct cluster *c, struct str name, bool *ret)
+{
+        static const char *const known[] = { USER_DOC, "user/",
+                                             "authn/removed:", HOLDER_DOC HELD_RELEASED };
+        AUTO_JSON json_t *holder = NULL;
+        TRY(flow_holder_get(c, HELD_USER, name, &holder));
+        bool found = !json_is_true(holder);
+        for (size_t i = 0; i < ARRAY_LEN(known) && !found; i++)
+                TRY(exists(c, known[i], name, &found));
+        *ret = !found;
+        return NULL;
+}
+
 /* Whether the record is about names that start with "ISSUER:". A condition may have ignored the case. */
 static bool has_prefix(struct str key, struct str issuer)
 {
@@ -423,6 +463,10 @@ struct err *flow_holders_release(struct cluster *c, struct str what)
         bool found = false;
         if (str_eq(what, STR("*:")))
                 return cluster_doc_put(c, STR(ORPHANS_DOC), STR_NONE);
+        AUTO_JSON json_t *user = NULL;
+        TRY(flow_holder_get(c, HELD_USER, what, &user));
+        if (user != NULL && str_find(what, ':') < 0)
+                TRY(flow_holder_put(c, HELD_RELEASED, what, json_true(), STR_NONE));
         TRY(flow_holders_get(c, STR_NONE, &all));
         json_object_foreach (all, key, holder) {
                 char whole[sizeof(HOLDER_DOC HELD_ANY_CLAIM) + NAME_BYTES_MAX];

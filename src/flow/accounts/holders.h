@@ -17,6 +17,7 @@
 /* These records reserve nothing. */
 #define HELD_LISTED "listed:"  /* before a URL that has been in auth.oidc.allowed_iss */
 #define HELD_EARLIER "earlier" /* the cluster has given rights before feature level 8 */
+#define HELD_RELEASED "released:" /* before a user's name that an administrator has released */
 /* Before "CLAIM URL": that claim has given the IDs of a provider's people. */
 #define HELD_CLAIM "claim:"
 #define HELD_ANY_CLAIM "any-claim:" /* before the name of an issuer whose name claim is unknown */
@@ -38,6 +39,8 @@ MUST_CHECK struct err *flow_holders_get(struct cluster *c, struct str from, json
  * STR_NONE. A source can change a record for as long as nobody else has given rights to the name. */
 MUST_CHECK struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name,
                                        const json_t *holder, struct str from);
+/* The same for many local users, whose names are the keys of `names`. It changes no record. */
+MUST_CHECK struct err *flow_holders_put_users(struct cluster *c, json_t *names, struct str from);
 /* Before an issuer is removed: gives its records its present keys, by which it is known if it returns, and its name claim. */
 MUST_CHECK struct err *flow_holders_update_keys(struct cluster *c, const struct issuer *issuer);
 /* Whether a user's name or its issuer has a record that no source can change. */
@@ -66,6 +69,10 @@ MUST_CHECK struct err *flow_holders_check_complete(struct cluster *c);
 MUST_CHECK struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret);
 /* EXISTS: a new local user, or a first access key, of this name would get a person's rights. */
 MUST_CHECK struct err *flow_holders_check_user(struct cluster *c, struct str name);
+/* Whether an administrator has ever released this user's name. */
+MUST_CHECK struct err *flow_holder_was_released(struct cluster *c, struct str name, bool *ret);
+/* Whether the name is reserved for a local user whom this cluster has never had, such as one of a backup. */
+MUST_CHECK struct err *flow_holder_is_stranger(struct cluster *c, struct str name, bool *ret);
 /* EXISTS: the people of this new issuer would get the rights of others. UNAVAILABLE: that is not known yet. */
 MUST_CHECK struct err *flow_holders_check_issuer(struct cluster *c, const struct issuer *issuer);
 /* Deletes the records of "NAME", of "ISSUER:", of a provider's URL, or of "*" for HELD_USERS,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cluster/document.h"
+#include "cluster/encryption.h"
 #include "cluster/replication.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
@@ -14,8 +15,6 @@
 #include "s3/policy.h"
 
 #define NOBODY "https://withheld.invalid#" /* before a name; no issuer has this address */
-#define IDENTITY_KEYS                                                                              \
-        (S3_C_BIT(USERNAME) | S3_C_BIT(USERID) | S3_C_BIT(PRINCIPAL_ARN) | S3_C_BIT(JWT))
 
 /* The people of auth.oidc.allowed_iss do not get the names of these documents. */
 static const char *const user_docs[] = { USER_DOC, "user/", "authn/removed:" };
@@ -279,7 +278,7 @@ static bool reads_names(struct str policy)
         struct s3_fault fault;
         arena_init(&a, 4096, 0);
         return s3_policy_parse(&a, policy, &p, &fault) != S3_OK ||
-               s3_policy_reads(p, IDENTITY_KEYS);
+               s3_policy_reads(p, S3_IDENTITY_KEYS);
 }
 
 static struct err *check_principals(const struct sites *s, const json_t *statement)
@@ -379,6 +378,34 @@ static struct err *hold_user(const struct holding *h, struct str name)
                        : NULL;
 }
 
+/* Adds the users whom a policy names in its favor, also in a condition, to a set of names. */
+static struct err *add_favored(void *users, const struct policy_name *n)
+{
+        if (n->restricts || n->name.n == 0 || str_find(n->name, ':') >= 0 ||
+            str_find(n->name, '*') >= 0)
+                return NULL;
+        return json_object_setn(users, n->name.p, n->name.n, json_true()) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+/* Reserves the names of another cluster's users, unless local users have them here. */
+static struct err *hold_strangers(const struct holding *h, json_t *users)
+{
+        AUTO_JSON json_t *own = NULL, *strangers = json_object();
+        const char *name;
+        json_t *unused;
+        if (json_object_size(users) == 0)
+                return NULL;
+        TRY(flow_names_of(h->cluster, false, &own));
+        json_object_foreach (users, name, unused)
+                if (!json_object_get(json_object_get(own, "users"), name) &&
+                    (h->theirs == NULL || json_is_true(sent_user_of(h->theirs, str_of(name)))) &&
+                    json_object_set(strangers, name, json_true()) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        return flow_holders_put_users(h->cluster, strangers, h->from);
+}
+
 /* No arriving right names the user of a home, so the other cluster's reservations are taken over. */
 static struct err *hold_reserved(const struct holding *h)
 {
@@ -460,7 +487,29 @@ static struct err *hold_policy(const struct holding *h, struct str text)
                         for (size_t k = 0; policy_item(list, k) != NULL; k++)
                                 TRY(hold_user(h, user_in(json_str(policy_item(list, k)))));
         }
-        return gives && reads_names(text) ? hold_everybody(h) : NULL;
+        if (!reads_names(text))
+                return NULL;
+        if (h->theirs != NULL) {
+                AUTO_JSON json_t *users = json_object();
+                TRY(flow_policy_each_name(policy, add_favored, users));
+                if (gives)
+                        json_object_update(users, json_object_get(h->theirs, "users"));
+                TRY(hold_strangers(h, users));
+        }
+        return gives ? hold_everybody(h) : NULL;
+}
+
+/* A person who has signed in keeps their name, as with a policy that is written here. */
+struct err *flow_names_hold_imported(struct cluster *c, const json_t *policy)
+{
+        const struct holding h = { c, NULL, STR_NONE };
+        AUTO_JSON json_t *users = json_object();
+        const char *name;
+        json_t *unused;
+        TRY(flow_policy_each_name(policy, add_favored, users));
+        json_object_foreach (users, name, unused)
+                TRY(hold_user(&h, str_of(name)));
+        return hold_strangers(&h, users);
 }
 
 /* An object's ACL cannot be found later, so it leaves a record for a local user too. */
@@ -564,7 +613,6 @@ struct err *flow_names_hold_person(struct cluster *c, struct str id)
 struct heir {
         struct str name;
         struct buf *buckets;
-        bool all; /* also deleted buckets that can be restored, and policies that read names */
 };
 
 static struct err *list_rights(void *arg, const struct bucket_rights *b)
@@ -573,8 +621,6 @@ static struct err *list_rights(void *arg, const struct bucket_rights *b)
         const char *kind;
         json_t *list;
         char text[192];
-        if (bck_is_removed(&b->bucket->bck) && !h->all)
-                return NULL;
         bool named = str_eq(member_text(b->config, "owner"), h->name);
         struct str rest = s3_acl_of_text(member_text(b->config, "grants")).grants;
         for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);)
@@ -585,7 +631,7 @@ static struct err *list_rights(void *arg, const struct bucket_rights *b)
                         for (size_t k = 0; policy_item(list, k) != NULL; k++)
                                 named = named ||
                                         str_eq(user_in(json_str(policy_item(list, k))), h->name);
-        for (size_t i = 0; h->all && !named && policy_item(statements, i) != NULL; i++)
+        for (size_t i = 0; !named && policy_item(statements, i) != NULL; i++)
                 named = allows(policy_item(statements, i)) &&
                         reads_names(member_text(b->config, "policy"));
         if (named && bck_is_removed(&b->bucket->bck))
@@ -595,15 +641,10 @@ static struct err *list_rights(void *arg, const struct bucket_rights *b)
         return buf_err(h->buckets);
 }
 
-struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out)
-{
-        return flow__rights_each_bucket(c, list_rights, &(struct heir){ user, out, false });
-}
-
 struct err *flow_names_rights_of(struct cluster *c, struct str user, struct buf *out)
 {
         AUTO_JSON json_t *holder = NULL, *homes = json_object();
-        TRY(flow__rights_each_bucket(c, list_rights, &(struct heir){ user, out, true }));
+        TRY(flow__rights_each_bucket(c, list_rights, &(struct heir){ user, out }));
         TRY(flow__rights_add_role_homes(c, homes));
         TRY(flow_holder_get(c, HELD_USER, user, &holder));
         if (json_object_size(homes) > 0)
@@ -667,6 +708,15 @@ static struct err *read_member(struct cluster *c, const char *prefix, uint64_t b
                 TRY(json_parse(body, SIZE_MAX, &doc));
         *ret = json_incref(json_object_get(doc, member));
         return NULL;
+}
+
+struct err *flow_names_for_bucket(struct cluster *c, uint64_t bid, json_t **ret)
+{
+        AUTO_JSON json_t *policy = NULL;
+        *ret = NULL;
+        TRY(read_member(c, BUCKET_CONFIG_DOC, bid, "policy", &policy));
+        return flow_names_of(c, json_string_length(policy) == 0 || !reads_names(json_str(policy)),
+                             ret);
 }
 
 struct err *flow_names_at_source(struct cluster *c, uint64_t bid, json_t **ret)

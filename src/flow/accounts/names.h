@@ -9,6 +9,8 @@
 /* What names mean in this cluster (docs/format/transfer.md). sent: without the local users, unless an issuer's people have
  * plain names too. The caller json_decref()s *ret, also after an error. */
 MUST_CHECK struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret);
+/* The names to send with a bucket's settings. They list the local users too if the bucket's policy can give rights to any name. */
+MUST_CHECK struct err *flow_names_for_bucket(struct cluster *c, uint64_t bid, json_t **ret);
 /* Makes the users among these accounts count as local users. */
 void flow_names_add_users(json_t *own, json_t *accounts);
 /* The provider of "ISSUER:NAME", also after the issuer's removal if its name is reserved; or null. */
@@ -36,10 +38,10 @@ MUST_CHECK struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct
 /* The same for an ACL. */
 MUST_CHECK struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, struct str from,
                                            struct str acl);
+/* Reserves the users to whom a bucket policy of another S3 service gives rights, unless this cluster has their names. */
+MUST_CHECK struct err *flow_names_hold_imported(struct cluster *c, const json_t *policy);
 /* At a person's first sign-in: reserves their name if an older bucket policy or role gives it rights. */
 MUST_CHECK struct err *flow_names_hold_person(struct cluster *c, struct str id);
-/* Appends "BUCKET, " for each bucket whose owner, ACL or policy gives rights to this user. */
-MUST_CHECK struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out);
 /* Appends "PLACE, " for everything that may give rights to a local user of this name, without a role. */
 MUST_CHECK struct err *flow_names_rights_of(struct cluster *c, struct str user, struct buf *out);
 /* Before the default issuer may be removed or replaced: reserves the groups without a prefix for it, if a role has any. */

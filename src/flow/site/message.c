@@ -110,7 +110,7 @@ struct err *flow__site_heartbeat(const struct site_link *l, enum site_heartbeat 
                 TRY(flow__accounts_to_send(l->node, marks, items));
         if (!replicates_all_deletes(&c->rules))
                 json_object_del(items, "lifecycle");
-        TRY(flow_names_of(l->node->cluster, true, &names));
+        TRY(flow_names_for_bucket(l->node->cluster, l->bucket->bid, &names));
         if (json_object_set(context, "names", names) != 0)
                 return err_static(ERR_NO_MEMORY);
         TRY(flow__bucket_doc_get(l->node, REPLICATION_DOC, l->bucket->bid, &config));

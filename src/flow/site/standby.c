@@ -608,7 +608,7 @@ struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool r
         if (!rebuilt)
                 json_object_set(message, "base", base);
         AUTO_JSON json_t *names = NULL;
-        TRY(flow_names_of(n->cluster, true, &names));
+        TRY(flow_names_for_bucket(n->cluster, b->bid, &names));
         if (json_object_set(message, "names", names) != 0)
                 return err_static(ERR_NO_MEMORY);
         return json_object_set(message, "items", items) == 0 ? NULL : err_static(ERR_NO_MEMORY);
