@@ -15,7 +15,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from . import _moved  # noqa: F401 (it lets old pickles load)
-from ._client import _limits, _printable  # noqa: F401 (these hook into the C extension and the logger)
+from ._client import _waiting  # noqa: F401 (it hooks into the C extension)
 from ._core import Epoch, Sample
 from ._core import version as __version__
 from .bucket import Bucket, Entry, Info

@@ -6,8 +6,7 @@ A checkpoint has such a pickle if it holds a data set, as Lightning's hyperparam
 from __future__ import annotations
 
 import sys
-from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib import import_module, machinery
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, cast
 
@@ -30,10 +29,10 @@ NEW_NAMES = {f"orlop.{name}": f"orlop.{package}.{name}" for package, names in _M
 class _Finder:
     """Imports a module only when a pickle names it, because some modules require NumPy or PyTorch."""
 
-    def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
-        return ModuleSpec(name, cast("Loader", self)) if name in NEW_NAMES else None
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> machinery.ModuleSpec | None:
+        return machinery.ModuleSpec(name, cast("Loader", self)) if name in NEW_NAMES else None
 
-    def create_module(self, spec: ModuleSpec) -> None:
+    def create_module(self, spec: machinery.ModuleSpec) -> None:
         """The default is right."""
 
     def exec_module(self, module: ModuleType) -> None:

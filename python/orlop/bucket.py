@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 
 from . import _core
-from ._client import _markers, _replication, _variables
+from ._client import _markers, _variables
 from .errors import Changed, Error, Exists, Invalid, NotFound
 
 if TYPE_CHECKING:
@@ -148,6 +147,8 @@ class Bucket:
 
     def create(self, *, exist_ok: bool = False, **properties: Any) -> Bucket:
         """Creates the bucket, with properties such as `mirror={"enabled": True, "copies": 2}`."""
+        import json  # which is slow to import
+
         try:
             self._core.create(json.dumps(properties) if properties else None)
         except Exists:
@@ -165,6 +166,8 @@ class Bucket:
         It requires the permission to list the prefix. Raises TimedOut after `timeout` seconds, and Invalid if the prefix
         is not replicated. A long wait logs its reason every minute.
         """
+        from ._client import _replication  # which is slow to import
+
         _replication.wait(self._core, _raw(prefix), timeout)
 
     def list(

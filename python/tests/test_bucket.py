@@ -309,7 +309,7 @@ def test_read_ahead_is_bounded_in_bytes(bucket):
 def test_the_import_leaves_out_what_few_programs_use():
     program = """
 import sys, orlop
-slow = {"orlop.frozen", "orlop.checkpoints", "multiprocessing", "importlib.abc"}
+slow = {"orlop.frozen", "orlop.checkpoints", "multiprocessing", "importlib.abc", "logging", "concurrent.futures", "json", "urllib.parse"}
 assert not slow & (set(sys.modules) - before), slow & set(sys.modules)
 assert all(getattr(orlop, name) and name in dir(orlop) for name in orlop.__all__) and orlop.frozen.freeze is orlop.freeze
 assert not hasattr(orlop, "nothing")

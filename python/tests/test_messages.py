@@ -5,6 +5,7 @@ import builtins
 import inspect
 import re
 import subprocess
+import sys
 from pathlib import Path
 
 import torch
@@ -55,3 +56,20 @@ def test_arguments_exist():
     own = {argument.arg for function in FUNCTIONS for argument in [*function.args.args, *function.args.kwonlyargs]}
     loaders = {name for kind in (DataLoader, StatefulDataLoader) for name in inspect.signature(kind).parameters}
     assert {"encoding"} <= found(r"(?<![\w-])([a-z_]+)=(?!=)") | found(r"`([a-z_]+)`") <= own | loaders | FOREIGN_ARGUMENTS
+
+
+def test_each_module_that_logs_brings_the_filter_for_control_characters():
+    root = Path(orlop.__file__).parent
+    paths = [path for path in root.rglob("*.py") if 'getLogger("orlop")' in path.read_text() and path.stem != "transformers"]
+    program = """
+import importlib, logging, sys
+for module in sys.argv[1:]:
+    logging.getLogger("orlop").filters.clear()
+    for name in [name for name in sys.modules if name.partition(".")[0] == "orlop" and name != "orlop._core"]:
+        del sys.modules[name]
+    importlib.import_module(module)
+    assert logging.getLogger("orlop").filters, module
+"""
+    modules = [".".join(path.relative_to(root.parent).with_suffix("").parts) for path in paths]
+    assert "orlop.checkpoints" in modules
+    subprocess.run([sys.executable, "-c", program, *modules], check=True)

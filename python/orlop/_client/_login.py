@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import base64
 import json
-import logging
 import time
 
 from ..bucket import Bucket
 from . import _launchers
+from ._printable import log
 
 _LOGIN_CLAIMS = ("orlop_user", "orlop_login")  # with a password, and with single sign-on
 _warned: set[str] = set()
@@ -30,7 +30,7 @@ def warn_of_expiry(bucket: Bucket) -> None:
     expiry = _expiry(bucket._core.token())
     if expiry and expiry not in _warned and _launchers.is_first():
         _warned.add(expiry)
-        logging.getLogger("orlop").warning(
+        log.warning(
             "this job uses a login that expires at %s, and then it can neither read nor save. For a longer job, "
             "create a key with `orlop s3 key add`, and set ORLOP_TOKEN=ACCESS-KEY:SECRET",
             expiry,

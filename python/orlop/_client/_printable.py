@@ -17,4 +17,5 @@ def escape_record(record: logging.LogRecord) -> bool:
     return True
 
 
-logging.getLogger("orlop").addFilter(escape_record)
+log = logging.getLogger("orlop")
+log.addFilter(escape_record)

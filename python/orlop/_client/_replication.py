@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
-import logging
 import time
 from urllib.parse import quote, urlencode
 
 from .. import _core
 from ..errors import Invalid, TimedOut
+from ._printable import log
 
 _LOG_EVERY_S = 60
 
@@ -28,6 +28,6 @@ def wait(bucket: _core.Bucket, prefix: bytes, timeout: float | None) -> None:
         if timeout is not None and now - began >= timeout:
             raise TimedOut(f"{bucket.uri} was not replicated within {timeout:g} s: {response['reason']}")
         if now - logged > _LOG_EVERY_S:
-            logging.getLogger("orlop").warning("waiting for the replication of %s: %r", bucket.uri, response["reason"])
+            log.warning("waiting for the replication of %s: %r", bucket.uri, response["reason"])
             logged = now
         time.sleep(min(0.1 + (now - began) / 10, 1))

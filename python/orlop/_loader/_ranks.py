@@ -7,7 +7,6 @@ neighbours have published. Data sets are matched by their samples, so a rank may
 from __future__ import annotations
 
 import json
-import logging
 import os
 import warnings
 from collections import Counter
@@ -17,6 +16,7 @@ from typing import Any
 import torch.distributed as dist
 from torch.utils.data import get_worker_info
 
+from .._client._printable import log
 from ._frameworks import distributed_ranks
 
 _made: Counter[str] = Counter()  # this rank's data sets, by their descriptions
@@ -70,7 +70,7 @@ class Peers:
         try:
             others = self._exchange(rank, world, mine)
         except RuntimeError as e:  # the rank that has the store may have finished
-            logging.getLogger("orlop").warning("cannot compare the data set with other ranks: %s", e)
+            log.warning("cannot compare the data set with other ranks: %s", e)
             return
         for other, theirs in others.items():
             if theirs["data"] == data:

@@ -27,7 +27,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from .._client._limits import stop_waiting_if
+from .._client._waiting import stop_waiting_if
 from .._tables._formats import require
 from ..bucket import Bucket, _open
 from ..errors import Error, Invalid

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import logging
 import re
 from collections.abc import Container, Iterable, Iterator
 from posixpath import commonprefix, splitext
 from typing import Any
 from urllib.parse import unquote
 
+from .._client._printable import log as _log
 from ..bucket import Entry
 from ..errors import Invalid
 
@@ -26,8 +26,6 @@ _SPLIT = re.compile(r"(?<![a-z])(train|test|validation|valid|val|dev|eval)(?:ing
 _SPLIT_FOLDER = re.compile(r"(train|test|validation|valid|val|dev|eval)(?:ing)?[-_]?(?:\d+|set|data|images)?")
 _TOKENIZED = re.compile(r"\.tokens/[0-9a-f]{16}/\d+(-[0-9a-f]{16})?\.npy$")
 _NULL_PARTITION = "__HIVE_DEFAULT_PARTITION__"
-
-_log = logging.getLogger("orlop")
 
 
 def _is_hidden(name: str, prefix: str) -> bool:
