@@ -44,6 +44,31 @@ static bool add_formatted(struct out *o, double value, char format, int precisio
         return ok;
 }
 
+/* As "%.7g". The general conversion is needed only for an exponent, or near a tie: otherwise the
+ * error of one multiplication, at most 1e-9 here, cannot change the rounding. */
+static bool add_seven_digits(struct out *o, double value)
+{
+        static const double powers[] = { 1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10 };
+        int decimals = 0;
+        while (decimals < 10 && fabs(value) * powers[decimals] < 1e6)
+                decimals++;
+        double scaled = fabs(value) * powers[decimals];
+        uint32_t digits = scaled >= 1e6 && scaled < 9999999 ? (uint32_t)(scaled + 0.5) : 0;
+        if (digits == 0 || fabs(scaled - digits) > 0.499999)
+                return add_formatted(o, value, 'g', 7);
+        for (; decimals > 0 && digits % 10 == 0; decimals--)
+                digits /= 10;
+        char text[sizeof("-0.0001234567")], *end = text + sizeof(text), *p = end;
+        for (; digits > 0 || decimals >= 0; digits /= 10) {
+                *--p = (char)('0' + (digits % 10));
+                if (--decimals == 0)
+                        *--p = '.';
+        }
+        if (value < 0)
+                *--p = '-';
+        return add(o, p, (size_t)(end - p));
+}
+
 /* Seven digits survive most conversions, such as that to float32. */
 static bool add_float(struct out *o, double value)
 {
@@ -52,7 +77,7 @@ static bool add_float(struct out *o, double value)
         if (value == 0)
                 return add(o, "0", 1);
         bool whole = fabs(value) >= 0x1p52 ? isfinite(value) : value == (double)(int64_t)value;
-        return whole ? add_formatted(o, value, 'f', 0) : add_formatted(o, value, 'g', 7);
+        return whole ? add_formatted(o, value, 'f', 0) : add_seven_digits(o, value);
 }
 
 static bool add_int(struct out *o, PyObject *value)
@@ -245,7 +270,7 @@ static bool add_list(struct out *o, PyObject *list) /* NOLINT(misc-no-recursion)
                 PyObject *item = PyTuple_GetItem(items, i);
                 if (floats) {
                         double value = PyFloat_AsDouble(item);
-                        ok = !PyErr_Occurred() && add_formatted(o, value, 'g', 7);
+                        ok = !PyErr_Occurred() && add_seven_digits(o, value);
                 } else {
                         ok = add_value(o, item);
                 }

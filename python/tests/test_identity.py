@@ -2,6 +2,8 @@
 
 import collections
 import datetime
+import itertools
+import math
 import random
 import re
 import struct
@@ -89,6 +91,15 @@ def test_every_character_around_a_number_and_within_a_word():
         if character < "\u3100" or character.isspace() or character.lower().isascii():
             for each in f"{character}07{character}", f"{character}nf", f"1{character}2":
                 assert data_of(each) == released(each), each
+
+
+def test_floats_near_a_tie_or_a_power_of_ten():
+    rng = random.Random(SEED)
+    for digits in 999_999, 1_000_000, 9_999_998, 9_999_999, *(rng.randrange(10**6, 10**7) for _ in range(200)):
+        for rest, exponent in itertools.product(["0", "4999", "4999991", "5", "5000009", "5001", "95"], range(-12, 3)):
+            middle = float(f"{rng.choice('+-')}{digits}.{rest}e{exponent}")
+            for each in math.nextafter(middle, -math.inf), middle, math.nextafter(middle, math.inf):
+                assert data_of((each, [each])) == released((each, [each])), each
 
 
 def test_a_table_of_text():

@@ -26,7 +26,7 @@ _NO_FLOAT = r"^\s*[-+]?\d{16,}\s*$"
 _IDENTIFIER = r"^\s*(0\d+|\+\d{7,})\s*$|[xX]"  # such as postal codes, phone numbers and hashes
 _ADVICE = "pass header=True if it has the names, else header=False or a list of names (--header yes, no or NAME,NAME)"
 _GUESSED = "its first row is taken for the column names"
-_QUOTE = ord('"')
+_QUOTE, _CR, _LF = b'"\r\n'  # Bytes are searched faster for a number than for other bytes.
 _OFTEN_UNQUOTED = "\t|"
 _PROBED_RECORDS = 200
 _LONGEST_NAME = 100
@@ -36,6 +36,7 @@ _WIDE, _WIDE_ROWS, _WIDE_BYTES = 256, 64, 16 << 20
 # Values that a number would not give back: -007 and 01.5, identifiers such as 12E3, more digits than numpy.savetxt()
 # writes, and exponents beyond those of a float.
 _NO_NUMBER = r"^\s*([-+]?0\d|\d+[eE]\d+\s*$|[-+]?[0.]*[1-9](\.?\d){19})|[eE][-+]?0*(3(0[89]|[1-9]\d)|[4-9]\d\d|[1-9]\d{3})"
+_INEXACT = f"{_IDENTIFIER}|{_NO_NUMBER}|{_NO_FLOAT}"  # Most columns match none of them, which one pass shows.
 _DIGITS, _ASCII = "0123456789", "".join(map(chr, range(128)))
 _NO_DIGITS, _NO_POINT = re.sub(r"\d", "", _ASCII), _ASCII.replace(".", "")
 _PADDED = r"\.\d+0\s*$"
@@ -119,11 +120,10 @@ def kind_of(name: str) -> str | None:
 
 def _ends_in_quotes(line: bytes, quoted: bool, delimiter: bytes) -> bool:
     at = -1
-    while (at := line.find(b'"', at + 1)) >= 0:
-        following = line[at + 1 : at + 2]
+    while (at := line.find(_QUOTE, at + 1)) >= 0:
         if not quoted:
-            quoted = at == 0 or line[at - 1 : at] == delimiter
-        elif following == b'"':
+            quoted = at == 0 or line[at - 1] == delimiter[0]
+        elif (following := line[at + 1 : at + 2]) == b'"':
             at += 1
         elif following in (delimiter, b"\r", b"\n", b""):
             quoted = False
@@ -153,18 +153,18 @@ def records(lines: Iterable[bytes], delimiter: bytes, quotes: bool, escapes: boo
         size += len(line)
         while not quoted and line.startswith(codecs.BOM_UTF8):
             line = line[len(codecs.BOM_UTF8) :]
-        if not quoted and _QUOTE not in line:  # Most lines are such records.
-            if text := line.rstrip(b"\r\n"):
-                yield text, size
+        if quotes and _QUOTE in line:
+            quoted = _ends_in_quotes(_masked(line) if escapes else line, quoted, delimiter)
+        if quoted:
+            record += line
+            if len(record) > _formats.LONGEST_LINE:
+                break
             continue
-        record += line
-        quoted = quotes and _ends_in_quotes(_masked(line) if escapes else line, quoted, delimiter)
-        if not quoted:
-            if text := bytes(record).rstrip(b"\r\n"):
-                yield _unescaped(text, delimiter) if quotes and escapes else text, size
+        if record:
+            line = bytes(record) + line
             record.clear()
-        elif len(record) > _formats.LONGEST_LINE:
-            break
+        if text := line.rstrip(b"\r\n"):
+            yield _unescaped(text, delimiter) if escapes and quotes and _QUOTE in text else text, size
     if quoted:
         raise BadQuotes(f"a quote is not closed in {bytes(record[:80])!r}")
 
@@ -181,7 +181,8 @@ def _records(version: Version, file: File, start: int, stop: int) -> Iterator[tu
         padding = re.escape(" \t".replace(file["delimiter"], ""))
         value = f'(?:"[ \t]*"|[{padding}]*)' if file["quotes"] else f"[{padding}]*"
         is_blank = re.compile(f"[ \t]*|{value}(?:{re.escape(file['delimiter'])}{value})+".encode()).fullmatch
-        found = (record for record in found if not is_blank(record[0]))
+        starts = f' \t"{file["delimiter"]}'.encode()
+        found = (record for record in found if record[0][0] not in starts or not is_blank(record[0]))
     return islice(found, 0 if start else file["skip"], None)
 
 
@@ -189,7 +190,8 @@ def _parse(rows: list[bytes], file: File, **conversion: Any) -> Any:
     arrow, csv = require("pyarrow", "CSV"), require("pyarrow.csv", "CSV")
     # pyarrow's threads can release the buffer after the interpreter has ended, so it must not be a Python object.
     data = arrow.BufferOutputStream()
-    size = data.write(b"\n".join([*rows, b""]).decode(file["encoding"]).encode())
+    text = b"\n".join([*rows, b""])
+    size = data.write(text if text.isascii() else text.decode(file["encoding"]).encode())
     names = {"column_names": file["columns"]} if file["columns"] else {"autogenerate_column_names": True}
     table = csv.read_csv(
         data.getvalue(),
@@ -270,22 +272,24 @@ class _Typer:
         self._with_comma, self._comma_numbers = Counter[str](), Counter[str]()
         self.filled: set[str] = set()  # the columns that have a value
 
-    def _loses_zeros(self, name: str, i: int, texts: _Columns) -> bool:
+    def _loses_zeros(self, name: str, i: int, kind: str, texts: _Columns) -> bool:
         """1.10 is a number among values with two decimals, but beside 1.9 it may be a version, and 1.200 beside 640 may be 1200."""
-        self._decimals.setdefault(name, set()).update(texts.decimals(i))
-        if texts.has(i, _PADDED):
+        if len(decimals := self._decimals.setdefault(name, set())) < 2:
+            decimals.update(texts.decimals(i) if kind == "double" else [0])
+        if kind == "double" and name not in self._padded and texts.has(i, _PADDED):
             self._padded.add(name)
-        return name in self._padded and len(self._decimals[name]) > 1
+        return name in self._padded and len(decimals) > 1
 
     def _exact(self, name: str, i: int, kind: str, texts: _Columns) -> str:
         if kind in ("int64", "double"):
-            if texts.has(i, _IDENTIFIER):
+            is_suspect = texts.has(i, _INEXACT)
+            if is_suspect and texts.has(i, _IDENTIFIER):
                 return "string"
-            if self._is_strict and (texts.has(i, _NO_NUMBER) or self._loses_zeros(name, i, texts)):
+            if self._is_strict and ((is_suspect and texts.has(i, _NO_NUMBER)) or self._loses_zeros(name, i, kind, texts)):
                 note = f"the column {name!r} remains text, because it has values such as 1.10 or 12E3 that a number would change"
                 self._notes.append(f"{note}: for numbers, pass types={{{name!r}: float}} (--type)")
                 return "string"
-            if texts.has(i, _NO_FLOAT):
+            if is_suspect and texts.has(i, _NO_FLOAT):
                 return "long" if kind == "int64" else "string"
         if kind == "null" and self._is_strict and texts.has(i, "."):
             return "marks"
@@ -293,10 +297,12 @@ class _Typer:
 
     def _count_odd(self, name: str, i: int, texts: _Columns, table: Any) -> None:
         odd = len(table) - texts.count(i, _NUMBER_OR_NULL)
-        self._numbers[name] += texts.count(i, _PLAIN_NUMBER)
+        if odd < len(table):
+            self._numbers[name] += texts.count(i, _PLAIN_NUMBER)
         self._odd[name] += odd
-        self._with_comma[name] += texts.count(i, _WITH_COMMA)
-        self._comma_numbers[name] += texts.count(i, _THOUSANDS if self._file.get("decimal") == "," else _COMMA_NUMBER)
+        if with_comma := texts.count(i, _WITH_COMMA):
+            self._with_comma[name] += with_comma
+            self._comma_numbers[name] += texts.count(i, _THOUSANDS if self._file.get("decimal") == "," else _COMMA_NUMBER)
         if odd and name not in self._first_odd:
             row = texts.first_without(i, _NUMBER_OR_NULL)
             self._first_odd[name] = f"{table.column(i)[row].as_py()!r:.80} in row {self._rows + row + 1}"
@@ -395,7 +401,7 @@ def _check_rows(version: Version, file: File, notes: list[str]) -> None:
 def _checked_records(version: Version, file: File, told: Told, notes: list[str]) -> Iterator[tuple[bytes, int]]:
     is_checked = told.quoting is not None
     for record in _records(version, file, 0, version.size):
-        if not is_checked and (b"\n" in record[0] or b"\r" in record[0]):
+        if not is_checked and (_LF in record[0] or _CR in record[0]):
             _check_rows(version, file, notes)
             is_checked = True
         yield record
