@@ -6,6 +6,7 @@ import io
 import json
 import pickle
 import random
+import re
 import uuid
 
 import numpy
@@ -19,6 +20,7 @@ from corpora import SEED, frozen, jsonl
 from torch.utils.data import DataLoader
 
 import orlop
+from orlop._loader import _collation
 from orlop._sets import _indexing
 from orlop._tables import _floats, _formats
 from orlop.corpus import load, mix
@@ -225,6 +227,42 @@ def test_every_other_arrow_type(bucket):
     table, theirs = stored(bucket, pa.table(columns))
     assert repr(list(load(table))) == repr(theirs.to_pylist())
     assert repr(batch_of(table)) == repr(theirs.to_pydict())
+
+
+def described(value):
+    if isinstance(value, torch.Tensor):
+        return str(value.dtype), repr(value.tolist())
+    if isinstance(value, (dict, list, tuple)):
+        return type(value), list(map(described, value.items() if isinstance(value, dict) else value))
+    return type(value), repr(value)
+
+
+@pytest.mark.parametrize("shuffle", [False, True])
+def test_batches_that_skip_dicts_equal_those_made_of_dicts(bucket, monkeypatch, shuffle):
+    draw = random.Random(SEED)
+    choices = {
+        pa.int8(): [1, -2],
+        pa.uint64(): [1, 2**64 - 1],
+        pa.float32(): [0.1, float("nan")],
+        pa.float64(): [0.1, 2.0**60],
+        pa.bool_(): [True, False],
+        pa.string(): ["", "é"],
+        pa.date32(): [datetime.date(2020, 1, 2)],
+        pa.list_(pa.int32()): [[1, 2]] * 9 + [[], [None, 1]],
+        pa.list_(pa.bool_()): [[True], [False]],
+        pa.struct({"a": pa.float32(), "b": pa.list_(pa.string())}): [{"a": 0.5, "b": ["x"]}] * 9 + [{}],
+    }
+    columns = {str(kind): pa.array(draw.choices([*values * 9, None], k=60), kind) for kind, values in choices.items()}
+    floats = {name: column for name, column in columns.items() if re.search("float|double", name)}
+    files = {"a": columns, "b": dict(list(columns.items())[:0:-1]), "c": {"other": range(60), **floats}}
+    table = frozen(bucket, "rows", {f"part={name}/x.parquet": parquet(pa.table(own)) for name, own in files.items()})
+    monkeypatch.setattr(orlop.frozen, "_METHOD", 1)  # With this method, a row has only the columns of its own file.
+    earlier = frozen(bucket, "rows", {f"{name}.parquet": parquet(pa.table(own)) for name, own in files.items()}, "earlier")
+    for corpus in load(table), load(table, columns=["int8", "part"]), load(table, shuffle_bytes=0), load(earlier):
+        expected = list(Samples(corpus, batch_size=4, shuffle=shuffle, collate=_collation.by_column))
+        with monkeypatch.context() as patch:
+            patch.delattr(_collation, "are_plain_rows")  # which only dicts need
+            assert described(list(Samples(corpus, batch_size=4, shuffle=shuffle, skip_bad=True))) == described(expected)
 
 
 def test_tensors_keep_their_sides_in_a_split(bucket, in_release_0_6):

@@ -265,6 +265,7 @@ class Blocks(Selection):
     _partitions: Sequence[dict[str, Any]] = ()  # for each file
     _float_tree: _floats.Tree = {}  # the fields whose integers become floats
     _open_files = _OPEN_FILES
+    _as_tuples = False
     _arrays: Any = None  # the table of the arrays, if windows span them
 
     def __init__(
@@ -316,6 +317,13 @@ class Blocks(Selection):
         stored = copy.copy(self)
         stored._format = self._format.as_stored()
         return stored
+
+    def as_tuples(self) -> Blocks | None:
+        if self._frozen.unit != "rows" or self._aliased or self._float_tree:
+            return None
+        other = copy.copy(self)
+        other._as_tuples = True
+        return other
 
     def _choose_columns(self, columns: Sequence[str] | None, partitions: bool) -> None:
         frozen, files = self._frozen, self._frozen._files
@@ -550,10 +558,10 @@ class Blocks(Selection):
         if isinstance(self._format, _formats.Lines):
             return self._format.parse(uri, stored, blank)
         if isinstance(stored, range):
-            return map(dict, repeat(blank, len(stored)))
+            return repeat((*blank.values(), tuple(blank)), len(stored)) if self._as_tuples else map(dict, repeat(blank, len(stored)))
         from .._tables import _columns  # which requires pyarrow
 
-        rows = _columns.rows(uri, stored, blank, tensor, is_flat)
+        rows = _columns.rows(uri, stored, blank, tensor, is_flat, self._as_tuples)
         return map(partial(_aliases.with_aliases, self._aliased), rows) if self._aliased else rows
 
     def _names(self, chunk: Chunk) -> list[tuple[str, int]]:

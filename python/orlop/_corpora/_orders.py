@@ -104,6 +104,10 @@ class Order(ABC):
         """If the samples are token windows: the same order, with views of the stored type instead of int64 copies."""
         return None
 
+    def as_tuples(self) -> Order | None:
+        """If the samples are a table's unchanged rows: the same order, with the tuples of _columns.rows() instead of dicts."""
+        return None
+
 
 def read(
     order: Order,
@@ -183,7 +187,7 @@ class Sequential(Order):
             active: Any = [self._read_lane(lane, reader) for lane in self._lanes(part, deal.lanes, taken, reader)]
             for count in range(len(active), 0, -1):
                 active = cycle(islice(active, count))  # drops the lane that has just ended
-                yield from map(next, active)
+                yield from map(next, active) if count > 1 else next(active)
 
     def unread_spans(self, spans: Spans, deals: list[Progress], reader: Reader) -> Spans:
         reader = self._reseeded(reader)

@@ -6,6 +6,7 @@ PyTorch's collation transposes lists, and fails on nulls and dates. Rows of Parq
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
 from itertools import chain
 from typing import Any
 
@@ -22,6 +23,11 @@ _PLAIN = {*_TEXT, int, float, bool, type(None)}
 def with_tensors(sample: Any) -> Any:
     """The default `decode` of a corpus: lists of numbers become tensors, which any DataLoader stacks."""
     return _tensors(sample if type(sample) is Row else copy_out(sample))
+
+
+def _are_final(kinds: set[type]) -> bool:
+    """Whether _tensors() leaves the values of these types as they are."""
+    return kinds.isdisjoint((list, dict, Row, Aliased, sys.modules["numpy"].uint64))
 
 
 def are_plain_rows(samples: list[Any]) -> bool:
@@ -99,18 +105,36 @@ def stack_as_int64(windows: list[Any]) -> Any:
     return torch.from_numpy(sys.modules["numpy"].array(windows, "int64"))
 
 
+def of_tuples(rows: list[tuple[Any, ...]]) -> Any:
+    """The result of with_tensors() and by_column(), for rows that have their values followed by their names."""
+    *columns, names = zip(*rows)
+    if len(set(map(len, rows))) > 1 or names.count(names[0]) < len(names):
+        return by_column([with_tensors(dict(zip(row[-1], row))) for row in rows])
+    batch = {}
+    for name, column in zip(names[0], columns):
+        kinds = set(map(type, column))
+        batch[name] = _column(list(column), kinds) if _are_final(kinds) else by_column(list(map(_tensors, column)))
+    return batch
+
+
 def by_column(values: list[Any]) -> Any:
     """The default `collate` of a corpus. A column is a tensor if its values form one, and otherwise a list of them."""
-    first, kinds = values[0], set(map(type, values))
+    return _column(values, set(map(type, values)))
+
+
+def _column(values: list[Any], kinds: set[type]) -> Any:
+    first, numpy = values[0], sys.modules["numpy"]
     if kinds <= _TEXT:
         return values
+    if len(kinds) == 1 and (type(first) in (int, float) or isinstance(first, numpy.floating)):
+        with suppress(OverflowError):
+            return torch.from_numpy(numpy.fromiter(values, type(first), len(values)))
     if all(issubclass(kind, dict) for kind in kinds):
         keys = dict.fromkeys(chain.from_iterable(values))
         return like(first, {key: by_column([row.get(key) for row in values]) for key in keys})
     if type(first) in (list, int, float, bool):
         column = _tensors(values)
         return _in_one_storage(values) if column is values else column
-    numpy = sys.modules["numpy"]
     if all(isinstance(value, numpy.number) and type(value) is type(first) for value in values):
         return torch.from_numpy(numpy.array(values))
     if all(isinstance(value, (numpy.floating, float)) for value in values):  # The files differ in their types.

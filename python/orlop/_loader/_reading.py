@@ -31,9 +31,10 @@ class Reading:
     def __init__(self, data: Samples, cursor: Cursor, shuffle: bool, names_only: bool = False) -> None:
         self._data, self._cursor, self._names_only = data, cursor, names_only
         self._seed = cursor.seed if shuffle else None
-        # Windows that no function of the program sees are copied only once, into their batch.
+        # Windows that no function of the program sees are copied only once, into their batch. Such rows become no dicts.
         self._is_plain = data.batch_size and data.decode is copy_out and data.collate is default_collate
         self._tokens = data._corpus.stored_tokens() if self._is_plain and data._corpus is not None else None
+        self._tuples = data._corpus.as_tuples() if self._is_plain and data._corpus is not None else None
         self._options: dict[str, Any] = {
             "verify": data.verify,
             "skip_bad": bool(data.skip_bad),
@@ -56,7 +57,7 @@ class Reading:
             samples = chain(self._own_blocks(), self._first(1))  # the last step may be padding
         collate = data.collate
         if collate is default_collate:
-            collate = _collation.stack if data._corpus is None else _collation.by_column
+            collate = _collation.stack if data._corpus is None else _collation.by_column if self._tuples is None else _collation.of_tuples
         good: list[Any] = []  # the latest decoded samples
         tally = self._tally() if data.skip_bad else None
         for item in range(cursor.taken, items):
@@ -119,7 +120,7 @@ class Reading:
 
     def _from_corpus(self, deals: list[Progress], reader: int) -> Iterator[Any]:
         assert self._data._corpus is not None
-        order = self._tokens or self._data._corpus
+        order = self._tokens or self._tuples or self._data._corpus
         tensor = torch.from_numpy if self._data.decode is copy_out else None
         return _orders.read(order, self._seed, self._cursor.epoch, deals, reader, self._options, tensor, self._names_only)
 
@@ -134,7 +135,7 @@ class Reading:
             decode = _collation.with_tensors
             if self._is_plain:
                 samples = rows = list(samples)
-                if _collation.are_plain_rows(rows):
+                if self._tuples is not None or _collation.are_plain_rows(rows):
                     if tally:
                         tally.read += len(rows)
                     return rows

@@ -19,6 +19,7 @@ _SLICES = 64
 _SLICE_BYTES = 8 << 10  # smaller slices cost more time than they save memory
 _SLICE_ROWS = 64
 _LIST_VIEWS = "list_view", "large_list_view"  # by name, because older versions of pyarrow lack these types
+_SIMPLE = {"bool", "int8", "int16", "int32", "int64", "uint8", "uint16", "uint32", "double", "string", "large_string", "binary"}
 _EXACT = {"halffloat": numpy.float16, "float": numpy.float32, "uint64": numpy.uint64}
 
 
@@ -97,33 +98,37 @@ def _typed(array: Any, tensor: Tensor) -> list[Any]:
         numbers, ends = flat.to_numpy(), list(accumulate(array.value_lengths().to_pylist()))
         return [tensor(numbers[a:b].astype(dtype)) if a < b else [] for a, b in zip([0, *ends], ends)]
     if exact := _EXACT.get(str(kind)):
-        return [value if value is None else exact(value) for value in array.to_pylist()]
+        return [value if value is None else exact(value) for value in array.to_pylist()] if array.null_count else list(array.to_numpy())
     return _plain(array)
 
 
-def _slices(uri: str, table: Any, values_of: Callable[[Any], list[Any]]) -> Iterator[Iterator[tuple[Any, ...]]]:
-    n = len(table)
+def _converter(kind: Any, tensor: Tensor | None, is_flat: bool) -> Callable[[Any], list[Any]]:
+    if tensor and str(kind) not in _SIMPLE:
+        return partial(_typed, tensor=tensor)
+    return _plain if not is_flat and _has_tensor(kind) else methodcaller("to_pylist")
+
+
+def _slices(uri: str, table: Any, tensor: Tensor | None, is_flat: bool) -> Iterator[list[list[Any]]]:
+    """The values of each column, for a few rows at a time."""
+    n, converters = len(table), [_converter(kind, tensor, is_flat) for kind in table.schema.types]
     step = max(n // _SLICES, min(n * _SLICE_BYTES // max(table.nbytes, 1), _SLICE_ROWS), 1)
     for batch in table.to_batches():
-        columns = batch.columns
+        columns = list(zip(converters, batch.columns))
         for at in range(0, len(batch), step):
-            parts = (column.slice(at, step) for column in columns)
             try:
-                values = list(map(values_of, parts))
+                values = [convert(column.slice(at, step)) for convert, column in columns]
             except (OverflowError, ValueError) as e:
                 raise Invalid(f"{uri} has a value that cannot be read: {e}") from None
-            yield zip(*values)
+            yield values
 
 
-def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None, is_flat: bool) -> Iterator[dict[str, Any]]:
+def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None, is_flat: bool, as_tuples: bool) -> Iterator[Any]:
     """`blank` has the values of the columns that the table lacks. With `tensor`, numbers keep their stored types.
 
-    With `is_flat`, Arrow's tensors are flat lists, to which splits refer."""
-    values_of: Any = partial(_typed, tensor=tensor) if tensor else _plain
-    if not tensor and (is_flat or not any(map(_has_tensor, table.schema.types))):
-        values_of = methodcaller("to_pylist")
-    names = table.column_names
-    pairs = map(zip, repeat(names), chain.from_iterable(_slices(uri, table, values_of)))
-    if blank and list(blank) != names:
-        return map(dict, map(chain, repeat(blank.items()), pairs))
-    return map(dict, pairs)
+    With `is_flat`, Arrow's tensors are flat lists, to which splits refer.
+    A row is a dict. With `as_tuples` it is a tuple of the values, followed by the tuple of their names."""
+    stored, constants = table.column_names, {name: repeat(value) for name, value in blank.items()}
+    names = tuple({**blank, **dict.fromkeys(stored)})
+    slices = ({**constants, **dict(zip(stored, values))}.values() for values in _slices(uri, table, tensor, is_flat))
+    tuples = chain.from_iterable(zip(*columns, repeat(names, len(table))) for columns in slices)
+    return tuples if as_tuples else map(dict, map(zip, repeat(names), tuples))
