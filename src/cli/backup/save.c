@@ -110,8 +110,10 @@ static int hand_out(struct run *r, struct unit *u)
         }
         u->index = s->ndone - 1;
         atomic_fetch_add(&s->busy, 1);
+        atomic_fetch_add(&s->busy_entries, u->list.n);
         if (cli__work_add(&s->work, &(struct cli_item){ .shared = u }))
                 return CLI_OK;
+        atomic_fetch_sub(&s->busy_entries, u->list.n);
         atomic_fetch_sub(&s->busy, 1);
         unit_free(u);
         return save__fatal(s, cli__interrupted() ? CLI_INTERRUPTED : CLI_FAILED);

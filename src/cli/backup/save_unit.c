@@ -292,7 +292,7 @@ static void fetch_small(void *arg, size_t i, struct cli_fetched *ret)
         ret->code = request(small->saving, &small->v[i], cli_fetched_write, ret, &ret->error);
 }
 
-/* The units in progress share the run's number of jobs. */
+/* The units in progress share the run's number of jobs by their lengths, so they end together. */
 static struct cli_ahead *read_ahead(struct saving *s, const struct list *l,
                                     struct small_entries *small)
 {
@@ -302,9 +302,10 @@ static struct cli_ahead *read_ahead(struct saving *s, const struct list *l,
         for (size_t i = 0; i < l->n; i++)
                 if (is_new(&l->e[i]) && l->e[i].size <= AHEAD_BYTES)
                         small->v[n++] = l->e[i];
-        unsigned units = atomic_load(&s->busy);
-        return cli_ahead_start(n, s->threads / MAX(units, 1u), AHEAD_BYTES + RECORD_MAX,
-                               fetch_small, small);
+        size_t all = atomic_load(&s->busy_entries);
+        ASSERT(all >= l->n && l->n > 0);
+        unsigned width = (unsigned)((s->threads * l->n + all / 2) / all);
+        return cli_ahead_start(n, width, AHEAD_BYTES + RECORD_MAX, fetch_small, small);
 }
 
 /* Reads what is not placed; entries that are gone leave the list. */
@@ -376,6 +377,7 @@ int save__unit(struct cli_work *w, struct cli_item *item)
         struct unit *u = item->shared;
         struct saving *s = u->saving;
         struct unit_done done = { .ready = true };
+        size_t entries = u->list.n;
         (void)w;
         int code = atomic_load(&s->fatal);
         if (!code)
@@ -388,6 +390,7 @@ int save__unit(struct cli_work *w, struct cli_item *item)
                 free(done.last);
         list_fini(&u->list);
         free(u);
+        atomic_fetch_sub(&s->busy_entries, entries);
         atomic_fetch_sub(&s->busy, 1);
         return code;
 }
