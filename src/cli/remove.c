@@ -39,20 +39,24 @@ struct removal {
 static enum orlop_code remove_if_old(const struct removal *r, const struct orlop_bucket *b,
                                      const char *name, struct orlop_error *ret_error)
 {
-        struct orlop_info info;
-        int64_t written_s;
-        enum orlop_code code = orlop_head(r->cli->h, b, name, &info, ret_error);
-        if (code)
-                return code;
-        if (s3_when_http(str_of(info.last_modified), &written_s) && written_s > r->until_s) {
-                *ret_error = (struct orlop_error){ .code = ORLOP_CONFLICT, .status = 412 };
-                return ORLOP_CONFLICT;
+        /* The first attempt may see a stale copy of a cloud's object, which the refusal drops. */
+        for (unsigned attempt = 0; attempt < 2; attempt++) {
+                struct orlop_info info;
+                int64_t written_s;
+                enum orlop_code code = orlop_head(r->cli->h, b, name, &info, ret_error);
+                if (code)
+                        return code;
+                if (s3_when_http(str_of(info.last_modified), &written_s) && written_s > r->until_s)
+                        break;
+                code = info.etag[0] ? orlop_remove_if(r->cli->h, b, name, info.etag, ret_error)
+                                    : ORLOP_UNSUPPORTED;
+                if (code == ORLOP_UNSUPPORTED) /* a store without conditions */
+                        return orlop_remove(r->cli->h, b, name, ret_error);
+                if (!code || ret_error->status != 412)
+                        return code;
         }
-        code = info.etag[0] ? orlop_remove_if(r->cli->h, b, name, info.etag, ret_error)
-                            : ORLOP_UNSUPPORTED;
-        if (code == ORLOP_UNSUPPORTED) /* a store without conditions */
-                return orlop_remove(r->cli->h, b, name, ret_error);
-        return code;
+        *ret_error = (struct orlop_error){ .code = ORLOP_CONFLICT, .status = 412 };
+        return ORLOP_CONFLICT;
 }
 
 static int remove_item(struct cli_work *w, struct cli_item *item)

@@ -7,7 +7,7 @@ import pytest
 
 from lib.fixtures import Account
 from lib.interleave import relayed
-from lib.orlop import PATIENCE, Cluster, until
+from lib.orlop import PATIENCE, Cluster, Node, until
 from lib.wire import Follower
 
 ODD = ["<a>&amp;", " spaces ", "é", "a%20b+c", "a//b", "\uffff"]
@@ -101,6 +101,19 @@ def test_old_objects_that_are_written_again_stay(anyone, namespace):
         done = anyone.json("--endpoint", url, "rm", "-r", uri, "--older-than", "1s")
     assert (done["objects"], done["failed"]) == (2, 0)
     assert anyone.orlop("find", uri).stdout.split() == [f"{uri}/b"]
+
+
+def test_an_old_object_is_deleted_despite_a_stale_copy(anyone):
+    anyone.orlop("bucket", "create", "ais://cloud")
+    anyone.orlop("put", "-", "ais://cloud/a", stdin="first")
+    cloud = {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{anyone.cluster.members[0].port}/s3", "AWS_ACCESS_KEY_ID": "k", "AWS_SECRET_ACCESS_KEY": "s"}
+    with Node(env=cloud) as front:
+        anyone.orlop("--endpoint", front.url, "config", "set", 'backend={"aws":{}}')
+        anyone.orlop("--endpoint", front.url, "cat", "s3://cloud/a")
+        anyone.orlop("put", "-", "ais://cloud/a", stdin="second")
+        until("the object to age", lambda: anyone.orlop("find", "ais://cloud", "--older-than", "2s", status=None).stdout)
+        anyone.orlop("--endpoint", front.url, "rm", "-r", "s3://cloud", "--older-than", "1s")
+    assert names_in(anyone, "cloud") == []
 
 
 def hold_until_later(events, bucket):
