@@ -40,7 +40,7 @@ struct saving {
         size_t ndone, cap_done;
 
         atomic_uint busy; /* units that have been handed out and are not ready */
-        atomic_size_t busy_entries; /* of those units */
+        atomic_size_t busy_entries; /* of the busy units */
         atomic_int fatal; /* exit code of what ends the run */
         atomic_uint_fast64_t read, read_bytes, new_bytes, failed;
 };
