@@ -437,7 +437,11 @@ static int list_into(struct download *d)
 {
         struct orlop_error e;
         char uri[ORLOP_OBJECT_MAX + 256];
-        enum orlop_code code = orlop_list(d->cli->h, &d->from.bucket, d->from.object, NULL, ORLOP_LIST_RECURSIVE, found_entry, d, &e);
+        enum orlop_code code = d->folder && !d->pattern[0]
+                                       ? cli__list_folder(d->cli, &d->from, ORLOP_LIST_RECURSIVE,
+                                                          found_entry, d, &e)
+                                       : orlop_list(d->cli->h, &d->from.bucket, d->from.object,
+                                                    NULL, ORLOP_LIST_RECURSIVE, found_entry, d, &e);
         if (!code && !d->found) {
                 if (cli__check_partial_name(&d->from, &d->selection, "name their folder, and select them with --include '/NAME*'"))
                         return CLI_NOT_FOUND;

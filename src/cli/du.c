@@ -145,6 +145,12 @@ static int usage_of(struct usage *u, const char *text)
         u->below = n + (n && at.object[n - 1] != '/');
         u->objects = u->bytes = u->open = 0;
         enum orlop_code r = orlop_list(u->cli->h, &at.bucket, at.object, NULL, ORLOP_LIST_RECURSIVE, add, u, &e);
+        if (r == ORLOP_DENIED && u->below > n && n < ORLOP_OBJECT_MAX) {
+                /* The user may be limited to the folder. The output then has its final slash. */
+                str_copy(at.object + n, sizeof(at.object) - n, STR("/"));
+                r = orlop_list(u->cli->h, &at.bucket, at.object, NULL, ORLOP_LIST_RECURSIVE, add, u,
+                               &e);
+        }
         if (r == ORLOP_CANCELLED && ferror(stdout))
                 return CLI_OK; /* told by cli__flush */
         if (r)

@@ -1,6 +1,6 @@
 /* cli/find.c: objects by name, size and age. */
 #include "base/pattern.h"
-#include "cli/priv.h"
+#include "cli/guard.h"
 #include "os/clock.h"
 
 struct search {
@@ -95,8 +95,7 @@ int cli__run_find(struct cli *c, const struct cli_args *a)
         for (unsigned i = 0; i < a->npos && !code; i++) {
                 code = cli__uri(a->pos[i], &s.at);
                 s.exists = !s.at.object[0];
-                if (!code &&
-                    orlop_list(c->h, &s.at.bucket, s.at.object, NULL, flags, found, &s, &error) &&
+                if (!code && cli__list_folder(c, &s.at, flags, found, &s, &error) &&
                     !ferror(stdout))
                         code = cli__fail(&error, "list %s", a->pos[i]);
                 if (!code && !s.exists) {

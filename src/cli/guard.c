@@ -98,6 +98,24 @@ int cli__is_folder(const struct cli *c, const struct cli_uri *u, bool *ret)
         return cli__fail(&e, "list %s", orlop_uri_text(&u->bucket, u->object, uri, sizeof(uri)));
 }
 
+enum orlop_code cli__list_folder(const struct cli *c, const struct cli_uri *u, unsigned flags,
+                                 bool (*fn)(void *arg, const struct orlop_entry *e), void *arg,
+                                 struct orlop_error *ret_error)
+{
+        struct orlop_info info;
+        char prefix[ORLOP_OBJECT_MAX + 2];
+        enum orlop_code code =
+                orlop_list(c->h, &u->bucket, u->object, NULL, flags, fn, arg, ret_error);
+        if (code != ORLOP_DENIED || !cli__basename(u->object)[0])
+                return code;
+        /* The folder's listing would leave out an object of this name that the user can read. */
+        enum orlop_code object = orlop_head(c->h, &u->bucket, u->object, &info, NULL);
+        if (object != ORLOP_DENIED && object != ORLOP_NOT_FOUND)
+                return code;
+        snprintf(prefix, sizeof(prefix), "%s/", u->object);
+        return orlop_list(c->h, &u->bucket, prefix, NULL, flags, fn, arg, ret_error);
+}
+
 int cli__check_paths(const struct cli_args *a, bool removes_source)
 {
         const char *to = a->pos[a->npos - 1];

@@ -21,6 +21,11 @@ int cli__check_partial_name(const struct cli_uri *u, const struct cli_selection 
                             const char *remedy);
 /* Whether a URI without a final "/" names a folder. For a user who may not list it, it does not. Returns an exit code. */
 int cli__is_folder(const struct cli *c, const struct cli_uri *u, bool *ret);
+/* Lists for a command that means only the object and the folder of this name, like orlop_list(). A user who may not
+ * list the other names with that prefix gets the folder. */
+enum orlop_code cli__list_folder(const struct cli *c, const struct cli_uri *u, unsigned flags,
+                                 bool (*fn)(void *arg, const struct orlop_entry *e), void *arg,
+                                 struct orlop_error *ret_error);
 /* Refuses an empty argument, and reports a local destination that looks like a mistyped URI. Returns an exit code. */
 int cli__check_paths(const struct cli_args *a, bool removes_source);
 /* In a dry run, fails if the destination bucket does not exist. Returns an exit code. */

@@ -171,7 +171,9 @@ static int each_meant(struct removal *r, bool (*fn)(void *arg, const struct orlo
                 prefix[pattern_plain(r->pattern)] = '\0';
         orlop_uri_text(&r->u.bucket, prefix, uri, sizeof(uri));
         unsigned flags = ORLOP_LIST_RECURSIVE | (r->by_age ? ORLOP_LIST_CONTENT : 0);
-        enum orlop_code code = orlop_list(r->cli->h, &r->u.bucket, prefix, NULL, flags, fn, arg, &e);
+        enum orlop_code code =
+                r->pattern.n ? orlop_list(r->cli->h, &r->u.bucket, prefix, NULL, flags, fn, arg, &e)
+                             : cli__list_folder(r->cli, &r->u, flags, fn, arg, &e);
         return code ? cli__fail(&e, "list %s", uri) : CLI_OK;
 }
 

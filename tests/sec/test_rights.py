@@ -48,6 +48,21 @@ def test_a_prefix_is_a_folder(admin, bucket):
     assert member.wire().get(bucket, "team-abc/plan")[0] == 403
 
 
+def test_the_user_of_a_folder_needs_no_final_slash(admin, bucket, tmp_path):
+    member, folder = admin.add_user(f"--prefix={bucket}/team-a=rw"), f"ais://{bucket}/team-a"
+    for name in "team-a/d/plan", "team-abc/plan":
+        admin.orlop("put", "-", f"ais://{bucket}/{name}", stdin="four")
+    for client, where in (admin, tmp_path / "admin"), (member, tmp_path / "member"):
+        client.orlop("get", "-r", folder, where)
+        assert [str(p.relative_to(where)) for p in where.rglob("plan")] == ["team-a/d/plan"]
+    assert member.orlop("find", folder).stdout == admin.orlop("find", folder).stdout
+    assert member.orlop("du", "--all", folder).stdout == admin.orlop("du", "--all", folder + "/").stdout
+    for words in ["du"], ["find"], ["rm", "-r"]:
+        assert "no permission" in member.orlop(*words, f"ais://{bucket}/team", status=1).stderr
+    member.orlop("rm", "-r", folder)
+    assert admin.orlop("find", f"ais://{bucket}").stdout.split() == [f"ais://{bucket}/team-abc/plan"]
+
+
 def test_a_rule_that_forbids_deleting_protects_the_bucket(admin, bucket):
     everything = "--all=rw,CREATE-BUCKET,DESTROY-BUCKET,MOVE-BUCKET"
     reader, writer = (admin.add_user(everything, f"--bucket={bucket}={rule}") for rule in ("ro", "rw"))
