@@ -311,9 +311,8 @@ static struct err *user_step(struct api *api, struct arena *a, const struct prov
                                             user->password.n > 0 ? user->password.p : unknown,
                                             "roles", user->roles, "policy", user->policy));
         /* The name is reserved. The next start tries again, because it may have been released. */
-        return err_code(e) == ERR_EXISTS
-                       ? err_recode(e, ERR_INVALID, "user " STR_FMT, STR_ARG(user->name))
-                       : e;
+        return err_code(e) == ERR_EXISTS ? err_recode(e, ERR_INVALID, "the next start tries again")
+                                         : e;
 }
 
 /* ---- all items ---- */

@@ -55,6 +55,15 @@ static bool is_missing_s3_bucket(const struct orlop_error *e)
         return e->code == ORLOP_NOT_FOUND && strstr(e->tcode, "BckNotFound") && strstr(e->message, "bucket \"s3://");
 }
 
+/* Administrators get these refusals, so logging in does not help. */
+static bool is_refused_for_everybody(const struct orlop_error *e)
+{
+        return strstr(e->message, "may have the only administrators") ||
+               strstr(e->message, "must remain an administrator") ||
+               strstr(e->message, "cannot disable yourself") ||
+               strstr(e->message, "\" is built-in");
+}
+
 static const char *advice(const struct orlop_error *e)
 {
         if (strstr(e->message, "backend is not configured") && strstr(e->message, "hf://"))
@@ -141,6 +150,10 @@ static const char *advice(const struct orlop_error *e)
                         return "leave that variable out: it can make a program run other code";
                 if (strstr(e->message, "only administrators can define an ETL"))
                         return "ask an administrator to define this ETL; every user can then apply it";
+                if (strstr(e->message, " is the only administrator"))
+                        return "\"orlop user add NAME --admin\" creates an administrator";
+                if (is_refused_for_everybody(e))
+                        return NULL;
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";
                 return "run \"orlop login USER --save\" (without USER for single sign-on), "

@@ -488,17 +488,21 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
 
 int cli__run_user_release(struct cli *c, const struct cli_args *a)
 {
-        int code = CLI_OK;
-        for (unsigned i = 0; i < a->npos && !code; i++) {
+        bool unreserved = false;
+        for (unsigned i = 0; i < a->npos; i++) {
                 AUTO_BUF struct buf body = BUF_INIT;
                 buf_adds(&body, STR("{\"name\":"));
                 json_quote(&body, str_of(a->pos[i]));
                 buf_addc(&body, '}');
-                code = cli__authn_call(c, "POST", "/v1/authn/release", NULL, &body, NULL);
+                int code = cli__authn_call(c, "POST", "/v1/authn/release", NULL, &body, NULL);
                 if (!code)
                         cli__done(c, a->pos[i], "released");
+                else if (code == CLI_NOT_FOUND)
+                        unreserved = true;
+                else
+                        return code;
         }
-        return code;
+        return unreserved ? CLI_NOT_FOUND : CLI_OK;
 }
 
 static int remove_all(struct cli *c, const struct cli_args *a, const char *place)

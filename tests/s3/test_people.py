@@ -1039,6 +1039,7 @@ def test_the_only_administrators_cannot_remove_their_issuer(issuer, tmp_path):
         site.root = login(site, id_token(issuer, "ada"))
         site.orlop("config", "set", "auth.client_auth_required=true")
         site.user("ann")
-        assert "only administrators" in site.orlop("issuer", "rm", "corp", check=False).stderr
+        refusal = site.orlop("issuer", "rm", "corp", check=False).stderr
+        assert "only administrators" in refusal and "login" not in refusal
         site.user("root", "--admin")
         site.orlop("issuer", "rm", "corp")

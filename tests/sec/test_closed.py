@@ -288,6 +288,26 @@ def test_the_users_in_another_clusters_acls(sites, way):
     assert_reserved(sites, "bob")
 
 
+def test_a_release_goes_on_after_a_name_without_rights(sites):
+    run, source, here = sites.run, sites.source, sites.here
+    run(source, "user", "add", "cy")
+    run(source, "mb", "data")
+    assert sites.s3(source, "PUT", "data/o", body=b"x", headers={"x-amz-grant-read": "id=cy"}) == 200
+    sites.carry("restore", "data")
+    assert '"ann" is not reserved' in run(here, "user", "release", "ann", "cy", status=3)
+    assert new_reader(sites, "cy", "data/o") == 200
+
+
+def test_releasing_a_present_user_frees_nothing(sites):
+    run, here = sites.run, sites.here
+    run(here, "user", "add", "bob")
+    run(here, "mb", "data")
+    assert sites.s3(here, "PUT", "data/o", body=b"x", headers={"x-amz-grant-read": "id=bob"}) == 200
+    run(here, "user", "release", "bob")
+    run(here, "user", "rm", "bob")
+    assert_reserved(sites, "bob")
+
+
 @pytest.mark.parametrize("way", ["restore", "replication"])
 def test_the_other_clusters_users_can_follow_their_rights(sites, way, tmp_path):
     for words in (["user", "add", "ann"], ["mb", "data"],
@@ -326,7 +346,7 @@ def test_provisioning_says_that_a_name_is_reserved(orlop, tmp_path):
         node.args = [*node.args, "--provision", tmp_path / "users"]
         node.start()
         assert "app" not in orlop(node, "user", "ls", **KEY)
-        assert "orlop user release 'app'" in node.log()
+        assert "orlop user release 'app'" in node.log() and "next start" in node.log()
         orlop(node, "user", "release", "app", **KEY)
         node.stop()
         node.start()
@@ -338,7 +358,8 @@ def test_the_key_of_the_environment_ends_with_its_user(orlop):
         orlop(node, "config", "set", "auth.client_auth_required=true", status=1, **KEY)  # the key would no longer be an administrator
         orlop(node, "user", "add", "main", **KEY)
         for verb in "disable", "rm":
-            assert "only administrator" in orlop(node, "user", verb, "main", status=1, **KEY)
+            refusal = orlop(node, "user", verb, "main", status=1, **KEY)
+            assert "only administrator" in refusal and "orlop user add NAME --admin" in refusal and "login" not in refusal
         orlop(node, "user", "add", "root", "--admin", **KEY)
         orlop(node, "user", "rm", "main", **KEY)
         assert ask(node.port, "/v1/authn/users", PAIR)[0] == ask(node.port, "/v1/authn/users")[0] == 401

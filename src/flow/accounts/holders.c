@@ -465,6 +465,11 @@ struct err *flow_holders_release(struct cluster *c, struct str what)
                 return cluster_doc_put(c, STR(ORPHANS_DOC), STR_NONE);
         AUTO_JSON json_t *user = NULL;
         TRY(flow_holder_get(c, HELD_USER, what, &user));
+        bool present;
+        TRY(exists(c, USER_DOC, what, &present));
+        /* That user has the rights already. The record keeps them from the next user of the name. */
+        if (present && json_is_true(user))
+                return NULL;
         if (user != NULL && str_find(what, ':') < 0)
                 TRY(flow_holder_put(c, HELD_RELEASED, what, json_true(), STR_NONE));
         TRY(flow_holders_get(c, STR_NONE, &all));
