@@ -46,6 +46,7 @@
 #include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/memory_shares.h"
+#include "os/stop.h"
 #include "store/atime.h"
 #include "store/disks/homes.h"
 #include "store/faults.h"
@@ -84,12 +85,6 @@ struct flow_upkeep {
         } slices;
 };
 
-static bool go_on(void *arg)
-{
-        struct node *n = arg;
-        return !task_is_stopping(&n->work->upkeep->expiry); /* which stops first */
-}
-
 static int64_t settled_since(struct node *n)
 {
         LOCK_SCOPE(&n->work->lock);
@@ -101,7 +96,7 @@ static struct err *purge(struct node *n, uint64_t hlc)
         struct flow_work *w = n->work;
         uint64_t removed = 0;
         uint64_t held = w->held_since;
-        struct err *e = held != 0 && held < hlc ? TASK_SKIPPED : store_purge(n->store, hlc, go_on, n, &removed);
+        struct err *e = held != 0 && held < hlc ? TASK_SKIPPED : store_purge(n->store, hlc, &removed);
         mutex_lock(&w->lock);
         if (e == NULL)
                 w->purged_hlc = MAX(w->purged_hlc, hlc);
@@ -130,15 +125,16 @@ static struct err *purge_names(struct node *n, struct purge_schedule *s, int64_t
         uint64_t before = flow__purge_due(s, &f), removed;
         if (before == 0 || began - SETTLED_DELAY_NS < settled_ns)
                 return TASK_SKIPPED;
-        struct err *e = store_purge_names(n->store, before, go_on, n, &removed);
+        struct err *e = store_purge_names(n->store, before, &removed);
         flow__purge_done(s, &f, clock_mono_ns() - began, e == NULL);
         return e;
 }
 
 static bool go_on_sweeping(void *arg, const struct flow_moved *so_far)
 {
+        (void)arg;
         (void)so_far;
-        return go_on(arg);
+        return !stop_requested();
 }
 
 /* Most garbage comes from a target's absence, so a sweep follows each rebalance. */
@@ -164,7 +160,7 @@ static struct err *sweep_slices(void *arg)
 static struct err *repair_corrupt(struct node *n)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return snapshot_misses_target(s) ? NULL : store_repair_postponed(n->store, go_on, n);
+        return snapshot_misses_target(s) ? NULL : store_repair_postponed(n->store);
 }
 
 /* A repair that keeps failing rests nine times as long as it works. */
@@ -195,7 +191,7 @@ static struct err *free_lost_chunks(void *arg)
         uint64_t files = 0;
         if (n->store == NULL || began < *next_ns || !flow__lost_chunks_are_in_the_way(n))
                 return TASK_SKIPPED;
-        struct err *e = flow__release_useless_chunks(n, go_on, n, &files);
+        struct err *e = flow__release_useless_chunks(n, &files);
         int64_t now = clock_mono_ns();
         if (err_code(e) == ERR_CANCELLED) /* the cluster has changed */
                 return TASK_SKIPPED;

@@ -1,4 +1,5 @@
 /* What nodes hand to each other: given stamps, tombstones, moved markers, epochs, the clock; and the scans that show them. */
+#include "os/stop.h"
 #include "store/engine.h"
 #include "store/put.h"
 #include "store/test_store.h"
@@ -369,10 +370,10 @@ static void test_clock(void **state)
         test_store_end(&t);
 }
 
-static bool never(void *arg)
+static bool always(void *arg)
 {
         ++*(unsigned *)arg;
-        return false;
+        return true;
 }
 
 static void test_purge(void **state)
@@ -396,9 +397,12 @@ static void test_purge(void **state)
                 else if (i % 4)
                         assert_ok(store_mark_moved(t.s, &key, record_of(t.s, name).stamp));
         }
-        assert_err(store_purge(t.s, before, never, &asked, &n), ERR_CANCELLED);
+        {
+                STOP_CHILD(NULL, STOP_JOB, always, &asked);
+                assert_err(store_purge(t.s, before, &n), ERR_CANCELLED);
+        }
         assert_int_equal(asked, 1);
-        assert_ok(store_purge(t.s, before, NULL, NULL, &n));
+        assert_ok(store_purge(t.s, before, &n));
         asked += (unsigned)n;
         for (unsigned i = 0; i < 40; i++) {
                 snprintf(name, sizeof name, "o%02u", i);
@@ -408,7 +412,7 @@ static void test_purge(void **state)
         /* A resilver leaves tombstones to the cluster while they are on. */
         assert_ok(store_resilver(t.s, NULL, NULL));
         assert_true(any_record(t.s, "o21"));
-        assert_ok(store_purge(t.s, UINT64_MAX, NULL, NULL, &n));
+        assert_ok(store_purge(t.s, UINT64_MAX, &n));
         assert_int_equal(n, 15);
         assert_content(t.s, "o36", STR("x"));
         test_store_end(&t);
@@ -429,13 +433,13 @@ static void test_purge_waits(void **state)
         assert_ok(test_put(t.s, "a", STR("y")));
         assert_ok(store_delete(t.s, &key, NULL, false));
         assert_ok(store_resilver(t.s, NULL, NULL));
-        assert_ok(store_purge(t.s, UINT64_MAX, NULL, NULL, &n));
+        assert_ok(store_purge(t.s, UINT64_MAX, &n));
         assert_int_equal(n, 0);
         assert_ok(store_mountpath_enable(t.s, t.path[1], &changed));
         assert_absent(t.s, "a");
         assert_ok(store_resilver(t.s, NULL, NULL));
         assert_absent(t.s, "a");
-        assert_ok(store_purge(t.s, UINT64_MAX, NULL, NULL, &n));
+        assert_ok(store_purge(t.s, UINT64_MAX, &n));
         assert_int_equal(n, 1);
         assert_absent(t.s, "a");
         test_store_end(&t);

@@ -4,6 +4,7 @@
  * so writes and deletes need not know about notes. */
 #include "store/lost.h"
 
+#include "os/stop.h"
 #include "store/commit/commit.h"
 #include "store/disks/health.h"
 #include "store/disks/reads.h"
@@ -238,13 +239,13 @@ uint64_t store_count_postponed(struct store *s)
         return v.postponed;
 }
 
-struct err *store_repair_postponed(struct store *s, bool (*go_on)(void *arg), void *arg)
+struct err *store_repair_postponed(struct store *s)
 {
         AUTO_BUF struct buf keys = BUF_INIT;
         struct visit v = { .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END), .keys = &keys };
         TRY(visit_disks(s, &v));
         TRY(buf_err(&keys));
-        for (struct buf_reader in = buf_reader_of(buf_str(&keys)); in.p != in.end && go_on(arg);) {
+        for (struct buf_reader in = buf_reader_of(buf_str(&keys)); in.p != in.end && !stop_requested();) {
                 struct obj_key key = { .bid = buf_get_u64(&in) };
                 key.name = buf_get_lstr(&in);
                 enum err_code failure = mirror__make_anew(s, &key);

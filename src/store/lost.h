@@ -20,7 +20,7 @@ void store_postpone_repair(struct store *s, const struct obj_key *key);
 /* The number of corrupt copies with a provisional note. */
 uint64_t store_count_postponed(struct store *s);
 /* Repeats the repair of some of those. An error says that some remain. */
-MUST_CHECK struct err *store_repair_postponed(struct store *s, bool (*go_on)(void *arg), void *arg);
+MUST_CHECK struct err *store_repair_postponed(struct store *s);
 
 /* Whether the version with this timestamp is corrupt beyond repair: it was read to the damage, no mirror
  * copy is intact, and no disk is out of service. It is then noted as lost. */

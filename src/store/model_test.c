@@ -152,7 +152,7 @@ static void step_moved(struct model *m, unsigned i)
 static void step_purge(struct model *m)
 {
         uint64_t before = store_clock_now(m->t.s) - rnd(m, (uint64_t)NS_PER_SEC), n, gone = 0;
-        assert_ok(store_purge(m->t.s, before, NULL, NULL, &n));
+        assert_ok(store_purge(m->t.s, before, &n));
         for (unsigned i = 0; i < NAMES; i++) {
                 AUTO_ARENA struct arena a;
                 char name[32];

@@ -36,8 +36,7 @@ uint64_t store_outdated_returns(struct store *s);
 void store_returns_announced(struct store *s, uint64_t count);
 /* As store_purge(), in the replicated buckets only. While a disk that was declared lost is absent,
  * tombstones stay seven days longer. */
-MUST_CHECK struct err *store_purge_names(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg), void *arg,
-                                         uint64_t *ret_n);
+MUST_CHECK struct err *store_purge_names(struct store *s, uint64_t hlc_before, uint64_t *ret_n);
 
 #define NAME_TOUCHED_MAX 3u
 /* One change of a name at its owner. Any call of store.h that changes the name makes a revision while

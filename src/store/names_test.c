@@ -79,11 +79,11 @@ static void test_a_change_makes_an_unconfirmed_revision(void **state)
         store_name_end(t.s, &change);
         m = head_of(t.s, &a);
         assert_true(m.tombstone && m.unconfirmed);
-        assert_ok(store_purge_names(t.s, UINT64_MAX, NULL, NULL, &purged));
+        assert_ok(store_purge_names(t.s, UINT64_MAX, &purged));
         assert_int_equal(purged, 0);
         assert_err(store_name_confirm(t.s, &change.key, change.before, 7), ERR_PRECONDITION);
         assert_ok(store_name_confirm(t.s, &change.key, obj_revision(&m), 7));
-        assert_ok(store_purge_names(t.s, UINT64_MAX, NULL, NULL, &purged));
+        assert_ok(store_purge_names(t.s, UINT64_MAX, &purged));
         assert_int_equal(purged, 1);
         test_store_end(&t);
 }

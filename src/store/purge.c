@@ -5,6 +5,7 @@
  * each record again (commit/decide_given.c). */
 #include "store/purge.h"
 
+#include "os/stop.h"
 #include "store/commit/commit.h"
 #include "store/disks/outdated.h"
 #include "store/engine.h"
@@ -28,8 +29,6 @@ struct purge {
         struct store *store;
         uint64_t before;
         bool replicated; /* only in replicated buckets, and among their slices */
-        bool (*go_on)(void *arg);
-        void *arg;
         uint64_t seen, young, due, removed;
         struct batch *batch;
 };
@@ -123,8 +122,7 @@ static struct err *purge_mountpath(struct purge *p, struct mountpath *mp)
                         err_free(e);
                         e = NULL;
                 }
-                if (!e && p->seen++ % 256 == 0 &&
-                    (atomic_load(&p->store->stopping) || (p->go_on && !p->go_on(p->arg))))
+                if (!e && p->seen++ % 256 == 0 && (atomic_load(&p->store->stopping) || stop_requested()))
                         e = err_static(ERR_CANCELLED);
         }
         e = err_first(e, records_iter_error(it));
@@ -158,19 +156,15 @@ static struct err *purge_all(struct purge p, uint64_t *ret_n)
         return NULL;
 }
 
-struct err *store_purge(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg), void *arg,
-                        uint64_t *ret_n)
+struct err *store_purge(struct store *s, uint64_t hlc_before, uint64_t *ret_n)
 {
-        struct purge p = { .store = s, .before = hlc_before, .go_on = go_on, .arg = arg };
+        struct purge p = { .store = s, .before = hlc_before };
         return purge_all(p, ret_n);
 }
 
-struct err *store_purge_names(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg),
-                              void *arg, uint64_t *ret_n)
+struct err *store_purge_names(struct store *s, uint64_t hlc_before, uint64_t *ret_n)
 {
-        struct purge p = {
-                .store = s, .before = hlc_before, .replicated = true, .go_on = go_on, .arg = arg
-        };
+        struct purge p = { .store = s, .before = hlc_before, .replicated = true };
         if (atomic_load(&s->nreplicated))
                 return purge_all(p, ret_n);
         s->purge.made = atomic_load(&s->name_tombstones);

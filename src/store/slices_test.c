@@ -89,7 +89,7 @@ static void test_tombstones(void **state)
         assert_ok(store_put_tombstone(t.s, &mark, (struct stamp){ 300, 3 }, 0));
         assert_string_equal(list(t.s, "a", true), "a:0@300! a:8@200 ");
         store_set_tombstones(t.s, false);
-        assert_ok(store_purge(t.s, UINT64_MAX, NULL, NULL, &n));
+        assert_ok(store_purge(t.s, UINT64_MAX, &n));
         assert_int_equal(n, 2);
         assert_string_equal(list(t.s, "a", true), "a:8@200 ");
         test_store_end(&t);

@@ -223,9 +223,8 @@ void store_set_epoch(struct store *s, uint64_t epoch);
 /* While on, a delete, or a rename for the old name, leaves a tombstone. Off at first, not kept over a restart. */
 void store_set_tombstones(struct store *s, bool on);
 /* Removes tombstones and moved markers with stamp.hlc < hlc_before, one by one. None go while a mountpath is away that may
- * come back, or objects may lie on the wrong one (store_resilver). go_on may be null; false from it: CANCELLED. */
-MUST_CHECK struct err *store_purge(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg), void *arg,
-                                   uint64_t *ret_n);
+ * come back, or objects may lie on the wrong one (store_resilver). CANCELLED: the thread's token is stopped. */
+MUST_CHECK struct err *store_purge(struct store *s, uint64_t hlc_before, uint64_t *ret_n);
 /* As store_head, with tombstones and moved markers; NOT_FOUND only if there is no record at all. */
 MUST_CHECK struct err *store_record_head(struct store *s, const struct obj_key *key, struct arena *a,
                                          struct obj_meta *ret);

@@ -74,7 +74,7 @@ static void all_settled(void)
                 if (!w.up[i])
                         continue;
                 store_set_tombstones(w.peer[i].node.store, w.tombstones);
-                assert_ok(store_purge(w.peer[i].node.store, hlc, NULL, NULL, &n));
+                assert_ok(store_purge(w.peer[i].node.store, hlc, &n));
                 w.counts[5] += (unsigned)n;
         }
         w.counts[6]++;

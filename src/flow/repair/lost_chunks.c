@@ -7,6 +7,7 @@
 #include "flow/replica/roll_call.h"
 #include "meta/evictable.h"
 #include "os/clock.h"
+#include "os/stop.h"
 #include "store/chunks.h"
 #include "store/faults.h"
 #include "store/headroom.h"
@@ -15,8 +16,6 @@
 struct judging {
         struct node *node;
         const struct snapshot *snap;
-        bool (*go_on)(void *arg);
-        void *arg;
         struct roll_call roll; /* is repeated every second */
         enum { NOT_JUDGED, ALL_COVERED, SOME_UNCOVERED } all;
 };
@@ -96,18 +95,17 @@ static struct err *judge_chunk(void *judging, uint64_t bid, bool *ret_useless)
 {
         struct judging *j = judging;
         AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(j->node->cluster);
-        if (!j->go_on(j->arg) || now->placement.epoch != j->snap->placement.epoch ||
+        if (stop_requested() || now->placement.epoch != j->snap->placement.epoch ||
             now->bmd_version != j->snap->bmd_version)
                 return err_static(ERR_CANCELLED);
         *ret_useless = is_useless(j, bid);
         return NULL;
 }
 
-struct err *flow__release_useless_chunks(struct node *n, bool (*go_on)(void *arg), void *arg,
-                                         uint64_t *ret_files)
+struct err *flow__release_useless_chunks(struct node *n, uint64_t *ret_files)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        struct judging j = { .node = n, .snap = s, .go_on = go_on, .arg = arg };
+        struct judging j = { .node = n, .snap = s };
         uint64_t bytes;
         char size[32];
         struct err *e = store_release_useless(n->store, judge_chunk, &j, ret_files, &bytes);

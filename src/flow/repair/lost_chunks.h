@@ -10,8 +10,7 @@ MUST_CHECK struct err *flow_release_lost_chunks(struct node *n, uint64_t *ret_fi
                                                 uint64_t *ret_bytes);
 /* Whether this node has such chunks and needs their space. */
 bool flow__lost_chunks_are_in_the_way(struct node *n);
-/* Deletes those whose objects are intact on other targets. *ret_files counts them. It ends when go_on is false. */
-MUST_CHECK struct err *flow__release_useless_chunks(struct node *n, bool (*go_on)(void *arg),
-                                                    void *arg, uint64_t *ret_files);
+/* Deletes those whose objects are intact on other targets. *ret_files counts them. A stopped token gives CANCELLED. */
+MUST_CHECK struct err *flow__release_useless_chunks(struct node *n, uint64_t *ret_files);
 
 #endif

@@ -34,7 +34,7 @@ static void begin(struct test_store *t)
 static uint64_t purge_after(struct store *s, unsigned days)
 {
         uint64_t removed;
-        assert_ok(store_purge_names(s, store_clock_now(s) + days * DAY_NS, NULL, NULL, &removed));
+        assert_ok(store_purge_names(s, store_clock_now(s) + days * DAY_NS, &removed));
         return removed;
 }
 
