@@ -100,9 +100,9 @@ MUST_CHECK struct err *etl_record_list(struct etls *t, struct arena *a, struct e
 
 /* ---- its life here ---- */
 
-/* Runs an ETL until go_on() says no, which is asked several times a second, and replaces a transformer that
+/* Runs an ETL until the thread's token is stopped (os/stop.h), and replaces a transformer that
  * exits. It fails, with the transformer's last output, if that cannot start or ends its own sandbox. */
-MUST_CHECK struct err *etl_run(struct etls *t, const struct etl_record *r, bool (*go_on)(void *arg), void *arg);
+MUST_CHECK struct err *etl_run(struct etls *t, const struct etl_record *r);
 /* Writes what there is to tell of it as members of an object: "ready", "cpu", "mem", "obj_count", "in_bytes",
  * "out_bytes"; with job not null the latest "errors" of that job ("*": of all), with log "log" (base64). Nothing runs: nothing. */
 void etl_tell(struct etls *t, struct str name, const char *job, bool log, struct json_w *w);

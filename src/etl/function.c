@@ -92,57 +92,51 @@ static struct err *how_it_ended(struct transformer *t, const struct caller *c, e
         return err_new(ERR_INVALID, "the worker has exited (exit status %d)%s" STR_FMT, status, intro, STR_ARG(output));
 }
 
-struct patience {
-        int64_t deadline_ns;
-        bool (*go_on)(void *arg); /* may be null */
-        void *arg;
-};
-
-static struct err *await_input(struct transformer *t, int fd, const struct patience *p)
+static struct err *await_input(struct transformer *t, int fd, int64_t deadline_ns)
 {
         for (;;) {
                 struct err *e =
-                        sock_wait(fd, POLLIN, MIN(p->deadline_ns, clock_mono_ns() + LOOK_NS));
-                if (err_code(e) != ERR_TIMEOUT || clock_mono_ns() >= p->deadline_ns)
+                        sock_wait(fd, POLLIN, MIN(deadline_ns, clock_mono_ns() + LOOK_NS));
+                if (err_code(e) != ERR_TIMEOUT || clock_mono_ns() >= deadline_ns)
                         return e;
                 err_free(e);
-                if (p->go_on != NULL && !p->go_on(p->arg))
+                if (stop_requested())
                         return err_static(ERR_CANCELLED);
                 (void)etl__log_read(t); /* nobody else does during the first start */
         }
 }
 
-static struct err *await_greeting(struct transformer *t, struct caller *c, const struct patience *p)
+static struct err *await_greeting(struct transformer *t, struct caller *c, int64_t deadline_ns)
 {
         char greeting[1 + sizeof(c->port)];
-        TRY(await_input(t, c->run.out, p));
+        TRY(await_input(t, c->run.out, deadline_ns));
         ssize_t n = read(c->run.out, greeting, sizeof(greeting));
         if (n == sizeof(greeting) && greeting[0] == 'h' && t->spec.is_class)
                 memcpy(&c->port, greeting + 1, sizeof(c->port));
         if (n > 0)
                 return NULL;
         /* The reason comes with the worker's exit, which can be long after it has closed its output. */
-        TRY(await_input(t, c->run.leash, p));
+        TRY(await_input(t, c->run.leash, deadline_ns));
         return how_it_ended(t, c, NULL);
 }
 
-static struct err *load(struct transformer *t, struct caller *c, const struct patience *p)
+static struct err *load(struct transformer *t, struct caller *c, int64_t deadline_ns)
 {
         if (buf_reserve(&c->room, PIECE + 4096) == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY((t->spec.is_class ? etl__warden_work : etl__warden_call)(t->warden, t->spec.command, &c->run));
         if (!t->spec.is_class)
                 TRY(map_tray(c));
-        return await_greeting(t, c, p);
+        return await_greeting(t, c, deadline_ns);
 }
 
 /* One more, which counts already. */
-static struct err *begin(struct transformer *t, const struct patience *p, struct caller **ret)
+static struct err *begin(struct transformer *t, int64_t deadline_ns, struct caller **ret)
 {
         struct caller *c = calloc(1, sizeof(*c));
         if (c != NULL)
                 c->run = (struct etl_run){ -1, -1, -1, -1, -1 };
-        struct err *e = c != NULL ? load(t, c, p) : err_static(ERR_NO_MEMORY);
+        struct err *e = c != NULL ? load(t, c, deadline_ns) : err_static(ERR_NO_MEMORY);
         if (e != NULL)
                 etl__caller_end(t, c);
         else
@@ -176,7 +170,7 @@ static struct err *find(struct transformer *t, int64_t deadline_ns, struct calle
 struct err *etl__caller_get(struct transformer *t, int64_t deadline_ns, struct caller **ret)
 {
         TRY(find(t, deadline_ns, ret));
-        return *ret != NULL ? NULL : begin(t, &(struct patience){ .deadline_ns = deadline_ns }, ret);
+        return *ret != NULL ? NULL : begin(t, deadline_ns, ret);
 }
 
 void etl__caller_put(struct transformer *t, struct caller *c)
@@ -373,11 +367,6 @@ static struct err *by_http(struct transformer *t, struct caller *c, struct etl_a
         return *ret_well || code == ERR_TIMEOUT || code == ERR_NO_SPACE || code == ERR_NO_MEMORY ? e : err_first(err_static(ERR_CLOSED), e);
 }
 
-static bool is_wanted(void *attempt)
-{
-        return !etl__is_cancelled(((const struct etl_attempt *)attempt)->in);
-}
-
 /* A worker that cannot start is not the object's fault. While others run, the ETL continues with those. */
 static struct err *start_failed(struct transformer *t, struct etl_attempt *a, struct err *e)
 {
@@ -398,13 +387,14 @@ static struct err *start_failed(struct transformer *t, struct etl_attempt *a, st
 /* Finds a worker. If *c is not null, a new one takes its place. */
 static struct err *next_worker(struct transformer *t, struct etl_attempt *a, struct caller **c)
 {
+        STOP_SCOPE(a->in->pace != NULL ? stop_current() : &stop_shield); /* as etl__is_cancelled() */
         for (bool counted = *c != NULL;; counted = false) {
                 if (counted)
                         free_caller(*c);
                 *c = NULL;
                 if (!counted)
                         TRY(find(t, clock_mono_ns() + t->spec.init_ns + t->spec.object_ns, c));
-                struct err *e = *c != NULL ? NULL : begin(t, &(struct patience){ clock_mono_ns() + t->spec.init_ns, is_wanted, a }, c);
+                struct err *e = *c != NULL ? NULL : begin(t, clock_mono_ns() + t->spec.init_ns, c);
                 if (e == NULL)
                         return NULL;
                 TRY(start_failed(t, a, e));
@@ -459,13 +449,13 @@ static void fit_workers(struct transformer *t)
                 atomic_store(&t->workers, (unsigned)MAX(MIN(t->spec.start.memory / 4 * 3 / each, (uint64_t)t->spec.workers), (uint64_t)1));
 }
 
-struct err *etl__function_ready(struct transformer *t, bool (*go_on)(void *arg), void *arg)
+struct err *etl__function_ready(struct transformer *t)
 {
         int64_t deadline = clock_mono_ns() + t->spec.init_ns;
         struct caller *c;
         TRY(find(t, deadline, &c));
         ASSERT(c == NULL);
-        TRY(begin(t, &(struct patience){ deadline, go_on, arg }, &c));
+        TRY(begin(t, deadline, &c));
         fit_workers(t);
         etl__caller_put(t, c);
         return NULL;

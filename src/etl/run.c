@@ -15,6 +15,7 @@
 #include "os/clock.h"
 #include "os/random.h"
 #include "os/sock.h"
+#include "os/stop.h"
 
 #define LOOK_MS 100
 #define LOG_EACH_MS 10 /* servers print a line for each request: several are read at a time */
@@ -29,8 +30,6 @@ struct life {
         struct etls *all;
         const struct etl_record *record;
         struct etl_rules *rules;
-        bool (*go_on)(void *arg);
-        void *arg;
         bool again; /* the transformer is to be replaced */
         unsigned idle_exits;
         struct buf log;
@@ -116,9 +115,9 @@ static struct err *begin(struct transformer *t, struct life *l)
         return etl__launch(t->all->launcher, &t->spec.start, &t->warden);
 }
 
-static struct err *load(struct transformer *t, const struct life *l)
+static struct err *load(struct transformer *t)
 {
-        struct err *e = etl__function_ready(t, l->go_on, l->arg);
+        struct err *e = etl__function_ready(t);
         if (e == NULL || e->code == ERR_CANCELLED)
                 return e;
         if (e->code != ERR_TIMEOUT)
@@ -155,7 +154,7 @@ static struct err *watch(struct transformer *t, struct life *l)
 {
         int64_t late = clock_mono_ns() + t->spec.init_ns, next = 0;
         bool pause = false;
-        while (l->go_on(l->arg)) {
+        while (!stop_requested()) {
                 struct pollfd p[] = { { .fd = pause ? -1 : etl__warden_log(t->warden), .events = POLLIN },
                                       { .fd = etl__warden_listener(t->warden), .events = POLLIN } };
                 if (etl__warden_is_gone(t->warden))
@@ -164,7 +163,7 @@ static struct err *watch(struct transformer *t, struct life *l)
                         return has_exited(t, l, "did not respond in time");
                 if (!atomic_load(&t->ready) && clock_mono_ns() >= next) {
                         if (!etl__is_server(t))
-                                TRY(t->spec.way == ETL_COMMAND ? find_command(t) : load(t, l));
+                                TRY(t->spec.way == ETL_COMMAND ? find_command(t) : load(t));
                         if (!etl__is_server(t) || etl__probe(t)) {
                                 atomic_store(&t->ready, true);
                                 log_info("ETL \"" STR_FMT "\" is ready", STR_ARG(t->spec.name));
@@ -187,7 +186,7 @@ static struct err *watch(struct transformer *t, struct life *l)
 static struct err *watch_pod(struct transformer *t, struct life *l)
 {
         int64_t late = clock_mono_ns() + t->spec.init_ns, next = 0;
-        while (l->go_on(l->arg)) {
+        while (!stop_requested()) {
                 const char *why = "";
                 bool ready = false, known = atomic_load(&t->ready);
                 clock_sleep_ns(LOOK_MS * NS_PER_MS);
@@ -294,15 +293,14 @@ static struct err *run_once(struct life *l)
         return e;
 }
 
-struct err *etl_run(struct etls *all, const struct etl_record *r, bool (*go_on)(void *arg),
-                    void *arg)
+struct err *etl_run(struct etls *all, const struct etl_record *r)
 {
-        struct life l = { .all = all, .record = r, .go_on = go_on, .arg = arg, .log = BUF_INIT };
+        struct life l = { .all = all, .record = r, .log = BUF_INIT };
         struct err *e;
         do {
                 l.again = false;
                 e = run_once(&l);
-        } while (e == NULL && l.again && go_on(arg));
+        } while (e == NULL && l.again && !stop_requested());
         etl__rules_free(l.rules);
         buf_fini(&l.log);
         return e;

@@ -153,8 +153,8 @@ MUST_CHECK struct err *etl__command(struct transformer *t, struct etl_attempt *a
 MUST_CHECK struct err *etl__function(struct transformer *t, struct etl_attempt *a);
 /* Records the content type that a transformer gives, unless it says nothing. */
 void etl__set_type(const struct etl_input *in, struct str type);
-/* Starts the first worker, unless go_on() says no meanwhile: CANCELLED. TIMEOUT. */
-MUST_CHECK struct err *etl__function_ready(struct transformer *t, bool (*go_on)(void *arg), void *arg);
+/* Starts the first worker, unless the thread's token is stopped meanwhile: CANCELLED. TIMEOUT. */
+MUST_CHECK struct err *etl__function_ready(struct transformer *t);
 /* Ends the workers that wait for an object. Once the transformer is over, the busy ones end by themselves. */
 void etl__function_end(struct transformer *t);
 /* Adds bytes of a result, of which *size are there: TOO_LARGE beyond what the operator allows. */

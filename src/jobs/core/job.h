@@ -3,6 +3,7 @@
 #define ORLOP_JOBS_CORE_JOB_H
 
 #include "jobs/core/jobs.h"
+#include "os/stop.h"
 
 /* ---- what it is ---- */
 
@@ -18,6 +19,10 @@ struct pool *job__pool(struct job *j);
 #define JOB_PATIENCE_NS (120 * INT64_C(1000000000)) /* for a target that has the only copy */
 /* Whether the job has been asked to stop, or its attempt has; for its helpers (the job itself asks job_go_on). */
 bool job__aborted(struct job *j);
+/* The same as the check of a token. */
+bool job__is_stopped(void *job);
+/* Until the end of the block, only the job stops this thread. A stopping node ends its jobs in a later stage. */
+#define JOB_ONLY_SCOPE(j) STOP_CHILD(NULL, STOP_JOB, job__is_stopped, j)
 /* Sleeps, but not beyond an abort; false when aborted. */
 bool job__sleep(struct job *j, int64_t ns);
 /* Requests of clients in progress: what a job makes room for. */

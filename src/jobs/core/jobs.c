@@ -185,7 +185,7 @@ static void job_end(struct job *j, struct err *e)
         err_free(e);
 }
 
-static bool is_stopped(void *job)
+bool job__is_stopped(void *job)
 {
         return job__aborted(job);
 }
@@ -207,7 +207,7 @@ static struct err *make_job(struct jobs *js, const struct job_spec *spec, struct
         if (!j)
                 return err_static(ERR_NO_MEMORY);
         j->js = js;
-        j->stop = (struct stop){ &stop_node, STOP_JOB, is_stopped, j };
+        j->stop = (struct stop){ &stop_node, STOP_JOB, job__is_stopped, j };
         j->snap.kind = jobs__kind(js, spec->kind);
         j->snap.bck = spec->bck;
         j->snap.src = spec->src;

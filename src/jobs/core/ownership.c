@@ -21,7 +21,7 @@ bool job__same_targets(struct job *j, uint64_t epoch)
 
 bool job__sleep(struct job *j, int64_t ns)
 {
-        STOP_CHILD(NULL, STOP_JOB, j->stop.check, j); /* a stopping node ends its jobs in a later stage */
+        JOB_ONLY_SCOPE(j);
         return stop_sleep_ns(ns);
 }
 

@@ -18,11 +18,6 @@ struct args {
         struct str name;
 };
 
-static bool go_on(void *job)
-{
-        return !job__aborted(job);
-}
-
 /* The job may be here before the record is. */
 static struct err *find_record(struct job *j, struct str name, struct arena *a, struct etl_record *ret)
 {
@@ -70,7 +65,10 @@ static struct err *run(struct job *j, void *plan)
         arena_init(&a, 1024, 0);
         TRY(job__plan_args(plan, fields, ARRAY_LEN(fields), &args, &doc));
         TRY(find_record(j, args.name, &a, &r));
-        e = etl_run(job_node(j)->etl, &r, go_on, j);
+        {
+                JOB_ONLY_SCOPE(j);
+                e = etl_run(job_node(j)->etl, &r);
+        }
         if (job__goes_on_later(j))
                 return e;
         return err_first(e, note_stop(j, args.name));
