@@ -6,7 +6,7 @@
 #include "store/store.h"
 
 /* Covers the deletes before the call. It erases every disk that it can, and fails if an
- * attached disk is left, or if `go_on` returns false. BUSY: another erase is running. */
-MUST_CHECK struct err *store_erase(struct store *s, bool (*go_on)(void *arg), void *arg);
+ * attached disk is left, or if the thread's token is stopped. BUSY: another erase is running. */
+MUST_CHECK struct err *store_erase(struct store *s);
 
 #endif

@@ -100,7 +100,7 @@ static struct err *cleanup(struct job *j, void *plan)
         stat_add(&job_node(j)->stats, STAT_CLEANUP_SIZE, (int64_t)removed.bytes);
         if (!a.erase)
                 return job__remove_empty(j, plan);
-        TRY(store_erase(job_node(j)->store, go_on, j));
+        TRY(store_erase(job_node(j)->store));
         return check_erasable(job_node(j));
 }
 

@@ -6,6 +6,7 @@
 #include "store/erase.h"
 
 #include "os/clock.h"
+#include "os/stop.h"
 #include "store/chunk/sweep.h"
 #include "store/disks/reclaim.h"
 #include "store/disks/trash.h"
@@ -16,14 +17,12 @@
 
 struct erasing {
         struct mountpath *mp;
-        bool (*go_on)(void *arg);
-        void *arg;
         uint64_t newest; /* the files up to this number must go */
 };
 
 static struct err *check_running(const struct erasing *x)
 {
-        if (atomic_load(&x->mp->store->stopping) || !x->go_on(x->arg))
+        if (atomic_load(&x->mp->store->stopping) || stop_requested())
                 return err_static(ERR_CANCELLED);
         if (atomic_load(&x->mp->closing) || atomic_load(&x->mp->state) != MOUNTPATH_ACTIVE ||
             atomic_load(&x->mp->hangs_ns) != 0)
@@ -134,13 +133,13 @@ static struct err *erase_or_await(struct erasing *x, bool erases)
         return e;
 }
 
-struct err *store_erase(struct store *s, bool (*go_on)(void *arg), void *arg)
+struct err *store_erase(struct store *s)
 {
         struct err *first = NULL;
         ASSERT_MAY_BLOCK();
         for (unsigned round = 0; round < 3; round++)
                 for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
-                        struct erasing x = { .mp = s->mp[i], .go_on = go_on, .arg = arg };
+                        struct erasing x = { .mp = s->mp[i] };
                         struct err *e = erase_or_await(&x, round == 2);
                         if (e != NULL)
                                 first = err_first(
