@@ -6,6 +6,7 @@
 
 #include "etl/channel.h"
 #include "etl/transformer.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define PIECE ((size_t)64 * 1024)
@@ -149,13 +150,12 @@ static struct err *write_words(const struct transformer *t, struct str args, str
 /* All runs may be taken for a moment. */
 static struct err *start(struct transformer *t, struct str words, int64_t deadline_ns, struct etl_run *ret)
 {
-        for (;;) {
-                struct err *e = etl__warden_run(t->warden, words, ret);
-                if (err_code(e) != ERR_OVERLOAD || clock_mono_ns() + BUSY_NS > deadline_ns)
-                        return e;
-                err_free(e);
-                clock_sleep_ns(BUSY_NS);
-        }
+        struct backoff retry = { .first_ns = BUSY_NS, .deadline_ns = deadline_ns };
+        struct err *e;
+        do
+                e = etl__warden_run(t->warden, words, ret);
+        while (err_code(e) == ERR_OVERLOAD && backoff_retry(&retry, &e));
+        return e;
 }
 
 struct err *etl__command(struct transformer *t, struct etl_attempt *a)

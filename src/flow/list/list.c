@@ -22,6 +22,7 @@
 #include "flow/own/damage.h"
 #include "flow/replica/calls.h"
 #include "flow/work.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define CONFLICT_WAIT_NS (20 * NS_PER_MS)
@@ -415,18 +416,16 @@ static struct err *attempt(struct node *n, const struct bucket *b, struct lister
 /* Under the next epoch, when the one of the last attempt has ended; the position stays. */
 static struct err *list_all(struct node *n, const struct bucket *b, struct lister *l)
 {
-        int64_t end = clock_mono_ns() + CONFLICT_MAX_NS;
+        struct backoff pause = { .first_ns = CONFLICT_WAIT_NS };
         for (bool retry = false;; retry = true) {
                 size_t before = l->count;
                 struct err *e = attempt(n, b, l, retry);
                 if (err_code(e) != ERR_CONFLICT)
                         return e;
-                if (l->count > before)
-                        end = clock_mono_ns() + CONFLICT_MAX_NS;
-                else if (clock_mono_ns() >= end)
+                if (!retry || l->count > before)
+                        pause.deadline_ns = clock_mono_ns() + CONFLICT_MAX_NS;
+                if (!backoff_retry(&pause, &e))
                         return err_recode(e, ERR_UNAVAILABLE, "cannot list");
-                err_free(e);
-                clock_sleep_ns(CONFLICT_WAIT_NS);
         }
 }
 

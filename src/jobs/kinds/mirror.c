@@ -20,32 +20,22 @@
 #define REST_MIN_NS (5 * NS_PER_SEC) /* after a lack of space */
 #define REST_FACTOR 9                /* each pass reads the bucket's records again */
 
-/* job_go_on() also lets a resilver run meanwhile. */
-static struct err *rest(struct job *j, int64_t ns)
-{
-        for (int64_t end = clock_mono_ns() + ns; clock_mono_ns() < end; clock_sleep_ns(100 * NS_PER_MS))
-                if (!job_go_on(j))
-                        return err_static(ERR_CANCELLED);
-        return NULL;
-}
-
 static struct err *mirror(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
         struct job_so_far so_far = { .job = j };
 
-        while (flow_buckets_are_late(job_node(j))) { /* the store may not have the new number yet */
-                if (!job__so_far(&so_far, 0, 0))
+        while (flow_buckets_are_late(job_node(j))) /* the store may not have the new number yet */
+                if (!job__sleep(j, 100 * NS_PER_MS))
                         return err_static(ERR_CANCELLED);
-                clock_sleep_ns(100 * NS_PER_MS);
-        }
         for (;;) {
                 int64_t began = clock_mono_ns();
                 struct err *e = store_mirror(job_node(j)->store, p->bid, job__so_far, &so_far);
                 if (err_code(e) != ERR_NO_SPACE)
                         return e;
                 log_err(LOG_INFO, "jobs", e, "the mirror job of %s waits for space", p->bck.name);
-                TRY(rest(j, MAX(REST_MIN_NS, REST_FACTOR * (clock_mono_ns() - began))));
+                if (!job__sleep(j, MAX(REST_MIN_NS, REST_FACTOR * (clock_mono_ns() - began))))
+                        return err_static(ERR_CANCELLED);
                 so_far = (struct job_so_far){ .job = j };
         }
 }
