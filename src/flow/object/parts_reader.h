@@ -20,6 +20,5 @@ struct flow_source flow__parts_source(const struct upload_record *u, const struc
                                       struct parts_reader *ret);
 /* Closes it. */
 void flow__parts_close(struct parts_reader *r);
-#define AUTO_PARTS __attribute__((cleanup(flow__parts_close)))
 
 #endif
