@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import re
@@ -64,6 +65,10 @@ def usable_bytes(member):
     return [int(n) for n in re.findall(r'^orlop_health_usable_bytes{.*redundancy="3".*} (\d+)$', text, re.M)]
 
 
+def evictions_for_writes(w):
+    return w.expect(w.request("GET", "/v1/cluster?what=qryxstats", json.dumps({"kind": "lru"})))[2].count(b"writes wait for space")
+
+
 def write_until_full(c, data, cloud_names, headers=None):
     """Writes beside a reader of the cloud until each writer gets 507. Returns the number of stored objects."""
     numbers, full = itertools.count(), threading.Event()
@@ -119,6 +124,12 @@ def test_the_cache_yields_its_inodes_to_writes(three):
         assert not any(is_cached(name) for name, data in OBJECTS.items() if data == LARGE)
         assert all(is_cached(name) for name, data in OBJECTS.items() if data == SMALL)
         assert least_free() >= RESERVE // 2
+
+        # The small objects cannot help. Once each node has found that out, it refuses writes without another eviction.
+        before = evictions_for_writes(w)
+        for i in range(30):
+            w.expect(w.put("data", f"refused{i}", LARGE), 507)
+        assert before > 0 and evictions_for_writes(w) - before <= len(c.members)
 
 
 @pytest.mark.parametrize("cached, written, props", [
