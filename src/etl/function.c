@@ -95,8 +95,7 @@ static struct err *how_it_ended(struct transformer *t, const struct caller *c, e
 static struct err *await_input(struct transformer *t, int fd, int64_t deadline_ns)
 {
         for (;;) {
-                struct err *e =
-                        sock_wait(fd, POLLIN, MIN(deadline_ns, clock_mono_ns() + LOOK_NS));
+                struct err *e = sock_wait(fd, POLLIN, MIN(deadline_ns, clock_mono_ns() + LOOK_NS));
                 if (err_code(e) != ERR_TIMEOUT || clock_mono_ns() >= deadline_ns)
                         return e;
                 err_free(e);
@@ -387,7 +386,8 @@ static struct err *start_failed(struct transformer *t, struct etl_attempt *a, st
 /* Finds a worker. If *c is not null, a new one takes its place. */
 static struct err *next_worker(struct transformer *t, struct etl_attempt *a, struct caller **c)
 {
-        STOP_SCOPE(a->in->pace != NULL ? stop_current() : &stop_shield); /* as etl__is_cancelled() */
+        STOP_SCOPE(a->in->pace != NULL ? stop_current()
+                                       : &stop_shield); /* as etl__is_cancelled() */
         for (bool counted = *c != NULL;; counted = false) {
                 if (counted)
                         free_caller(*c);

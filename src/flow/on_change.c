@@ -96,7 +96,8 @@ static struct err *purge(struct node *n, uint64_t hlc)
         struct flow_work *w = n->work;
         uint64_t removed = 0;
         uint64_t held = w->held_since;
-        struct err *e = held != 0 && held < hlc ? TASK_SKIPPED : store_purge(n->store, hlc, &removed);
+        struct err *e =
+                held != 0 && held < hlc ? TASK_SKIPPED : store_purge(n->store, hlc, &removed);
         mutex_lock(&w->lock);
         if (e == NULL)
                 w->purged_hlc = MAX(w->purged_hlc, hlc);

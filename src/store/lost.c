@@ -245,7 +245,8 @@ struct err *store_repair_postponed(struct store *s)
         struct visit v = { .from = STR(LOST_PREFIX), .to = STR(LOST_PREFIX_END), .keys = &keys };
         TRY(visit_disks(s, &v));
         TRY(buf_err(&keys));
-        for (struct buf_reader in = buf_reader_of(buf_str(&keys)); in.p != in.end && !stop_requested();) {
+        for (struct buf_reader in = buf_reader_of(buf_str(&keys));
+             in.p != in.end && !stop_requested();) {
                 struct obj_key key = { .bid = buf_get_u64(&in) };
                 key.name = buf_get_lstr(&in);
                 enum err_code failure = mirror__make_anew(s, &key);

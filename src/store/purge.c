@@ -122,7 +122,8 @@ static struct err *purge_mountpath(struct purge *p, struct mountpath *mp)
                         err_free(e);
                         e = NULL;
                 }
-                if (!e && p->seen++ % 256 == 0 && (atomic_load(&p->store->stopping) || stop_requested()))
+                if (!e && p->seen++ % 256 == 0 &&
+                    (atomic_load(&p->store->stopping) || stop_requested()))
                         e = err_static(ERR_CANCELLED);
         }
         e = err_first(e, records_iter_error(it));

@@ -197,8 +197,7 @@ static void purge(struct cluster *c)
         SAY("%s purges", c->id);
         image_forget();
         atomic_fetch_add(&w.elapsed, 30 * NS_PER_SEC);
-        require(store_purge_names(c->node.store, UINT64_MAX, &removed) == NULL,
-                "a purge fails");
+        require(store_purge_names(c->node.store, UINT64_MAX, &removed) == NULL, "a purge fails");
         sim.purges += removed > 0;
 }
 
