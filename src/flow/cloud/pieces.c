@@ -153,7 +153,7 @@ static struct err *sweep(struct node *n, struct str stem, struct flow_pieces_swe
                 struct chosen *list = arena_alloc(&a, SWEEP_STEP * sizeof(*list));
                 if (list == NULL)
                         return err_static(ERR_NO_MEMORY);
-                if (s->go_on != NULL && !s->go_on(s->arg))
+                if (s->go_on != NULL && !s->go_on(s->go_on_arg))
                         return err_static(ERR_CANCELLED);
                 TRY(choose(n, stem, s, &after, &a, list, &count, &more));
                 for (unsigned i = 0; i < count; i++) {

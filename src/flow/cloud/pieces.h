@@ -38,7 +38,7 @@ struct flow_pieces_sweep {
         /* Whether a piece of this object is to be removed. b is null if the bucket no longer exists. */
         bool (*goes)(void *arg, const struct bucket *b, struct str name, const struct obj_meta *piece);
         bool (*go_on)(void *arg); /* called between steps; false stops the sweep with CANCELLED */
-        void *arg;
+        void *arg, *go_on_arg;
         uint64_t bytes; /* output: the bytes removed */
 };
 /* Removes the pieces that goes() chooses. */

@@ -45,6 +45,11 @@ bool job__aborted(struct job *j)
                atomic_load_explicit(&j->outdated, memory_order_relaxed);
 }
 
+bool job__is_stopped(void *job)
+{
+        return job__aborted(job);
+}
+
 bool job__goes_on_later(struct job *j)
 {
         LOCK_SCOPE(&j->js->lock);
@@ -119,6 +124,17 @@ void job_progress(struct job *j, uint64_t objects, uint64_t bytes)
 {
         atomic_fetch_add_explicit(&j->objects, objects, memory_order_relaxed);
         atomic_fetch_add_explicit(&j->bytes, bytes, memory_order_relaxed);
+}
+
+bool job__go_on(void *job)
+{
+        return job_go_on(job);
+}
+
+bool job__go_on_moving(void *job, const struct flow_moved *so_far)
+{
+        (void)so_far;
+        return job_go_on(job);
 }
 
 bool job__so_far(void *arg, uint64_t objects, uint64_t bytes)

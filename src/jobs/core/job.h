@@ -73,6 +73,11 @@ struct job_so_far {
         struct job *job;
         uint64_t objects, bytes; /* told already */
 };
+/* job_go_on() as a callback. */
+bool job__go_on(void *job);
+struct flow_moved;
+/* The same as a flow_go_on_fn, which reports nothing. */
+bool job__go_on_moving(void *job, const struct flow_moved *so_far);
 /* For passes that tell what they have done so far: adds what is new since the last call, then as
  * job_go_on(). arg: a struct job_so_far. */
 bool job__so_far(void *arg, uint64_t objects, uint64_t bytes) MUST_CHECK;

@@ -185,11 +185,6 @@ static void job_end(struct job *j, struct err *e)
         err_free(e);
 }
 
-bool job__is_stopped(void *job)
-{
-        return job__aborted(job);
-}
-
 static void run_task(struct pool_task *t)
 {
         struct job *j = CONTAINER_OF(t, struct job, task);

@@ -167,7 +167,6 @@ static struct err *drop(struct job *j, const struct bucket *b, struct str name, 
 }
 
 struct evicting {
-        struct job *job;
         struct str prefix;
         bool one_level;
 };
@@ -181,13 +180,6 @@ static bool is_below(void *arg, const struct bucket *b, struct str name, const s
         return str_starts(name, v->prefix) && (!v->one_level || str_find(str_skip(name, v->prefix.n), '/') < 0);
 }
 
-static bool go_on(void *arg)
-{
-        const struct evicting *v = arg;
-
-        return job_go_on(v->job);
-}
-
 /* A walk over a prefix sees only whole objects. With a list or a template, flow_drop_copy() removes the pieces. */
 static struct err *evict_pieces(struct job *j, uint64_t bid, const struct job_names *s)
 {
@@ -196,10 +188,15 @@ static struct err *evict_pieces(struct job *j, uint64_t bid, const struct job_na
 
         if (s && (s->none || s->n > 0 || s->sel.kind == SELECT_TEMPLATE))
                 return NULL;
-        struct evicting v = { j, s && s->sel.kind == SELECT_PREFIX ? s->sel.prefix : STR(""), job__names_one_level(s) };
+        struct evicting v = { s && s->sel.kind == SELECT_PREFIX ? s->sel.prefix : STR(""),
+                              job__names_one_level(s) };
 
         TRY(job__bucket(j, bid, &snap, &b));
-        return flow_pieces_sweep(job_node(j), &(struct flow_pieces_sweep){ .bucket = b, .goes = is_below, .go_on = go_on, .arg = &v });
+        return flow_pieces_sweep(job_node(j), &(struct flow_pieces_sweep){ .bucket = b,
+                                                                           .goes = is_below,
+                                                                           .arg = &v,
+                                                                           .go_on = job__go_on,
+                                                                           .go_on_arg = j });
 }
 
 /* Whole repositories lose the stored files of all their revisions. Any other selection is one of names in a revision. */

@@ -323,15 +323,13 @@ static bool piece_goes(void *arg, const struct bucket *b, struct str name, const
         return true;
 }
 
-static bool piece_go_on(void *arg)
-{
-        return job_go_on(((struct piece_walk *)arg)->job);
-}
-
 /* Idle pieces of cloud objects go before any whole object. */
 static struct err *evict_pieces(struct job *j, struct lru *l)
 {
-        struct flow_pieces_sweep s = { .goes = piece_goes, .go_on = piece_go_on, .arg = &(struct piece_walk){ j, l } };
+        struct flow_pieces_sweep s = { .goes = piece_goes,
+                                       .arg = &(struct piece_walk){ j, l },
+                                       .go_on = job__go_on,
+                                       .go_on_arg = j };
         struct err *e = flow_pieces_sweep(job_node(j), &s);
 
         job_progress(j, 0, s.bytes);

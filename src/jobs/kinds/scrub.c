@@ -40,12 +40,6 @@ static bool go_on(void *arg, const struct scrub_report *now)
         return job_go_on(s->told.job);
 }
 
-static bool go_on_comparing(void *job, const struct flow_moved *so_far)
-{
-        (void)so_far;
-        return job_go_on(job);
-}
-
 /* Returning a finding would abort the scrubs of the other targets. */
 static struct err *note_finding(struct job *j, struct err *e, enum err_code finding)
 {
@@ -76,7 +70,8 @@ static struct err *scheduled_scrub(struct job *j)
 
         TRY(store_scrub_continue(job_node(j)->store, go_on, &s, &r));
         TRY(note_finding(j, findings(r), ERR_CORRUPT));
-        struct err *e = note_finding(j, flow_replica_repair(job_node(j), 0, go_on_comparing, j), ERR_UNAVAILABLE);
+        struct err *e = note_finding(j, flow_replica_repair(job_node(j), 0, job__go_on_moving, j),
+                                     ERR_UNAVAILABLE);
         if (err_code(e) == ERR_CANCELLED || stop_requested())
                 return e;
         return err_first(e, store_scrub_complete(job_node(j)->store));
@@ -89,7 +84,8 @@ static struct err *scrub(struct job *j, void *plan)
         if (strcmp(p->ctlmsg, SCHEDULED) == 0)
                 return scheduled_scrub(j);
         TRY(note_finding(j, job__scrub_bucket(j, bid), ERR_CORRUPT));
-        return note_finding(j, flow_replica_repair(job_node(j), bid, go_on_comparing, j), ERR_UNAVAILABLE);
+        return note_finding(j, flow_replica_repair(job_node(j), bid, job__go_on_moving, j),
+                            ERR_UNAVAILABLE);
 }
 
 struct err *job__scrub_bucket(struct job *j, uint64_t bid)

@@ -62,11 +62,6 @@ static struct err *index_visit(struct job *j, const struct bucket *b, struct str
         }
 }
 
-static bool go_on(void *arg)
-{
-        return job_go_on(arg);
-}
-
 static struct err *index_shards(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
@@ -76,7 +71,7 @@ static struct err *index_shards(struct job *j, void *plan)
 
         TRY(job__plan_args(p, index_fields, ARRAY_LEN(index_fields), &g, &doc));
         TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = index_visit, .arg = &g, .workers = g.workers }));
-        return g.skip_verify ? NULL : flow_shard_sweep(job_node(j), go_on, j, &removed);
+        return g.skip_verify ? NULL : flow_shard_sweep(job_node(j), job__go_on, j, &removed);
 }
 
 struct err *job_start_index_shards(struct jobs *js, const struct bucket *b, struct str prefix, int64_t workers, bool skip_verify,

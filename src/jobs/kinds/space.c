@@ -22,23 +22,12 @@ struct args {
         bool lost_disks, erase;
 };
 
-static bool go_on(void *arg)
-{
-        return job_go_on(arg);
-}
-
 static bool is_orphan(void *arg, const struct bucket *b, struct str name, const struct obj_meta *piece)
 {
         (void)arg;
         (void)name;
         (void)piece;
         return !b || !flow_keeps_pieces(b);
-}
-
-static bool go_on_sweeping(void *arg, const struct flow_moved *so_far)
-{
-        (void)so_far;
-        return go_on(arg);
 }
 
 static struct err *release_chunks(struct job *j, struct flow_moved *removed)
@@ -88,14 +77,17 @@ static struct err *cleanup(struct job *j, void *plan)
         TRY(a.lost_disks ? release_chunks(j, &removed) : NULL);
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);
-                struct err *e = flow_slices_sweep(job_node(j), snap, b, go_on_sweeping, j, &removed);
+                struct err *e =
+                        flow_slices_sweep(job_node(j), snap, b, job__go_on_moving, j, &removed);
                 if (e != NULL && a.erase)
                         return err_wrap(e, "unused slices of bucket %s may remain", b->bck.name);
                 log_err(LOG_INFO, "jobs", e, "unused slices of bucket %s stay until the next cleanup", b->bck.name);
         }
         job_progress(j, removed.objects, removed.bytes);
-        TRY(flow_shard_sweep(job_node(j), go_on, j, &indexes));
-        TRY(flow_pieces_sweep(job_node(j), &(struct flow_pieces_sweep){ .goes = is_orphan, .go_on = go_on, .arg = j }));
+        TRY(flow_shard_sweep(job_node(j), job__go_on, j, &indexes));
+        TRY(flow_pieces_sweep(job_node(j), &(struct flow_pieces_sweep){ .goes = is_orphan,
+                                                                        .go_on = job__go_on,
+                                                                        .go_on_arg = j }));
         stat_add(&job_node(j)->stats, STAT_CLEANUP_N, (int64_t)removed.objects);
         stat_add(&job_node(j)->stats, STAT_CLEANUP_SIZE, (int64_t)removed.bytes);
         if (!a.erase)
