@@ -7,8 +7,6 @@
 #include "etl/transformer.h"
 #include "os/clock.h"
 
-#define LOOK_NS (200 * NS_PER_MS)
-
 struct waiter {
         struct list link;
         struct cond woken;
@@ -43,8 +41,7 @@ static struct err *wait_locked(struct transformer *t, const struct etl_input *in
         cond_init(&w.woken);
         list_append(&t->waiters, &w.link);
         while (e == NULL && (t->waiters.next != &w.link || !has_room_locked(t, in, alone))) {
-                (void)cond_wait_until(&w.woken, &t->lock, clock_mono_ns() + LOOK_NS);
-                if (etl__is_cancelled(in))
+                if (!stop_cond_wait_until(&w.woken, &t->lock, deadline) && in->pace != NULL)
                         e = err_static(ERR_CANCELLED);
                 else if (clock_mono_ns() > deadline)
                         e = err_new(ERR_OVERLOAD, "all workers of ETL \"" STR_FMT "\" are busy",
