@@ -77,7 +77,8 @@ MUST_CHECK struct err *mirror__forget(struct mountpath *mp, const struct obj_key
 MUST_CHECK struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key);
 struct arranging {
         struct obj_key key;
-        uint64_t size;
+        uint64_t size; /* for the caller's progress, if the key `counts` */
+        bool counts;
         struct err *err; /* the outcome, which the caller takes */
         bool has_rest;   /* mountpaths other than its places have the key too */
 };

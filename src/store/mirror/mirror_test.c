@@ -5,7 +5,9 @@
 #include "store/engine.h"
 #include "store/fsck/fsck.h"
 #include "store/mirror/mirror.h"
+#include "store/mirror/move.h"
 #include "store/put.h"
+#include "store/resilver.h"
 #include "store/test_store.h"
 
 #ifndef ORLOP_STORE_MEM /* which forgets */
@@ -629,6 +631,78 @@ static void test_pages_of_copies(void **state)
         test_store_end(&t);
 }
 
+struct meanwhile {
+        struct store *store;
+        bool done;
+};
+
+/* By then the walk of the new, empty disk has ended, and the others have most of their keys ahead. */
+static bool change_all_once(void *arg, uint64_t objects, uint64_t bytes)
+{
+        struct meanwhile *m = arg;
+        (void)bytes;
+        if (m->done || objects < PAGED / 10)
+                return true;
+        m->done = true;
+        delete_odd_names(m->store);
+        for (unsigned i = 0; i < PAGED; i += 2) {
+                char name[16];
+                snprintf(name, sizeof name, "o%04u", i);
+                assert_ok(test_put(m->store, name, STR("new")));
+        }
+        return true;
+}
+
+/* A write reaches only a key's new places. The resilver must remove the old copy elsewhere, or a
+ * later change of the disks brings it back. */
+static void test_changes_during_a_resilver_leave_no_old_copy(void **state)
+{
+        (void)state;
+        struct test_store t;
+        char name[16];
+        begin(&t, 3, 2);
+        for (unsigned i = 0; i < PAGED; i++) {
+                snprintf(name, sizeof name, "o%04u", i);
+                assert_ok(test_put(t.s, name, STR("old")));
+        }
+        struct meanwhile m = { .store = t.s };
+        assert_ok(store_mountpath_attach(t.s, t.path[3], ""));
+        assert_ok(store_resilver(t.s, change_all_once, &m));
+        assert_true(m.done);
+        for (unsigned i = 0; i < PAGED; i++) {
+                snprintf(name, sizeof name, "o%04u", i);
+                assert_int_equal(holders(t.s, name), i % 2 ? 0 : 2);
+        }
+        test_store_end(&t);
+}
+
+/* Release 0.7.0 could leave such copies, and its advisory recommends this resilver. */
+static void test_a_requested_resilver_removes_old_copies(void **state)
+{
+        (void)state;
+        static const char *const names[] = { "deleted", "replaced" };
+        struct test_store t;
+        begin(&t, 3, 2);
+        for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+                const struct obj_key key = test_key(names[i]);
+                struct mountpath *home = place(t.s, names[i], 0);
+                struct record r;
+                assert_ok(test_put(t.s, names[i], STR("old")));
+                assert_ok(store__record_here(home, &key, &b, &r));
+                assert_ok(mirror__copy(home, place(t.s, names[i], 2), &key, &r, true,
+                                       (struct placing){}));
+                assert_ok(i == 0 ? store_delete(t.s, &key, NULL, false)
+                                 : test_put(t.s, names[i], STR("new")));
+                assert_int_equal(holders(t.s, names[i]), 2 * i + 1);
+        }
+        assert_ok(store_resilver_request(t.s));
+        assert_ok(store_resilver(t.s, NULL, NULL));
+        assert_int_equal(holders(t.s, "deleted"), 0);
+        assert_int_equal(holders(t.s, "replaced"), 2);
+        test_store_end(&t);
+}
+
 /* While no sync succeeds, no old record goes: neither in a resilver's page, nor when another thread finds its copies. */
 static void test_nothing_is_forgotten_before_a_sync(void **state)
 {
@@ -683,6 +757,8 @@ int main(void)
                 cmocka_unit_test(test_made_anew),
                 cmocka_unit_test(test_nothing_is_forgotten_before_a_sync),
                 cmocka_unit_test(test_pages_of_copies),
+                cmocka_unit_test(test_a_requested_resilver_removes_old_copies),
+                cmocka_unit_test(test_changes_during_a_resilver_leave_no_old_copy),
                 cmocka_unit_test(test_lost_before),
                 cmocka_unit_test(test_rename_of_damaged_copy)
         };

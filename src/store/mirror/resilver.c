@@ -201,7 +201,7 @@ static struct err *add_copies(struct page *p)
         struct arranging *first = &p->mirrored[p->narranged], *end = &p->mirrored[p->nmirrored];
         struct err *e = mirror__arrange_lazily(p->set, first, (unsigned)(end - first));
         for (struct arranging *x = first; x < end; x++) {
-                if (!e && !x->err) {
+                if (!e && !x->err && x->counts) {
                         p->walk->objects++;
                         p->walk->bytes += x->size;
                 }
@@ -273,22 +273,32 @@ static struct err *move_one(struct page *p, struct mountpath *chosen, struct str
         return NULL;
 }
 
-/* Begins to put a key with copies in order: once, where its own record is met, or where that is missing. */
-static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct str k, const struct record *r)
+/* Begins to put a key with copies in order. That is the work of the walk of its home, unless the
+ * home lacks the record. A surplus copy is never left to that walk, because a client may have
+ * written the home's record after the walk had passed it. */
+static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct str k,
+                               const struct obj_key *key, const struct record *r)
 {
         struct mountpath *at[MIRROR_MAX];
         struct pending x;
         struct record own;
-        if (!p->walk->alone && p->mp != chosen && brief_of(chosen, k, &own) && stamp_cmp(own.stamp, r->stamp) >= 0)
+        unsigned n = mirror__places(p->set, obj_key_digest(key),
+                                    mirror__number(p->set, key->bid).want, at);
+        bool is_surplus = true;
+        for (unsigned i = 0; i < n; i++)
+                is_surplus &= at[i] != p->mp;
+        bool is_at_home = p->mp == chosen ||
+                          (brief_of(chosen, k, &own) && stamp_cmp(own.stamp, r->stamp) >= 0);
+        bool counts = p->walk->alone || p->mp == chosen || !is_at_home;
+        if (!counts && !is_surplus)
                 return NULL;
         TRY(page_add(p, k, r, &x));
-        unsigned n = mirror__places(p->set, obj_key_digest(&x.key),
-                                    mirror__number(p->set, x.key.bid).want, at);
         for (unsigned i = 0; i < n; i++)
                 p->unsynced[at[i]->index] = true;
-        p->mirrored[p->nmirrored++] = (struct arranging){ .key = x.key, .size = r->size };
-        /* Files are copied while the caller has their space. A key away from its home must get there before another walk meets it. */
-        return r->where == RECORD_SMALL && p->mp == chosen ? NULL : add_copies(p);
+        p->mirrored[p->nmirrored++] =
+                (struct arranging){ .key = x.key, .size = r->size, .counts = counts };
+        /* Files are copied while the caller has their space. A key must get to its home before another walk meets it. */
+        return r->where == RECORD_SMALL && is_at_home ? NULL : add_copies(p);
 }
 
 /* Admits the copies that the mountpaths of a key lack. A move within one file system takes no space. */
@@ -339,7 +349,7 @@ static struct err *visit(struct page *p, struct str k, struct str v)
         if (r.tombstone && !r.moved && w->drop_tombstones && !set->mixed && !set->tombstones &&
             !atomic_load(&w->store->tombstones) && !store__is_replicated(w->store, key.bid)) /* no one left meanwhile, nor may other nodes have a copy */
                 return forget(mp, &key, COMMIT_PURGE, r.stamp);
-        return mirrored && !w->drop_tombstones ? arrange_one(p, chosen, k, &r) : NULL;
+        return mirrored && !w->drop_tombstones ? arrange_one(p, chosen, k, &key, &r) : NULL;
 }
 
 /* Several mountpaths may have a record of one key. Its lock is taken inside the set, because a page stays there. */
