@@ -196,6 +196,11 @@ static bool add_text(struct out *o, const char *p, size_t n)
 
 static bool add_str(struct out *o, PyObject *text, bool (*how)(struct out *, const char *, size_t))
 {
+        Py_ssize_t n = 0;
+        const char *own = PyUnicode_AsUTF8AndSize(text, &n); /* which does not copy ASCII */
+        if (own)
+                return how(o, own, (size_t)n);
+        PyErr_Clear(); /* The text has a surrogate, or the next call fails too. */
         PyObject *utf8 = PyUnicode_AsEncodedString(text, "utf-8", "surrogatepass");
         bool ok = utf8 && how(o, PyBytes_AsString(utf8), (size_t)PyBytes_Size(utf8));
         Py_XDECREF(utf8);

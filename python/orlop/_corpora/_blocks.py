@@ -547,11 +547,11 @@ class Blocks(Selection):
     def float_fields(self) -> frozenset[_floats.Field]:
         return _floats.of_set(self._frozen._floats, self._frozen._files)
 
-    def decoded(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None) -> Iterable[Any]:
-        samples = self._parsed(file, stored, tensor, is_flat=False)
+    def decoded(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None, in_turn: bool = False) -> Iterable[Any]:
+        samples = self._parsed(file, stored, tensor, is_flat=False, in_turn=in_turn)
         return map(partial(_floats.converted, self._float_tree), samples) if self._float_tree else samples
 
-    def _parsed(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None, is_flat: bool) -> Iterable[Any]:
+    def _parsed(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None, is_flat: bool, in_turn: bool = True) -> Iterable[Any]:
         if isinstance(self._format, _formats.Windows):
             return stored  # type: ignore[no-any-return]
         uri, blank = f"{self._frozen.bucket.uri}/{self._frozen._files[file]['name']}", self._blank(file)
@@ -561,7 +561,7 @@ class Blocks(Selection):
             return repeat((*blank.values(), tuple(blank)), len(stored)) if self._as_tuples else map(dict, repeat(blank, len(stored)))
         from .._tables import _columns  # which requires pyarrow
 
-        rows = _columns.rows(uri, stored, blank, tensor, is_flat, self._as_tuples)
+        rows = _columns.rows(uri, stored, blank, tensor, is_flat, self._as_tuples, in_turn)
         return map(partial(_aliases.with_aliases, self._aliased), rows) if self._aliased else rows
 
     def _names(self, chunk: Chunk) -> list[tuple[str, int]]:
@@ -581,7 +581,7 @@ class Blocks(Selection):
         for number, group in groupby(chunks, lambda chunk: chunk.block):
             block, wanted = self._block(number), ((chunk.number, chunk.rows) for chunk in group)
             for stored in self.stored(block, wanted, opened):
-                yield self.decoded(block.file, stored, reader.tensor)
+                yield self.decoded(block.file, stored, reader.tensor, in_turn=reader.seed is None)
 
     @cached_property
     def _access(self) -> Access:

@@ -18,6 +18,7 @@ Tensor = Callable[[Any], Any]  # makes a tensor of a NumPy array
 _SLICES = 64
 _SLICE_BYTES = 8 << 10  # smaller slices cost more time than they save memory
 _SLICE_ROWS = 64
+_IN_TURN = 16  # Slices are so many times larger if one table is read after another.
 _LIST_VIEWS = "list_view", "large_list_view"  # by name, because older versions of pyarrow lack these types
 _SIMPLE = {"bool", "int8", "int16", "int32", "int64", "uint8", "uint16", "uint32", "double", "string", "large_string", "binary"}
 _EXACT = {"halffloat": numpy.float16, "float": numpy.float32, "uint64": numpy.uint64}
@@ -108,10 +109,10 @@ def _converter(kind: Any, tensor: Tensor | None, is_flat: bool) -> Callable[[Any
     return _plain if not is_flat and _has_tensor(kind) else methodcaller("to_pylist")
 
 
-def _slices(uri: str, table: Any, tensor: Tensor | None, is_flat: bool) -> Iterator[list[list[Any]]]:
+def _slices(uri: str, table: Any, tensor: Tensor | None, is_flat: bool, scale: int) -> Iterator[list[list[Any]]]:
     """The values of each column, for a few rows at a time."""
     n, converters = len(table), [_converter(kind, tensor, is_flat) for kind in table.schema.types]
-    step = max(n // _SLICES, min(n * _SLICE_BYTES // max(table.nbytes, 1), _SLICE_ROWS), 1)
+    step = max(n // _SLICES, min(scale * n * _SLICE_BYTES // max(table.nbytes, 1), scale * _SLICE_ROWS), 1)
     for batch in table.to_batches():
         columns = list(zip(converters, batch.columns))
         for at in range(0, len(batch), step):
@@ -122,13 +123,14 @@ def _slices(uri: str, table: Any, tensor: Tensor | None, is_flat: bool) -> Itera
             yield values
 
 
-def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None, is_flat: bool, as_tuples: bool) -> Iterator[Any]:
+def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None, is_flat: bool, as_tuples: bool, in_turn: bool) -> Iterator[Any]:
     """`blank` has the values of the columns that the table lacks. With `tensor`, numbers keep their stored types.
 
     With `is_flat`, Arrow's tensors are flat lists, to which splits refer.
     A row is a dict. With `as_tuples` it is a tuple of the values, followed by the tuple of their names."""
     stored, constants = table.column_names, {name: repeat(value) for name, value in blank.items()}
     names = tuple({**blank, **dict.fromkeys(stored)})
-    slices = ({**constants, **dict(zip(stored, values))}.values() for values in _slices(uri, table, tensor, is_flat))
+    scale = _IN_TURN if in_turn else 1
+    slices = ({**constants, **dict(zip(stored, values))}.values() for values in _slices(uri, table, tensor, is_flat, scale))
     tuples = chain.from_iterable(zip(*columns, repeat(names, len(table))) for columns in slices)
     return tuples if as_tuples else map(dict, map(zip, repeat(names), tuples))

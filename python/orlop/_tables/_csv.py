@@ -7,7 +7,7 @@ import re
 from array import array
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from itertools import chain, islice, repeat
+from itertools import chain, islice
 from operator import itemgetter
 from typing import Any, NamedTuple
 
@@ -149,7 +149,7 @@ def _unescaped(row: bytes, delimiter: bytes) -> bytes:
 def records(lines: Iterable[bytes], delimiter: bytes, quotes: bool, escapes: bool) -> Iterator[tuple[bytes, int]]:
     """Each record that is not empty, without its line end, and the number of bytes read so far."""
     record, quoted, size = bytearray(), False, 0
-    for line in chain.from_iterable(map(bytes.splitlines, lines, repeat(True))):
+    for line in chain.from_iterable(line.splitlines(True) if _CR in line else (line,) for line in lines):
         size += len(line)
         while not quoted and line.startswith(codecs.BOM_UTF8):
             line = line[len(codecs.BOM_UTF8) :]

@@ -42,7 +42,9 @@ class Found:
             self._note(field)
         elif type(value) is dict:
             for key, inner in value.items():
-                if type(inner) in (float, dict, list):
+                if (kind := type(inner)) is float:
+                    self._note((*field, key))
+                elif kind is dict or kind is list:
                     self.search(inner, (*field, key))
         elif type(value) is list:
             if float in (kinds := set(map(type, value))):

@@ -42,6 +42,7 @@ _CHUNK_ROWS = 65_536
 _READ_BYTES = 256 << 10
 _INFLATE_BYTES = 16 << 10  # the input of one call, which bounds its output
 
+_JSON = json.JSONDecoder()
 _IDENTITY = "size", "checksum_type", "checksum", "etag", "version"
 _MEGATRON = struct.Struct("<9sQBQQ")  # magic, version, type, sequences, documents
 _MEGATRON_TYPES = {1: "u1", 2: "i1", 3: "<i2", 4: "<i4", 5: "<i8", 8: "<u2"}
@@ -263,6 +264,15 @@ def _trim(line: bytes) -> bytes:
     return line.removeprefix(codecs.BOM_UTF8).strip()
 
 
+def _loads(line: str) -> Any:
+    """json.loads() takes twice as long for a short line, so it only describes the errors. The line must be trimmed."""
+    try:
+        value, end = _JSON.raw_decode(line)
+    except ValueError:
+        end = 0
+    return value if end == len(line) else json.loads(line)
+
+
 def index_lines(
     version: Version,
     file: File,
@@ -287,7 +297,7 @@ def index_lines(
             size += len(line)
             if text := _trim(line):
                 try:
-                    row = text.decode() if is_text else json.loads(text.decode())
+                    row = text.decode() if is_text else _loads(text.decode())
                     floats.search(row)
                     if row_keys is not None:
                         row_keys.append(key_of(data_of({"text": row} if is_text else row)))
