@@ -50,6 +50,16 @@ def test_adjacent_columns_of_parquet_take_one_request(node, bucket, chosen, runs
     assert bytes_sent(node) - sent < len(data) * (0.1 if chosen else 1.01)
 
 
+def test_a_row_group_of_documents_takes_one_request(node, bucket):
+    rng = random.Random(SEED)
+    rows = [{"n": n, "text": rng.randbytes(3000), "label": n % 3} for n in range(2000)]
+    corpus = load(frozen(bucket, "rows", {"a": (data := parquet(rows, row_group_size=500))}))
+    requests, sent = metric(node, "ais_target_get_count"), bytes_sent(node)
+    assert list(corpus) == rows
+    assert 0 < metric(node, "ais_target_get_count") - requests <= 4 * 4  # with the parts of the footer, which threads may fetch again
+    assert bytes_sent(node) - sent < len(data) * 1.01
+
+
 @pytest.mark.parametrize("chosen, each", [(None, 1), (["a"], 2)])
 def test_a_small_parquet_file_takes_few_requests(node, bucket, chosen, each):
     rows = [{"a": n, "b": str(n), "c": n / 2} for n in range(50)]

@@ -445,10 +445,14 @@ def _is_only_row_group(file: File, block: Block) -> bool:
 
 
 def _small_columns(table: Any, group: int, columns: list[str] | None) -> Iterator[tuple[int, int]]:
-    """The ranges of those chosen columns that pyarrow reads at once. It reads the others piece by piece."""
-    chunks, chosen = table.metadata.row_group(group), None if columns is None else set(columns)
-    for i, path in enumerate(table.reader.column_paths):
-        if (chosen is None or path[0] in chosen) and (chunk := chunks.column(i)).total_compressed_size <= _READ_BYTES:
+    """The ranges of the chosen columns that are fetched whole: all of them, if they take no more than a decoded chunk.
+
+    pyarrow reads the others piece by piece."""
+    metadata, chosen = table.metadata.row_group(group), None if columns is None else set(columns)
+    chunks = [metadata.column(i) for i, path in enumerate(table.reader.column_paths) if chosen is None or path[0] in chosen]
+    all_fit = sum(chunk.total_compressed_size for chunk in chunks) <= CHUNK_BYTES
+    for chunk in chunks:
+        if all_fit or chunk.total_compressed_size <= _READ_BYTES:
             start = min(chunk.data_page_offset, chunk.dictionary_page_offset or chunk.data_page_offset)
             yield start, start + chunk.total_compressed_size
 
