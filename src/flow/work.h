@@ -53,9 +53,11 @@ struct flow_work {
         _Atomic uint64_t range_bytes; /* in buffers of cloud/read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
         struct task grant_renewal;
-        _Atomic uint64_t cache_reserved; /* cloud/cache.c, as are the next four members */
+        _Atomic uint64_t cache_reserved; /* cloud/cache.c, as are the next six members */
+        _Atomic int64_t cache_files;     /* the inodes of those reservations */
         atomic_bool cache_refused;
         atomic_bool cache_yielding;   /* copies are being evicted for writes */
+        _Atomic uint64_t cache_served; /* waits served before that; UINT64_MAX: none waited */
         _Atomic uint64_t cache_stuck; /* the situation in which that last evicted nothing, or 0 */
         struct flow_cache_use {
                 _Atomic uint64_t reserved, refused_bid, refused_size;

@@ -17,6 +17,11 @@ void stop_node_at(int64_t deadline_ns)
         node_deadline_ns = deadline_ns;
 }
 
+bool stop_node_has_begun(void)
+{
+        return node_deadline_ns != 0;
+}
+
 bool stop_node_is_due(void)
 {
         int64_t deadline = node_deadline_ns;

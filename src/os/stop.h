@@ -28,6 +28,8 @@ extern const struct stop stop_node, stop_shield;
 
 /* Stops the root at this time of clock_mono. */
 void stop_node_at(int64_t deadline_ns);
+/* Whether such a time is set. Requests may still be running. */
+bool stop_node_has_begun(void);
 /* Whether that time has come, whatever the current token is. */
 bool stop_node_is_due(void);
 /* Why a token is stopped. The nearest reason counts. */

@@ -67,6 +67,7 @@ struct content {
         _Atomic bool hot; /* read since the hand passed */
         struct list close_link; /* background's */
         struct list reader, waiting; /* readers.c: where it is entered, and discards that wait for it */
+        bool evictable, evicted; /* readers.c: it is a cached copy in files; they were discarded */
 };
 
 /* A range is passing when the page cache would only be a detour for it: it is not cached, its bucket

@@ -150,6 +150,9 @@ struct mp_set {
 struct readers { /* readers.h */
         struct mutex lock; /* RANK_LEAF */
         struct list of[64]; /* contents, by their first file */
+        uint64_t held;      /* the bytes of the evicted ones among them */
+        uint64_t released;  /* the bytes of those that were closed lately */
+        int64_t released_ns;
 };
 enum { WINDOW_CLASSES = 8, WINDOWS_SPARE = 64 };
 struct store {

@@ -3,6 +3,8 @@
  * Such a content opens a file when it is first needed. So a file that a newer version made garbage, or a delete, stays until the contents that have it are closed.
  * The first file of each is opened at once and needs no care; and since it is also removed first, a reader that comes too late misses it and takes the newer version.
  *
+ * Cached copies of cloud objects are entered even if they have one file, for store_held_by_readers().
+ *
  * Threads: any; a short lock. */
 #ifndef ORLOP_STORE_READERS_H
 #define ORLOP_STORE_READERS_H

@@ -5,7 +5,10 @@
 #ifndef ORLOP_STORE_WAITS_H
 #define ORLOP_STORE_WAITS_H
 
+#include "os/clock.h"
 #include "store/store.h"
+
+#define STORE_FREEING_NS (5 * NS_PER_SEC) /* databases and some file systems free space late */
 
 struct task;
 
@@ -20,6 +23,9 @@ void store_judge_waits(struct store *s, int64_t room);
 uint64_t store_room_awaited(struct store *s);
 /* How many waiting writes have found room since the start. */
 uint64_t store_waits_served(struct store *s);
+/* The bytes of evicted copies that are still being read, or were until STORE_FREEING_NS ago. They
+ * return without a further eviction. A copy can count once for each reader. */
+uint64_t store_held_by_readers(struct store *s);
 /* Hastens the freeing of deleted objects. It returns when no more space is to be expected, or when
  * the thread's token is stopped. */
 void store_await_freeing(struct store *s);

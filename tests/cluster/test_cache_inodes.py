@@ -1,6 +1,8 @@
 """A cloud cache yields its inodes and bytes to writes, which wait for that. It requires root."""
 
 import contextlib
+import datetime
+import http.client
 import itertools
 import json
 import os
@@ -28,7 +30,7 @@ OBJECTS = {f"small{i}": SMALL for i in range(20)} | {f"large{i}": LARGE for i in
 
 
 @contextlib.contextmanager
-def cluster(nodes, mib, inodes, objects):
+def cluster(nodes, mib, inodes, objects, faults=False):
     """A cluster whose nodes have one disk each, and the file systems of those disks."""
     if os.geteuid() != 0:
         skip("mounting a small file system requires root")
@@ -38,12 +40,13 @@ def cluster(nodes, mib, inodes, objects):
         cloud.buckets["source"] = {}
         for name, data in objects.items():
             cloud.put("source", name, Blob(data))
-        c = Cluster(0, 0, nodes, mountpaths=1, faults=False)
+        c = Cluster(0, 0, nodes, mountpaths=1, faults=faults)
         stack.callback(shutil.rmtree, c.root, ignore_errors=True)
         disks = [stack.enter_context(sick.own_file_system(m, 0, mib, inodes)) for m in c.members]
         for member in c.members:
             member.env.update(azure_environment(cloud.port))
         stack.enter_context(c).rebalanced().admin("set-config", {"backend": {"azure": {}}})
+        c.cloud = cloud
         until("the reserves", lambda: all(sick.has_reserve(m.dirs[0]) for m in c.members))
         yield c, disks
 
@@ -153,3 +156,124 @@ def test_the_cache_yields_its_bytes_to_writes(cached, written, props):
         w.expect(w.put("data", "large", os.urandom(empty // 2)))
         stored = empty // 2 + written * write_until_full(c, os.urandom(written), list(objects), headers)
         assert stored > (empty - shutil.disk_usage(fs.mnt).total // 8) * 0.75
+
+
+def runs(w, query):
+    targets = json.loads(w.expect(w.request("GET", "/v1/cluster?what=qryxstats", json.dumps(query)))[2])
+    return [run for of_target in targets.values() for run in of_target]
+
+
+def has_ended(run):
+    return not run["end-time"].startswith("0001")
+
+
+def test_an_eviction_ends_when_writes_have_taken_its_space():
+    objects = dict.fromkeys((f"o{i}" for i in range(600)), os.urandom(256 << 10))
+    with cluster(1, 200, None, objects) as (c, _), c.wire(timeout=60) as w:
+        w.expect(w.create_bucket("data"))
+        for name in objects:
+            w.expect(w.request("GET", f"/v1/objects/source/{name}?provider=azure"))
+        data = os.urandom(7 << 20)
+
+        def write(i):  # An eviction lasts so long that a waiting write fits before its end.
+            with c.wire(timeout=60) as own:
+                own.expect(own.put("data", f"o{i}", data))
+
+        with ThreadPoolExecutor(2) as pool:
+            list(pool.map(write, range(17)))
+        date = datetime.datetime.fromisoformat
+        lengths = [(date(r["end-time"]) - date(r["start-time"])).total_seconds()
+                   for r in runs(w, {"kind": "lru"}) if has_ended(r)]
+        # A run awaits the freed space for at most 5 seconds. Only its length shows that it waited in vain.
+        assert len(lengths) >= 3 and max(lengths) < 5, lengths
+
+
+@pytest.fixture
+def held_by_readers():
+    """A node whose cache takes most of the disk, and a function that ends the slow reads of all that data."""
+    objects = dict.fromkeys("abcd", os.urandom(28 << 20))
+    with cluster(1, 200, None, objects, faults=True) as (c, _), c.wire(timeout=60) as w, ThreadPoolExecutor(4) as pool:
+        w.expect(w.create_bucket("data"))
+        hurry = threading.Event()
+
+        def read(response):
+            data = bytearray()
+            while not hurry.wait(0.1):
+                data += response.read(16_000)
+            return data + response.read() == objects["a"]
+
+        def finish():
+            hurry.set()
+            assert all(reader.result() for reader in readers)
+
+        readers = []
+        try:
+            for name in objects:
+                path = f"/v1/objects/source/{name}?provider=azure"
+                w.expect(w.request("GET", path))
+                until("the copy", lambda: w.request("HEAD", path + "&presence=2")[0] == 200)
+                link = http.client.HTTPConnection("127.0.0.1", c.members[0].port, timeout=60)
+                link.request("GET", path)
+                readers.append(pool.submit(read, link.getresponse()))
+            yield c, w, finish
+        finally:
+            hurry.set()
+
+
+def announce_write(c, size):
+    link = http.client.HTTPConnection("127.0.0.1", c.members[0].port, timeout=60)
+    link.request("PUT", "/v1/objects/data/announced", None, {"Content-Length": str(size)})
+    return link
+
+
+def test_writes_wait_for_the_readers_of_evicted_objects(held_by_readers):
+    c, w, finish = held_by_readers
+    data = os.urandom(80 << 20)
+    c.cloud.buckets["other"] = {}
+    c.cloud.put("other", "large", Blob(data))
+    w.expect(w.request("HEAD", "/v1/buckets/other?provider=azure"))
+    job = c.admin("copy-bck", {}, method="POST", path="/v1/buckets/other?provider=azure&bck_to=ais/@%23/data/").strip('"')
+    until("an eviction for the job", lambda: metric(c.members[0], "ais_target_lru_evict_count"))
+
+    assert announce_write(c, len(data)).getresponse().status == 503  # The job's first wait has expired too.
+    assert announce_write(c, 1 << 30).getresponse().status == 507
+    finish()
+    [run] = until("the job", lambda: [r for r in runs(w, {"id": job}) if has_ended(r)])
+    assert not run.get("err") and not run.get("abort-err"), run
+    assert w.expect(w.get("data", "large"))[2] == data
+
+
+def test_a_stopping_node_responds_to_waiting_writes(held_by_readers):
+    c, _, finish = held_by_readers
+    link = announce_write(c, 80 << 20)
+    until("an eviction", lambda: metric(c.members[0], "ais_target_lru_evict_count"))
+    with ThreadPoolExecutor(1) as pool:
+        stopped = pool.submit(c.members[0].stop)
+        assert link.getresponse().status == 503
+        link.close()
+        finish()
+        assert stopped.result() == 0
+
+
+def test_fills_in_progress_leave_inodes_to_writes():
+    objects = dict.fromkeys((f"o{i}" for i in range(200)), LARGE * 2)
+    with cluster(1, 4000, INODES, objects) as (c, [fs]), c.wire(timeout=60) as w:
+        w.expect(w.create_bucket("data"))
+        w.expect(w.request("HEAD", "/v1/buckets/source?provider=azure"))
+        for i in range(os.statvfs(fs.mnt).f_ffree - RESERVE - INODES // 100 * 12 - 20):
+            (fs.mnt / f"ballast{i}").touch()
+
+        def read(name):
+            with c.wire(timeout=60) as own:
+                return own.expect(own.request("GET", f"/v1/objects/source/{name}?provider=azure"))[2] == objects[name]
+
+        c.cloud.pause = 1000  # No fill has created its file yet.
+        with ThreadPoolExecutor(len(objects)) as pool:
+            reads = pool.map(read, objects)
+            try:
+                until("the reads", lambda: len(c.cloud.given) >= 100)
+            finally:
+                c.cloud.go_on.set()
+            assert all(reads)
+        assert metric(c.members[0], "ais_target_lru_evict_count") == 0
+        assert os.statvfs(fs.mnt).f_ffree >= RESERVE + INODES // 100 * 11

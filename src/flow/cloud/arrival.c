@@ -250,7 +250,9 @@ static struct err *reserve(struct flow_arrival *v, uint64_t size)
 {
         if (!v->optional || !flow_is_cache(v->bucket) || size <= v->reserved)
                 return NULL;
-        TRY(flow__cache_reserve(v->node, v->bucket, v->name, size - v->reserved));
+        flow__cache_release(v->node, v->bucket, v->reserved);
+        v->reserved = 0;
+        TRY(flow__cache_reserve(v->node, v->bucket, v->name, size));
         v->reserved = size;
         return NULL;
 }

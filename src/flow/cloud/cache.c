@@ -92,9 +92,15 @@ static int64_t disk_room(struct node *n, uint64_t wanted)
 }
 
 /* Small objects are stored in the database, and take no inode. */
-static bool lacks_inode_for(struct node *n, uint64_t size)
+static int64_t files_of(struct node *n, const struct bucket *b, uint64_t size)
 {
-        return size > store_small_max(n->store) && flow_cache_inode_room(n) <= 0;
+        return size > store_small_max(n->store) ? (int64_t)on_disks(b, 1) : 0;
+}
+
+/* Whether a copy has no inodes beside the `reserved` ones. */
+static bool lacks_inodes(struct node *n, int64_t files, int64_t reserved)
+{
+        return files > 0 && flow_cache_inode_room(n) < reserved + files;
 }
 
 /* The room in this target's equal share of the bucket's quota. */
@@ -130,7 +136,7 @@ bool flow__cache_is_tight(struct node *n, const struct bucket *b)
                 return true; /* another holder may be full */
         uint64_t size = MAX(atomic_load(&use_of(n, b)->refused_size), TIGHT);
         return quota_room(n, b) < (int64_t)size || disk_room(n, size) < (int64_t)size ||
-               lacks_inode_for(n, size);
+               lacks_inodes(n, files_of(n, b, size), n->work->cache_files);
 }
 
 bool flow__cache_is_bypassed(const struct bucket *b, const struct err *e)
@@ -143,7 +149,8 @@ bool flow__cache_is_bypassed(const struct bucket *b, const struct err *e)
 bool flow__cache_fits(struct node *n, const struct bucket *b, uint64_t size)
 {
         uint64_t wanted = atomic_load(&n->work->cache_reserved) + on_disks(b, size);
-        return disk_room(n, wanted) >= (int64_t)wanted && !lacks_inode_for(n, size);
+        return disk_room(n, wanted) >= (int64_t)wanted &&
+               !lacks_inodes(n, files_of(n, b, size), n->work->cache_files);
 }
 
 struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct str name,
@@ -153,8 +160,10 @@ struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct s
         uint64_t of_all =
                 atomic_fetch_add(&n->work->cache_reserved, on_disks(b, size)) + on_disks(b, size);
         uint64_t of_bucket = atomic_fetch_add(&use->reserved, size) + size;
+        int64_t files = files_of(n, b, size);
+        int64_t other_files = atomic_fetch_add(&n->work->cache_files, files);
         bool by_quota = quota_room(n, b) < (int64_t)of_bucket;
-        bool by_inodes = !by_quota && lacks_inode_for(n, size);
+        bool by_inodes = !by_quota && lacks_inodes(n, files, other_files);
         if (!by_quota && !by_inodes && disk_room(n, of_all) >= (int64_t)of_all &&
             (name.n == 0 || flow__holders_have_room(n, b, name, size)))
                 return NULL;
@@ -178,6 +187,7 @@ struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct s
 void flow__cache_release(struct node *n, const struct bucket *b, uint64_t size)
 {
         atomic_fetch_sub(&n->work->cache_reserved, on_disks(b, size));
+        atomic_fetch_sub(&n->work->cache_files, files_of(n, b, size));
         atomic_fetch_sub(&use_of(n, b)->reserved, size);
 }
 
@@ -253,38 +263,36 @@ static uint64_t situation(struct node *n)
 
 bool flow_cache_judge_waits(struct node *n)
 {
-        uint64_t evictable = all_evictable_bytes(n);
-        int64_t room = -1;
-        if (evictable > 0 && n->work->cache_stuck != situation(n))
-                room = store_room_below(n->store, 0, 0) + (int64_t)evictable;
-        if (n->work->cache_yielding) /* the space of evicted copies is in neither number */
+        uint64_t evictable = n->work->cache_stuck != situation(n) ? all_evictable_bytes(n) : 0;
+        uint64_t coming = evictable + store_held_by_readers(n->store);
+        int64_t room = coming > 0 ? store_room_below(n->store, 0, 0) + (int64_t)coming : -1;
+        if (n->work->cache_yielding) /* the space of evicted copies may be in none of the numbers */
                 return false;
         store_judge_waits(n->store, room);
-        return store_room_awaited(n->store) > 0 && flow_cache_is_short(n);
+        return evictable > 0 && store_room_awaited(n->store) > 0 && flow_cache_is_short(n);
 }
 
 bool flow_cache_begin_yield(struct node *n)
 {
-        return flow_cache_is_short(n) && !atomic_exchange(&n->work->cache_yielding, true);
+        if (!flow_cache_is_short(n) || atomic_exchange(&n->work->cache_yielding, true))
+                return false;
+        uint64_t served = store_waits_served(n->store);
+        n->work->cache_served = store_room_awaited(n->store) > 0 ? served : UINT64_MAX;
+        return true;
 }
 
-struct freeing {
-        struct node *node;
-        uint64_t served; /* store_waits_served() after the eviction */
-};
-
-/* Writes can take the space as fast as it returns. Another eviction then follows. */
-static bool has_freed(void *arg)
+/* Writes can take the space as fast as it returns, also during the eviction. Another eviction
+ * follows for those that wait then, and for those that this eviction did not count. */
+static bool has_freed(void *node)
 {
-        const struct freeing *f = arg;
-        return !flow_cache_is_short(f->node) || (store_waits_served(f->node->store) != f->served &&
-                                                 all_evictable_bytes(f->node) > 0);
+        struct node *n = node;
+        return !flow_cache_is_short(n) || (store_waits_served(n->store) != n->work->cache_served &&
+                                           store_has_waits(n->store) && all_evictable_bytes(n) > 0);
 }
 
 void flow_cache_end_yield(struct node *n, bool evicted, bool of_all)
 {
-        struct freeing f = { n, store_waits_served(n->store) };
-        STOP_CHILD(stop_current(), STOP_UNNEEDED, has_freed, &f);
+        STOP_CHILD(stop_current(), STOP_UNNEEDED, has_freed, n);
         if (evicted)
                 store_await_freeing(n->store);
         if (of_all)

@@ -20,7 +20,7 @@ bool flow__cache_fits(struct node *n, const struct bucket *b, uint64_t size);
  * It is empty for data that stays on this target. NO_SPACE. */
 MUST_CHECK struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct str name,
                                            uint64_t size);
-/* Ends a reservation, when the copy is stored or has failed. */
+/* Ends a whole reservation, when the copy is stored or has failed. */
 void flow__cache_release(struct node *n, const struct bucket *b, uint64_t size);
 /* Counts a read of a cached copy, before its access time is updated. */
 void flow__cache_hit(struct node *n, const struct bucket *b, struct str name,

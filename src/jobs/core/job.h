@@ -28,7 +28,8 @@ bool job__sleep(struct job *j, int64_t ns);
 /* Requests of clients in progress: what a job makes room for. */
 unsigned job__load(struct job *j);
 /* Waits a little and tells whether it is worth to do the same again: an owner is not ready,
- * while the set of targets has stayed the same. Takes e when it is; *tries counts. The failed
+ * or a node is overloaded, while the set of targets has stayed the same. An overload is awaited
+ * without a limit. Takes e when it is; *tries counts. The failed
  * write may have taken effect, so the thread repeats work (attempt.h) until its CAUSE_SCOPE ends. */
 bool job__try_again(struct job *j, struct err **e, unsigned *tries);
 /* Whether it has been asked to stop since this process ends: its next one goes on with it. */

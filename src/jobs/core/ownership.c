@@ -28,8 +28,10 @@ bool job__sleep(struct job *j, int64_t ns)
 bool job__try_again(struct job *j, struct err **e, unsigned *tries)
 {
         int64_t pause = MIN(FIRST_PAUSE_NS << MIN(*tries, 10u), LONGEST_PAUSE_NS);
+        bool patient = *tries < TRIES_MAX || clock_mono_ns() <= j->patience_ns;
+        bool passes = err_code(*e) == ERR_OVERLOAD || (err_code(*e) == ERR_UNAVAILABLE && patient);
 
-        if (err_code(*e) != ERR_UNAVAILABLE || (*tries >= TRIES_MAX && clock_mono_ns() > j->patience_ns) || job__is_outdated(j))
+        if (!passes || job__is_outdated(j))
                 return false;
         ++*tries;
         if (!job__sleep(j, pause))

@@ -385,6 +385,8 @@ struct err *job__passed_by(struct job *j, const struct job_plan *p, struct err *
                 err_free(e); /* deleted a moment ago */
                 return NULL;
         }
+        if (err_code(e) == ERR_OVERLOAD) /* job__try_again() */
+                return e;
         if (err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_ARCHIVED && !p->copy.limits.continue_on_error)
                 return e;
         job_note_error(j, e);

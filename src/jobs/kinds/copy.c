@@ -179,7 +179,8 @@ static struct err *judge(struct job *j, const struct copying *c, struct str name
         const struct job_plan *p = c->plan;
         enum err_code code = err_code(e);
 
-        if (!e || code == ERR_NO_SPACE || code == ERR_QUOTA || code == ERR_BUCKET_NOT_FOUND || code == ERR_NOT_OWNER || code == ERR_UNAVAILABLE ||
+        if (!e || code == ERR_NO_SPACE || code == ERR_QUOTA || code == ERR_BUCKET_NOT_FOUND ||
+            code == ERR_NOT_OWNER || code == ERR_UNAVAILABLE || code == ERR_OVERLOAD ||
             code == ERR_CANCELLED || code == ERR_JOB_NOT_FOUND) /* an ETL has ended */
                 return e;
         if (p->copy.etl.n && (code != ERR_NOT_FOUND || job__names_explicit(p->names))) {

@@ -22,7 +22,7 @@ uint64_t store__space_room(struct mountpath *mp);
 typedef struct err *space_attempt_fn(void *arg);
 /* Repeats an attempt that has failed with `refusal`, for as long as an eviction can make `room`
  * (store/waits.h). Takes the refusal, which may be null or any error. OVERLOAD: the eviction is too
- * slow, or the thread's token is stopped. A loop does not wait. disks/waits.c */
+ * slow, the node is stopping, or the thread's token is stopped. A loop does not wait. disks/waits.c */
 MUST_CHECK struct err *store__wait_for_room(struct store *s, uint64_t room, struct err *refusal,
                                             space_attempt_fn *attempt, void *arg);
 /* The state by which the background frees space. It is higher while somebody waits. disks/waits.c */

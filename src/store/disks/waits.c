@@ -9,8 +9,8 @@
 
 #define POLL_NS (20 * NS_PER_MS)
 #define WAIT_NS (25 * NS_PER_SEC)    /* another node ends a transfer after 30 s of silence */
-#define FREEING_NS (5 * NS_PER_SEC)  /* databases and some file systems free space late */
-#define RECLAIM_NS (60 * NS_PER_SEC) /* the same while small objects are being rewritten */
+#define RECLAIM_NS                                                                                 \
+        (60 * NS_PER_SEC) /* replaces STORE_FREEING_NS while small objects are being rewritten */
 
 /* Guarded by store.waits.lock. */
 struct space_wait {
@@ -55,7 +55,7 @@ static struct err *retry(struct store *s, const struct space_wait *w, space_atte
                 if (err_code(e) != ERR_NO_SPACE || !hopeful || s->starved != NULL)
                         return e;
                 err_free(e);
-                if (disks_are_changing(s))
+                if (disks_are_changing(s) || stop_node_has_begun())
                         break;
                 store__trash_kick(s);
         }
@@ -154,12 +154,12 @@ static bool any_reclaim_is_due(struct store *s)
 
 void store_await_freeing(struct store *s)
 {
-        int64_t began = clock_mono_ns(), end = began + FREEING_NS;
+        int64_t began = clock_mono_ns(), end = began + STORE_FREEING_NS;
         s->waits.freeing++;
         do {
                 store__trash_kick(s);
                 if (store_has_waits(s) && any_reclaim_is_due(s))
-                        end = MIN(clock_mono_ns() + FREEING_NS, began + RECLAIM_NS);
+                        end = MIN(clock_mono_ns() + STORE_FREEING_NS, began + RECLAIM_NS);
         } while (stop_sleep_ns(POLL_NS) && clock_mono_ns() < end);
         s->waits.freeing--;
 }
