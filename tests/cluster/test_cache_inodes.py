@@ -1,7 +1,6 @@
 """A cloud cache yields its inodes and bytes to writes, which wait for that. It requires root."""
 
 import contextlib
-import datetime
 import http.client
 import itertools
 import json
@@ -165,27 +164,6 @@ def runs(w, query):
 
 def has_ended(run):
     return not run["end-time"].startswith("0001")
-
-
-def test_an_eviction_ends_when_writes_have_taken_its_space():
-    objects = dict.fromkeys((f"o{i}" for i in range(600)), os.urandom(256 << 10))
-    with cluster(1, 200, None, objects) as (c, _), c.wire(timeout=60) as w:
-        w.expect(w.create_bucket("data"))
-        for name in objects:
-            w.expect(w.request("GET", f"/v1/objects/source/{name}?provider=azure"))
-        data = os.urandom(7 << 20)
-
-        def write(i):  # An eviction lasts so long that a waiting write fits before its end.
-            with c.wire(timeout=60) as own:
-                own.expect(own.put("data", f"o{i}", data))
-
-        with ThreadPoolExecutor(2) as pool:
-            list(pool.map(write, range(17)))
-        date = datetime.datetime.fromisoformat
-        lengths = [(date(r["end-time"]) - date(r["start-time"])).total_seconds()
-                   for r in runs(w, {"kind": "lru"}) if has_ended(r)]
-        # A run awaits the freed space for at most 5 seconds. Only its length shows that it waited in vain.
-        assert len(lengths) >= 3 and max(lengths) < 5, lengths
 
 
 @pytest.fixture

@@ -8,9 +8,9 @@
 #include "store/disks/trash.h"
 
 #define POLL_NS (20 * NS_PER_MS)
-#define WAIT_NS (25 * NS_PER_SEC)    /* another node ends a transfer after 30 s of silence */
-#define RECLAIM_NS                                                                                 \
-        (60 * NS_PER_SEC) /* replaces STORE_FREEING_NS while small objects are being rewritten */
+#define WAIT_NS (25 * NS_PER_SEC) /* another node ends a transfer after 30 s of silence */
+/* This replaces STORE_FREEING_NS while small objects are being rewritten. */
+#define RECLAIM_NS (60 * NS_PER_SEC)
 
 /* Guarded by store.waits.lock. */
 struct space_wait {

@@ -636,7 +636,7 @@ struct meanwhile {
         bool done;
 };
 
-/* By then the walk of the new, empty disk has ended, and the others have most of their keys ahead. */
+/* By then the walk of the new, empty disk is complete, and the others have most of their keys ahead. */
 static bool change_all_once(void *arg, uint64_t objects, uint64_t bytes)
 {
         struct meanwhile *m = arg;
