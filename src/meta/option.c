@@ -227,7 +227,7 @@ static struct err *option_json_set(const struct option *o, const json_t *j, stru
         return e;
 }
 
-/* A list as JSON text from "[a b]" (the wire's path form), "none", or JSON. Commas can separate URLs too. */
+/* A list as JSON text from "[a b]" (the AIStore API's form in a path), "none", or JSON. Commas can separate URLs too. */
 static struct err *option_list_set(const struct option *o, struct str text, struct option_value *v)
 {
         AUTO_BUF struct buf b = BUF_INIT;

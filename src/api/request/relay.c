@@ -6,7 +6,6 @@
 
 #include "api/request/ask.h"
 #include "api/request/author.h"
-#include "api/request/ending.h"
 #include "api/request/forwarded.h"
 #include "api/request/redirect.h"
 #include "api/request/redirect_sign.h"
@@ -139,10 +138,10 @@ static struct err *call(struct api_req *r, const struct cluster_member *m, struc
                 rq.body_length = r->rq->body_length;
                 rq.expect_continue = rq.needs_continue = true;
         }
-        if (!is_read(r) && r->bucket != NULL && flow_commit_is_transfer(r->bucket))
-                rq.gives_up = stop_ends_silence; /* the owner retries while this call lasts */
-        if (is_read(r))
-                rq.gives_up = api__ends_with_node;
+        /* As at the owner, a read continues for a client that has closed its sending side. */
+        STOP_SCOPE(is_read(r) ? &stop_node : stop_current());
+        if (is_read(r) || (r->bucket != NULL && flow_commit_is_transfer(r->bucket)))
+                rq.gives_up = stop_ends_silence; /* the owner waits for a cloud while this lasts */
         flow_choice_watch(choice, &rq);
         struct err *e = rpc_send(cluster_rpc(r->node->cluster), &peer, &rq, &reply);
         if (e == NULL && http_reply_header(reply, STR("Orlop-Not-Owner")).p == NULL)

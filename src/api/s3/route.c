@@ -16,7 +16,6 @@
 #include "api/s3/route.h"
 
 #include "api/request/ask.h"
-#include "api/request/ending.h"
 #include "api/request/forwarded.h"
 #include "api/request/redirect.h"
 #include "api/request/relay.h"
@@ -266,8 +265,10 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, struct
         struct rpc_request rq = { .method = q->form != NULL ? "PUT" : http_method_name(q->r->rq->method), .target = buf_str(&target), .head = buf_str(&head),
                                   .contents = q->r->rq->method == HTTP_GET && q->t.key.n > 0, .ret_answered = ret_answered,
                                   .needs_continue = true, .at_most_once = !is_read(q) };
+        /* As at the owner, a read continues for a client that has closed its sending side. */
+        STOP_SCOPE(is_read(q) ? &stop_node : stop_current());
         if (is_read(q))
-                rq.gives_up = api__ends_with_node;
+                rq.gives_up = stop_ends_silence;
         flow_choice_watch(choice, &rq);
         if (takes_long(q))
                 rq.idle_timeout_ns = LONG_CALL_NS;
