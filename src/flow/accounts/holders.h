@@ -15,8 +15,8 @@
 #define HELD_USERS "users"    /* all users without a prefix */
 #define HELD_GROUPS "groups"  /* all groups without a prefix */
 /* These records reserve nothing. */
-#define HELD_LISTED "listed:"  /* before a URL that has been in auth.oidc.allowed_iss */
-#define HELD_EARLIER "earlier" /* the cluster has given rights before feature level 8 */
+#define HELD_LISTED "listed:"     /* before a URL that has been in auth.oidc.allowed_iss */
+#define HELD_EARLIER "earlier"    /* the cluster has given rights before feature level 8 */
 #define HELD_RELEASED "released:" /* before a user's name that an administrator has released */
 /* Before "CLAIM URL": that claim has given the IDs of a provider's people. */
 #define HELD_CLAIM "claim:"
