@@ -102,8 +102,8 @@ def test_a_sample_takes_one_descriptor_and_no_copy(folder: pathlib.Path) -> None
 
 
 def test_slow_readers_share_the_buffers(folder: pathlib.Path) -> None:
-    """With 8 GiB, reading ahead may take 96 buffers. Each range is a first read."""
-    with large_node(folder, memory_gib=8) as (server, node), contextlib.ExitStack() as stack:
+    """With 14 GiB, the pool has about 130 buffers: half for sharing, and two for each reader. Each range is a first read."""
+    with large_node(folder, memory_gib=14) as (server, node), contextlib.ExitStack() as stack:
         store(folder, node, {"large": LARGE})
 
         def begin(offset: int, length: int) -> http.client.HTTPResponse:
