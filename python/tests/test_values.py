@@ -3,6 +3,7 @@
 import datetime
 import decimal
 import io
+import itertools
 import json
 import pickle
 import random
@@ -204,6 +205,35 @@ def test_every_arrow_type_of_numbers(bucket):
         assert_same(batch[name], in_torch(numbers), name)
         assert_same(batch["struct"][name], in_torch(numbers), name)
         assert [row[name] for row in rows] == [row["struct"][name] for row in rows] == numbers.tolist(), name
+
+
+def plain(value):
+    if isinstance(value, dict):
+        return {name: plain(column) for name, column in value.items()}
+    if isinstance(value, list):
+        return list(map(plain, value))
+    return value.tolist() if hasattr(value, "tolist") else value
+
+
+def test_a_batch_keeps_the_numbers_of_files_that_disagree_on_their_type(bucket):
+    numbers = [
+        *[(True, "bool"), (-3, "int8"), (3, "int64"), (2**60 + 1, "int64"), (5, "uint64"), (2**63 + 1, "uint64")],
+        *[(0.5, "float16"), (2**-20 + 1, "float32"), (0.1, "float64")],
+    ]
+    files = {"a.parquet": {}, "b.parquet": {}}
+    for pair in itertools.permutations(numbers, 2):
+        for columns, (number, dtype) in zip(files.values(), pair):
+            columns[f"{pair}"] = scalar = pa.array(numpy.array([number], dtype))
+            columns[f"lists of {pair}"] = pa.ListArray.from_arrays([0, 1], scalar)
+    table = frozen(bucket, "rows", {name: parquet(pa.table(columns)) for name, columns in files.items()})
+    expected = {name: [columns[name][0].as_py() for columns in files.values()] for name in files["a.parquet"]}
+    for options, workers in itertools.product([{}, {"decode": dict}, {"collate": _collation.by_column}], [0, 1]):
+        data, context = Samples(table, batch_size=2, shuffle=False, **options), "fork" if workers else None
+        (batch,) = DataLoader(data, batch_size=None, collate_fn=plain, num_workers=workers, multiprocessing_context=context)
+        assert {name: found for name, found in batch.items() if found != expected[name]} == {}, (options, workers)
+    batch = batch_of(table)
+    for pair in itertools.permutations([(3, "int64"), (2**63 + 1, "uint64")]):
+        assert batch[f"{pair}"].dtype == batch[f"lists of {pair}"].dtype == torch.uint64
 
 
 def test_every_other_arrow_type(bucket):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
+from functools import reduce
 from itertools import chain
 from typing import Any
 
@@ -122,6 +123,22 @@ def by_column(values: list[Any]) -> Any:
     return _column(values, set(map(type, values)))
 
 
+def _exactly(values: list[Any]) -> Any:
+    """Numbers or tensors of several types as one tensor, or as a list if no type holds all of their values."""
+    return _tensors([value.tolist() if hasattr(value, "tolist") else value for value in values])
+
+
+def _promoted(tensors: list[Any], dtypes: set[Any]) -> Any:
+    """PyTorch's own promotion rounds large integers. In a worker, it converts all tensors to the type of the first."""
+    try:
+        dtype = reduce(torch.promote_types, dtypes)
+    except RuntimeError:  # for uint64
+        return _exactly(tensors)
+    promoted = [tensor.to(dtype) for tensor in tensors]
+    is_exact = all(old.is_floating_point() or new.to(old.dtype).equal(old) for old, new in zip(tensors, promoted))
+    return stack(promoted) if is_exact else _exactly(tensors)
+
+
 def _column(values: list[Any], kinds: set[type]) -> Any:
     first, numpy = values[0], sys.modules["numpy"]
     if kinds <= _TEXT:
@@ -132,17 +149,19 @@ def _column(values: list[Any], kinds: set[type]) -> Any:
     if all(issubclass(kind, dict) for kind in kinds):
         keys = dict.fromkeys(chain.from_iterable(values))
         return like(first, {key: by_column([row.get(key) for row in values]) for key in keys})
+    if all(issubclass(kind, (numpy.floating, float)) for kind in kinds) or (len(kinds) == 1 and isinstance(first, numpy.number)):
+        return torch.from_numpy(numpy.array(values))
+    if len(kinds) > 1 and all(isinstance(v, (int, float, numpy.number)) or (torch.is_tensor(v) and v.ndim == 0) for v in values):
+        return _exactly(values)  # The files differ in their types.
     if type(first) in (list, int, float, bool):
         column = _tensors(values)
         return _in_one_storage(values) if column is values else column
-    if all(isinstance(value, numpy.number) and type(value) is type(first) for value in values):
-        return torch.from_numpy(numpy.array(values))
-    if all(isinstance(value, (numpy.floating, float)) for value in values):  # The files differ in their types.
-        return torch.from_numpy(numpy.array(values))
     shape = getattr(first, "shape", None)
     if any(not isinstance(value, type(first)) or getattr(value, "shape", None) != shape for value in values):
         scalars = [value.item() if isinstance(value, numpy.number) else value for value in values]
         return _in_one_storage(scalars)
+    if torch.is_tensor(first) and len(dtypes := {value.dtype for value in values}) > 1:
+        return _promoted(values, dtypes)
     try:
         return stack(values)
     except TypeError:  # such as dates and nulls
