@@ -7,7 +7,7 @@
 #include "cli/profile.h"
 #include "os/file.h"
 
-#define PIECE ((size_t)1 << 20)
+#define PIECE ((size_t)64 << 10) /* fits in the cache of a core, and needs no new pages */
 
 bool cli__claim(struct cli_work *w, json_t *claims, const char *source, const char *destination)
 {
