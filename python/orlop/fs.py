@@ -18,6 +18,7 @@ from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from functools import lru_cache, partial
+from itertools import starmap
 from opcode import opmap
 from tempfile import SpooledTemporaryFile
 from types import FrameType
@@ -239,6 +240,7 @@ class OrlopFileSystem(AbstractFileSystem):
         prefix = name + "/" if name else ""
         found: dict[str, dict[str, Any]] = {}
         empty = True
+        previous: list[str] = []
         try:
             for e, modified in _listing(self._bucket(bucket), prefix + _begins, recursive=True):
                 empty = False
@@ -247,7 +249,9 @@ class OrlopFileSystem(AbstractFileSystem):
                     found[f"{bucket}/{e.name}"] = _file(bucket, e, modified)
                 if not file and _marked is not None:
                     _marked.add(f"{bucket}/{e.name[:-1]}")
-                folder = top
+                if folders == previous:
+                    continue
+                previous, folder = folders, top
                 for word in folders[:maxdepth]:
                     folder += "/" + word
                     if folder in found and found[folder]["type"] == "file" and found[folder]["size"] == 0 and _marked is None:
@@ -739,7 +743,7 @@ def _directory(name: str) -> dict[str, Any]:
 
 
 def _file(bucket: str, e: Entry, modified: str) -> dict[str, Any]:
-    mtime = datetime.fromisoformat(modified.replace("Z", "+00:00")).timestamp() if modified else None
+    mtime = datetime.fromisoformat(modified).timestamp() if modified else None
     return {"name": f"{bucket}/{e.name}", "size": e.size, "type": "file", "checksum": e.checksum, "mtime": mtime}
 
 
@@ -749,7 +753,7 @@ def _listing(bucket: Bucket, prefix: str, recursive: bool) -> Iterator[tuple[Ent
     while True:
         times: list[str] = []
         page = bucket._core.list(prefix or None, after, recursive, _PAGE, times)
-        yield from zip((Entry(*entry) for entry in page), times, strict=True)
+        yield from zip(starmap(Entry, page), times, strict=True)
         if len(page) < _PAGE:
             return
         after = page[-1][0]
@@ -789,7 +793,7 @@ def _raise_unless_absent(error: OSError) -> None:
 
 class _Piece(NamedTuple):
     start: int
-    data: bytes
+    data: bytearray
     run: int  # the bytes that were fetched in sequence, up to the end of this piece
 
 
@@ -809,7 +813,7 @@ class _ProportionalCache(BaseCache):
         parts = []
         while at < stop:
             piece = self._piece(at, stop)
-            parts.append(piece.data[at - piece.start : stop - piece.start])
+            parts.append(memoryview(piece.data)[at - piece.start : stop - piece.start])
             at += len(parts[-1])
         return b"".join(parts)
 
@@ -851,7 +855,7 @@ class _Reader(AbstractBufferedFile):
         self._version, self._options = version, kwargs
         super().__init__(*args, **kwargs)
         if "cache_type" not in kwargs:
-            self.cache = _ProportionalCache(self.blocksize, version.read, self.size)
+            self.cache = _ProportionalCache(self.blocksize, version.fetch, self.size)
 
     def __reduce__(self) -> tuple[Any, ...]:
         """The copy reads the same version, from the same position."""

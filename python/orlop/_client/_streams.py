@@ -199,9 +199,13 @@ class Version:
         self.parsed: Any = None  # a reader's cache for the file's own metadata
 
     def read(self, start: int, end: int) -> bytes:
+        return bytes(self.fetch(start, end))
+
+    def fetch(self, start: int, end: int) -> bytearray:
+        """As read(), for a caller that copies the data anyway."""
         data = bytearray(max(min(end, self.size) - start, 0))
         self.read_into(start, memoryview(data))
-        return bytes(data)
+        return data
 
     def read_into(self, start: int, view: memoryview) -> None:
         """Fills the view, which must not reach beyond the end of the object."""
