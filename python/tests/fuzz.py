@@ -40,7 +40,7 @@ def pins(data):
         parsed = _pins.Pins({"present": len(data) % 3, "missing": len(data) % 2}, memoryview(data))
         assert all(len(parsed._encoded(i)) <= len(data) for i in range(parsed.missing.stop))
     found = {name: len(name) % 3 or None for name in data.split(b",")}
-    header, tables = _pins.encode(None, found, 0)
+    header, tables, _ = _pins.encode(None, found, 0)
     parsed = _pins.Pins(header, memoryview(tables))
     assert parsed.size == len(tables) and parsed.find(b",") is None
     for name, checksum in found.items():
