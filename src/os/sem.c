@@ -6,6 +6,10 @@
 
 #include "os/clock.h"
 
+#ifdef __SANITIZE_THREAD__
+#include <sanitizer/tsan_interface.h>
+#endif
+
 bool sem_wait_for(sem_t *s, int64_t patience_ns)
 {
         struct timespec end = { 0 };
@@ -17,5 +21,8 @@ bool sem_wait_for(sem_t *s, int64_t patience_ns)
         while ((patience_ns > 0 ? sem_clockwait(s, CLOCK_MONOTONIC, &end) : sem_wait(s)) != 0)
                 if (errno != EINTR)
                         return false;
+#ifdef __SANITIZE_THREAD__
+        __tsan_acquire(s); /* ThreadSanitizer knows sem_post(), but not sem_clockwait(). */
+#endif
         return true;
 }

@@ -100,6 +100,7 @@ static void written(const volatile void *address, const char *code)
 HOOK(void, init, void) {}
 HOOK(void, func_entry, void) {}
 HOOK(void, func_exit, void) {}
+HOOK(void, acquire, void) {}
 ACCESSES(1)
 ACCESSES(2)
 ACCESSES(4)
