@@ -32,17 +32,30 @@ static int64_t next_deadline(const struct client_patience *w)
         return MIN(clock_mono_ns() + w->idle_ns, w->total_deadline_ns);
 }
 
-/* Waits with patience; between two pieces of waiting the client's owner may end the request. */
-static struct err *wait_for(int fd, short events, const struct client_patience *w, short *ret_events)
+/* Waits with patience; between two pieces of waiting the client's owner may end the request.
+ * On a slow link, the send buffer can take minutes to empty, so the wait begins again whenever the peer has taken bytes.
+ * *since_ns then becomes that time; since_ns may be null. */
+static struct err *wait_for(int fd, short events, const struct client_patience *w,
+                            int64_t *since_ns, short *ret_events)
 {
         int64_t deadline = next_deadline(w), usual = w->interrupted || w->times_out ? ASK_EACH_NS : CONGESTION_CHECK_NS;
         int64_t began = w->times_out ? clock_mono_ns() : 0;
+        size_t undelivered = 0;
 
         for (int64_t pause = CONGESTION_URGENT_NS;; pause = congestion_retry(fd)) {
                 int64_t until = MIN(deadline, clock_mono_ns() + (pause > 0 && pause < usual ? pause : usual));
                 struct err *e = sock_poll(fd, events, until, ret_events);
 
-                if (err_code(e) != ERR_TIMEOUT || until == deadline)
+                if (err_code(e) != ERR_TIMEOUT)
+                        return e;
+                size_t earlier = undelivered;
+                undelivered = sock_undelivered(fd);
+                if (undelivered < earlier) {
+                        deadline = next_deadline(w);
+                        if (since_ns)
+                                *since_ns = clock_mono_ns();
+                }
+                if (until == deadline)
                         return e;
                 err_free(e);
                 if (w->interrupted && w->interrupted(w->interrupted_arg))
@@ -52,7 +65,7 @@ static struct err *wait_for(int fd, short events, const struct client_patience *
                         sock_reset_on_close(fd, true);
                         return err_static(ERR_TIMEOUT);
                 }
-                e = w->fence && sock_has_undelivered(fd) ? w->fence(false) : NULL;
+                e = w->fence && undelivered > 0 ? w->fence(false) : NULL;
                 if (e)
                         return err_recode(e, ERR_IO, "the request was withdrawn");
         }
@@ -264,7 +277,7 @@ struct err *client__conn_send(struct client_conn *c, struct iovec *iov, unsigned
                         continue;
                 if (ret_readable && !c->is_tls)
                         events |= POLLIN;
-                TRY(wait_for(c->fd, events, w, &got));
+                TRY(wait_for(c->fd, events, w, NULL, &got));
                 if (ret_readable && !c->is_tls && got & POLLIN) {
                         *ret_readable = true;
                         return NULL;
@@ -348,7 +361,7 @@ struct err *client__conn_recv(struct client_conn *c, void *p, size_t n, struct c
                 if (w->got > 0 && w->got < CLIENT_PIECE)
                         sock_ack(c->fd);
                 before = clock_mono_ns();
-                TRY(wait_for(c->fd, events, w, &got));
+                TRY(wait_for(c->fd, events, w, &before, &got));
                 w->waited_ns += clock_mono_ns() - before;
                 if (is_crawling(w))
                         return err_new(ERR_TIMEOUT, "the response is too slow");

@@ -480,6 +480,41 @@ static void test_patience(void **state)
         stop();
 }
 
+#define SLOW_PIECE ((size_t)2048)
+#define SLOW_PIECES 100u
+
+static void serve_slow_reader(int fd, unsigned nth)
+{
+        char head[8192], piece[SLOW_PIECE];
+
+        (void)nth;
+        if (!read_head(fd, head, sizeof(head)))
+                return;
+        for (unsigned i = 0; i < SLOW_PIECES; i++) {
+                if (recv(fd, piece, sizeof(piece), MSG_WAITALL) <= 0)
+                        return;
+                clock_sleep_ns(35 * NS_PER_MS);
+        }
+        say(fd, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
+}
+
+/* The body fits in the client's send buffer, and takes longer than both timeouts to leave it. */
+static void test_a_slow_link_is_not_silent(void **state)
+{
+        static const char body[SLOW_PIECES * SLOW_PIECE];
+
+        (void)state;
+        start(serve_slow_reader,
+              &(struct http_client_options){ .idle_timeout_ns = 2 * NS_PER_SEC,
+                                             .crawl_timeout_ns = 2 * NS_PER_SEC });
+        assert_int_equal(
+                setsockopt(srv.listener, SOL_SOCKET, SO_RCVBUF, &(int){ 4096 }, sizeof(int)), 0);
+        struct http_client_request rq = request("PUT", "/");
+        rq.body = (struct str){ body, sizeof(body) };
+        assert_int_equal(put(&rq), 200);
+        stop();
+}
+
 /* Responds with 201 if the client has asked first, and never agrees to /silent. */
 static void serve_asked(int fd, unsigned nth)
 {
@@ -914,11 +949,19 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_asks_unless_the_peer_has_just_responded),
                 cmocka_unit_test(test_fenced_request_does_not_arrive_late),
-                cmocka_unit_test(test_kinds),    cmocka_unit_test(test_uploads),   cmocka_unit_test(test_refusals),
-                cmocka_unit_test(test_patience), cmocka_unit_test(test_replay),
-                cmocka_unit_test(test_unknown_outcome_stays_unknown),    cmocka_unit_test(test_broken),
-                cmocka_unit_test(test_limits),   cmocka_unit_test(test_endpoints), cmocka_unit_test(test_bad_requests),
-                cmocka_unit_test(test_tls),      cmocka_unit_test(test_proxy),
+                cmocka_unit_test(test_a_slow_link_is_not_silent),
+                cmocka_unit_test(test_kinds),
+                cmocka_unit_test(test_uploads),
+                cmocka_unit_test(test_refusals),
+                cmocka_unit_test(test_patience),
+                cmocka_unit_test(test_replay),
+                cmocka_unit_test(test_unknown_outcome_stays_unknown),
+                cmocka_unit_test(test_broken),
+                cmocka_unit_test(test_limits),
+                cmocka_unit_test(test_endpoints),
+                cmocka_unit_test(test_bad_requests),
+                cmocka_unit_test(test_tls),
+                cmocka_unit_test(test_proxy),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

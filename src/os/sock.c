@@ -212,11 +212,11 @@ void sock_reset_on_close(int fd, bool on)
         (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
 }
 
-bool sock_has_undelivered(int fd)
+size_t sock_undelivered(int fd)
 {
         int bytes = 0;
 
-        return ioctl(fd, SIOCOUTQ, &bytes) == 0 && bytes > 0;
+        return ioctl(fd, SIOCOUTQ, &bytes) == 0 ? (size_t)bytes : 0;
 }
 
 void sock_ack(int fd)

@@ -22,8 +22,8 @@ MUST_CHECK struct err *sock_connect_from(const char *from, struct str host, uint
 void sock_ack(int fd);
 /* Whether closing the socket, also by the end of the process, resets the connection and discards what is unsent. */
 void sock_reset_on_close(int fd, bool on);
-/* Whether the peer has not acknowledged all bytes that were sent. */
-bool sock_has_undelivered(int fd);
+/* The number of sent bytes that the peer has not acknowledged. */
+size_t sock_undelivered(int fd);
 /* Waits until readable or writable (POLLIN/POLLOUT); ERR_TIMEOUT past the deadline. */
 MUST_CHECK struct err *sock_wait(int fd, short events, int64_t deadline_mono_ns);
 /* As sock_wait, and tells which: *ret_events of poll(2), errors and hang-ups included. */
