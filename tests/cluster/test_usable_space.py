@@ -112,6 +112,6 @@ def test_the_figure_is_unknown_without_a_target(cluster, admin, bucket):
     assert figures() == unknown
     until("the node to be down", lambda: "is down" in admin.orlop("health", status=None).stdout)
     assert figures() == unknown
-    assert "unknown: a target does not report" in admin.orlop("status", status=None).stdout
+    assert "unknown: a target is unavailable" in admin.orlop("status", status=None).stdout
     found = until("the bucket's figure", lambda: usable(admin, bucket), despite=AssertionError)
     assert found["bytes"] is None and found["reported_bytes_below_highwm"] is not None
