@@ -126,8 +126,8 @@ def watch(seconds: float, command: list[str]) -> int:
     libc = ctypes.CDLL(None)
     libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     libc.prctl(PR_SET_PDEATHSIG, int(signal.SIGTERM), 0, 0, 0)
-    # Python ignores the first two, and a shell's background job the others. Tests need their defaults.
-    restored = (signal.SIGPIPE, signal.SIGXFSZ, signal.SIGINT, signal.SIGQUIT)
+    # Python ignores the first two, a shell's background job the next two, and nohup the last. Tests need their defaults.
+    restored = (signal.SIGPIPE, signal.SIGXFSZ, signal.SIGINT, signal.SIGQUIT, signal.SIGHUP)
     try:
         child = os.posix_spawnp(command[0], command, os.environ, setsigmask=(), setsigdef=restored)
     except OSError as error:
