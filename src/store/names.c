@@ -153,7 +153,8 @@ static struct err *replace_in(struct mp_set *set, struct commit_op *op)
         for (size_t i = 0; i < op->nname_rows; i++)
                 if (op->name_rows[i].data && !mirror__allows_chunks(set, op->key.bid, buf_str(&op->name_rows[i].data->joined.chunks)))
                         return err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
-        TRY(gather(set, &op->key));
+        if (mirror__number(set, op->key.bid).most <= 1 || !mirror__changes_only_role(op))
+                TRY(gather(set, &op->key));
         if (op->name_rows[0].meta.moved)
                 TRY(merge_duplicates(set, home, &op->key));
         struct err *e = mirror__commit(set, home, op, NULL, 0);

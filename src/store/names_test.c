@@ -1,5 +1,9 @@
 /* Replicated names in one store: revisions at the owner, replacement at a holder, and disks that return. */
 #include "store/names.h"
+#include "store/disks/reads.h"
+#include "store/engine.h"
+#include "store/mirror/mirror.h"
+#include "store/resilver.h"
 #include "store/test_store.h"
 
 enum { BID = 1, LARGE = 70000 };
@@ -186,12 +190,64 @@ static void test_a_cached_name_changes_after_its_disk_returns(void **state)
         test_store_end(&t);
 }
 
+static unsigned copies_of(struct store *s)
+{
+        struct obj_key key = test_key("a");
+        unsigned n = 0;
+        for (unsigned i = 0; i < s->nmp; i++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+                struct record r;
+                if (!mountpath_enter(s->mp[i]))
+                        continue;
+                AUTO_ERR struct err *e = store__record_here(s->mp[i], &key, &b, &r);
+                n += !e && record_alive(&r);
+                mountpath_leave(s->mp[i]);
+        }
+        return n;
+}
+
+/* The object loses its home in the first round, and its copy in the second. */
+static void test_a_repair_leaves_lost_mirror_copies_to_the_resilver(void **state)
+{
+        (void)state;
+        for (unsigned lost = 0; lost < 2; lost++) {
+                struct test_store t;
+                struct obj_key key = test_key("a");
+                AUTO_ARENA struct arena a;
+                arena_init(&a, 1024, 0);
+                test_store_begin(&t, 3);
+                assert_ok(store_bucket_copies(t.s, BID, 2));
+                struct name_row first = version(t.s, STR("a"), 'A', LARGE, true);
+                replace(t.s, REVISION_NONE, &first, 1);
+                struct mountpath *at[MIRROR_MAX];
+                struct mp_set *set = store__set_enter(t.s);
+                assert_int_equal(mirror__places(set, obj_key_digest(&key), 2, at), 2);
+                store__set_leave(set);
+                bool changed;
+                assert_ok(store_mountpath_disable(t.s, at[lost]->path, true, &changed));
+
+                struct name_row owned = version(t.s, STR("a"), 'A', LARGE, false);
+                owned.meta.backup = false;
+                assert_ok(store_name_confirm(t.s, &key, obj_revision(&first.meta), 6));
+                assert_int_equal(head_of(t.s, &a).epoch, 6);
+                replace(t.s, obj_revision(&first.meta), &owned, 1);
+                assert_int_equal(copies_of(t.s), 1);
+
+                assert_ok(store_resilver(t.s, NULL, NULL));
+                assert_int_equal(copies_of(t.s), 2);
+                assert_false(head_of(t.s, &a).backup);
+                assert_births(t.s, "A");
+                test_store_end(&t);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_change_makes_an_unconfirmed_revision),
                 cmocka_unit_test(test_versions_change_places_with_their_data),
                 cmocka_unit_test(test_a_returning_disk_brings_no_deleted_version_back),
+                cmocka_unit_test(test_a_repair_leaves_lost_mirror_copies_to_the_resilver),
                 cmocka_unit_test(test_a_cached_name_changes_after_its_disk_returns),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

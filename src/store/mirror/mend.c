@@ -268,6 +268,16 @@ struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key
         return raised ? NULL : forget_rest(set, key, NULL);
 }
 
+struct err *mirror__bring_home_locked(struct mp_set *set, const struct obj_key *key)
+{
+        struct mountpath *home = store__set_choose(set, obj_key_digest(key)), *at;
+        struct record r;
+        TRY(store__rescue(set, key, true));
+        TRY(newest(set, home, key, &r, &at));
+        /* The resilver may have walked the new home already, so a key that moves gets all of its copies now. */
+        return at == home ? bring_home(set, home, key, false) : mirror__arrange_locked(set, key);
+}
+
 /* The caller holds the locks of all keys. */
 static struct err *arrange_together(struct mp_set *set, struct arranging *keys, unsigned n)
 {

@@ -69,6 +69,7 @@ struct leader {
         struct stamp before; /* a copy with this stamp has the content already */
         struct obj_key older; /* the older version that changed places with the current one; name null: none */
         bool spare_rest;     /* copies too many of a live record are left to who reads before he removes */
+        bool adds_none;      /* missing copies are left to the resilver */
         bool fast, lazy;     /* as in struct placing */
         struct reservation *space; /* for the files of the copies; may be null */
         struct placements *later;  /* as in struct placing */
@@ -124,7 +125,7 @@ static struct err *follow_one(const struct leader *l, struct mountpath *mp, bool
         /* With the same content as before, a copy too many may be the only good one. */
         if (!l->present || (!wanted && !l->same_content))
                 return present ? mirror__forget(mp, l->key, old.stamp, l->fast) : NULL;
-        if (!wanted && !present)
+        if (!present && (!wanted || l->adds_none))
                 return NULL;
         bool equal = present && stamp_cmp(old.stamp, r.stamp) == 0;
         if (equal && old.moved == r.moved && (!r.moved || old.unconfirmed == r.unconfirmed)) {
@@ -278,7 +279,16 @@ static struct err *follow_change(struct leader *l, struct mp_set *set, const str
 /* Changes that leave the content as it is, or the stamp, want the record at home, and no other that is as new. */
 static bool keeps_content(const struct commit_op *op)
 {
-        return op->kind == COMMIT_CUSTOM || op->kind == COMMIT_MOVED || op->kind == COMMIT_CONFIRM;
+        return op->kind == COMMIT_CUSTOM || op->kind == COMMIT_MOVED;
+}
+
+bool mirror__changes_only_role(const struct commit_op *op)
+{
+        if (op->kind != COMMIT_REPLACE || op->nname_rows > 1)
+                return op->kind == COMMIT_CONFIRM;
+        const struct obj_meta *m = &op->name_rows->meta;
+        return !op->name_rows->data && m->size > 0 && !m->tombstone && !m->moved && !m->deferred &&
+               stamp_cmp(m->stamp, op->expect->stamp) == 0;
 }
 
 /* Changes that look for older versions at home. */
@@ -296,6 +306,9 @@ static struct err *commit_locked(struct mp_set *set, struct mountpath *home, str
                 TRY(mirror__arrange_locked(set, &op->key));
         if (set->mixed && keeps_versions(op))
                 TRY(mirror__arrange_versions(set, &op->key));
+        l.adds_none = set->mixed && mirror__changes_only_role(op);
+        if (l.adds_none)
+                TRY(mirror__bring_home_locked(set, &op->key));
         if (op->kind == COMMIT_CONFIRM) /* an epoch that copies do not know is only asked for again */
                 return store__commit(home, op);
         struct err *e = commit_home(&l, op);

@@ -93,6 +93,11 @@ MUST_CHECK struct err *mirror__forget_rest(struct mp_set *set, const struct obj_
 MUST_CHECK struct err *mirror__arrange_name(struct mp_set *set, const struct obj_key *key);
 /* As mirror__arrange; the key's lock is held. */
 MUST_CHECK struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key);
+/* Whether the change only confirms an object, or makes this node its owner or another holder. A repair does that to many
+ * names without reserving space. Such a change therefore leaves missing copies to the resilver. */
+bool mirror__changes_only_role(const struct commit_op *op);
+/* As mirror__arrange_locked, but leaves the other copies as they are if the newest record is at home already. */
+MUST_CHECK struct err *mirror__bring_home_locked(struct mp_set *set, const struct obj_key *key);
 /* As mirror__arrange_name; the key's lock is held. */
 MUST_CHECK struct err *mirror__arrange_versions(struct mp_set *set, const struct obj_key *key);
 /* Reads what a mountpath has of a key. NOT_FOUND, CORRUPT, IO. */
