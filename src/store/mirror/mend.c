@@ -274,7 +274,7 @@ struct err *mirror__bring_home_locked(struct mp_set *set, const struct obj_key *
         struct record r;
         TRY(store__rescue(set, key, true));
         TRY(newest(set, home, key, &r, &at));
-        /* The resilver may have walked the new home already, so a key that moves gets all of its copies now. */
+        /* The resilver may have scanned the new disk already, so a moved object gets all copies now. */
         return at == home ? bring_home(set, home, key, false) : mirror__arrange_locked(set, key);
 }
 
