@@ -112,6 +112,30 @@ def test_a_replay_on_a_full_disk(free_mib):
             until("a write", lambda: w.put("b", "new", b"x")[0] == 200)
 
 
+@pytest.mark.parametrize("memory_mib", [128, 4096])
+def test_starts_and_deletes_without_space_for_a_flush(memory_mib):
+    """A failed flush ends all writes, and each start takes another file of the journal."""
+    with Cap(memory_mib) as cap, small_disk() as disk, Node([disk / "data"]) as node:
+        count = write(node, 26)
+        node.kill()
+        leave_free(disk, 2)
+        node.prefix = cap.command()
+        for _ in range(6):
+            node.start()
+            check(node, count)
+            count -= 1
+            with node.wire() as w:
+                w.expect(w.delete("b", str(count)))
+            assert "could not be flushed" not in node.log()
+            node.kill()
+        leave_free(disk, 1400)
+        node.start()
+        until("a flush", lambda: sum(f.stat().st_size for f in disk.rglob("*.blob")) > 25 * MIB)
+        check(node, count)
+        with node.wire() as w:
+            assert w.get("b", str(count))[0] == 404
+
+
 def test_too_many_disks_get_a_warning():
     with Cap(128) as cap, Node(9, prefix=cap.command()) as node:
         assert "9 disks require 144 MiB, but only 128 MiB are available" in node.log()

@@ -43,6 +43,7 @@
 #define BUFFER_MOST (256 * MIB) /* with so much, only the journal's files decide when to flush */
 #define ENTRY_OVERHEAD 32u      /* of a memtable: the sequence number and the skip list's node */
 #define REPLAY_SPARE (4 * MIB)  /* of free space, which a replay leaves for the rest of the start */
+#define EXCESS_FILES_MOST 32u   /* half of the files that a journal can have */
 
 struct records_env {
         rocksdb_env_t *env;
@@ -445,6 +446,7 @@ static struct err *flush_all(struct records *r)
         TRY(flush_up_to(r, number));
         LOCK_SCOPE(&r->write_lock);
         journal_flushed(r->journal, number);
+        r->excess_files = 0;
         r->unflushed -= bytes;
         drop_buffered(r, r->flushing);
         r->flushing = 0;
@@ -470,7 +472,7 @@ static void flusher(void *arg)
                         keep_copy(r);
                         mutex_lock(&r->write_lock);
                 }
-                if (!r->want_flush) {
+                if (!r->want_flush || r->postpones_flush) {
                         if (!r->stop && !r->want_copy)
                                 cond_wait(&r->wake, &r->write_lock);
                         continue;
@@ -571,14 +573,14 @@ struct replay {
         bool flushed;
 };
 
-static bool has_space_to_flush(const struct records *r)
+static bool has_space(const struct records *r, size_t bytes)
 {
         AUTO_FD int fd = -1;
         struct fs_usage fs;
         AUTO_ERR struct err *e = file_open_dir(AT_FDCWD, r->dir, &fd);
         if (e == NULL)
                 e = fs_usage(fd, &fs);
-        return e != NULL || fs.total == 0 || fs.avail > r->buffered + REPLAY_SPARE;
+        return e != NULL || fs.total == 0 || fs.avail > bytes;
 }
 
 /* The flush notes the journal's position, so an interrupted start does not write the same records again. */
@@ -587,7 +589,7 @@ static struct err *flush_replayed(struct replay *p, size_t from_bytes)
         struct records *r = p->records;
         if (p->kind != REPLAY_FLUSHING || r->buffered < from_bytes)
                 return NULL;
-        if (!has_space_to_flush(r)) {
+        if (!has_space(r, r->buffered + REPLAY_SPARE)) {
                 p->kind = REPLAY_IN_MEMORY;
                 return NULL;
         }
@@ -619,6 +621,9 @@ static struct err *end_replay(struct replay *p)
                 TRY(get_place(r, &place));
                 journal_flushed(r->journal, place.flushed);
         }
+        r->postpones_flush = r->buffered > 0;
+        if (!has_space(r, r->buffered)) /* each start takes another file */
+                r->excess_files = MIN(journal_live(r->journal), EXCESS_FILES_MOST);
         if (r->buffered < most)
                 return NULL;
         r->excess = r->buffered;
@@ -875,8 +880,15 @@ unsigned records_batch_count(const struct records_batch *b)
 
 static bool is_full_locked(const struct records *r)
 {
-        return journal_live(r->journal) > JOURNAL_LIVE_MAX ||
+        return journal_live(r->journal) > JOURNAL_LIVE_MAX + r->excess_files ||
                r->buffered - r->excess >= buffer_part(r->env) / 4 * 3;
+}
+
+void records__await_flush_locked(struct records *r)
+{
+        r->postpones_flush = false;
+        cond_signal(&r->wake);
+        cond_wait(&r->room, &r->write_lock);
 }
 
 /* Waits while too much is only in the journal and in memory. */
@@ -887,8 +899,7 @@ static struct err *wait_for_room(struct records *r)
                         return err_new(r->flush_error, "metadata database of %s cannot be flushed", r->dir);
                 if (r->flushing == 0) /* otherwise the running flush makes room */
                         r->want_flush = true;
-                cond_signal(&r->wake);
-                cond_wait(&r->room, &r->write_lock);
+                records__await_flush_locked(r);
         }
         return NULL;
 }
@@ -900,7 +911,8 @@ static struct err *write_both(struct records *r, struct records_batch *b, bool s
         b->keep = records_batch_max(r) / 2;
         TRY(wait_for_room(r));
         if (r->flush_error == ERR_NO_SPACE) /* the database takes nothing then */
-                return err_new(r->flush_error, "metadata database of %s could not be flushed", r->dir);
+                return err_new(r->flush_error, "no space to flush the metadata database of %s",
+                               r->dir);
         r->apart = true;
         unsigned live = journal_live(r->journal);
         struct err *e = journal_append(r->journal, &b->record, sync);
@@ -1158,8 +1170,20 @@ static void tend_resident(struct records *r)
         r->resident_bytes = bytes;
 }
 
+static void end_postponement(struct records *r)
+{
+        mutex_lock(&r->write_lock);
+        size_t bytes = r->postpones_flush ? r->buffered : 0;
+        mutex_unlock(&r->write_lock);
+        if (bytes == 0 || !has_space(r, bytes))
+                return;
+        LOCK_SCOPE(&r->write_lock);
+        r->postpones_flush = false;
+}
+
 void records_tend(struct records *r)
 {
+        end_postponement(r);
         tend_resident(r);
         blob_reader_close_files(r->blobs);
         mutex_lock(&r->write_lock);

@@ -117,8 +117,7 @@ struct err *records_replace_journal(struct records *r)
              journal_needs_retired(r->journal) && !r->stop && !(tried && r->flush_error);
              tried = true) {
                 r->want_flush = true;
-                cond_signal(&r->wake);
-                cond_wait(&r->room, &r->write_lock);
+                records__await_flush_locked(r);
         }
         return err_wrap(journal_delete_retired(r->journal), "replace the journal of %s", r->dir);
 }

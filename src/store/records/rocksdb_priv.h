@@ -38,11 +38,16 @@ struct records {
         size_t buffered; /* bytes in the memtables */
         size_t flushing; /* the part of `buffered` that the running flush writes out */
         size_t excess; /* the part of `buffered` that a replay could not flush; it delays no write */
+        unsigned excess_files; /* the same for the journal's files */
+        /* After a replay, until records_tend() finds the space for a flush or somebody waits for one. */
+        bool postpones_flush;
         enum err_code flush_error; /* of the last try */
         struct blob_reader *blobs;
         char dir[600];
 };
 
+/* Waits for the flush that is running or wanted, even if it was postponed. It may return early. */
+void records__await_flush_locked(struct records *r);
 /* Turns RocksDB's text into an error, frees the text, and counts damage for records_damaged(). */
 MUST_CHECK struct err *records__read_error(struct records *r, enum records_family f, char *text,
                                            const char *doing);

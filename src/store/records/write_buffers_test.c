@@ -169,6 +169,34 @@ static void test_replay_of_more_than_the_limit(void **state)
         assert_int_equal(blobs[0], blobs[1]); /* the second start flushed nothing again */
         records_env_free(env);
 }
+
+/* Under a quota, the free space does not show that a flush would fail, and with it the start's writes. */
+static void test_no_flush_between_a_replay_and_the_first_tending(void **state)
+{
+        struct records_env *env;
+        assert_ok(records_env_new(0, &env));
+        struct records *db = open_in(env, *state, "db");
+        size_t replayed = fill(env, db, 50);
+        records_close_abruptly(db);
+
+        db = open_in(env, *state, "db");
+        fill(env, db, 1); /* takes another file of the journal, which asks for a flush */
+        clock_sleep_ns(NS_PER_SEC / 4);
+        assert_true(records_env_buffered(env) > replayed);
+        records_tend(db);
+        for (int i = 0; i < 6000 && records_env_buffered(env) > 0; i++)
+                clock_sleep_ns(NS_PER_SEC / 100);
+        assert_int_equal(records_env_buffered(env), 0);
+        check(db, 50);
+        fill(env, db, 50);
+        records_close_abruptly(db);
+
+        db = open_in(env, *state, "db");
+        assert_ok(records_replace_journal(db)); /* whoever waits for a flush gets it */
+        assert_int_equal(records_env_buffered(env), 0);
+        records_close(db);
+        records_env_free(env);
+}
 #endif
 
 int main(void)
@@ -183,6 +211,9 @@ int main(void)
                                                 test_dir_new, remove_dir),
                 cmocka_unit_test_setup_teardown(test_replay_of_more_than_the_limit, test_dir_new,
                                                 remove_dir),
+                cmocka_unit_test_setup_teardown(
+                        test_no_flush_between_a_replay_and_the_first_tending, test_dir_new,
+                        remove_dir),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 #endif
