@@ -190,22 +190,6 @@ static void test_a_cached_name_changes_after_its_disk_returns(void **state)
         test_store_end(&t);
 }
 
-static unsigned copies_of(struct store *s)
-{
-        struct obj_key key = test_key("a");
-        unsigned n = 0;
-        for (unsigned i = 0; i < s->nmp; i++) {
-                AUTO_BUF struct buf b = BUF_INIT;
-                struct record r;
-                if (!mountpath_enter(s->mp[i]))
-                        continue;
-                AUTO_ERR struct err *e = store__record_here(s->mp[i], &key, &b, &r);
-                n += !e && record_alive(&r);
-                mountpath_leave(s->mp[i]);
-        }
-        return n;
-}
-
 /* The object loses its home in the first round, and its copy in the second. */
 static void test_a_repair_leaves_lost_mirror_copies_to_the_resilver(void **state)
 {
@@ -231,10 +215,10 @@ static void test_a_repair_leaves_lost_mirror_copies_to_the_resilver(void **state
                 assert_ok(store_name_confirm(t.s, &key, obj_revision(&first.meta), 6));
                 assert_int_equal(head_of(t.s, &a).epoch, 6);
                 replace(t.s, obj_revision(&first.meta), &owned, 1);
-                assert_int_equal(copies_of(t.s), 1);
+                assert_int_equal(test_holders(t.s, "a"), 1);
 
                 assert_ok(store_resilver(t.s, NULL, NULL));
-                assert_int_equal(copies_of(t.s), 2);
+                assert_int_equal(test_holders(t.s, "a"), 2);
                 assert_false(head_of(t.s, &a).backup);
                 assert_births(t.s, "A");
                 test_store_end(&t);

@@ -14,6 +14,8 @@
 #include "base/test_assert.h"
 #include "store/cache.h"
 #include "store/commit/counts.h"
+#include "store/disks/reads.h"
+#include "store/engine.h"
 #include "store/store.h"
 
 #define TEST_MOUNTPATHS 4
@@ -184,6 +186,24 @@ static inline uint64_t test_version(struct store *s, const char *name)
         struct obj_key key = test_key(name);
         assert_ok(store_head(s, &key, &a, &m));
         return m.version;
+}
+
+/* How many mountpaths hold a live record of this name. */
+static inline unsigned test_holders(struct store *s, const char *name)
+{
+        struct obj_key key = test_key(name);
+        unsigned n = 0;
+        for (unsigned i = 0; i < s->nmp; i++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+                struct record r;
+                if (!mountpath_enter(s->mp[i]))
+                        continue;
+                struct err *e = store__record_here(s->mp[i], &key, &b, &r);
+                n += !e && record_alive(&r);
+                err_free(e);
+                mountpath_leave(s->mp[i]);
+        }
+        return n;
 }
 
 #endif

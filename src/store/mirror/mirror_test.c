@@ -14,24 +14,6 @@
 
 #define BID 1u
 
-/* How many mountpaths hold a live record of this name. */
-static unsigned holders(struct store *s, const char *name)
-{
-        struct obj_key key = test_key(name);
-        unsigned n = 0;
-        for (unsigned i = 0; i < s->nmp; i++) {
-                AUTO_BUF struct buf b = BUF_INIT;
-                struct record r;
-                if (!mountpath_enter(s->mp[i]))
-                        continue;
-                struct err *e = store__record_here(s->mp[i], &key, &b, &r);
-                n += !e && record_alive(&r);
-                err_free(e);
-                mountpath_leave(s->mp[i]);
-        }
-        return n;
-}
-
 /* The place of a name: 0 is home. */
 static struct mountpath *place(struct store *s, const char *name, unsigned i)
 {
@@ -82,21 +64,21 @@ static void test_writes(void **state)
         begin(&t, 3, 2);
         for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
                 assert_ok(test_put(t.s, "a", fill(&b, (char)('a' + (char)i), sizes[i])));
-                assert_int_equal(holders(t.s, "a"), 2);
+                assert_int_equal(test_holders(t.s, "a"), 2);
                 assert_content(t.s, "a", buf_str(&b));
         }
         struct obj_key a = test_key("a"), c = test_key("c");
         assert_ok(store_set_custom(t.s, &a, (struct str){ "\001k\001v", 4 }, true, false));
-        assert_int_equal(holders(t.s, "a"), 2);
+        assert_int_equal(test_holders(t.s, "a"), 2);
         assert_ok(store_rename(t.s, &a, &c, false));
-        assert_int_equal(holders(t.s, "a"), 0);
-        assert_int_equal(holders(t.s, "c"), 2);
+        assert_int_equal(test_holders(t.s, "a"), 0);
+        assert_int_equal(test_holders(t.s, "c"), 2);
         assert_content(t.s, "c", buf_str(&b));
         test_store_reopen(&t);
         assert_ok(test_put(t.s, "c", STR("small again"))); /* the number is remembered */
-        assert_int_equal(holders(t.s, "c"), 2);
+        assert_int_equal(test_holders(t.s, "c"), 2);
         assert_ok(store_delete(t.s, &c, NULL, false));
-        assert_int_equal(holders(t.s, "c"), 0);
+        assert_int_equal(test_holders(t.s, "c"), 0);
         test_store_end(&t);
 }
 
@@ -132,7 +114,8 @@ static void test_loss(void **state)
                                         assert_content(t.s, name, fill(&b, 'y', i % 4 ? 50000 : 500));
                                 else
                                         assert_content(t.s, name, fill(&b, 'x', i % 2 ? 50000 : 500));
-                                assert_true(i % 3 == 0 || holders(t.s, name) == 2 || pass == 0);
+                                assert_true(i % 3 == 0 || test_holders(t.s, name) == 2 ||
+                                            pass == 0);
                         }
                         assert_ok(store_scan_open(t.s, BID, STR_NONE, STR_NONE, &sc));
                         while (store_scan_next(sc, true, &n, &m)) {
@@ -203,7 +186,7 @@ static void test_rename_of_damaged_copy(void **state)
         AUTO_ERR struct err *e = store_rename(t.s, &to, &from, false);
         assert_int_equal(err_code(e), ERR_CORRUPT);
         assert_absent(t.s, "a");
-        assert_int_equal(holders(t.s, "c"), 2);
+        assert_int_equal(test_holders(t.s, "c"), 2);
         test_store_end(&t);
 }
 
@@ -238,7 +221,7 @@ static void test_flips(void **state)
                                 assert_true(clock_mono_ns() < end);
                                 clock_sleep_ns(5 * NS_PER_MS);
                         }
-                        assert_int_equal(holders(t.s, "a"), 2);
+                        assert_int_equal(test_holders(t.s, "a"), 2);
                 }
         test_store_end(&t);
 }
@@ -253,7 +236,7 @@ static void test_numbers(void **state)
         for (unsigned i = 0; i < 20; i++) {
                 snprintf(name, sizeof name, "o%02u", i);
                 assert_ok(test_put(t.s, name, fill(&b, 'x', i % 2 ? 50000 : 500)));
-                assert_int_equal(holders(t.s, name), 1);
+                assert_int_equal(test_holders(t.s, name), 1);
         }
         static const unsigned numbers[] = { 3, 2, 1, 2 };
         for (unsigned n = 0; n < ARRAY_LEN(numbers); n++) {
@@ -263,7 +246,7 @@ static void test_numbers(void **state)
                 assert_ok(store_mirror(t.s, BID, NULL, NULL));
                 for (unsigned i = 0; i < 20; i++) {
                         snprintf(name, sizeof name, "o%02u", i);
-                        assert_int_equal(holders(t.s, name), numbers[n]);
+                        assert_int_equal(test_holders(t.s, name), numbers[n]);
                         assert_content(t.s, name, fill(&b, 'x', i % 2 ? 50000 : 500));
                 }
         }
@@ -312,7 +295,7 @@ static void test_failing_disk(void **state)
         for (int pass = 0; pass < 2; pass++) {
                 for (unsigned i = 0; i < 20; i++) {
                         snprintf(name, sizeof name, "o%02u", i);
-                        assert_int_equal(holders(t.s, name), i % 4 == 2 ? 0 : 2);
+                        assert_int_equal(test_holders(t.s, name), i % 4 == 2 ? 0 : 2);
                         if (i % 4 == 2)
                                 assert_absent(t.s, name);
                         else
@@ -368,9 +351,10 @@ static void test_deletes_on_full_disks(void **state)
                         assert_ok(e);
                 else
                         err_free(e);
-                for (int w = 0; w < 1200 && holders(t.s, "x"); w++) /* when the disk takes writes again */
+                for (int w = 0; w < 1200 && test_holders(t.s, "x");
+                     w++) /* when the disk takes writes again */
                         clock_sleep_ns(50 * NS_PER_MS);
-                assert_int_equal(holders(t.s, "x"), 0);
+                assert_int_equal(test_holders(t.s, "x"), 0);
         }
         test_store_end(&t);
 }
@@ -458,7 +442,7 @@ static void test_lost_before(void **state)
         assert_ok(store_mirror(t.s, BID, NULL, NULL));
         assert_err(test_get(t.s, "a", &b), ERR_UNAVAILABLE);
         assert_ok(test_put(t.s, "a", STR("again")));
-        assert_int_equal(holders(t.s, "a"), 2);
+        assert_int_equal(test_holders(t.s, "a"), 2);
         test_store_end(&t);
 }
 
@@ -485,7 +469,7 @@ static void test_scrub(void **state)
         assert_ok(store_scrub(t.s, 0, NULL, NULL, &r));
         assert_int_equal(r.bad, 10);
         assert_int_equal(r.repaired, 10);
-        assert_int_equal(holders(t.s, "o03"), 2);
+        assert_int_equal(test_holders(t.s, "o03"), 2);
         assert_ok(store_scrub(t.s, BID, NULL, NULL, &r));
         assert_int_equal(r.bad, 0);
         assert_int_equal(r.objects, 40);
@@ -577,8 +561,8 @@ static void test_fsck(void **state)
         test_store_open(&t);
         assert_content(t.s, "a", buf_str(&b));
         assert_ok(store_resilver(t.s, NULL, NULL));
-        assert_int_equal(holders(t.s, "a"), 2);
-        assert_int_equal(holders(t.s, "b"), 2);
+        assert_int_equal(test_holders(t.s, "a"), 2);
+        assert_int_equal(test_holders(t.s, "b"), 2);
         test_store_end(&t);
 }
 
@@ -626,7 +610,7 @@ static void test_pages_of_copies(void **state)
         thread_join(deleter);
         for (unsigned i = 0; i < PAGED; i++) {
                 snprintf(name, sizeof name, "o%04u", i);
-                assert_int_equal(holders(t.s, name), i % 2 ? 0 : 3);
+                assert_int_equal(test_holders(t.s, name), i % 2 ? 0 : 3);
         }
         test_store_end(&t);
 }
@@ -671,7 +655,7 @@ static void test_changes_during_a_resilver_leave_no_old_copy(void **state)
         assert_true(m.done);
         for (unsigned i = 0; i < PAGED; i++) {
                 snprintf(name, sizeof name, "o%04u", i);
-                assert_int_equal(holders(t.s, name), i % 2 ? 0 : 2);
+                assert_int_equal(test_holders(t.s, name), i % 2 ? 0 : 2);
         }
         test_store_end(&t);
 }
@@ -694,12 +678,12 @@ static void test_a_requested_resilver_removes_old_copies(void **state)
                                        (struct placing){}));
                 assert_ok(i == 0 ? store_delete(t.s, &key, NULL, false)
                                  : test_put(t.s, names[i], STR("new")));
-                assert_int_equal(holders(t.s, names[i]), 2 * i + 1);
+                assert_int_equal(test_holders(t.s, names[i]), 2 * i + 1);
         }
         assert_ok(store_resilver_request(t.s));
         assert_ok(store_resilver(t.s, NULL, NULL));
-        assert_int_equal(holders(t.s, "deleted"), 0);
-        assert_int_equal(holders(t.s, "replaced"), 2);
+        assert_int_equal(test_holders(t.s, "deleted"), 0);
+        assert_int_equal(test_holders(t.s, "replaced"), 2);
         test_store_end(&t);
 }
 
