@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lib import sick
 from lib.cgroup import Cap
 from lib.namespaces import own_mounts
 from lib.orlop import Node, until
@@ -112,13 +113,25 @@ def test_a_replay_on_a_full_disk(free_mib):
             until("a write", lambda: w.put("b", "new", b"x")[0] == 200)
 
 
+def fill(disk, free_mib):
+    """Another program takes the rest, so that the node is also beyond its marks."""
+    fs = os.statvfs(disk)
+    with open(disk / "ballast", "wb") as f:
+        os.posix_fallocate(f.fileno(), 0, fs.f_bavail * fs.f_frsize - free_mib * MIB)
+
+
+def flushed_mib(disk):
+    return sum(f.stat().st_size for f in disk.rglob("*.blob")) / MIB
+
+
 @pytest.mark.parametrize("memory_mib", [128, 4096])
 def test_starts_and_deletes_without_space_for_a_flush(memory_mib):
     """A failed flush ends all writes, and each start takes another file of the journal."""
     with Cap(memory_mib) as cap, small_disk() as disk, Node([disk / "data"]) as node:
         count = write(node, 26)
         node.kill()
-        leave_free(disk, 2)
+        leave_free(disk, 100)
+        fill(disk, 2)
         node.prefix = cap.command()
         for _ in range(6):
             node.start()
@@ -126,14 +139,30 @@ def test_starts_and_deletes_without_space_for_a_flush(memory_mib):
             count -= 1
             with node.wire() as w:
                 w.expect(w.delete("b", str(count)))
-            assert "could not be flushed" not in node.log()
+            assert "No space left" not in node.log()
             node.kill()
         leave_free(disk, 1400)
         node.start()
-        until("a flush", lambda: sum(f.stat().st_size for f in disk.rglob("*.blob")) > 25 * MIB)
+        until("a flush", lambda: flushed_mib(disk) > 25)
         check(node, count)
         with node.wire() as w:
             assert w.get("b", str(count))[0] == 404
+
+
+def test_the_reserve_makes_room_for_the_flush_after_a_replay():
+    """The disk is not yet so full that the start releases the reserve."""
+    with small_disk() as disk:
+        leave_free(disk, 400)
+        with Node([disk / "data"]) as node:
+            until("the reserve", lambda: sick.has_reserve(disk / "data"))
+            count = write(node, 7)
+            node.kill()
+            assert flushed_mib(disk) == 0
+            fill(disk, 5)
+            node.start()
+            until("a flush", lambda: flushed_mib(disk) > 6.5)
+            assert "No space left" not in node.log()
+            check(node, count)
 
 
 def test_too_many_disks_get_a_warning():

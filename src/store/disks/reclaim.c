@@ -43,7 +43,8 @@ static uint64_t free_bytes(struct mountpath *mp)
 bool reclaim_may_compact(struct mountpath *mp, enum records_family f, uint64_t dead)
 {
         uint64_t tables = records_space(mp->records, f).tables;
-        return MIN(tables - MIN(tables, dead), COMPACTION_BYTES) < free_bytes(mp);
+        return MIN(tables - MIN(tables, dead), COMPACTION_BYTES) + records_postponed(mp->records) <
+               free_bytes(mp);
 }
 
 static bool compact(struct mountpath *mp, enum records_family f, uint64_t dead)
@@ -117,6 +118,8 @@ bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state stat
         bool starved = atomic_load(&mp->starved);
         if (atomic_load(&mp->state) == MOUNTPATH_FAILED)
                 return false;
+        if (!starved && records_postponed(mp->records) > free_bytes(mp))
+                (void)store__reserve_spend(mp); /* nothing can be freed before that flush */
         state = starved ? SPACE_OUT : state;
         remove_keys(r, mp, state);
         if (state != SPACE_OUT)

@@ -327,6 +327,12 @@ struct records_space records_space(struct records *r, enum records_family f)
         return (struct records_space){ 0 };
 }
 
+uint64_t records_postponed(struct records *r)
+{
+        (void)r;
+        return 0;
+}
+
 uint64_t records_unflushed(struct records *r)
 {
         (void)r;

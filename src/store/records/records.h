@@ -154,6 +154,8 @@ struct records_space {
 struct records_space records_space(struct records *r, enum records_family f);
 /* About how many bytes the next flush will add to the files. Does not block. */
 uint64_t records_unflushed(struct records *r);
+/* The same while the first flush after a replay waits for space, and otherwise 0. A compaction would force that flush. */
+uint64_t records_postponed(struct records *r);
 /* Replaces the oldest blob files by files without garbage, and returns their former size. That is up to `wanted` bytes, or
  * up to `most` for a single file. Slow; background only. */
 uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most);

@@ -621,6 +621,7 @@ static struct err *end_replay(struct replay *p)
                 TRY(get_place(r, &place));
                 journal_flushed(r->journal, place.flushed);
         }
+        r->unflushed = r->buffered;
         r->postpones_flush = r->buffered > 0;
         if (!has_space(r, r->buffered)) /* each start takes another file */
                 r->excess_files = MIN(journal_live(r->journal), EXCESS_FILES_MOST);
@@ -1170,11 +1171,15 @@ static void tend_resident(struct records *r)
         r->resident_bytes = bytes;
 }
 
+uint64_t records_postponed(struct records *r)
+{
+        LOCK_SCOPE(&r->write_lock);
+        return r->postpones_flush ? r->buffered : 0;
+}
+
 static void end_postponement(struct records *r)
 {
-        mutex_lock(&r->write_lock);
-        size_t bytes = r->postpones_flush ? r->buffered : 0;
-        mutex_unlock(&r->write_lock);
+        uint64_t bytes = records_postponed(r);
         if (bytes == 0 || !has_space(r, bytes))
                 return;
         LOCK_SCOPE(&r->write_lock);
