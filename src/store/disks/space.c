@@ -760,6 +760,8 @@ void store_set_watermarks(struct store *s, const struct watermarks *w)
         sp->usage.state = store__space_state(sp->usage.state, sp->fullest.permille, w);
         note_plenty_locked(sp);
         mutex_unlock(&sp->lock);
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) /* the credits follow the former mark */
+                atomic_store(&s->mp[i]->near_repair_mark, true);
 }
 
 void store_usage(struct store *s, struct store_usage *ret)

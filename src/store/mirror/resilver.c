@@ -8,6 +8,8 @@
  * time. Only a pass during which the set did not change proves that everything lies right; then the mixed mark goes.
  * Tombstones go when no absent mountpath can bring an old copy back, at the end of such a pass.
  *
+ * An object whose missing mirror copy has no room is passed over, because the moves of later keys may make room.
+ *
  * An object that can not be read stays where it is, is said to the log and counted; all others are moved. The pass ends
  * with CORRUPT then, and the set stays mixed: the object goes on to answer with an error, not with "not found". */
 #include "os/crew.h"
@@ -35,6 +37,7 @@ struct walk {
         void *arg;
         _Atomic uint64_t objects, bytes;
         _Atomic uint64_t corrupt; /* stay where they are */
+        _Atomic uint64_t refused; /* objects whose missing copies had no room in this pass */
         bool drop_tombstones;
         bool alone; /* one mountpath is walked, not all */
         struct str from, to; /* keys; empty: all */
@@ -301,7 +304,17 @@ static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct 
         return r->where == RECORD_SMALL && is_at_home ? NULL : add_copies(p);
 }
 
-/* Admits the copies that the mountpaths of a key lack. A move within one file system takes no space. */
+static unsigned count_copies(const struct mp_set *set, struct str k)
+{
+        struct record r;
+        unsigned n = 0;
+        for (unsigned i = 0; i < set->nall; i++)
+                n += brief_of(set->mp[i], k, &r);
+        return n;
+}
+
+/* Admits the copies that the mountpaths of a key lack. A move within one file system takes no space. A move may go
+ * on until space.out_of_space, but additional copies leave the clients' space alone. */
 static struct err *take_space(const struct walk *w, struct mp_set *set, struct mountpath *from, struct str k,
                               const struct obj_key *key, const struct record *r, struct reservation *space)
 {
@@ -311,9 +324,15 @@ static struct err *take_space(const struct walk *w, struct mp_set *set, struct m
         if (!record_alive(r) || r->size == 0 || r->layout != 0 || (record_is_spread(r) && !adds_copies)) /* guests are linked */
                 return NULL;
         unsigned n = mirror__places(set, obj_key_digest(key), MAX(mirror__number(set, key->bid).want, 1u), at);
-        for (unsigned i = 0; i < n; i++)
-                if (at[i] != from && (adds_copies || at[i]->dev != from->dev) && !brief_of(at[i], k, &there))
+        for (unsigned i = 0; i < n; i++) {
+                if (at[i] == from || brief_of(at[i], k, &there))
+                        continue;
+                if (space->disk == NULL &&
+                    (adds_copies || (n > 1 && !w->alone && count_copies(set, k) < n)))
+                        space->purpose = SPACE_FOR_REPAIR;
+                if (space->purpose == SPACE_FOR_REPAIR || at[i]->dev != from->dev)
                         TRY(reservation_cover(space, at[i], r->size));
+        }
         return NULL;
 }
 
@@ -340,10 +359,15 @@ static struct err *visit(struct page *p, struct str k, struct str v)
                 return err_new(ERR_BUSY, "mountpath %s is being detached or disabled", mp->path);
         struct mountpath *chosen = store__set_choose(set, obj_key_digest(&key));
         bool mirrored = r.copy || mirror__number(set, key.bid).most > 1;
-        /* A resilver may go on until space.out_of_space. More copies for a bucket leave the clients' space alone. */
-        AUTO_RESERVATION struct reservation space = { .purpose = w->from.n > 0 ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT };
-        if (chosen != mp || mirrored)
-                TRY(take_space(w, set, mp, k, &key, &r, &space));
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_CLIENT };
+        struct err *e =
+                chosen != mp || mirrored ? take_space(w, set, mp, k, &key, &r, &space) : NULL;
+        if (err_code(e) == ERR_NO_SPACE && space.purpose == SPACE_FOR_REPAIR && w->from.n == 0) {
+                w->refused++;
+                err_free(e);
+                return NULL;
+        }
+        TRY(e);
         if (chosen != mp && !mirrored)
                 return move_one(p, chosen, k, &r);
         if (r.tombstone && !r.moved && w->drop_tombstones && !set->mixed && !set->tombstones &&
@@ -450,6 +474,22 @@ static struct err *corrupt_left(const struct walk *w)
                        (unsigned long long)w->corrupt);
 }
 
+/* Repeats the pass while that reduces the objects without room by a tenth. Clients' deletes alone must not keep it going. */
+static struct err *walk_while_room_grows(struct walk *w, const struct mp_set *set)
+{
+        for (uint64_t before = UINT64_MAX;; before = atomic_exchange(&w->refused, 0)) {
+                w->corrupt = 0;
+                TRY(walk_all(w, set));
+                if (w->refused == 0)
+                        return NULL;
+                if (w->refused >= before - before / 10)
+                        return err_new(ERR_NO_SPACE,
+                                       "out of space: %llu objects have no room for their missing "
+                                       "mirror copies",
+                                       (unsigned long long)w->refused);
+        }
+}
+
 /* Everything lies where `set` wants it, if that still is the set: says so on all mountpaths. */
 static struct err *settle(struct store *s, const struct mp_set *walked)
 {
@@ -473,7 +513,7 @@ struct err *store_resilver(struct store *s, bool (*go_on)(void *arg, uint64_t ob
         struct walk w = { .store = s, .go_on = go_on, .arg = arg };
         struct mp_set *set = store__set_enter(s); /* waits for a change that is under way */
         store__set_leave(set);
-        TRY(walk_all(&w, set));
+        TRY(walk_while_room_grows(&w, set));
         TRY(corrupt_left(&w));
         if (set->mixed || atomic_load(&s->resilver_due) != 0)
                 TRY(settle(s, set));
