@@ -159,6 +159,45 @@ def test_a_resilver_waits_for_more_space():
         assert "resilver" not in health(admin, "problems") + health(admin, "warnings")
 
 
+def test_missing_copies_leave_space_for_clients_and_follow_a_new_disk():
+    """Two of the three disks cannot hold all copies. Making room on them takes the moves to the new disk."""
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(0, 0, both=1, mountpaths=3, secure=True)
+        member = cluster.members[0]
+        *member.dirs, new = [stack.enter_context(used_disk()) for _ in range(4)]
+        admin = Account(stack.enter_context(cluster), "admin", cluster.access.token)
+        admin.orlop("bucket", "create", "ais://mirrored", "-p", "mirror.enabled=true", "-p", "mirror.copies=2")
+        count, data = 600, DATA.ljust(400_000)
+        with admin.wire() as w:
+            for i in range(count):
+                w.expect(w.put("mirrored", f"o{i}", data))
+        usage = shutil.disk_usage(member.dirs[0])
+        mark = 100 * (usage.used + (20 << 20)) // usage.total + 3
+        admin.orlop("config", "set", "space.cleanupwm=1", "space.lowwm=2", "space.highwm=3", f"space.out_of_space={mark}")
+        admin.orlop("mountpath", "detach", "--give-up", member.dirs[2])
+        until("the problem", lambda: "waits for free space" in health(admin, "problems"))
+        with admin.wire() as w:
+            w.expect(w.put("mirrored", "client", bytes(1 << 20)))
+        admin.orlop("mountpath", "attach", new)
+        until("a healthy node", lambda: health(admin, "problems") == "")
+        member.dirs[2] = new
+        assert copies(member) == 2 * count
+
+
+def test_a_cluster_is_healthy_only_when_it_has_repaired_a_lost_mirror_disk():
+    """The mirror has every object, but the node cannot know that before it has asked the others."""
+    with started() as (cluster, admin, member):
+        admin.orlop("bucket", "create", "ais://two", "-p", "redundancy=2", "-p", "mirror.enabled=true", "-p", "mirror.copies=2")
+        fill(admin, "two")
+        admin.orlop("mountpath", "detach", "--give-up", fullest_disk(member), "--node", member.ids()["target"])
+        until("a healthy cluster", lambda: health(admin, "problems") == "")
+        cluster.members[1].kill()
+        cluster.wait_map(lambda smap: len(smap["tmap"]) == 2)
+        with admin.wire() as w:
+            assert len(w.names("two")) == COUNT
+            assert all(w.expect(w.get("two", f"o{i}"))[2] == DATA for i in range(COUNT))
+
+
 def test_the_resilver_of_a_node_that_is_down_blocks_no_job(monkeypatch, tmp_path):
     slow = SlowSyncs(tmp_path)
     monkeypatch.setenv("LD_PRELOAD", str(slow.library))

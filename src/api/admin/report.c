@@ -142,6 +142,27 @@ static void add_resilver(struct report *r, const struct cluster_member *m, const
                 say(r->problems, "a resilver is due on node %s, and starts again after this error: %s", m->id, text(resilver, "error"));
 }
 
+static void add_mirrors(struct report *r, const struct cluster_member *m, const json_t *share)
+{
+        unsigned long long copies = number(share, "mirror_copies"),
+                           disks = number(share, "disks_in_service");
+        if (json_is_true(json_object_get(share, "mirror_waits")))
+                say(r->problems,
+                    "node %s has no room for missing mirror copies: delete objects, or add disks",
+                    m->id);
+        if (json_is_true(json_object_get(share, "mirror_is_degraded")))
+                say(r->problems,
+                    "node %s has lost a disk, and the repair of its mirrored buckets is not "
+                    "complete",
+                    m->id);
+        if (copies > disks)
+                say(r->problems,
+                    "node %s has too few disks (%llu) for a bucket with mirror.copies=%llu, and "
+                    "refuses its writes: "
+                    "attach a disk, or lower that property",
+                    m->id, disks, copies);
+}
+
 static void add_links(struct report *r, const struct cluster_member *m, const json_t *bad)
 {
         for (size_t i = 0; i < json_array_size(bad); i++)
@@ -196,8 +217,7 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (member_is_stopping(m))
                 say(r->problems, "node %s is stopping", m->id);
         add_resilver(r, m, json_object_get(share, "resilver"));
-        if (json_is_true(json_object_get(share, "mirror_waits")))
-                say(r->problems, "node %s has no room for missing mirror copies: delete objects, or add disks", m->id);
+        add_mirrors(r, m, share);
         add_links(r, m, json_object_get(share, "bad_links"));
         report_metadata_judge(r->snap, r->shares, (unsigned)(m - r->snap->members), r->problems, r->warnings);
         long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));

@@ -27,6 +27,7 @@
 #include "store/faults.h"
 #include "store/headroom.h"
 #include "store/resilver.h"
+#include "store/slices.h"
 #include "store/space.h"
 
 #define CALL_NS (2 * NS_PER_SEC) /* in addition to the time for the scan */
@@ -50,10 +51,12 @@ static struct err *add_disks(struct store *store, json_t *share)
                 return err_static(ERR_NO_MEMORY);
         TRY(store_mountpaths(store, disks, CLUSTER_MOUNTPATHS_MAX, &n));
         json_t *down = json_array(), *disabled = json_array();
+        unsigned active = 0;
         uint64_t unrepaired = 0, by_scrub = store_scrub_postponed(store), by_reads = store_count_postponed(store);
         uint64_t postponed = MAX(by_scrub, by_reads); /* both may have found the same objects */
         for (unsigned i = 0; i < n; i++) {
                 const struct mountpath_info *d = &disks[i];
+                active += d->state != MOUNTPATH_DISABLED;
                 enum disk_fault fault = d->unopened && d->hangs_ns > 0 ? DISK_HUNG : store_mountpath_fault(store, d->index);
                 const char *state = d->full ? "full" : store_fault_text(fault != DISK_SOUND ? fault : DISK_FAILING);
                 if (d->unopened || d->state == MOUNTPATH_FAILED || fault != DISK_SOUND)
@@ -65,6 +68,7 @@ static struct err *add_disks(struct store *store, json_t *share)
         }
         json_object_set_new(share, "disks", down);
         json_object_set_new(share, "disabled", disabled);
+        json_object_set_new(share, "disks_in_service", json_integer(active));
         json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
         json_object_set_new(share, "postponed", json_integer((json_int_t)postponed));
         json_object_set_new(share, "full", json_boolean(store_is_full(store)));
@@ -81,12 +85,29 @@ static void add_resilver(struct api *a, const struct snapshot *s, json_t *share)
                                              [RESILVER_FAILED] = "failed" };
         char error[256];
         enum resilver_state state = jobs_resilver_state(a->jobs, s, error);
-        struct store *store = a->node->store;
-        for (size_t i = 0; store_refuses_moves(store) && i < s->bucket_count; i++)
-                if (store_mirror_is_due(store, snapshot_bucket_at(s, i)->bid))
-                        json_object_set_new(share, "mirror_waits", json_true());
         if (state != RESILVER_NOT_DUE)
                 json_object_set_new(share, "resilver", json_pack("{s:s, s:o?}", "state", names[state], "error", json_string(error)));
+}
+
+/* A mirror hides a lost disk from the count of objects, because each object is still there. */
+static void add_mirrors(struct api *a, const struct snapshot *s, json_t *share)
+{
+        struct store *store = a->node->store;
+        bool repairs = store_has_absent(store) &&
+                       (store_resilver_due(store) != 0 || jobs_disks_await_rebalance(a->jobs, s));
+        for (size_t i = 0; i < s->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                if (store_refuses_moves(store) && store_mirror_is_due(store, b->bid))
+                        json_object_set_new(share, "mirror_waits", json_true());
+                if (!b->props.mirror.enabled || bck_is_removed(&b->bck))
+                        continue;
+                if (repairs)
+                        json_object_set_new(share, "mirror_is_degraded", json_true());
+                if (b->props.mirror.copies >
+                    json_integer_value(json_object_get(share, "mirror_copies")))
+                        json_object_set_new(share, "mirror_copies",
+                                            json_integer(b->props.mirror.copies));
+        }
 }
 
 static void add_links(struct node *n, const struct snapshot *s, json_t *share)
@@ -244,6 +265,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
                 add_resilver(a, s, share);
+                add_mirrors(a, s, share);
                 add_links(a->node, s, share);
                 TRY(add_rebalance(a, s, o, share));
                 add_buckets(a, s, o, share);
