@@ -160,28 +160,31 @@ def test_a_resilver_waits_for_more_space():
 
 
 def test_missing_copies_leave_space_for_clients_and_follow_a_new_disk():
-    """Two of the three disks cannot hold all copies. Making room on them takes the moves to the new disk."""
+    """The remaining disks have room for the mirror only after a later bucket has moved to the new disk."""
     with contextlib.ExitStack() as stack:
         cluster = Cluster(0, 0, both=1, mountpaths=3, secure=True)
         member = cluster.members[0]
         *member.dirs, new = [stack.enter_context(used_disk()) for _ in range(4)]
         admin = Account(stack.enter_context(cluster), "admin", cluster.access.token)
         admin.orlop("bucket", "create", "ais://mirrored", "-p", "mirror.enabled=true", "-p", "mirror.copies=2")
-        count, data = 600, DATA.ljust(400_000)
+        admin.orlop("bucket", "create", "ais://later")
+        admin.orlop("config", "set", "resilver.enabled=false")
         with admin.wire() as w:
-            for i in range(count):
-                w.expect(w.put("mirrored", f"o{i}", data))
-        usage = shutil.disk_usage(member.dirs[0])
-        mark = 100 * (usage.used + (20 << 20)) // usage.total + 3
-        admin.orlop("config", "set", "space.cleanupwm=1", "space.lowwm=2", "space.highwm=3", f"space.out_of_space={mark}")
-        admin.orlop("mountpath", "detach", "--give-up", member.dirs[2])
-        until("the problem", lambda: "waits for free space" in health(admin, "problems"))
-        with admin.wire() as w:
-            w.expect(w.put("mirrored", "client", bytes(1 << 20)))
+            for i in range(100):
+                w.expect(w.put("mirrored", f"o{i}", DATA))
+            admin.orlop("mountpath", "detach", "--give-up", member.dirs[2])
+            for i in range(2000):
+                w.expect(w.put("later", f"o{i}", bytes(200_000)))
+            usage = max((shutil.disk_usage(disk) for disk in member.dirs[:2]), key=lambda usage: usage.used)
+            limit = 100 * usage.used // usage.total + 2
+            admin.orlop("config", "set", "space.cleanupwm=1", "space.lowwm=2", "space.highwm=3", f"space.out_of_space={limit}",
+                        "resilver.enabled=true")
+            until("the problem", lambda: "waits for free space" in health(admin, "problems"))
+            w.expect(w.put("later", "client", bytes(1 << 20)))
         admin.orlop("mountpath", "attach", new)
         until("a healthy node", lambda: health(admin, "problems") == "")
         member.dirs[2] = new
-        assert copies(member) == 2 * count
+        assert copies(member) == 200
 
 
 def test_a_cluster_is_healthy_only_when_it_has_repaired_a_lost_mirror_disk():

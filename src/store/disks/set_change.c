@@ -263,7 +263,7 @@ static struct err *leave(struct store *s, struct mountpath *mp, bool emptied)
         struct err *e = emptied ? forget_peers(mp) : NULL;
         if (!e)
                 e = remember_change(s, emptied ? mp->id : NULL, &p);
-        if (!e && !emptied && mirror__any(s)) /* its mirror copies are missing from now on */
+        if (!e && !emptied && mirror__any(s)) /* the disk's mirror copies are missing from now on */
                 resilver__mark(s);
         if (!e)
                 e = peers__publish(s, &p);

@@ -172,8 +172,8 @@ MUST_CHECK struct err *records_ages(struct records *r, struct records_ages *ret)
 MUST_CHECK struct err *records_compact_all(struct records *r, enum records_family f);
 /* Before a close: makes running and later calls of records_compact() and records_rewrite() return early. */
 void records_stop_compacting(struct records *r);
-/* To be called every few seconds by one thread: seals the journal, creates and drops resident records,
- * and allows the first flush after a replay. */
+/* To be called every few seconds by one thread: seals the journal, and creates and drops resident records.
+ * The first flush after a replay waits for this call. */
 void records_tend(struct records *r);
 /* To be called while nothing is written: what gathered in memory is written out, if that is more than a few MiB, so that
  * the memory is free and the next open is fast. Does not wait for it. */
