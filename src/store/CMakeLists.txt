@@ -1,6 +1,6 @@
 # RocksDB is behind this folder; with ORLOP_STORE_MEM an in-memory double takes its place (ThreadSanitizer can not see into RocksDB).
 if(ORLOP_STORE_MEM)
-  orlop_library(store USES meta os base EXCLUDE records/rocksdb.c records/rocksdb_files.c records/rocksdb_iter.c)
+  orlop_library(store USES meta os base EXCLUDE records/rocksdb.c records/rocksdb_compact.c records/rocksdb_files.c records/rocksdb_iter.c)
   target_compile_definitions(orlop-store PUBLIC ORLOP_STORE_MEM=1)
 else()
   orlop_library(store USES meta os base EXCLUDE records/mem.c LIBS rocksdb)

@@ -8,6 +8,8 @@
 #include "store/records/gaps.h"
 #include "store/records/resident.h"
 
+#define MIB ((size_t)1 << 20)
+#define BLOB_FILE_MAX (128 * MIB)
 #define BAD_READS_MAX 3u /* so many make records_damaged() true */
 
 struct records {
@@ -46,6 +48,8 @@ struct records {
         char dir[600];
 };
 
+/* False if no table of the family has a range deletion. */
+bool records__may_have_ranges(const struct records *r, enum records_family f);
 /* Waits for the flush that is running or wanted, even if it was postponed. It may return early. */
 void records__await_flush_locked(struct records *r);
 /* Turns RocksDB's text into an error, frees the text, and counts damage for records_damaged(). */
