@@ -13,6 +13,7 @@
  * sees to that too. */
 #include "store/records/records.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <libgen.h>
 #include <linux/magic.h>
@@ -394,12 +395,11 @@ static struct err *get_place(struct records *r, struct journal_place *ret)
 /* The row does not go through the journal: it tells what is held without it. */
 static struct err *put_place(struct records *r, uint64_t flushed)
 {
-        AUTO_BUF struct buf b = BUF_INIT;
+        /* No allocation, because a flush that fails can take the disk out of service. */
+        const uint64_t place[] = { htole64(r->journal_id), htole64(flushed) };
         char *text = NULL;
-        buf_add_u64(&b, r->journal_id);
-        buf_add_u64(&b, flushed);
-        TRY(buf_err(&b));
-        rocksdb_put_cf(r->db, r->write, r->cf[RECORDS_META], PLACE_KEY.p, PLACE_KEY.n, b.p, b.n, &text);
+        rocksdb_put_cf(r->db, r->write, r->cf[RECORDS_META], PLACE_KEY.p, PLACE_KEY.n,
+                       (const char *)place, PLACE_SIZE, &text);
         return text ? engine_error(text, r->dir, "write the metadata database of") : NULL;
 }
 
