@@ -42,6 +42,9 @@ class Disk:
     def release(self):
         (self.fs.mnt / "ballast").unlink(missing_ok=True)
 
+    def cost(self, size):
+        return size
+
 
 class InodeDisk:
     """The same with few inodes. Each counts as one unit of UNIT bytes, so that the scenarios need no other numbers."""
@@ -64,6 +67,18 @@ class InodeDisk:
 
     def release(self):
         shutil.rmtree(self.fs.mnt / "ballast", ignore_errors=True)
+
+    def cost(self, size):
+        return self.UNIT
+
+
+def data_files(disk):
+    """The sizes of a disk's data files, by their first bytes."""
+    found = {}
+    for path in disk.fs.mnt.glob("disk/orlop/content/*/*"):
+        with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
+            found[file.read(16)] = os.fstat(file.fileno()).st_size
+    return found
 
 
 class FullCluster:
@@ -143,17 +158,32 @@ class FullCluster:
         repair = self.repair()
         assert repair["waiting"] and repair["seconds_left"] is None, repair
 
+    def last_copies(self, lost):
+        """The first bytes of the files of replicated objects that only one target has whole without that disk."""
+        targets = [{start: size for disk in disks if disk is not lost for start, size in data_files(disk).items()}
+                   for member, disks in self.disks.items() if member.alive()]
+        stored, last = set().union(*targets), set()
+        for (bucket, _), data in self.model.items():
+            starts = {data[at:at + 16] for at in range(0, len(data), MIB)} & stored
+            is_sliced = bucket == "slices" and all(target.get(data[:16], 0) < len(data) for target in targets)
+            if not is_sliced and sum(starts <= target.keys() for target in targets) == 1:
+                last |= starts
+        return last
+
     @contextlib.contextmanager
-    def marks_hold(self, event):
-        """No disk gets more than 1 MiB beyond the repairs' mark, or beyond what clients have taken before."""
+    def marks_hold(self, event, last_copies=frozenset()):
+        """No disk gets more than 1 MiB beyond the repairs' mark, or beyond what clients have taken before.
+
+        Only the second copy of an object that had one left may take the clients' space."""
         disks, done = self.all_disks(), threading.Event()
         floors = [min(disk.mark, disk.free()) for disk in disks]
+        missing = [last_copies - data_files(disk).keys() for disk in disks]
 
         def watch():
-            worst = -1 << 62
+            least = [disk.free() for disk in disks]
             while not done.wait(0.01):
-                worst = max(worst, *(floor - disk.free() for disk, floor in zip(disks, floors)))
-            return worst
+                least = [min(free, disk.free()) for disk, free in zip(disks, least)]
+            return least
 
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             watching = pool.submit(watch)
@@ -161,8 +191,11 @@ class FullCluster:
                 yield
             finally:
                 done.set()
-        print(f"{event}: the fullest disk was {watching.result() // KIB} KiB beyond its mark")
-        assert watching.result() <= MIB, event
+        allowed = [sum(disk.cost(size) for start, size in data_files(disk).items() if start in starts)
+                   for disk, starts in zip(disks, missing)]
+        beyond = max(floor - free - more for floor, free, more in zip(floors, watching.result(), allowed))
+        print(f"{event}: the fullest disk was {beyond // KIB} KiB beyond its mark; last copies took {sum(allowed) // KIB} KiB")
+        assert beyond <= MIB, event
 
     def write_a_little(self):
         """So little that it fits the tolerance of marks_hold()."""
@@ -265,7 +298,9 @@ def keep_serving(c):
 
     c.join(2300, [2 * MIB, 5 * MIB])
     for event in c.start_rebalance, lose_node, lose_disk, change_redundancy:
-        with c.marks_hold(event.__name__):
+        two_losses = event in (lose_disk, change_redundancy)
+        last_copies = c.last_copies(c.disks[c.cluster.targets[1]][0]) if two_losses else frozenset()
+        with c.marks_hold(event.__name__, last_copies):
             event()
             c.write_a_little()
             c.await_waiting()
