@@ -375,6 +375,19 @@ def test_a_full_new_owner_reads_versions_and_deletes(full_cluster):
     read_versions({f"o{i}" for i in range(16)})
 
 
+def test_a_conversion_that_waits_reports_no_progress(full_cluster):
+    """Progress would end the pause between attempts, each of which writes slices and discards them."""
+    c = full_cluster(2300, 2300, 2300, 2300)
+    c.add_bucket("data", [], [300 * KIB] * 60)
+    full = c.cluster.targets[-1]
+    c.fill(full, [-MIB for _ in c.disks[full]])
+    c.admin.orlop("bucket", "props", "set", "ais://data", "redundancy=2+2", "--force")
+    c.await_waiting()
+    rows = [json.loads(line) for line in c.admin.orlop("--json", "job", "ls", "--kind", "rebalance").stdout.splitlines()]
+    assert [int(row["snap"]["stats"]["out-objs"]) for row in rows if row["state"] == "running"] == [0] * 4
+    c.finish()
+
+
 def test_a_mirror_job_waits_for_space(full_cluster):
     c = full_cluster(2300)
     c.add_bucket("data", ["redundancy=1"], [MIB] * 30)
