@@ -23,7 +23,7 @@ static struct err *gather(struct mp_set *set, const struct obj_key *key)
         if (!set->mixed)
                 return NULL;
         if (mirror__number(set, key->bid).most > 1)
-                return mirror__arrange_name(set, key);
+                return mirror__gather(set, key);
         TRY(store__gather_older(set, key));
         struct err *e = store__bring(set, key);
         if (err_code(e) != ERR_NOT_FOUND)

@@ -190,6 +190,22 @@ static void test_a_cached_name_changes_after_its_disk_returns(void **state)
         test_store_end(&t);
 }
 
+/* Stores "a" with two copies, and takes out the disk of one of them; 0 is its home. */
+static struct name_row lose_mirror_copy(struct store *s, unsigned lost)
+{
+        struct obj_key key = test_key("a");
+        struct mountpath *at[MIRROR_MAX];
+        bool changed;
+        assert_ok(store_bucket_copies(s, BID, 2));
+        struct name_row first = version(s, STR("a"), 'A', LARGE, true);
+        replace(s, REVISION_NONE, &first, 1);
+        struct mp_set *set = store__set_enter(s);
+        assert_int_equal(mirror__places(set, obj_key_digest(&key), 2, at), 2);
+        store__set_leave(set);
+        assert_ok(store_mountpath_disable(s, at[lost]->path, true, &changed));
+        return first;
+}
+
 /* The object loses its home in the first round, and its copy in the second. */
 static void test_a_repair_leaves_lost_mirror_copies_to_the_resilver(void **state)
 {
@@ -200,15 +216,7 @@ static void test_a_repair_leaves_lost_mirror_copies_to_the_resilver(void **state
                 AUTO_ARENA struct arena a;
                 arena_init(&a, 1024, 0);
                 test_store_begin(&t, 3);
-                assert_ok(store_bucket_copies(t.s, BID, 2));
-                struct name_row first = version(t.s, STR("a"), 'A', LARGE, true);
-                replace(t.s, REVISION_NONE, &first, 1);
-                struct mountpath *at[MIRROR_MAX];
-                struct mp_set *set = store__set_enter(t.s);
-                assert_int_equal(mirror__places(set, obj_key_digest(&key), 2, at), 2);
-                store__set_leave(set);
-                bool changed;
-                assert_ok(store_mountpath_disable(t.s, at[lost]->path, true, &changed));
+                struct name_row first = lose_mirror_copy(t.s, lost);
 
                 struct name_row owned = version(t.s, STR("a"), 'A', LARGE, false);
                 owned.meta.backup = false;
@@ -225,6 +233,32 @@ static void test_a_repair_leaves_lost_mirror_copies_to_the_resilver(void **state
         }
 }
 
+static void test_a_dropped_name_does_not_get_its_lost_mirror_copy_first(void **state)
+{
+        (void)state;
+        for (unsigned lost = 0; lost < 2; lost++) {
+                struct test_store t;
+                struct name_change change = { .key = test_key("a") };
+                test_store_begin(&t, 3);
+                struct name_row first = lose_mirror_copy(t.s, lost);
+
+                assert_ok(store_name_begin(t.s, &change));
+                store_name_end(t.s, &change);
+                assert_int_equal(test_holders(t.s, "a"), 1);
+                assert_births(t.s, "A");
+
+                struct name_row marker = { .key = STR("a"),
+                                           .meta = { .moved = true,
+                                                     .stamp = first.meta.stamp,
+                                                     .revision_epoch =
+                                                             first.meta.revision_epoch } };
+                replace(t.s, obj_revision(&first.meta), &marker, 1);
+                assert_ok(store_resilver(t.s, NULL, NULL));
+                assert_int_equal(test_holders(t.s, "a"), 0);
+                test_store_end(&t);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -232,6 +266,7 @@ int main(void)
                 cmocka_unit_test(test_versions_change_places_with_their_data),
                 cmocka_unit_test(test_a_returning_disk_brings_no_deleted_version_back),
                 cmocka_unit_test(test_a_repair_leaves_lost_mirror_copies_to_the_resilver),
+                cmocka_unit_test(test_a_dropped_name_does_not_get_its_lost_mirror_copy_first),
                 cmocka_unit_test(test_a_cached_name_changes_after_its_disk_returns),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -355,6 +355,57 @@ struct err *mirror__arrange_versions(struct mp_set *set, const struct obj_key *k
         return NULL;
 }
 
+/* CONFLICT, unless the key's home has its record, and every other record of it is an equal copy in one of its places. */
+static struct err *check_order(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct mountpath *home = store__set_choose(set, obj_key_digest(key));
+        struct record own, r;
+        struct stamp unused;
+        enum held at_home, held;
+        unsigned rest = 0;
+        (void)mp;
+        TRY(look(home, key, &b, &own, &at_home));
+        TRY(find_rest(set, key, &rest, &unused));
+        bool in_order = at_home != BAD && rest == set->nall;
+        for (unsigned i = 0; in_order && i < set->nall; i++) {
+                if (set->mp[i] == home)
+                        continue;
+                TRY(look(set->mp[i], key, &b, &r, &held));
+                in_order = held == NOTHING ||
+                           (held == RECORD && at_home == RECORD && r.copy && !r.moved &&
+                            !own.moved && stamp_cmp(r.stamp, own.stamp) == 0);
+        }
+        return in_order ? NULL : err_static(ERR_CONFLICT);
+}
+
+/* After the loss of its home, the record at the key's next mountpath is still marked as a copy. */
+static struct err *own_record(struct mp_set *set, struct mountpath *home, const struct obj_key *key)
+{
+        return bring_home(set, home, key, false);
+}
+
+struct err *mirror__gather_locked(struct mp_set *set, const struct obj_key *key, bool versions)
+{
+        const struct obj_key name = { key->bid, object_name_of(key->name) };
+        struct mountpath *home = store__set_choose(set, obj_key_digest(key));
+        if (!versions &&
+            object_is_older(key->name)) /* another mountpath may have made that version current */
+                return mirror__arrange_locked(set, key);
+        struct err *e = check_order(set, home, &name);
+        for (unsigned i = 0; versions && !e && i < set->nall; i++)
+                e = store__each_older(set, set->mp[i], &name, check_order);
+        if (err_code(e) == ERR_CONFLICT) {
+                err_free(e);
+                return versions ? mirror__arrange_versions(set, key)
+                                : mirror__arrange_locked(set, key);
+        }
+        TRY(e);
+        if (versions)
+                TRY(store__each_older(set, home, &name, own_record));
+        return own_record(set, home, &name);
+}
+
 static struct err *locked(struct err *(*fn)(struct mp_set *set, struct mountpath *mp, const struct obj_key *key),
                           struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
@@ -380,6 +431,17 @@ struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key)
 struct err *mirror__arrange_name(struct mp_set *set, const struct obj_key *key)
 {
         return locked(versions_fn, set, NULL, key);
+}
+
+static struct err *gather_fn(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
+{
+        (void)mp;
+        return mirror__gather_locked(set, key, true);
+}
+
+struct err *mirror__gather(struct mp_set *set, const struct obj_key *key)
+{
+        return locked(gather_fn, set, NULL, key);
 }
 
 struct err *mirror__check(struct mountpath *mp, const struct obj_key *key)

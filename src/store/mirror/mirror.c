@@ -302,10 +302,8 @@ static struct err *commit_locked(struct mp_set *set, struct mountpath *home, str
 {
         struct leader l = { .key = &op->key, .home = home, .fast = op->fast,
                             .space = op->nname_rows > 0 ? space_of(op->name_rows) : op->space };
-        if (set->mixed && keeps_content(op))
-                TRY(mirror__arrange_locked(set, &op->key));
-        if (set->mixed && keeps_versions(op))
-                TRY(mirror__arrange_versions(set, &op->key));
+        if (set->mixed && (keeps_content(op) || keeps_versions(op)))
+                TRY(mirror__gather_locked(set, &op->key, keeps_versions(op)));
         l.adds_none = set->mixed && mirror__changes_only_role(op);
         if (l.adds_none)
                 TRY(mirror__bring_home_locked(set, &op->key));

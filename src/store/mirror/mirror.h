@@ -91,6 +91,12 @@ MUST_CHECK struct err *mirror__arrange_lazily(struct mp_set *set, struct arrangi
 MUST_CHECK struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX]);
 /* As mirror__arrange for all versions of the name that the key has. */
 MUST_CHECK struct err *mirror__arrange_name(struct mp_set *set, const struct obj_key *key);
+/* Prepares a change of a name. It is mirror__arrange_name(), except that a name which only lacks copies gets none,
+ * because the change may remove it, and no space is reserved for them. */
+MUST_CHECK struct err *mirror__gather(struct mp_set *set, const struct obj_key *key);
+/* As mirror__gather; the key's lock is held. Without `versions`, it covers only the key itself. */
+MUST_CHECK struct err *mirror__gather_locked(struct mp_set *set, const struct obj_key *key,
+                                             bool versions);
 /* As mirror__arrange; the key's lock is held. */
 MUST_CHECK struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key);
 /* Whether the change only confirms an object, or makes this node its owner or another holder. A repair does that to many
