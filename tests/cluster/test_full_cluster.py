@@ -170,16 +170,6 @@ class FullCluster:
                 last |= starts
         return last
 
-    def lost_races(self):
-        """For each disk, its largest copy of an object that was converted from slices and has reached only two targets.
-
-        The holders had room when the conversion asked them, and lost it before the copy (docs/reference/rare-cases.md)."""
-        sizes = {data[:16]: len(data) for (bucket, _), data in self.model.items() if bucket == "slices"}
-        whole = {disk: {start for start, size in data_files(disk).items() if size >= sizes.get(start, size + 1)}
-                 for member, disks in self.disks.items() if member.alive() for disk in disks}
-        twice = {start for start in sizes if sum(start in starts for starts in whole.values()) == 2}
-        return {disk: max(disk.cost(sizes[start]) for start in starts & twice) for disk, starts in whole.items() if starts & twice}
-
     @contextlib.contextmanager
     def marks_hold(self, event, last_copies=frozenset()):
         """No disk gets more than 1 MiB beyond the repairs' mark, or beyond what clients have taken before.
@@ -203,8 +193,7 @@ class FullCluster:
                 done.set()
         allowed = [sum(disk.cost(size) for start, size in data_files(disk).items() if start in starts)
                    for disk, starts in zip(disks, missing)]
-        races = self.lost_races() if event == "change_redundancy" else {}
-        beyond = max(floor - free - more - races.get(disk, 0) for disk, floor, free, more in zip(disks, floors, watching.result(), allowed))
+        beyond = max(floor - free - more for floor, free, more in zip(floors, watching.result(), allowed))
         print(f"{event}: the fullest disk was {beyond // KIB} KiB beyond its mark; last copies took {sum(allowed) // KIB} KiB")
         assert beyond <= MIB, event
 
