@@ -229,7 +229,7 @@ static struct err *place(struct sweep *w, unsigned i)
                 TRY(is_current(w) ? flow__ask_repair(w->node, w->snap, w->bucket, &f->ref, false,
                                                      &complete)
                                   : err_static(ERR_CONFLICT));
-        /* Nobody rebuilds the slices of an abandoned write. As progress, they would end the pause between passes. */
+        /* The slices of an abandoned write are not rebuilt. Counting them would reset the backoff between passes. */
         if (missing && (complete || f->targets.n < layout_width(f->ref.layout)))
                 count(w, i);
         return complete && surplus ? remove_slice(w, i) : NULL;

@@ -355,7 +355,8 @@ struct err *mirror__arrange_versions(struct mp_set *set, const struct obj_key *k
         return NULL;
 }
 
-/* CONFLICT, unless the key's home has its record, and every other record of it is an equal copy in one of its places. */
+/* Succeeds if missing copies are all that is wrong with the key: each existing copy equals the metadata record on the
+ * key's first disk, and is on a disk that should have one. Returns CONFLICT otherwise. */
 static struct err *check_order(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -379,7 +380,7 @@ static struct err *check_order(struct mp_set *set, struct mountpath *mp, const s
         return in_order ? NULL : err_static(ERR_CONFLICT);
 }
 
-/* After the loss of its home, the record at the key's next mountpath is still marked as a copy. */
+/* Clears the copy flag, which a metadata record still has after the key's first disk was lost. */
 static struct err *own_record(struct mp_set *set, struct mountpath *home, const struct obj_key *key)
 {
         return bring_home(set, home, key, false);
@@ -389,8 +390,8 @@ struct err *mirror__gather_locked(struct mp_set *set, const struct obj_key *key,
 {
         const struct obj_key name = { key->bid, object_name_of(key->name) };
         struct mountpath *home = store__set_choose(set, obj_key_digest(key));
-        if (!versions &&
-            object_is_older(key->name)) /* another mountpath may have made that version current */
+        /* A noncurrent version may be the current one on another disk. */
+        if (!versions && object_is_older(key->name))
                 return mirror__arrange_locked(set, key);
         struct err *e = check_order(set, home, &name);
         for (unsigned i = 0; versions && !e && i < set->nall; i++)

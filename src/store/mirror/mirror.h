@@ -91,10 +91,10 @@ MUST_CHECK struct err *mirror__arrange_lazily(struct mp_set *set, struct arrangi
 MUST_CHECK struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX]);
 /* As mirror__arrange for all versions of the name that the key has. */
 MUST_CHECK struct err *mirror__arrange_name(struct mp_set *set, const struct obj_key *key);
-/* Prepares a change of a name. It is mirror__arrange_name(), except that a name which only lacks copies gets none,
- * because the change may remove it, and no space is reserved for them. */
+/* As mirror__arrange_name(), before a change. If the object only lacks copies, they are left to the resilver, because
+ * no space is reserved for them and the change may delete the object. */
 MUST_CHECK struct err *mirror__gather(struct mp_set *set, const struct obj_key *key);
-/* As mirror__gather; the key's lock is held. Without `versions`, it covers only the key itself. */
+/* As mirror__gather; the key's lock is held. Without `versions`, other versions are skipped. */
 MUST_CHECK struct err *mirror__gather_locked(struct mp_set *set, const struct obj_key *key,
                                              bool versions);
 /* As mirror__arrange; the key's lock is held. */
