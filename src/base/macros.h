@@ -10,6 +10,13 @@
 #define PRINTF_LIKE(fmt, args) __attribute__((format(printf, fmt, args)))
 #define NORETURN __attribute__((noreturn))
 #define NEVER_NULL __attribute__((returns_nonnull))
+/* Lets UBSan check accesses through a pointer against another member. Other builds omit it, because it
+ * would also change what _FORTIFY_SOURCE aborts. */
+#ifdef ORLOP_CHECK_BOUNDS
+#define COUNTED_BY(member) __attribute__((counted_by(member)))
+#else
+#define COUNTED_BY(member)
+#endif
 #define LIKELY(x) __builtin_expect(!!(x), 1)
 #define UNLIKELY(x) __builtin_expect(!!(x), 0)
 #define ARRAY_LEN(a) (sizeof(a) / sizeof((a)[0]))

@@ -10,7 +10,7 @@
 #include "base/err.h"
 
 struct str {
-        const char *p;
+        const char *p COUNTED_BY(n);
         size_t n;
 };
 

@@ -4,7 +4,6 @@
 
 #include <ctype.h>
 
-#include "etl/class_worker.h"
 #include "etl/yaml.h"
 #include "os/clock.h"
 #include "os/sysinfo.h"
@@ -12,6 +11,11 @@
 #define NAME_MAX_HERE 32u
 #define RUNTIME_PYTHON "aistorage/runtime_python"
 #define IMAGE_COMMAND "command" /* ours: no image, but a program of the node */
+
+/* The worker that runs clients' classes. */
+static const unsigned char etl_class_worker[] = {
+#embed "class_worker.py" suffix(, 0)
+};
 
 struct message {
         struct str name, way, pod, results;
