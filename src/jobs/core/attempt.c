@@ -11,7 +11,6 @@
 #include "jobs/core/supervisor.h"
 #include "os/clock.h"
 #include "os/crew.h"
-#include "os/date.h"
 
 #define POLL_NS (50 * NS_PER_MS)
 #define SYNC_NS (2 * NS_PER_SEC)
@@ -114,17 +113,6 @@ static struct err *await_membership(struct job *j, uint64_t *ret_epoch)
         return job__cancelled();
 }
 
-/* An earlier release records only its wall clock, which may differ from this node's. That decides
- * only for downloads and promotes, as in that release. */
-static uint64_t start_time(struct job *j, const struct job_plan *p)
-{
-        if (p->since != 0)
-                return p->since;
-        if (!p->kind->work->stores || job__change(p) == JOB_CHANGE_ENDS)
-                return INT64_MAX;
-        return (uint64_t)(cluster_time_ns(job_node(j)->cluster) - (date_now_ns() - p->start_ns));
-}
-
 static bool started_before_this_process(struct job *j)
 {
         struct node *n = job_node(j);
@@ -137,7 +125,7 @@ static bool started_before_this_process(struct job *j)
 static struct err *read_documents(struct job *j, struct job_plan *p, bool alone, bool *ret_ended)
 {
         AUTO_JOB_DOC struct job_doc d = { .plan = NULL };
-        if (alone && p->resumes && p->kind->work->lockstep)
+        if (alone && p->kind->work->lockstep)
                 TRY(jobs__doc_end_round(j->js, p->id, p->round));
         TRY(jobs__doc_get(j->js, p->id, &d));
         p->round = d.plan->round;
@@ -201,13 +189,12 @@ struct err *job__run_attempts(struct job *j, void *plan)
 {
         struct job_plan *p = plan;
         j->plan = p;
+        j->since = p->since;
         for (bool first = true;; first = false) {
                 uint64_t epoch;
                 bool ended = false;
                 TRY(await_membership(j, &epoch));
-                if (first) /* a node that has had no lease does not know the time */
-                        j->since = start_time(j, p);
-                if (epoch != p->epoch && (p->spread || job__change(p) == JOB_CHANGE_ENDS))
+                if (epoch != p->epoch && p->spread)
                         return err_new(ERR_CONFLICT,
                                        "%s stopped because the set of targets has changed",
                                        p->kind->name);

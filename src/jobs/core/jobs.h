@@ -13,14 +13,13 @@ enum job_scope { JOB_CLUSTER, JOB_BUCKET, JOB_BUCKET_OR_ALL, JOB_NODE };
 /* What may run beside it. */
 enum job_conflict {
         JOB_FREE,        /* everything */
-        JOB_WALKS,       /* it walks whole buckets, and does not start during a resilver (below level 7, nor during a rebalance) */
+        JOB_WALKS,       /* it walks whole buckets, and does not start during a resilver */
         JOB_MOVES,       /* everything, but it moves objects */
         JOB_MOVES_ALONE, /* it moves objects, and starts beside no walk and no other of its kind */
 };
 /* What a change of the set of targets does to it. NOTHING is for kinds that work on their target's
- * own disks: they run without a fence. AGAIN: its parts are repeated (attempt.h). ENDS: it is
- * aborted, as earlier releases expect of some kinds. */
-enum job_change { JOB_CHANGE_NOTHING, JOB_CHANGE_AGAIN, JOB_CHANGE_ENDS };
+ * own disks: they run without a fence. AGAIN: its parts are repeated (attempt.h). */
+enum job_change { JOB_CHANGE_NOTHING, JOB_CHANGE_AGAIN };
 /* How clients learn of it. */
 enum job_trait {
         JOB_QUIET,    /* by questions to its targets */
@@ -33,7 +32,7 @@ struct job_kind {
         const char *name, *display; /* "copy-bck", "copy-bucket" */
         enum job_scope scope;
         enum job_conflict conflict;
-        enum job_change change, change_unless_resumed; /* the second: for a plan without `resumes` */
+        enum job_change change;
         enum job_trait trait;
         const struct job_work *work; /* its functions: jobs/core/kind.h */
 };

@@ -247,9 +247,9 @@ static struct err *launch_all(struct jobs *js, struct job_plan *plan)
         struct err *e;
 
         TRY(job__plan_check(plan));
-        bool is_relaunched = plan->resumes; /* its new parts must agree with those that have stayed (refresh.c) */
-        plan->resumes = true;
-        plan->unsettled |= !is_relaunched && snap->earlier_count > 0;
+        /* The new parts of a relaunched job must agree with those that have stayed (refresh.c). */
+        plan->unsettled |= !plan->launched && snap->earlier_count > 0;
+        plan->launched = true;
         plan->since = (uint64_t)cluster_time_ns(js->node->cluster);
         if (job__has_document(plan) && !cluster_is_leader(js->node->cluster))
                 return err_static(ERR_NOT_PRIMARY);
@@ -265,7 +265,7 @@ static struct err *launch_all(struct jobs *js, struct job_plan *plan)
         plan->spread = large && !plan->copy.synchronize && s.bucket; /* what is pruned has other owners */
         if (job__has_document(plan))
                 return start_documented(js, &s, large);
-        e = start_everywhere(js, &s, plan->resumes);
+        e = start_everywhere(js, &s, true);
         if (e)
                 stop_everywhere(js, &s);
         return e;

@@ -134,7 +134,7 @@ void job__plan_write(struct json_w *w, const char *key, const struct job_plan *p
         write_number(w, "round", p->round);
         write_number(w, "stored_names", p->stored_names);
         write_flag(w, "unsettled", p->unsettled);
-        write_flag(w, "resumes", p->resumes);
+        write_flag(w, "resumes", p->launched);
         write_flag(w, "spread", p->spread);
         write_names(w, p->names, with_names);
         write_flag(w, "level", job__names_one_level(p->names));
@@ -354,7 +354,7 @@ static struct err *read_into(struct job_plan *p, const struct raw *r)
         p->round = r->round;
         p->stored_names = r->stored_names;
         p->unsettled = r->unsettled;
-        p->resumes = r->resumes;
+        p->launched = r->resumes;
         p->spread = r->spread;
         p->copy.limits = (struct job_limits){ r->workers, r->coer };
         p->copy.dry_run = r->dry_run;

@@ -21,11 +21,11 @@ struct job_plan {
         uint64_t narrowing;          /* see job_snap */
         int64_t start_ns;
         uint64_t epoch;            /* of the target set at the start */
-        uint64_t since;            /* the cluster's time at the start; 0: an earlier release started it */
+        uint64_t since;            /* the cluster's time at the start, if it was launched */
         uint64_t round;            /* of a lockstep kind: how often a part has restarted all others */
         uint64_t stored_names;     /* not 0: this many names are in documents of their own (name_docs.h) */
         bool unsettled;            /* a rebalance was due at the start, or the job was restarted (refresh.h) */
-        bool resumes;              /* it was started at feature level 7 */
+        bool launched;             /* a proxy has started it in a cluster; stored as "resumes" */
         bool spread;               /* the names are only those of one target, by that epoch */
         bool lost;                 /* the list of names is no longer known: can not be started again */
         struct job_names *names;   /* null: all */
@@ -37,10 +37,10 @@ struct job_plan {
         struct arena arena; /* of the texts above */
 };
 
-/* What a change of the set of targets does to this job. */
+/* What a change of the set of targets does to this job. A job that a target starts for itself is not repeated. */
 static inline enum job_change job__change(const struct job_plan *p)
 {
-        return p->resumes ? p->kind->change : p->kind->change_unless_resumed;
+        return p->launched ? p->kind->change : JOB_CHANGE_NOTHING;
 }
 /* An empty plan of a kind. */
 MUST_CHECK struct err *job__plan_new(const struct job_kind *kind, struct job_plan **ret);

@@ -69,7 +69,7 @@ enum job_whole_step job__whole_step(const struct job_whole_view *v, const struct
                         *ret_why = &v->ends[i];
                         return JOB_WHOLE_STOP;
                 }
-        if (v->superseded || v->gone || (v->moved && v->change == JOB_CHANGE_ENDS))
+        if (v->superseded || v->gone)
                 return JOB_WHOLE_STOP;
         return all_ended(v) ? JOB_WHOLE_END : JOB_WHOLE_WAIT;
 }

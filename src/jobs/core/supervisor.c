@@ -48,6 +48,13 @@ static enum job_part part_state(struct jobs *js, const char *id, struct job_snap
         return ret->end_ns ? JOB_PART_ENDED : JOB_PART_RUNS;
 }
 
+/* A stored job from before feature level 7 lacks what a repeated part needs. Resilvers, mirrors
+ * and the other kinds that are never repeated continue. */
+static bool is_too_old(const struct job_plan *p)
+{
+        return !p->launched && p->kind->change == JOB_CHANGE_AGAIN;
+}
+
 static struct err *tell(struct look *l, const struct job_doc *d, const struct job_snap *part, bool lost)
 {
         struct job_part_end end = { .epoch = part->epoch, .failed = part->aborted, .counts = job__counts_of_snap(part) };
@@ -59,8 +66,9 @@ static struct err *tell(struct look *l, const struct job_doc *d, const struct jo
         if (lost) {
                 end.failed = d->state == JOB_DOC_RUNNING;
                 end.epoch = snapshot_owners_epoch(l->snap);
-                snprintf(end.err, sizeof(end.err), "target %s has restarted and no longer knows the list of names",
-                         end.target);
+                snprintf(end.err, sizeof(end.err), "target %s %s", end.target,
+                         is_too_old(d->plan) ? "cannot resume a job of so old a release: start the job again"
+                                             : "has restarted and no longer knows the list of names");
         }
         return jobs__tell_done(l->js, l->snap, d->plan->id, &end);
 }
@@ -105,7 +113,7 @@ static struct err *step_part(struct look *l, struct job_doc *d)
 {
         const struct job_plan *p = d->plan;
         struct job_snap part = { .epoch = 0 };
-        struct job_part_view v = { .doc = d->state, .change = job__change(p), .lost = p->lost,
+        struct job_part_view v = { .doc = d->state, .change = job__change(p), .lost = p->lost || is_too_old(p),
                                    .epoch_now = snapshot_owners_epoch(l->snap) };
 
         v.takes_part = p->node[0] == '\0' || strcmp(p->node, l->snap->target->id) == 0;
@@ -250,9 +258,6 @@ static void set_stopped(const struct look *l, struct job_doc *d, const struct jo
         } else if (v->gone) {
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target has left the cluster",
                          p->kind->name, p->id);
-        } else if (!v->superseded) {
-                snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted because the set of targets has changed: start it again",
-                         p->kind->name, p->id);
         } else {
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: superseded by %s", p->kind->name, p->id,
                          l->newest_rebalance);
@@ -333,8 +338,7 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
                         note_missing_part(l->snap, d, &v);
                 if (d->state == JOB_DOC_RUNNING && v.stranded)
                         snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target is down", p->kind->name, p->id);
-                if (l->snap->feature_level >= FEATURE_LEVEL_14)
-                        TRY(keep_counts(d, &v));
+                TRY(keep_counts(d, &v));
                 set_ended(d, ends, v.nends);
                 break;
         }

@@ -326,8 +326,7 @@ static struct err *dsort(struct job *j, void *plan)
         if (job__repeats() && bck_is_remote(&p->dst) && p->bid == p->to_bid)
                 return err_new(ERR_INVALID, "dsort cannot start over within one cloud bucket, because it may have replaced input shards");
         TRY(make(job__jobs(j), plan, &d));
-        if (p->resumes)
-                snprintf(d->attempt, sizeof(d->attempt), "%lu.%lu", (unsigned long)job__epoch(j), (unsigned long)p->round);
+        snprintf(d->attempt, sizeof(d->attempt), "%lu.%lu", (unsigned long)job__epoch(j), (unsigned long)p->round);
         atomic_fetch_add(&d->info->refs, 1);
         d->info->live = d;
         job__set_result(j, d->info, dsort__info_free);

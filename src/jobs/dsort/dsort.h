@@ -157,7 +157,7 @@ struct dsort {
         /* Those that take part, by name; the first one puts the records in order. Immutable. */
         char (*targets)[NODE_ID_MAX + 1];
         unsigned ntargets, self;
-        char attempt[48]; /* "<epoch>.<round>": parts talk only within one attempt. Empty below feature level 7 */
+        char attempt[48]; /* "<epoch>.<round>": parts talk only within one attempt */
         uint64_t life;   /* of this part: random */
         uint64_t *lives; /* of all targets, as the work says; set before shards are written */
         /* Where the bytes of this target's records are: source 0 is what was unpacked, i is contents[i - 1]. */

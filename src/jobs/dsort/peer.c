@@ -35,7 +35,7 @@ static struct err *find(struct jobs *js, struct str id, struct dsort **ret)
 
 /* ---- answers ---- */
 
-/* Finds the sort and the target that a question names: "<id> NUL <who asks>", and from feature level 7 "NUL <attempt>". */
+/* Finds the sort and the target that a question names: "<id> NUL <who asks> NUL <attempt>". */
 static struct err *find_asked(struct jobs *js, struct str message, struct dsort **ret, unsigned *ret_from)
 {
         struct str attempt = message, id = str_cut(&attempt, '\0'), from = str_cut(&attempt, '\0');

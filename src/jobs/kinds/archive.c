@@ -306,7 +306,7 @@ static struct err *archive(struct job *j, void *plan)
                         err_free(e);
                         return NULL;
                 }
-                if (p->resumes && job__try_again(j, &e, &waits))
+                if (job__try_again(j, &e, &waits))
                         continue;
                 if (err_code(e) != ERR_PRECONDITION || i++ == TRIES) /* else somebody replaced the shard that was continued */
                         return e;

@@ -526,7 +526,7 @@ static struct err *begin_walks(struct pass *p, bool extra)
                 struct life *l = malloc(sizeof(*l));
                 if (l == NULL)
                         return err_static(ERR_NO_MEMORY);
-                *l = (struct life){ .job = p->job, .bid = b->bid, .may_list = p->plan->resumes, .day_ns = day_ns_of(job_node(p->job)), .extra = extra };
+                *l = (struct life){ .job = p->job, .bid = b->bid, .may_list = p->plan->launched, .day_ns = day_ns_of(job_node(p->job)), .extra = extra };
                 list_append(&p->walks, &l->link);
                 p->left += !extra;
                 TRY(take_turn(p, l));

@@ -626,7 +626,7 @@ static struct err *walk_shared(struct walk *w, const struct job_plan *plan, bool
 
         if (!found || !pending)
                 return err_static(ERR_NO_MEMORY);
-        if (plan->node[0] == '\0' && snap->target_count > 1 && snapshot_owners_epoch(snap) == (plan->resumes ? job__epoch(w->job) : plan->epoch))
+        if (plan->node[0] == '\0' && snap->target_count > 1 && snapshot_owners_epoch(snap) == job__epoch(w->job))
                 w->snap = snap;
         w->found = found;
         w->pending = pending;
@@ -668,7 +668,7 @@ static struct err *promote(struct job *j, void *arg)
                 return e;
         }
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w.node->cluster);
-        if (everywhere && plan->resumes)
+        if (everywhere)
                 note_absent_targets(&w, snap);
         return NULL;
 }

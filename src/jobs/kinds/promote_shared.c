@@ -17,7 +17,6 @@
 #include "os/clock.h"
 
 #define ASK_NS (10 * NS_PER_SEC)
-#define UPGRADE_WAIT_NS (2 * NS_PER_SEC) /* for a job that does not resume */
 #define TRY_NS (50 * NS_PER_MS)
 
 void job__file_text(const struct stat *st, char ret[static JOB_FILE_TEXT])
@@ -89,7 +88,7 @@ void job__ask_owners(struct job *j, const struct snapshot *snap, struct job_foun
 {
         struct question q = { job__id(j), files, n };
         const struct job_ask ask = { .path = "/jobs/promote", .write = write_question, .wanted = is_asked, .arg = &q, .timeout_ns = ASK_NS };
-        int64_t deadline = clock_mono_ns() + (j->plan && j->plan->resumes ? JOB_PATIENCE_NS : UPGRADE_WAIT_NS);
+        int64_t deadline = clock_mono_ns() + JOB_PATIENCE_NS;
 
         while (clock_mono_ns() < deadline) {
                 struct job_answer *answers = NULL;

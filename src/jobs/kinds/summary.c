@@ -20,7 +20,7 @@ struct summary_args {
         unsigned at;       /* row being counted */
         struct job *job;
         int64_t shown_ns;
-        bool lists, resumes;
+        bool lists;
 };
 #define SHOW_EVERY_NS (100 * NS_PER_MS)
 #define MESSAGE_MAX ((size_t)1 << 20)
@@ -107,11 +107,10 @@ static bool needs_listing(const struct snapshot *s, const struct bucket *b, cons
         return flow_is_authoritative(b) && (a->lists || (b->props.redundancy > 1 && moves));
 }
 
-/* All targets must count in the same way, so the choice must not change when a rebalance begins or completes. Only a plan
- * below feature level 7 does not record it. */
+/* All targets must count in the same way, so the choice must not change when a rebalance begins or completes. */
 static bool counts_by_list(const struct snapshot *s, const struct bucket *b, const struct summary_args *a)
 {
-        return (a->lists || !a->resumes) && needs_listing(s, b, a, false);
+        return a->lists && needs_listing(s, b, a, false);
 }
 
 /* This target's share of the sum. While the owners may lack their objects, one
@@ -136,7 +135,7 @@ static struct err *count_share(struct job *j, const struct snapshot *s, const st
 static struct err *summary(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
-        struct summary_args a = { .job = j, .resumes = p->resumes, .lists = p->unsettled || job__epoch(j) != p->epoch };
+        struct summary_args a = { .job = j, .lists = p->unsettled || job__epoch(j) != p->epoch };
 
         if (p->bid) { /* waits until it is known here */
                 AUTO_SNAPSHOT const struct snapshot *snap = NULL;
