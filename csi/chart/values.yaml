@@ -15,7 +15,7 @@ image:
   digest: ""   # such as sha256:…; it takes precedence over the tag
   pullPolicy: IfNotPresent
   pullSecrets: []
-# The mounters' image, such as example.com/orlop-csi:0.8.0 or …@sha256:…. "": the image above, except that `helm upgrade`
+# The mounters' image, such as example.com/orlop-csi:0.9.0 or …@sha256:…. "": the image above, except that `helm upgrade`
 # keeps the installed image if nothing else about the mounters changes.
 mounterImage: ""
 

@@ -24,8 +24,8 @@ enum hub_kind {
         HUB_KIND_REVISION, /* the hub's JSON about the revision `what` */
         HUB_KIND_TREE,     /* the entries of the commit `what`, for hub_tree_read() */
         HUB_KIND_API,      /* the hub's JSON at the repository's URL followed by `what`; the pages of a list are joined */
-        HUB_KIND_FILE,     /* a tree with only the file "COMMIT/PATH", or empty. UNSUPPORTED: the hub does not give its hash. Level 7 */
-        HUB_KIND_PUBLISHER, /* the public part of the hub's JSON about the organization `repo`. Level 14 */
+        HUB_KIND_FILE,     /* a tree with only the file "COMMIT/PATH", or empty. UNSUPPORTED: the hub does not give its hash */
+        HUB_KIND_PUBLISHER, /* the public part of the hub's JSON about the organization `repo` */
         HUB_KIND_COUNT
 };
 struct hub_request {

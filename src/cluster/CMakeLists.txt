@@ -1,7 +1,8 @@
-# libraft orders the cluster's state (docs/design/cluster.md). Only these versions have been measured; both are seen in this folder alone.
-pkg_check_modules(RAFT IMPORTED_TARGET "raft>=0.22.1" "raft<0.23")
+# libraft orders the cluster's state (docs/design/cluster.md). raft/trace.c and raft/calls.c depend on the
+# internals of this version. No other folder uses libraft or libuv.
+pkg_check_modules(RAFT IMPORTED_TARGET raft=0.22.1)
 if(NOT RAFT_FOUND)
-  message(FATAL_ERROR "libraft 0.22.1 or later, before 0.23, is needed: run ./dev setup (Debian 13 has it in main, Debian 12 in backports: libraft-dev)")
+  message(FATAL_ERROR "libraft 0.22.1 is needed: run ./dev setup (Debian 13 has it in main, Debian 12 in backports: libraft-dev)")
 endif()
 option(ORLOP_STATIC_RAFT "link libraft.a, for packages: not every release of Debian has the library" OFF)
 set(raft PkgConfig::RAFT)

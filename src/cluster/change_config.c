@@ -54,10 +54,6 @@ static struct err *config_replace(struct change *ch, struct shared_config *next)
 {
         struct state *s = &ch->next;
         TRY(cluster__state_config_take(s, next));
-        if (hub_config_has_kernels(s->config->c) && s->feature_level < FEATURE_LEVEL_14)
-                return err_new(ERR_NOT_IMPLEMENTED,
-                               "hf://kernels in hub.grants or hub.pins requires a finished "
-                               "upgrade: run `orlop cluster upgrade finish`");
         s->config_version++;
         TRY(cluster__state_config_stamp(s, date_now_ns()));
         return cluster__change_commit(ch);

@@ -91,13 +91,13 @@ struct cluster_mountpath {
 };
 
 /* The level of the previous release. */
-#define FEATURE_LEVEL_13 13
+#define FEATURE_LEVEL_14 14
 /* The level of this release. Formats and calls that the previous release does not know may be used only at this level. A new
  * cluster starts with it; an existing one reaches it when the operator finishes the upgrade. */
-#define FEATURE_LEVEL_14 14
+#define FEATURE_LEVEL_15 15
 /* The lowest level at which a node serves (cluster/migration.h), and the highest. */
-#define FEATURE_LEVEL_OLDEST FEATURE_LEVEL_13
-#define FEATURE_LEVEL FEATURE_LEVEL_14
+#define FEATURE_LEVEL_OLDEST FEATURE_LEVEL_14
+#define FEATURE_LEVEL FEATURE_LEVEL_15
 
 /* One state of the cluster: immutable. Everything reachable from it lives as long as a reference to it is held. */
 struct cluster_key;

@@ -230,21 +230,6 @@ static bool skip_bucket(struct str *item)
         return skip_type(item) < HUB_TYPES;
 }
 
-static bool has_kernels(struct str list)
-{
-        while (list.n > 0) {
-                struct str item = next_item(&list);
-                if (skip_type(&item) == HUB_KERNELS)
-                        return true;
-        }
-        return false;
-}
-
-bool hub_config_has_kernels(const struct config *c)
-{
-        return has_kernels(str_of(config_str_at(c, CONFIG_O_HUB_GRANTS))) || has_kernels(str_of(config_str_at(c, CONFIG_O_HUB_PINS)));
-}
-
 static bool is_grant(struct str item)
 {
         char plain[HUB_REPO_MAX + 1];

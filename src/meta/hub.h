@@ -75,8 +75,6 @@ MUST_CHECK struct err *hub_url_parse(struct arena *a, struct str path, struct hu
 bool hub_is_granted(const struct config *c, const struct bck *b, struct str repo);
 /* The next revision in this bucket that hub.pins names. *rest starts as the option's value. */
 bool hub_next_pin(struct arena *a, struct str *rest, const struct bck *b, struct hub_name *ret);
-/* Whether hub.grants or hub.pins names the bucket of kernels. */
-bool hub_config_has_kernels(const struct config *c);
 /* Checks the section. INVALID. */
 MUST_CHECK struct err *hub_config_check(const struct config *c);
 

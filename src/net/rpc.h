@@ -197,9 +197,4 @@ void rpc_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t d
 /* The same, and the caller's thread does something of its own while the peers are at work. */
 void rpc_fanout_beside(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns, void (*own)(void *arg), void *arg);
 
-/* Sets whether all nodes know the error codes of feature level 14. At first they do not. */
-void rpc_allow_new_codes(bool allowed);
-/* The code to send to another node: the given one, or the one that 0.7.0 uses in its place. */
-enum err_code rpc_code_for_peer(enum err_code code);
-
 #endif

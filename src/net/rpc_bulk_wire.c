@@ -12,8 +12,7 @@ void rpc_bulk_add(struct buf *b, struct str head, struct str body)
 void rpc_bulk_add_error(struct buf *b, const struct err *e)
 {
         char text[512];
-        rpc_bulk_add(b, str_of(err_code_name(rpc_code_for_peer(e->code))),
-                     str_of(err_text(e, text, sizeof(text))));
+        rpc_bulk_add(b, str_of(err_code_name(e->code)), str_of(err_text(e, text, sizeof(text))));
 }
 
 struct err *rpc_bulk_decode(struct str bytes, unsigned max, struct rpc_bulk_item *ret,

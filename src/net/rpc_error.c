@@ -6,27 +6,9 @@
  * to a HEAD has no body, so the code is also in a header. */
 #include "net/rpc_priv.h"
 
-#include <stdatomic.h>
 #include <stdio.h>
 
 #include "base/err_wait.h"
-
-static atomic_bool new_codes;
-
-void rpc_allow_new_codes(bool allowed)
-{
-        new_codes = allowed;
-}
-
-enum err_code rpc_code_for_peer(enum err_code code)
-{
-        static const enum err_code earlier[ERR_CODE_COUNT] = {
-                [ERR_ARCHIVED] = ERR_FORBIDDEN,
-                [ERR_UNCOMMITTED] = ERR_UNAVAILABLE,
-                [ERR_BEING_WRITTEN] = ERR_NO_SPACE,
-        };
-        return new_codes || earlier[code] == ERR_NONE ? code : earlier[code];
-}
 
 int rpc__error_status(enum err_code code)
 {

@@ -121,7 +121,7 @@ static void answer_error(struct http_req *rq, struct http_resp *rs, struct err *
 {
         AUTO_BUF struct buf b = BUF_INIT;
         char text[1024];
-        enum err_code code = rpc_code_for_peer(err_code(e));
+        enum err_code code = err_code(e);
         http_resp_reset(rs);
         AUTO_JSON json_t *wait = err_wait_s(e) > 0 ? json_pack("{si}", RPC_ERROR_WAIT, (int)err_wait_s(e)) : NULL;
         rpc__error_write(code, err_text(e, text, sizeof(text)), extra != NULL ? extra : wait, &b);

@@ -404,20 +404,6 @@ static void test_every_method_keeps_its_error(void **state)
         caller_fini(&k);
 }
 
-static void test_new_codes_wait_for_their_level(void **state)
-{
-        struct caller k;
-        (void)state;
-        caller_init(&k, &node_b);
-        expect_refusal(&k, "GET", "/v1/refuse?code=ARCHIVED", ERR_FORBIDDEN);
-        expect_refusal(&k, "HEAD", "/v1/refuse?code=BEING_WRITTEN", ERR_NO_SPACE);
-        rpc_allow_new_codes(true);
-        expect_refusal(&k, "GET", "/v1/refuse?code=ARCHIVED", ERR_ARCHIVED);
-        expect_refusal(&k, "HEAD", "/v1/refuse?code=BEING_WRITTEN", ERR_BEING_WRITTEN);
-        rpc_allow_new_codes(false);
-        caller_fini(&k);
-}
-
 static void expect_answer(struct caller *k, const char *target, enum err_code want)
 {
         struct err *e = rpc_call(k->c, &k->peer, "POST", target, STR("{}"), in_seconds(5), 0, NULL);
@@ -969,7 +955,6 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_json),           cmocka_unit_test(test_errors),
                 cmocka_unit_test(test_every_method_keeps_its_error),
-                cmocka_unit_test(test_new_codes_wait_for_their_level),
                 cmocka_unit_test(test_who_may_call),   cmocka_unit_test(test_refused_upload),
                 cmocka_unit_test(test_streams),        cmocka_unit_test(test_pending),
                 cmocka_unit_test(test_owed_outcomes),

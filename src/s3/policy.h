@@ -60,12 +60,10 @@
         X(EXISTING_TAG, "s3:ExistingObjectTag/")                              \
         X(REQUEST_TAG, "s3:RequestObjectTag/")                                \
         X(REQUEST_TAG_KEYS, "s3:RequestObjectTagKeys")                        \
-        /* from here on: feature level 6 */                                   \
         X(PRINCIPAL_ARN, "aws:PrincipalArn")                                  \
         X(PRINCIPAL_IS_SERVICE, "aws:PrincipalIsAWSService")                  \
         X(VIA_SERVICE, "aws:ViaAWSService")                                   \
         X(TLS_VERSION, "s3:TlsVersion")                                       \
-        /* from here on: feature level 7 */                                   \
         X(CREATES_OBJECT, "s3:ObjectCreationOperation")                       \
         X(JWT, "jwt:")
 

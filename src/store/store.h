@@ -51,7 +51,7 @@ struct store_options {
         /* Renders bytes that the upper layer wants beside a cached content (ready-made response headers); may be null.
          * Pure, any thread. */
         void (*render)(const struct obj_key *key, const struct obj_meta *meta, struct buf *out);
-        bool by_size; /* if all disks are new, they get objects in proportion to their sizes; requires feature level 7 */
+        bool by_size; /* if all disks are new, they get objects in proportion to their sizes */
 };
 /* Before anything is opened in a directory that may have been a mountpath: if its disk is full, the space that was kept
  * for this is given back. */

@@ -314,17 +314,15 @@ struct err *authn_check_name_unused(struct api_req *r, struct str name)
                        STR_ARG(name), STR_ARG(name), (int)(places.n - strlen(", ")), buf_cstr(&places));
 }
 
-/* Whether a new user of this name is RECORDED. Nodes of 0.7.0 make no records, and a release deletes them. */
+/* Whether a new user of this name is RECORDED. Releasing a name deletes its records. */
 static struct err *starts_recorded(struct cluster *c, struct str name, bool *ret)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_JSON json_t *note = NULL;
         bool released;
         TRY(users_get(c, USERS_REMOVED, name, &note));
         TRY(flow_holder_was_released(c, name, &released));
-        *ret = s->feature_level >= FEATURE_LEVEL_14 && !released &&
-               (note == NULL || (json_is_true(json_object_get(note, RECORDED)) &&
-                                 json_object_get(note, "released") == NULL));
+        *ret = !released && (note == NULL || (json_is_true(json_object_get(note, RECORDED)) &&
+                                              json_object_get(note, "released") == NULL));
         return NULL;
 }
 

@@ -216,8 +216,7 @@ static struct err *put_etl(struct api_req *r)
                 TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &r->body));
         TRY(api_reserve(r, api__json_cost(r->body)));
         record.message = str_trim(r->body);
-        if (r->snap->feature_level >= FEATURE_LEVEL_14)
-                random_id(definition, sizeof(definition) - 1);
+        random_id(definition, sizeof(definition) - 1);
         record.definition = str_of(definition);
         TRY(etl_check(r->node->etl, &record, r->arena, &patience_ns));
         return start(r, &record, patience_ns);

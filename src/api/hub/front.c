@@ -153,7 +153,6 @@ static struct err *serve(struct hub_req *q)
         if (q->url.route == HUB_PATHS ? method != HTTP_POST : method != HTTP_GET && method != HTTP_HEAD)
                 return err_new(ERR_NOT_IMPLEMENTED, HUB_ONLY_DOWNLOADS);
         r->bck = hub_bck(q->url.type);
-        TRY(flow_hub_check_level(r->snap, &r->bck));
         r->object = str_printf(r->arena, STR_FMT "/" STR_FMT, STR_ARG(q->url.name.repo), STR_ARG(file ? q->url.name.path : STR("")));
         if (r->object.p == NULL)
                 return err_static(ERR_NO_MEMORY);

@@ -1,4 +1,4 @@
-/* cluster/state/earlier_doc.h: an earlier placement as its difference from the next newer one, from feature level 6 on
+/* cluster/state/earlier_doc.h: an earlier placement as its difference from the next newer one
  * (docs/format/control.md). With 1,000 targets that takes 0.4 KB instead of 25, so that all unsettled placements fit into
  * their document. Pure. */
 #ifndef ORLOP_CLUSTER_STATE_EARLIER_DOC_H

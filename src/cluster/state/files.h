@@ -23,7 +23,7 @@ MUST_CHECK struct err *cluster__state_index(int dir, uint64_t *ret);
 /* Replaces state.json durably. */
 MUST_CHECK struct err *cluster__state_write(struct places *p, const char *uuid, const struct docs *table, uint64_t index,
                                             enum state_engine engine);
-/* Makes state.json durably hold this table, which follows c->table. A large file is appended to, from feature level 6 on.
+/* Makes state.json durably hold this table, which follows c->table. A large file is appended to.
  * After an error it holds either, and the next call replaces it. publish is held. */
 MUST_CHECK struct err *cluster__state_store(struct cluster *c, const struct docs *table, uint64_t index, enum state_engine engine);
 /* The table that the lines of state.json lead to: the first has all documents, each other one a change. MALFORMED, CORRUPT. */

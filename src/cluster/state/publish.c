@@ -186,7 +186,6 @@ void cluster__publish(struct cluster *c, struct prepared *p)
         c->table = p->table;
         c->index = p->index;
         struct snapshot *after = p->snapshot;
-        rpc_allow_new_codes(after->feature_level >= FEATURE_LEVEL_14);
         mutex_lock(&c->pin);
         c->state = p->state;
         struct snapshot *before = c->current;

@@ -31,7 +31,7 @@ struct flow_batch_options {
         bool quick;        /* with here: what would have to wait for other targets is BUSY */
         bool describe;     /* no bytes will be taken, only flow_batch_place() */
         bool copies;       /* the response cannot use sendfile(), as under TLS */
-        bool mtimes;       /* flow_batch_mtime_ns() will be used; in a cluster, this requires FEATURE_LEVEL_14 */
+        bool mtimes;       /* flow_batch_mtime_ns() will be used */
         uint64_t omit_from; /* not 0: see flow_batch_omitted() */
         const uint8_t *offers; /* with here: an enum batch_offer for each item, or null */
 };

@@ -50,7 +50,7 @@ void flow__batch_tell(struct buf *b, const struct batch_answer *a)
                                               : ANSWER_PLACE;
         buf_addc(b, (char)(a->code != ERR_NONE ? ANSWER_FAILED : found | (a->mtime_ns != 0 ? ANSWER_HAS_MTIME : 0)));
         if (a->code != ERR_NONE) {
-                buf_add_lstr(b, str_of(err_code_name(rpc_code_for_peer(a->code))));
+                buf_add_lstr(b, str_of(err_code_name(a->code)));
                 buf_add_lstr(b, (struct str){ a->why.p, MIN(a->why.n, WHY_MAX) });
                 return;
         }

@@ -39,8 +39,6 @@ struct hub_repo {
         size_t n;
         struct hub_document *revision, *tree; /* inside */
 };
-/* NOT_IMPLEMENTED: the bucket is hf://kernels, and nodes of the previous release would take it for hf://models. */
-MUST_CHECK struct err *flow_hub_check_level(const struct snapshot *s, const struct bck *b);
 /* Decides the caller's access. All arguments are borrowed. *ret is to be closed even after an error. UNAUTHORIZED, FORBIDDEN. */
 MUST_CHECK struct err *flow_hub_open(struct node *n, const struct bucket *b, struct str repo, const struct hub_caller *caller, struct hub_repo *ret);
 /* Selects a branch, a tag or a commit; once. NOT_FOUND. */

@@ -115,18 +115,9 @@ static struct err *permit_again(struct hub_repo *r, struct str repo, const struc
         return err_new(ERR_UNAVAILABLE, "the hub does not confirm that " STR_FMT " is still public; send a token", STR_ARG(repo));
 }
 
-struct err *flow_hub_check_level(const struct snapshot *s, const struct bck *b)
-{
-        if (s->feature_level >= FEATURE_LEVEL_14 || hub_type_of(str_of(b->name)) != HUB_KERNELS)
-                return NULL;
-        return err_new(ERR_NOT_IMPLEMENTED, "the hub's kernels require a finished upgrade: run `orlop cluster upgrade finish`");
-}
-
 struct err *flow_hub_open(struct node *n, const struct bucket *b, struct str repo, const struct hub_caller *caller, struct hub_repo *ret)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         *ret = (struct hub_repo){ .node = n, .bucket = b, .caller = *caller, .name = repo };
-        TRY(flow_hub_check_level(s, &b->bck));
         return permit(ret, repo);
 }
 

@@ -236,7 +236,7 @@ bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
                 return false;
         if (!snapshot_owns(p->snap, snapshot_digest(p->bucket, name))) {
                 AUTO_ERR struct err *e = flow__owner_of(p->snap, p->bucket, name, &owner);
-                if (e != NULL || p->snap->feature_level < FEATURE_LEVEL_14)
+                if (e != NULL)
                         return false;
         }
         if (owner != p->owner || !has_room(p, size + custom.n)) {

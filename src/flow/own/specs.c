@@ -96,5 +96,4 @@ static const struct rpc_field write_many_fields[] = {
 const struct rpc_spec flow__write_many_spec = {
         RPC_SPEC("POST", "/data/write-many", struct write_args, write_many_fields),
         .repeat = RPC_AT_MOST_ONCE,
-        .level = FEATURE_LEVEL_14,
 };

@@ -82,10 +82,8 @@ struct err *flow__share_access_times(struct node *n, struct buf *backlog)
                 return TASK_SKIPPED;
         struct err *e = store_apply_reads(n->store, buf_str(&fresh));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        bool may_send = s->feature_level >= FEATURE_LEVEL_14;
-        if (may_send)
-                e = err_first(e, send_to_holders(n, s, buf_str(&fresh)));
-        if (e != NULL || !may_send || s->tombstones)
+        e = err_first(e, send_to_holders(n, s, buf_str(&fresh)));
+        if (e != NULL || s->tombstones)
                 lost += retain(backlog, buf_str(&fresh));
         else if (backlog->n > 0 && (e = send_to_holders(n, s, buf_str(backlog))) == NULL)
                 buf_fini(backlog);

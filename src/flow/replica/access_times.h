@@ -8,7 +8,7 @@
 #include "flow/flow.h"
 #include "net/rpc.h"
 
-#define ACCESS_TIMES_PATH "/data/replica/reads" /* requires FEATURE_LEVEL_14 */
+#define ACCESS_TIMES_PATH "/data/replica/reads"
 
 /* One step of the task, on a target. `backlog` belongs to the task. It retains the reads that a
  * holder may have missed, until all targets are up and the rebalance is complete. */

@@ -122,7 +122,6 @@ static const struct rpc_field version_fields[] = {
         { RPC_FIELDS(struct version_args, flow__stamp_fields, stamp) },
         { .key = NULL },
 };
-/* It names no level: the sender of a copy asks for this call, and may learn of level 9 first. */
 const struct rpc_spec flow__files_spec = {
         RPC_SPEC("GET", "/data/replica/files", struct version_args, version_fields),
 };

@@ -219,12 +219,6 @@ static struct err *await_change_log(struct node *n)
         return err_new(ERR_UNAVAILABLE, "the primary has not created the change log yet: try again");
 }
 
-bool flow__site_may_approve(struct node *n, const struct site_config *c)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return c->to_orlop || s->feature_level >= FEATURE_LEVEL_14;
-}
-
 struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct site_config *c, bool approved)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -250,8 +244,7 @@ struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct s
         TRY(flow__gap_mark(n, bid, SETTLE_NS, 0)); /* in case this node fails before the second mark */
         TRY(put_everywhere(n, REPLICATION_DOC, bid, buf_str(&b)));
         TRY(await_change_log(n));
-        return approved && flow__site_may_approve(n, c) ? flow__gap_approve(n, bid, 0)
-                                                        : flow__gap_mark(n, bid, SETTLE_NS * 2, 0);
+        return approved ? flow__gap_approve(n, bid, 0) : flow__gap_mark(n, bid, SETTLE_NS * 2, 0);
 }
 
 struct err *flow__site_config_remove(struct node *n, uint64_t bid)

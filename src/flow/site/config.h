@@ -60,11 +60,8 @@ MUST_CHECK struct err *flow__site_config_parse(const json_t *doc, struct arena *
 bool flow__site_is_mirror(const struct site_config *c);
 /* Reads it. A bucket that is not replicated gets the defaults. */
 MUST_CHECK struct err *flow_site_config(struct node *n, uint64_t bid, struct arena *a, struct site_config *ret);
-/* Whether a comparison may be allowed to destroy what the source lacks. At another S3 service, a
- * target of 0.7.0 would then delete the copies of expired objects too. */
-bool flow__site_may_approve(struct node *n, const struct site_config *c);
 /* Stores xml, bandwidth and max_backlog, once the destination has accepted the bucket, and starts a comparison.
- * approved: it may destroy what the source lacks, if flow__site_may_approve(). */
+ * approved: it may destroy what the source lacks. */
 MUST_CHECK struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct site_config *c, bool approved);
 /* Removes it. */
 MUST_CHECK struct err *flow__site_config_remove(struct node *n, uint64_t bid);

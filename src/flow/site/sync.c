@@ -356,12 +356,6 @@ struct err *flow_site_resync(struct node *n, const struct bucket *b, bool allow_
         TRY(flow_site_config(n, b->bid, &a, &config));
         if (config.xml.p == NULL)
                 return not_replicated(b);
-        if (allow_loss && !flow__site_may_approve(n, &config))
-                return err_new(ERR_INVALID,
-                               "--allow-loss requires a finished upgrade, because a target of "
-                               "0.7.0 would delete the copies of expired objects at the "
-                               "destination: upgrade all nodes, which retain those copies, and run "
-                               "orlop cluster upgrade finish");
         return allow_loss ? flow__gap_approve(n, b->bid, 0) : flow__gap_mark(n, b->bid, 0, 0);
 }
 

@@ -124,13 +124,10 @@ struct err *jobs__tell_done(struct jobs *js, const struct snapshot *snap, const 
         jw_u64s(&w, "epoch", end->epoch);
         jw_bool(&w, "failed", end->failed);
         jw_cstr(&w, "err", end->err);
-        if (snap->feature_level >= FEATURE_LEVEL_14) {
-                AUTO_JSON json_t *counts = job__counts_json(&end->counts);
-
-                if (!counts)
-                        return err_static(ERR_NO_MEMORY);
-                jw_json(&w, "counts", counts);
-        }
+        AUTO_JSON json_t *counts = job__counts_json(&end->counts);
+        if (!counts)
+                return err_static(ERR_NO_MEMORY);
+        jw_json(&w, "counts", counts);
         jw_object_end(&w);
         TRY(buf_err(&b));
         if (!leader || leader->host[0] == '\0')

@@ -122,7 +122,6 @@ static struct err *read_batch(struct reading *r, unsigned count)
 struct err *job__read_batches(struct node *n, const struct bucket *b, const struct str *names,
                               unsigned count, job_read_fn *fn, void *arg, unsigned *ret_done)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(n->cluster);
         AUTO_FREE struct reading *r = calloc(1, sizeof(*r));
         struct err *e = NULL;
 
@@ -131,7 +130,6 @@ struct err *job__read_batches(struct node *n, const struct bucket *b, const stru
         r->node = n;
         r->fn = fn;
         r->arg = arg;
-        r->ended = cluster_rpc(n->cluster) && snap->feature_level < FEATURE_LEVEL_14;
         while (!e && !r->ended && r->done < count) {
                 unsigned some = MIN(count - r->done, NAMES);
 

@@ -45,8 +45,6 @@ static struct err *check_erasable(struct node *n)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
 
-        if (s->feature_level < FEATURE_LEVEL_14)
-                return err_new(ERR_CONFLICT, "deleted data cannot be erased until the upgrade of the cluster is finished");
         for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++)
                 if (m->target[0] != '\0' && (!m->up || (m->target_flags & NODE_MAINTENANCE)))
                         return err_new(ERR_CONFLICT, "deleted data cannot be erased while the target %s is down or in maintenance: "
