@@ -47,7 +47,8 @@ class Member:
             self.host, self.port = f"10.77.{cluster.net}.{number + 2}", 8080
             self.cluster_port = 9080
         else:
-            self.host, self.port = "127.0.0.1", cluster.base + 2 * number
+            self.host = f"127.0.0.{number + 1}" if cluster.own_addresses else "127.0.0.1"
+            self.port = cluster.base + 2 * number
             self.cluster_port = self.port + 1
         self.dir = cluster.root / self.name
         disks = [self.dir / f"mp{i}" for i in range(cluster.mountpaths)]
@@ -205,6 +206,8 @@ class Cluster:
     away, so the nodes get a longer lease, which a busy machine does not make them lose.
     closes: as for Node."""
 
+    own_addresses = False
+
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
                  root: str | pathlib.Path | None = None, copies: int | None = None, mtu: int = 1500,
@@ -230,7 +233,7 @@ class Cluster:
 
     def secure(self) -> Access:
         """Makes the daemons require TLS and tokens, and returns an administrator's access."""
-        cert, key = make_cert(self.root, ["127.0.0.1", *(f"10.77.{self.net}.{i}" for i in range(2, 22))])
+        cert, key = make_cert(self.root, [ip for n in range(20) for ip in (f"127.0.0.{n + 1}", f"10.77.{self.net}.{n + 2}")])
         secret = self.root / "token.key"
         secret.touch(0o600)
         secret.write_text(os.urandom(32).hex())

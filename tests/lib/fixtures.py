@@ -4,7 +4,8 @@
         user.orlop("put", "-", f"ais://{bucket}/a", stdin="one")
         assert colleague.s3().get_object(Bucket=bucket, Key="a")["Body"].read() == b"one"
 
-`cluster` is the tutorial's: three nodes with two disks each, three copies, TLS and tokens. The tests of one file share it.
+`cluster` is the tutorial's: three nodes with their own addresses and two disks each, three copies, TLS and tokens.
+The tests of one file share it.
 A test that asks for `gateway` reaches it as a GPU host does, with `at=gateway`.
 A test that stops nodes or changes the configuration gets a cluster of its own with the marker
 `@pytest.mark.own_cluster`, which takes the arguments of lib.cluster.Cluster, such as `both=6`."""
@@ -29,6 +30,8 @@ _numbers = itertools.count(1)
 
 class Account:
     """One user's clients. `at` is a member or a gateway, by default the first running node."""
+
+    folder = ""  # the part of the bucket that the user may use, with its final slash
 
     def __init__(self, cluster, name, token, admin=None):
         self.cluster, self.name, self.token, self._admin = cluster, name, token, admin or self
@@ -83,10 +86,20 @@ class Account:
         token = self.orlop("login", name, "--password-file=-", stdin=password).stdout.strip()
         return Account(self.cluster, name, token, self)
 
+    def add_folder_user(self, bucket, folder):
+        """Creates a user who may read and write only this folder."""
+        account = self.add_user(f"--prefix={bucket}/{folder}=rw")
+        account.folder = folder
+        return account
+
+
+class _Cluster(Cluster):
+    own_addresses = True
+
 
 @contextlib.contextmanager
 def _started(**options):
-    with Cluster(**{"both": 3, "proxies": 0, "targets": 0, "mountpaths": 2, "secure": True, **options}) as started:
+    with _Cluster(**{"both": 3, "proxies": 0, "targets": 0, "mountpaths": 2, "secure": True, **options}) as started:
         yield started.rebalanced()
 
 
@@ -150,6 +163,18 @@ def user(admin, bucket):
 def colleague(admin, bucket):
     """A second user with the same rights."""
     return admin.add_user(f"--bucket={bucket}=rw")
+
+
+@pytest.fixture
+def folder_user(admin, bucket):
+    """An ordinary user, who may read and write one folder of `bucket`, and has no right on the rest."""
+    return admin.add_folder_user(bucket, "team/")
+
+
+@pytest.fixture
+def folder_colleague(admin, bucket):
+    """A second such user, with another folder."""
+    return admin.add_folder_user(bucket, "other-team/")
 
 
 @pytest.fixture

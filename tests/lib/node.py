@@ -119,7 +119,7 @@ def _reserve(first: int, count: int) -> bool:
 def _is_free(port: int) -> bool:
     with socket.socket() as s:
         try:
-            s.bind(("127.0.0.1", port))
+            s.bind(("", port))  # at any address
             return True
         except OSError:
             return False

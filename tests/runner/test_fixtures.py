@@ -26,6 +26,20 @@ def test_the_user_is_no_administrator(user):
     assert user.wire().create_bucket("another")[0] == 403
 
 
+def test_each_node_and_gateway_has_its_own_address(cluster, gateway):
+    advertised = {node["public_net"]["node_ip_addr"] for node in cluster.map()["tmap"].values()}
+    assert len(advertised | {gateway.host}) == 4
+
+
+def test_a_folder_user_has_only_that_folder(folder_user, folder_colleague, bucket):
+    for account, other in (folder_user, folder_colleague), (folder_colleague, folder_user):
+        account.orlop("put", "-", f"ais://{bucket}/{account.folder}a", stdin="one")
+        assert account.s3().get_object(Bucket=bucket, Key=f"{account.folder}a")["Body"].read() == b"one"
+        with other.wire() as w:
+            replies = w.get(bucket, f"{account.folder}a"), w.put(bucket, f"{account.folder}a", "two"), w.put(bucket, "a", "two")
+        assert [status for status, _, _ in replies] == [403] * 3
+
+
 @pytest.mark.own_cluster(both=1)
 def test_own_cluster(cluster, shared_cluster):
     assert (len(cluster.members), len(shared_cluster.members)) == (1, 3)
