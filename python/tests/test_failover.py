@@ -32,7 +32,7 @@ def cluster():
 
 
 def url(member):
-    return f"http://127.0.0.1:{member.port}"
+    return f"http://{member.host}:{member.port}"
 
 
 @pytest.fixture(scope="module")

@@ -319,7 +319,7 @@ def test_the_language_model_is_killed_and_loses_a_node(tmp_path, monkeypatch):
 
     with Cluster(proxies=0, targets=0, both=3, copies=3, mountpaths=1) as cluster:
         victim = cluster.proxies[1]
-        monkeypatch.setenv("ORLOP_ENDPOINT", f"http://127.0.0.1:{victim.port}")
+        monkeypatch.setenv("ORLOP_ENDPOINT", f"http://{victim.host}:{victim.port}")
         texts.main()
         expected = Counter(tuple(window.tolist()) for window in example.corpus().read(seed=example.SEED))
         before = run(2, example.SAVE_EVERY + 3, die, -signal.SIGKILL)

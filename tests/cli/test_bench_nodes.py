@@ -52,7 +52,7 @@ def test_one_slow_disk_among_twelve_is_named(tmp_path):
         switch.touch()
         outliers = results(first_line("--json"))["small write"]["outliers"]
         assert [(one["disk"], one["what"]) for one in outliers if one["disk"]] == [(str(disk), "commit")]
-        assert re.match(rf"  slow: disk {disk} of node \w+ \(127.0.0.1:{cluster.members[1].cluster_port}\): [\d.]+ ms per commit", first_line())
+        assert re.match(rf"  slow: disk {disk} of node \w+ \({cluster.members[1].host}:{cluster.members[1].cluster_port}\): [\d.]+ ms per commit", first_line())
         switch.unlink()
 
 
@@ -79,7 +79,7 @@ def test_a_node_that_is_down_is_noted(cluster, admin, user, bucket):
     done = user.orlop("bench", f"ais://{bucket}", "--only=large", "--large=1MiB", "--size=2MiB", "--time=100ms")
     assert re.search(r"warning: the cluster is not healthy \(node \w+ is down\)", done.stderr) and "room on some targets is unknown" in done.stderr
     assert "may have got less than redundancy 3" in done.stdout
-    assert re.fullmatch(rf"orlop: warning: target \w+ \[127.0.0.1:{cluster.members[2].cluster_port}\] is down.*\n", admin.orlop("top", "--every=100ms").stderr)
+    assert re.fullmatch(rf"orlop: warning: target \w+ \[{cluster.members[2].host}:{cluster.members[2].cluster_port}\] is down.*\n", admin.orlop("top", "--every=100ms").stderr)
     user.orlop("put", "-", f"ais://{bucket}/sample", stdin="x")
     done = user.orlop("bench", f"ais://{bucket}", "--read-only")
     assert "1 object with" in done.stdout and "not healthy" in done.stdout and not re.search("writes|--size", done.stdout + done.stderr)

@@ -39,7 +39,7 @@ class Clouds:
         self.config.write_text("".join(f"[profile {name}]\n{keys}endpoint_url = {p.endpoint}\n{p.aws_config}" for name, p in S3_PROFILES.items())
                                + f"[default]\n{keys}endpoint_url = {PROFILES['plain'].endpoint}\n")
         own = {name: value for name, value in os.environ.items() if not name.startswith("AWS_") and not name.lower().endswith("_proxy")}
-        self.env = own | {"HOME": str(home), "HTTP_PROXY": f"http://127.0.0.1:{self.s3.port}", "NO_PROXY": "127.0.0.1",
+        self.env = own | {"HOME": str(home), "HTTP_PROXY": f"http://127.0.0.1:{self.s3.port}", "NO_PROXY": "127.0.0.0/8",
                           **gcp_environment(self.doubles["gcp"].port), **azure_environment(self.doubles["azure"].port)}
 
     def orlop(self, *words: object, status: int | None = 0, env: dict[str, str] | None = None) -> str:

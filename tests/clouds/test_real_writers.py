@@ -75,8 +75,9 @@ def test_a_transfer_of_a_minute(monkeypatch, seed):
             c.admin("set-config", {"backend": {"azure": {}}})
             with c.rebalanced().wire() as w:
                 w.expect(w.request("HEAD", "/v1/buckets/lake?provider=azure"))
+            plain = c.add_gateway(trusted=False).start()
             endpoints = {"node": f"{c.proxies[0].node.url}/s3", "trusted": f"{c.add_gateway().start().node.url}/s3",
-                         "gateway": f"http://127.0.0.1:{c.add_gateway(trusted=False).start().cluster_port}"}
+                         "gateway": f"http://{plain.host}:{plain.cluster_port}"}
             writes = {f"{write.__name__}-{way}": (write, endpoint) for write in (by_pyarrow, by_obstore) for way, endpoint in endpoints.items()}
             sent = {name: links[name] for name in writes}
             with concurrent.futures.ThreadPoolExecutor(len(writes)) as pool:

@@ -18,16 +18,16 @@ def test_a_change_of_address(cluster, admin):
 
     moved = cluster.members[1]
     assert warnings() == []
-    restart("127.0.0.2")
+    restart("127.0.0.102")
     (warning,) = until("the warning", warnings)
     (row,) = (node for node in admin.json("health", status=None)["nodes"] if "certificate_lacks" in node)
-    assert row["certificate_lacks"] == "127.0.0.2" and f"node {row['id']} does not name its address 127.0.0.2" in warning
+    assert row["certificate_lacks"] == "127.0.0.102" and f"node {row['id']} does not name its address 127.0.0.102" in warning
     findings = admin.orlop("doctor", status=None).stdout
-    assert "lacks 127.0.0.2" in findings and "does not name" not in findings
+    assert "lacks 127.0.0.102" in findings and "does not name" not in findings
 
-    restart("127.0.0.1", "127.0.0.3")
-    until("the warning about the second address", lambda: any("127.0.0.3" in warning for warning in warnings()))
+    restart(moved.host, "127.0.0.103")
+    until("the warning about the second address", lambda: any("127.0.0.103" in warning for warning in warnings()))
 
-    restart("127.0.0.1")
+    restart(moved.host)
     cluster.settle()
     assert warnings() == []

@@ -9,7 +9,7 @@ from bed import Bed, Tab
 from lib.fixtures import Account
 from lib.orlop import PATIENCE, Cluster
 
-FLAGS = ["--disable-gpu", "--disable-quic", "--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+FLAGS = ["--disable-gpu", "--disable-quic", "--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"]
 expect.set_options(timeout=PATIENCE * 1000)
 
 

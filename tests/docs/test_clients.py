@@ -56,7 +56,7 @@ def test_the_example(add_gateway, cluster, user, bucket, tmp_path, way, client):
         settings = CLUSTER.replace("10.0.0.1:9000", cluster.s3_address).replace("/etc/orlop", str(cluster.root))
     else:
         gateway = add_gateway()
-        gateway.tls = False
+        gateway.host, gateway.tls = "127.0.0.1", False  # as the page has it
         # Nothing listens at the proxy's address, so a client that ignores no_proxy fails.
         settings = "export http_proxy=http://127.0.0.1:1\n" + GATEWAY.replace(":9000", f":{gateway.start().cluster_port}")
     example = re.sub(r"\btrain\b", bucket, text)

@@ -24,7 +24,7 @@ def batch(account, at, bucket, items, headers=None, status=200, **options):
 
 
 def test_the_s3_port_takes_signed_requests_of_every_shape(user, bucket, gateway):
-    s3 = boto3.client("s3", endpoint_url=f"https://127.0.0.1:{gateway.cluster_port}", verify=user.ca_file, region_name="us-east-1",
+    s3 = boto3.client("s3", endpoint_url=f"https://{gateway.host}:{gateway.cluster_port}", verify=user.ca_file, region_name="us-east-1",
                       aws_access_key_id=user.s3_key[0], aws_secret_access_key=user.s3_key[1])
     objects = {f"a b+ü%/{size}": os.urandom(size) for size in (0, 1, 65 * KIB, 256 * KIB, 17 * MIB)}
     for name, data in objects.items():

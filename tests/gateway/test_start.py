@@ -84,7 +84,7 @@ def test_with_a_socket_unit_a_restart_refuses_no_connection(user, bucket, either
             return subprocess.Popen([sys.executable, "-c", ACTIVATE, *command], stdin=listener, stderr=subprocess.PIPE)
         for _ in range(2):
             waiting = [pool.submit(read, user, either, f"/s3/{bucket}/o") for _ in range(3)]
-            with Node([], either.port, args=either.args(), spawn=activate):
+            with Node([], either.port, args=either.args(), host=either.host, spawn=activate):
                 assert [x.result() for x in waiting] == [b"x"] * 3
         assert b"the socket unit listens on" in activate([BINARY, "--listen", "127.0.0.1:0", *either.args()]).communicate(timeout=PATIENCE)[1]
 

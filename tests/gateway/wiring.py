@@ -85,7 +85,7 @@ def call(at, method, path, body=None, headers=None):
 
 
 def orlop(at, *words):
-    return subprocess.check_output([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", f"http://127.0.0.1:{at.port}", *words], text=True)
+    return subprocess.check_output([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", f"http://{at.host}:{at.port}", *words], text=True)
 
 
 class Relay:

@@ -31,7 +31,7 @@ from lib.node import (
     until,
 )
 from lib.supervisor import Supervisor
-from lib.wire import DISCONNECTED, Access, Follower, Unavailable
+from lib.wire import DISCONNECTED, Access, Follower, Unavailable, hosts
 
 Map = dict[str, Any]  # the cluster's map, as the native API has it
 LONG_LEASE = {"ORLOP_TEST_LEASE": "8"}  # seconds, instead of 2
@@ -74,6 +74,8 @@ class Member:
         for d in [*self.dirs, self.dir / "state"]:
             d.mkdir(parents=True, exist_ok=True)
         prefix = ["ip", "netns", "exec", self.ns] if self.ns else []
+        if not self.ns:
+            hosts[self.port] = hosts[self.cluster_port] = self.host
         self.node = Node(self.dirs, self.port, args=self.args(*more), host=self.host, prefix=prefix,
                          binary=self.binary, closes=self.cluster.closes,
                          env=self.env if self.cluster.faults else {**LONG_LEASE, **self.env})

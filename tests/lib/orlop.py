@@ -34,10 +34,10 @@ from lib.node import (
     skip,
     until,
 )
-from lib.wire import Follower, Reply, Wire
+from lib.wire import Follower, Reply, Wire, host_of
 
 __all__ = [
     "BINARY", "PATIENCE", "ROOT", "Cluster", "Follower", "Member", "Node", "Reply", "StartFailed",
-    "Wire", "free_port", "make_cert", "need_binary", "scratch", "scratch_until_exit", "skip",
-    "until",
+    "Wire", "free_port", "host_of", "make_cert", "need_binary", "scratch", "scratch_until_exit",
+    "skip", "until",
 ]

@@ -17,6 +17,12 @@ Reply = tuple[int, http.client.HTTPMessage, bytes]  # status, headers, body
 Body = bytes | str | None
 JSON = {"Content-Type": "application/json"}
 DISCONNECTED = (OSError, http.client.HTTPException)  # how a request fails without a response
+hosts: dict[int, str] = {}  # by port: the loopback addresses of the members and gateways that this process has started
+
+
+def host_of(port: int) -> str:
+    """The loopback address at which this port listens. No two nodes of a test share a port."""
+    return hosts.get(port, "127.0.0.1")
 
 
 class Access(NamedTuple):
@@ -43,8 +49,8 @@ class Wire:
 
     access: Access | None = None
 
-    def __init__(self, port: int, timeout: float = 20, host: str = "127.0.0.1", access: Access | None = None):
-        self.access = access
+    def __init__(self, port: int, timeout: float = 20, host: str = "", access: Access | None = None):
+        self.access, host = access, host or host_of(port)
         self.conn = (http.client.HTTPSConnection(host, port, timeout=timeout, context=access.tls) if access
                      else http.client.HTTPConnection(host, port, timeout=timeout))
 
@@ -172,7 +178,7 @@ class Wire:
 class Follower(Wire):
     """A Wire that follows redirects as clients do, with one kept connection per address."""
 
-    def __init__(self, port: int, timeout: float = 20, host: str = "127.0.0.1", access: Access | None = None):
+    def __init__(self, port: int, timeout: float = 20, host: str = "", access: Access | None = None):
         super().__init__(port, timeout, host, access)
         self.timeout = timeout
         self.others: dict[tuple[str | None, int | None], Wire] = {}

@@ -117,7 +117,7 @@ class Subject:
 
     def job(self, method: str, bucket: str, action: str, value: dict[str, Any]) -> None:
         job = self.ok(self.w.action(method, f"/v1/buckets/{bucket}", action, value)).decode().strip('"\n')
-        subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", f"http://127.0.0.1:{self.w.conn.port}", "job", "wait", job],
+        subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", f"http://{self.w.conn.host}:{self.w.conn.port}", "job", "wait", job],
                        check=True, capture_output=True, env={})
 
     def page(self, bucket: str, **value: Any) -> list[str]:

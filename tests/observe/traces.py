@@ -244,7 +244,7 @@ def three_nodes():
 
         def s3(member, method, path, body=b""):
             headers = traced()  # signed too
-            reply = Request(f"http://127.0.0.1:{member.port}", method, f"/s3/{path}", headers=headers, body=body).sign("KEY", "secret-of-the-test").send()
+            reply = Request(f"http://{member.host}:{member.port}", method, f"/s3/{path}", headers=headers, body=body).sign("KEY", "secret-of-the-test").send()
             assert reply[0] == 200, reply
             return headers
         s3(c.members[0], "PUT", "three")

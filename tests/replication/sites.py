@@ -16,7 +16,7 @@ import xml.etree.ElementTree as ET
 from typing import Any
 from urllib.parse import quote
 
-from lib.orlop import PATIENCE, ROOT, Wire, free_port, until
+from lib.orlop import PATIENCE, ROOT, Wire, free_port, host_of, until
 
 ORLOP = ROOT / "build/release/orlop"
 KEY = ("site-key", "a-secret-of-the-other-site")
@@ -40,7 +40,7 @@ def master_keys(path: pathlib.Path) -> pathlib.Path:
 
 
 def orlop(port: int, *args: object, code: int | None = 0) -> str:
-    p = subprocess.run([ORLOP, "--endpoint", f"http://127.0.0.1:{port}", *map(str, args)], capture_output=True, text=True,
+    p = subprocess.run([ORLOP, "--endpoint", f"http://{host_of(port)}:{port}", *map(str, args)], capture_output=True, text=True,
                        stdin=subprocess.DEVNULL, timeout=10 * PATIENCE)
     assert code in (None, p.returncode), (args, p.returncode, p.stdout, p.stderr)
     return p.stdout + p.stderr

@@ -97,7 +97,7 @@ def cluster(options):
 
 @pytest.fixture(scope="session")
 def proxy(cluster):
-    return f"http://127.0.0.1:{cluster.proxies[1].port}"
+    return f"http://{cluster.proxies[1].host}:{cluster.proxies[1].port}"
 
 
 @pytest.fixture(scope="session")
@@ -124,7 +124,8 @@ ENDPOINTS = [*ON_ONE_NODE, "cluster", *(["gateway", "forwarder"] if os.environ.g
 @pytest.fixture(scope="session", params=os.environ["ENDPOINTS"].split(",") if "ENDPOINTS" in os.environ else ENDPOINTS)
 def endpoint(request):
     if request.param == "forwarder":
-        return f"http://127.0.0.1:{request.getfixturevalue('forwarder').cluster_port}"
+        g = request.getfixturevalue("forwarder")
+        return f"http://{g.host}:{g.cluster_port}"
     if request.param == "gateway":
         return request.getfixturevalue("gateway") + "/s3"
     if request.param == "cluster":

@@ -16,7 +16,7 @@ def orlop(native, *args, secret=None, fails=0):
 
 
 def test_a_key_holds_at_all_nodes(cluster):
-    first, second = (f"http://127.0.0.1:{p.port}" for p in cluster.proxies)
+    first, second = (f"http://{p.host}:{p.port}" for p in cluster.proxies)
     made = orlop(first, "add", "ann", "--display-name", "Ann of the lab")
     assert made["user"] == "ann" and len(made["secret_key"]) == 40
     for native in (first, second):

@@ -55,5 +55,5 @@ def test_logs_of_a_proxy():
         s3.put_bucket_logging(Bucket="asked", BucketLoggingStatus={"LoggingEnabled": {"TargetBucket": "logs", "TargetPrefix": ""}})
         s3.put_object(Bucket="asked", Key="o", Body=b"12345")
         proxy.stop()
-        s3 = client(f"http://127.0.0.1:{c.targets[0].port}/s3", ACCESS, SECRET)
+        s3 = client(f"http://{c.targets[0].host}:{c.targets[0].port}/s3", ACCESS, SECRET)
         assert len(s3.list_objects_v2(Bucket="logs")["Contents"]) == 1

@@ -63,7 +63,7 @@ def front(tmp_path_factory):
     with Cluster(2, 2, args=["--trusted-proxies", "127.0.0.1"], faults=False) as c:
         c.rebalanced()
         site = Site(c.proxies[0].port).close()
-        servers = " ".join(f"server 127.0.0.1:{p.port};" for p in c.proxies)
+        servers = " ".join(f"server {p.host}:{p.port};" for p in c.proxies)
         (folder / "conf").write_text(CONFIG.format(dir=folder, servers=servers, secure=secure, plain=plain, cert=cert, key=key, documented=" ".join(documented)))
         with subprocess.Popen([shutil.which("nginx") or "/usr/sbin/nginx", "-e", folder / "log", "-c", folder / "conf"]) as nginx:
             try:

@@ -17,7 +17,7 @@ from botocore.config import Config
 from conftest import ACCESS, SECRET, client, refusal
 from lib import tokens
 from lib.node import BINARY, StartFailed, until
-from lib.orlop import Cluster, Node
+from lib.orlop import Cluster, Node, host_of
 
 ORLOP = str(pathlib.Path(BINARY).with_name("orlop"))
 NO_KEYS = {"ORLOP_ACCESS_KEY": "", "ORLOP_SECRET_KEY": ""}
@@ -37,7 +37,7 @@ class Site:
 
     def __init__(self, admin_port, port=None, folder=None, root=""):
         self.admin_port, self.port, self.folder, self.root = admin_port, port or admin_port, folder, root
-        self.url = f"http://127.0.0.1:{self.port}/s3"
+        self.url = f"http://{host_of(self.port)}:{self.port}/s3"
 
     def close(self):
         """Makes an administrator, and requires tokens."""
@@ -48,7 +48,7 @@ class Site:
 
     def orlop(self, *words, token=None, check=True, stdin="secret word"):
         clock = {k: v for k, v in os.environ.items() if k in ("LD_PRELOAD", "CLOCKSHIM_DAYS")}  # of tests/time/ahead
-        r = subprocess.run([ORLOP, "--endpoint", f"http://127.0.0.1:{self.admin_port}", *map(str, words)], input=stdin, text=True,
+        r = subprocess.run([ORLOP, "--endpoint", f"http://{host_of(self.admin_port)}:{self.admin_port}", *map(str, words)], input=stdin, text=True,
                            capture_output=True, env={**clock, "ORLOP_TOKEN": token or self.root} if self.root else clock, timeout=120)
         assert r.returncode == 0 or not check, (words, r.stderr)
         return r
@@ -83,7 +83,7 @@ class Site:
 
     def ask(self, token, method, path, body=None, port=None, resend=True, **headers):
         """(status, body); follows redirects. resend: with the token."""
-        connection = http.client.HTTPConnection("127.0.0.1", port or self.port, timeout=60)
+        connection = http.client.HTTPConnection(host_of(port or self.port), port or self.port, timeout=60)
         sent = json.dumps(body) if isinstance(body, dict) else body
         connection.request(method, path, sent, {**({"Authorization": "Bearer " + token} if token else {}), **headers})
         r = connection.getresponse()
