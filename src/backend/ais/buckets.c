@@ -162,10 +162,21 @@ static struct err *open_object(const struct ais_call *c, struct arena *a, struct
         return backend__opened(r, describe(r, STR(""), a, ret), ret, ret_reply);
 }
 
+/* AIStore 5.3 refuses a HEAD without `props`, and returns only what it names. */
+static struct ais_call head_call(struct backends *be, const struct bucket *b, struct str name)
+{
+        return (struct ais_call){ .be = be,
+                                  .bucket = b,
+                                  .method = "HEAD",
+                                  .key = name,
+                                  .query = STR("&props=size,checksum,version,etag,custom") };
+}
+
 static struct err *head(struct backends *be, const struct bucket *b, struct str name, struct arena *a, struct backend_object *ret)
 {
         AUTO_REPLY struct http_reply *r = NULL;
-        return open_object(&(struct ais_call){ .be = be, .bucket = b, .method = "HEAD", .key = name }, a, ret, &r);
+        const struct ais_call c = head_call(be, b, name);
+        return open_object(&c, a, ret, &r);
 }
 
 static struct err *get(struct backends *be, const struct bucket *b, struct str name, const struct backend_range *range, struct arena *a, struct backend_object *ret,
@@ -201,7 +212,7 @@ static struct err *add_condition(struct ais_call *c, struct cloud_condition *x, 
                                  struct str *ret)
 {
         AUTO_REPLY struct http_reply *r = NULL;
-        struct ais_call ask = { .be = c->be, .bucket = c->bucket, .method = "HEAD", .key = c->key };
+        const struct ais_call ask = head_call(c->be, c->bucket, c->key);
         struct backend_object now;
         *ret = STR("");
         if (x->wanted.kind == BACKEND_IF_ANY || x->ignored)
@@ -210,7 +221,6 @@ static struct err *add_condition(struct ais_call *c, struct cloud_condition *x, 
         *ret = STR(EDIT_ABSENT);
         if (x->wanted.kind == BACKEND_IF_ABSENT)
                 return NULL;
-        ask.query = STR("&props=size,checksum,version,etag");
         TRY(open_object(&ask, a, &now, &r));
         if (!str_eq(now.etag, x->wanted.object.etag))
                 return err_static(ERR_PRECONDITION);
@@ -325,7 +335,7 @@ static struct err *look(struct backend_put *p, const struct http_reply *written,
                         struct backend_object *ret)
 {
         AUTO_REPLY struct http_reply *r = NULL;
-        const struct ais_call c = call_of(p, "HEAD");
+        const struct ais_call c = head_call(p->be, p->bucket, p->name);
         AUTO_ERR struct err *e = open_object(&c, a, ret, &r);
         if (e == NULL && ret->size == p->source->size && is_written(written, r))
                 return NULL;
