@@ -25,6 +25,7 @@
 #include "api/request/count.h"
 #include "api/request/loop.h"
 #include "api/request/omit.h"
+#include "api/request/placement.h"
 #include "api/request/redirect.h"
 #include "api/request/redirect_sign.h"
 #include "api/request/relay.h"
@@ -43,6 +44,7 @@
 #include "flow/read/alone.h"
 #include "meta/features.h"
 #include "meta/validation.h"
+#include "net/sdk_probe.h"
 #include "os/clock.h"
 #include "os/trace.h"
 
@@ -485,6 +487,15 @@ static enum http_next receive_message(struct api *a, struct http_req *rq, struct
         return HTTP_ANSWERED;
 }
 
+/* A gateway answers the probes of its own clients. */
+static bool redirect_probe(struct api *a, const struct http_req *rq, struct http_resp *rs)
+{
+        if (LIKELY(!sdk_is_probe(rq)) || api__is_forwarded(rq))
+                return false;
+        sdk_redirect_back(rq, rs, str_of(a->public_url));
+        return true;
+}
+
 enum http_next api__hot_on_loop(void *ctx, struct http_req *rq, struct http_resp *rs, enum pool_class *ret_class)
 {
         struct api *a = ctx;
@@ -497,6 +508,9 @@ enum http_next api__hot_on_loop(void *ctx, struct http_req *rq, struct http_resp
                 api__core_refuse(a, rq, rs, ERR_UNAVAILABLE, unrecorded);
                 return HTTP_ANSWERED;
         }
+        /* A signed redirect would fix the length at 0, which a stream does not have. */
+        if (rq->body_length == 0 && redirect_probe(a, rq, rs))
+                return HTTP_ANSWERED;
         if (UNLIKELY(rq->client != NULL) && h != NULL)
                 certificates_recall(a->certificates, cluster_snapshot_cached(a->node->cluster, &h->snap)->seq, rq);
         if (a->is_gateway || cluster_staleness(a->node->cluster) != NULL) /* it judges no request before api__admit() */
@@ -514,47 +528,10 @@ enum http_next api__hot_on_loop(void *ctx, struct http_req *rq, struct http_resp
 
 /* ---- before a body ---- */
 
-/* The Python SDK over https asks twice: first with the real Content-Length, "Connection: close" and
- * no body at all, only to learn from a redirect where the bytes shall go; then there, with them.
- * Any other answer would wait for a body that never comes. So it is redirected even to where it
- * came from; the wire's parameters (pid, utm) mark the second question. */
-static bool asks_where(const struct http_req *rq)
-{
-        return rq->tls && !rq->head->keep_alive && rq->method == HTTP_PUT && rq->body_length > 0 &&
-               str_starts(rq->path, STR("/v1/objects/")) &&
-               str_starts(http_req_header(rq, STR("User-Agent")), STR("ais/python")) &&
-               !api__query_has(rq->query, "pid");
-}
-
-/* To where it came from: the name by which this client knows us. It permits nothing: the token
- * comes again, too. */
-static bool redirect_to_self(struct api *a, const struct snapshot *s, struct http_req *rq,
-                             struct http_resp *rs)
-{
-        char base[320];
-        struct str host = rq->head->host;
-        if (host.n == 0 || host.n > 255)
-                str_copy(base, sizeof(base), str_of(a->public_url));
-        else
-                snprintf(base, sizeof(base), "https://" STR_FMT, STR_ARG(host));
-        struct redirect d = { .base = str_of(base),
-                              .target = s->target != NULL ? s->target->id : api__own_id(s),
-                              .path = rq->path,
-                              .query = rq->query,
-                              .hops = 1 };
-        return api__redirect(a, s, rq, rs, &d);
-}
-
 bool api__redirect_before_body(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         struct api *a = ctx;
         if (rq->method != HTTP_PUT || traffic_refusal(rq) != NULL)
                 return false;
-        if (UNLIKELY(asks_where(rq))) {
-                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(a->node->cluster);
-                bool done = api__hot_redirect(a, rq, rs) || redirect_to_self(a, s, rq, rs);
-                rs->close = rs->close || done;
-                return done;
-        }
-        return api__hot_redirect(a, rq, rs);
+        return api__hot_redirect(a, rq, rs) || redirect_probe(a, rq, rs);
 }

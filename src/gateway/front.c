@@ -12,6 +12,7 @@
 #include "gateway/report.h"
 #include "gateway/response.h"
 #include "gateway/versions.h"
+#include "net/sdk_probe.h"
 #include "os/limit.h"
 #include "os/memory_use.h"
 #include "os/sock.h"
@@ -20,7 +21,6 @@
 #include <stdlib.h>
 
 #define VERSIONS_MEMORY_MAX ((size_t)1 << 30)
-#define REDIRECTED_HERE "orlop-gateway=1"
 
 /* ---- errors ---- */
 
@@ -135,20 +135,11 @@ static struct err *serve_self(struct gateway_req *r)
         return buf_err(&b);
 }
 
-/* Over TLS, AIStore's Python SDK first sends a PUT without its body, and waits for a redirect. */
 static bool redirect_probe(void *port, struct http_req *rq, struct http_resp *rs)
 {
-        (void)port;
-        if (!rq->tls || rq->head->keep_alive || rq->method != HTTP_PUT || rq->body_length <= 0 ||
-            !str_starts(rq->path, STR("/v1/objects/")) ||
-            !str_starts(http_req_header(rq, STR("User-Agent")), STR("ais/python")) ||
-            str_starts(rq->query, STR(REDIRECTED_HERE)))
+        if (((struct gateway_port *)port)->s3 || !sdk_is_probe(rq))
                 return false;
-        http_resp_status(rs, 307);
-        http_resp_headerf(rs, "Location",
-                          "https://" STR_FMT STR_FMT "?" REDIRECTED_HERE "&" STR_FMT,
-                          STR_ARG(rq->head->host), STR_ARG(rq->path), STR_ARG(rq->query));
-        rs->close = true;
+        sdk_redirect_back(rq, rs, STR(""));
         return true;
 }
 
@@ -260,7 +251,8 @@ static void collect_if_short(struct forwarder *g, struct http_req *rq)
 static enum http_next choose_workers(void *port, struct http_req *rq, struct http_resp *rs,
                                      enum pool_class *ret_class)
 {
-        (void)rs;
+        if (rq->body_length == 0 && redirect_probe(port, rq, rs))
+                return HTTP_ANSWERED;
         collect_if_short(((struct gateway_port *)port)->g, rq);
         if (rq->body_length != 0 && rq->body_mem.p == NULL)
                 *ret_class = POOL_UPLOAD;

@@ -110,8 +110,7 @@ def test_question_without_a_body(secure, cert, tls_bucket):
             head = tls.recv(65536).decode()
     assert head.startswith("HTTP/1.1 307 ")
     location = next(line for line in head.split("\r\n") if line.startswith("Location: "))
-    assert location.startswith(f"Location: {secure.url}/v1/objects/{tls_bucket.name}/a%20b?provider=ais&pid=")
-    assert "&utm=" in location
+    assert location == f"Location: {secure.url}/v1/objects/{tls_bucket.name}/a%20b?provider=ais&orlop-body=1"
 
 
 def test_renewed_certificate_is_served(tmp_path):

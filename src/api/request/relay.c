@@ -7,6 +7,7 @@
 #include "api/request/ask.h"
 #include "api/request/author.h"
 #include "api/request/forwarded.h"
+#include "api/request/placement.h"
 #include "api/request/redirect.h"
 #include "api/request/redirect_sign.h"
 #include "cluster/gateway.h"
@@ -16,6 +17,7 @@
 #include "net/http_client.h"
 #include "net/processing.h"
 #include "net/rpc.h"
+#include "net/sdk_probe.h"
 #include "os/clock.h"
 #include "os/stop.h"
 
@@ -29,6 +31,8 @@ enum api_relay api__relay_wanted(const struct snapshot *s, const struct http_req
         if (snapshot_is_gateway(s) || cluster_id_is_gateway(rq->peer_id))
                 return RELAY_ALWAYS;
         struct str wish = http_req_header(rq, STR("Orlop-Relay"));
+        if (sdk_needs_relay(rq) && !api__is_forwarded(rq))
+                wish = STR("always");
         if (wish.n == 0 || s->proxy == NULL || api__query_has(rq->query, "u"))
                 return RELAY_NEVER;
         return str_eq(wish, STR("try")) ? RELAY_IF_REACHED : RELAY_ALWAYS;
