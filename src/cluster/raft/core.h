@@ -179,6 +179,8 @@ bool raft__still_leading(struct raft_core *c, raft_term term);
 void raft__note_stored(struct raft_core *c, int64_t began_ns);
 /* Looks what has changed: role, readiness, configuration. */
 void raft__look(struct raft_core *c);
+/* The number of voters in the newest configuration. */
+unsigned raft__voter_count(const struct raft_core *c);
 /* Makes what this thread knows the view of others. */
 void raft__publish(struct raft_core *c, int64_t now);
 

@@ -208,6 +208,33 @@ static void a_lost_tail_is_healed(void **state)
         assert_all_agree();
 }
 
+/* A leader sends entries while it writes them, so a crash can lose those that a joining voter has. */
+static void the_only_voter_reuses_no_term(void **state)
+{
+        const char *dir = nodes[1].dir;
+        char cmd[2000], body[16];
+
+        (void)state;
+        one_with(3);
+        snprintf(cmd, sizeof(cmd), "cp -a '%s' '%s.kept'", dir, dir);
+        assert_int_equal(system(cmd), 0);
+        node_open(1, false);
+        put_anywhere("key", "lost");
+        add_node(2);
+        node_close(1);
+        node_close(2);
+        /* The log loses its end. The term is written synchronously, and stays. */
+        snprintf(cmd, sizeof(cmd), "cd '%s' && cp metadata* \"$PWD.kept\" && rm * && cp \"$PWD.kept\"/* .", dir);
+        assert_int_equal(system(cmd), 0);
+        node_open(1, false);
+        put_anywhere("key", "kept");
+        add_node(2);
+        put_anywhere("last", "");
+        assert_all_agree();
+        mirror_get(&nodes[2], "key", body, sizeof(body));
+        assert_string_equal(body, "kept");
+}
+
 #define T(f) cmocka_unit_test_setup_teardown(f, nodes_setup, nodes_teardown)
 
 int main(void)
@@ -219,6 +246,7 @@ int main(void)
                 T(a_term_without_a_log_is_refused),
                 T(a_truncated_open_segment_is_no_crash),
                 T(a_lost_tail_is_healed),
+                T(the_only_voter_reuses_no_term),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,7 +33,7 @@ static void alone_it_keeps_what_was_acknowledged(void **state)
         assert_int_equal(again.state_hash, st.state_hash);
         mirror_get(&nodes[1], "a", body, sizeof(body));
         assert_string_equal(body, "3");
-        assert_true(again.role.term >= st.role.term); /* alone, a term may go on */
+        assert_true(again.role.term > st.role.term);
 }
 
 static void one_process_at_a_time(void **state)

@@ -172,19 +172,39 @@ void raft__note_stored(struct raft_core *c, int64_t began_ns)
                 load_spare_disk(c->e->dir_fd, now + FAILOVER_NS);
 }
 
+unsigned raft__voter_count(const struct raft_core *c)
+{
+        unsigned voters = 0;
+
+        for (unsigned i = 0; i < c->raft.configuration.n; i++)
+                voters += c->raft.configuration.servers[i].role == RAFT_VOTER;
+        return voters;
+}
+
+/* libraft lets the only voter lead without an election, in the term that it had before. A crash
+ * may have lost entries of that term which a joining voter has received, and new entries would get
+ * the same index and term. So this runs before the leader's first append. disk.c handles errors. */
+static void begin_term(struct raft_core *c)
+{
+        c->io.set_term(&c->io, ++c->raft.current_term);
+        c->raft.voted_for = c->raft.id;
+        c->io.set_vote(&c->io, c->raft.id);
+}
+
 /* Sees what has changed in libraft. */
 void raft__look(struct raft_core *c)
 {
         int64_t now = clock_mono_ns();
-        raft_term term = raft_current_term(&c->raft);
 
         raft_fresh_run(&c->fresh, now);
         set_timeout(c);
         if (raft_state(&c->raft) != RAFT_LEADER) {
                 c->led = c->ready = false;
-        } else if (!c->led || c->led_term != term) {
+        } else if (!c->led || c->led_term != raft_current_term(&c->raft)) {
+                if (raft__voter_count(c) == 1)
+                        begin_term(c);
                 c->led = true;
-                c->led_term = term;
+                c->led_term = raft_current_term(&c->raft);
                 c->ready = false;
                 raft_fresh_reset(&c->fresh);
                 memset(c->follower, 0, sizeof(c->follower));

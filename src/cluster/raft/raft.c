@@ -168,13 +168,9 @@ static void watch_log(struct raft_core *c, int64_t now)
  * voter continues: nobody can replace it, and its next start creates a log (member/comeback.c). */
 static bool must_resign(const struct raft_core *c, int64_t now)
 {
-        unsigned voters = 0;
-
         if (!c->vanished_ns || c->closing)
                 return false;
-        for (unsigned i = 0; i < c->raft.configuration.n; i++)
-                voters += c->raft.configuration.servers[i].role == RAFT_VOTER;
-        return c->led ? voters > 1 : now - c->vanished_ns > RESIGN_NS;
+        return c->led ? raft__voter_count(c) > 1 : now - c->vanished_ns > RESIGN_NS;
 }
 
 static void take_resignation(struct raft_core *c)
