@@ -43,12 +43,12 @@ def changed_files(base: str) -> dict[str, tuple[str, str]]:
             for name, letter in sorted(status.items()) if "/vendor/" not in name and not name.startswith("tests/fuzz-corpus/")}
 
 
-def command_line(description: str | None) -> str:
+def command_line(description: str | None, default: str = BASE) -> str:
     """Returns the commit to compare with, and changes to the top of the work tree, where git's file names start."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("commit", nargs="?", default=BASE, help="check what is new since this commit (default: release 0.6.0)")
+    parser.add_argument("commit", nargs="?", default=default, help="check what is new since this commit (default: %(default)s)")
     base: str = parser.parse_args().commit
-    if base != BASE and not is_commit(base):
+    if base != default and not is_commit(base):
         parser.error(f'"{base}" is not a commit')
     os.chdir(git("rev-parse", "--show-toplevel").strip())
     return base

@@ -555,8 +555,8 @@ static struct err *conclude(struct pass *p)
         uint64_t waiting = count_waiting(p);
         p->sum.left = MAX(p->sum.left, p->single_left + waiting);
         if (p->node->work != NULL && p->sum.left == 0) {
-                struct err *e = flow__baseline_end(p->node, p->snap, basis.baseline, p->step.go_on,
-                                                   p->step.arg, &p->sum);
+                struct err *e =
+                        flow__baseline_end(p->node, p->snap, basis.baseline, p->step.go_on != NULL);
                 if (e != NULL) {
                         flow_backlog_fini(p->backlog);
                         return e;

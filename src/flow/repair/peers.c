@@ -64,8 +64,7 @@ struct err *flow__await_last_copies(const struct repair_step *step, int64_t dead
                         i++;
                         continue;
                 }
-                clock_sleep_ns(backoff_next(&pause));
-                if (step->go_on != NULL && !step->go_on(step->arg, step->sum))
+                if (!backoff_wait(&pause))
                         return err_static(ERR_CANCELLED);
                 TRY(flow__step_check(step));
         }

@@ -169,18 +169,16 @@ struct err *flow__baseline_begin(struct node *n, const struct snapshot *s, uint6
 }
 
 struct err *flow__baseline_end(struct node *n, const struct snapshot *s, uint64_t baseline,
-                               flow_go_on_fn *go_on, void *arg, const struct flow_moved *moved)
+                               bool waits)
 {
         struct backoff pause = { .first_ns = 20 * NS_PER_MS, .max_ns = NS_PER_SEC };
         enum agreement all;
-        ASSERT(moved->left == 0);
         raise_to(&n->work->baseline.passed, s->placement.epoch);
         if (baseline == 0)
                 return NULL;
         TRY(ask_all(n, s, baseline, &all));
-        while (all == PASSING && go_on != NULL) {
-                clock_sleep_ns(backoff_next(&pause));
-                if (!go_on(arg, moved))
+        while (all == PASSING && waits) {
+                if (!backoff_wait(&pause))
                         return err_static(ERR_CANCELLED);
                 if (!flow__is_newest_epoch(n, s->placement.epoch))
                         return err_new(ERR_CONFLICT, "the set of targets has changed");

@@ -26,10 +26,9 @@ void flow__baseline_note_drop(struct node *n, const struct snapshot *s, const st
 MUST_CHECK struct err *flow__baseline_begin(struct node *n, const struct snapshot *s,
                                             uint64_t *ret);
 /* Ends a pass that has left nothing. If it has used a baseline, this waits until all targets have ended
- * theirs; without go_on it asks once. UNAVAILABLE: the pass must be repeated. */
+ * theirs, or until the thread's token is stopped; without `waits` it asks once. UNAVAILABLE: the pass must be repeated. */
 MUST_CHECK struct err *flow__baseline_end(struct node *n, const struct snapshot *s,
-                                          uint64_t baseline, flow_go_on_fn *go_on, void *arg,
-                                          const struct flow_moved *moved);
+                                          uint64_t baseline, bool waits);
 /* GET /data/replica/baseline. */
 rpc_handler_fn flow__baseline_serve;
 

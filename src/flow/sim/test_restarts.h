@@ -18,10 +18,9 @@ bool __wrap_store_crashed(const struct store *s)
 
 __typeof__(flow__baseline_end) __wrap_flow__baseline_end, __real_flow__baseline_end;
 struct err *__wrap_flow__baseline_end(struct node *n, const struct snapshot *s, uint64_t baseline,
-                                      flow_go_on_fn *go_on, void *arg,
-                                      const struct flow_moved *moved)
+                                      bool waits)
 {
-        TRY(__real_flow__baseline_end(n, s, baseline, go_on, arg, moved));
+        TRY(__real_flow__baseline_end(n, s, baseline, waits));
         short_passes += baseline != 0;
         return NULL;
 }

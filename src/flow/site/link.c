@@ -6,6 +6,7 @@
 #include "flow/object/versions.h"
 #include "flow/site/followed.h"
 #include "os/clock.h"
+#include "os/stop.h"
 
 #define PACE_STEP_NS (100 * NS_PER_MS)
 
@@ -36,10 +37,10 @@ struct err *flow__link_pace(const struct site_link *l, uint64_t bytes)
                         until = MAX(used, now - PACE_STEP_NS) + cost;
                 while (!atomic_compare_exchange_weak(&l->flow->paced_ns, &used, until));
         }
-        for (; now < until && !atomic_load(&l->flow->stopping); now = clock_mono_ns())
-                clock_sleep_ns(MIN(until - now, PACE_STEP_NS));
+        if (!stop_sleep_ns(until - now))
+                return err_static(ERR_CANCELLED);
         atomic_fetch_add(&l->flow->bytes, bytes);
-        return atomic_load(&l->flow->stopping) ? err_static(ERR_CANCELLED) : NULL;
+        return NULL;
 }
 
 struct err *flow__link_call(const struct site_link *l, const struct backend_s3_call *rq)
@@ -47,6 +48,7 @@ struct err *flow__link_call(const struct site_link *l, const struct backend_s3_c
         AUTO_ARENA struct arena a;
         AUTO_REPLY struct http_reply *reply = NULL;
         struct http_reply *r;
+        STOP_SCOPE(&stop_node); /* a stream that ends still learns the outcome of its changes */
         arena_init(&a, 4096, 0);
         TRY(backend_s3_call(l->node->backends, &l->remote, rq, &a, &r));
         reply = r;

@@ -15,7 +15,6 @@
 
 /* Outlives the links of one bucket. All zero at first. */
 struct site_flow {
-        atomic_bool stopping;
         _Atomic uint64_t rate;          /* this target's share of the bandwidth, in bytes per second; 0: no limit */
         _Atomic int64_t paced_ns;       /* clock_mono until which the bandwidth is used up */
         _Atomic int64_t quiet_ns;       /* clock_mono until which a request that had no response may still take effect */

@@ -5,6 +5,7 @@
 #include "flow/site/same.h"
 
 #include "base/digest.h"
+#include "os/stop.h"
 
 #define STEP ((size_t)256 << 10)
 
@@ -44,7 +45,7 @@ static struct err *compare_bytes(struct comparison *c, struct arena *a, bool *re
         struct http_reply *opened;
         TRY(request(c, "GET", a, &opened));
         reply = opened;
-        for (uint64_t offset = 0; !atomic_load(&c->link->flow->stopping);) {
+        for (uint64_t offset = 0; !stop_requested();) {
                 size_t n;
                 TRY(http_reply_read(reply, c->theirs, STEP, &n));
                 if (n == 0 || n > c->size - offset) {

@@ -21,6 +21,7 @@
 #include "flow/site/unfinished.h"
 #include "flow/work.h"
 #include "os/date.h"
+#include "os/stop.h"
 
 #define TICK_NS (50 * NS_PER_MS)
 #define LOOK_EVERY_NS NS_PER_SEC /* for entries of other targets, and those that are to be tried again */
@@ -447,7 +448,7 @@ static struct err *drop_backlog(struct running *r)
         r->pages = (struct change_pages){ .next_from = 0 };
         do
                 TRY(flow_change_log_page(s->node, r->queue, &r->pages, exchange_for_gap, r));
-        while (r->pages.after[0] != '\0' && !atomic_load(&s->flow.stopping));
+        while (r->pages.after[0] != '\0' && !stop_requested());
         atomic_store(&s->backlog, 0);
         LOCK_SCOPE(&s->lock);
         s->nfailed = 0;
@@ -682,6 +683,11 @@ static bool configure(struct running *r)
         return e == NULL && r->config.xml.p != NULL && r->config.changed_ns == s->changed_ns;
 }
 
+static bool is_cancelled(void *stream)
+{
+        return task_is_stopping(&((struct site_stream *)stream)->task);
+}
+
 /* It runs once per tick, which lets changes gather. */
 static struct err *follow(void *arg)
 {
@@ -689,9 +695,10 @@ static struct err *follow(void *arg)
         struct site_stream *s = r->stream;
         uint64_t news = atomic_load(&s->node->work->replication_news);
         bool more;
+        STOP_CHILD(&stop_node, STOP_UNNEEDED, is_cancelled, s);
         if (cluster_time_ns(s->node->cluster) == 0)
                 return TASK_SKIPPED;
-        if ((r->queue.n == 0 && !configure(r)) || atomic_load(&s->flow.stopping)) {
+        if (r->queue.n == 0 && !configure(r)) {
                 flow__stream_cancel(s);
                 return TASK_SKIPPED;
         }
@@ -741,7 +748,6 @@ struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns,
 
 void flow__stream_cancel(struct site_stream *s)
 {
-        atomic_store(&s->flow.stopping, true);
         task_cancel(&s->task);
 }
 

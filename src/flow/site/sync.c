@@ -17,6 +17,7 @@
 #include "flow/site/unfinished.h"
 #include "flow/site/version.h"
 #include "os/crew.h"
+#include "os/stop.h"
 
 #define ARENA_MAX ((size_t)256 << 20)
 #define LANE_RATE ((uint64_t)256 << 10) /* bytes per second for each request at least, so that none times out */
@@ -227,7 +228,7 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
                         defer(&names[i]);
                 if (names[i].err == NULL)
                         defer_early_marker(l, &names[i]);
-                if (atomic_load(&l->flow->stopping))
+                if (stop_requested())
                         e = err_static(ERR_CANCELLED);
                 else if (names[i].err != NULL && !names[i].deferred &&
                          clock_mono_ns() - began > NS_PER_SEC) { /* the next may wait as long */

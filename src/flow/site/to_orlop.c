@@ -10,6 +10,7 @@
 #include "flow/site/version.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/stop.h"
 
 #define SMALL_MAX ((uint64_t)256 << 10)
 #define REQUEST_BYTES ((size_t)1 << 20)
@@ -226,9 +227,7 @@ static struct err *await_clock(struct sending *s, struct site_name *name, uint64
         if (due <= clock_mono_ns())
                 return NULL;
         TRY(flush(s));
-        while ((wait = due - clock_mono_ns()) > 0 && !atomic_load(&s->link->flow->stopping))
-                clock_sleep_ns(MIN(wait, 100 * NS_PER_MS));
-        return NULL;
+        return stop_sleep_ns(due - clock_mono_ns()) ? NULL : err_static(ERR_CANCELLED);
 }
 
 static struct err *differs(struct sending *s, struct site_name *name, enum site_difference how, struct s3_transfer t)

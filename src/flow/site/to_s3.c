@@ -20,6 +20,7 @@
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/stop.h"
 #include "os/thread.h"
 #include "s3/target.h"
 #include "s3/when.h"
@@ -192,6 +193,7 @@ static struct err *put_range(struct copying *c, struct str query, uint64_t offse
 
 /* The parts of one upload, which several threads send. */
 struct uploading {
+        const struct stop *stop; /* for the helpers */
         const struct site_link *link;
         struct str name, upload;
         const struct s3_transfer *version;
@@ -231,6 +233,7 @@ static void run_helper(void *arg)
 {
         struct uploading *u = arg;
         struct copying c = { .link = u->link, .name = u->name };
+        STOP_SCOPE(u->stop);
         arena_init(&c.arena, 4096, 0);
         AUTO_ERR struct err *e = flow__link_open(c.link, c.name, u->version, &c.arena, &c.object);
         if (e == NULL) {
@@ -276,6 +279,7 @@ static struct err *put_parts(struct copying *c, const struct s3_transfer *v, str
         const struct xml_node *unused;
         struct uploading u = { .link = c->link,
                                .name = c->name,
+                               .stop = stop_current(),
                                .upload = upload,
                                .version = v,
                                .step = MAX(PART_MIN, v->size / PARTS_MAX + 1) };
