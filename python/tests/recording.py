@@ -56,6 +56,11 @@ def opened(case, url):
         from orlop.corpus import load
 
         data = Samples(load(f"{URI}/manifest.frozen", objects={"data": "objects/{n:02}"}, endpoint=url).split([4, 1])[0], **options)
+    elif source in ("copy", "ranges"):
+        from orlop.corpus import load
+
+        where = f"{URI}/copied/objects.frozen" if source == "copy" else load(f"{URI}/ranges.frozen", endpoint=url)
+        data = Samples(where, **options, **({"endpoint": url} if source == "copy" else {}))
     elif source == "markers":
         data = Samples(URI, ["folder/", *(f"objects/{i:02}" for i in range(40))], endpoint=url, **options)
     else:
@@ -91,6 +96,13 @@ def record(node):
     if importlib.util.find_spec("orlop._manifests"):
         sources.append("manifest")
         orlop.freeze(f"{URI}/lines/a.jsonl", f"{URI}/manifest.frozen", unit="lines", endpoint=node.url)
+    if hasattr(getattr(orlop, "Frozen", None), "copy"):
+        sources += ["copy", "ranges"]
+        orlop.Frozen(f"{URI}/objects.frozen", endpoint=node.url).copy(f"{URI}/copied/")
+        clips = [{"file": "tokens/a.npy", "offset": 128 + 24 * i, "length": 8 + i % 9} for i in range(40)]
+        bucket.put("clips.jsonl", "".join(json.dumps(clip) + "\n" for clip in clips).encode())
+        orlop.freeze(f"{URI}/clips.jsonl", f"{URI}/ranges.frozen", unit="lines", objects={"clip": ("file", "offset", "length")},
+                     endpoint=node.url)
     for source in sources:
         for workers in ("own", 0, 2) if source in ("folder", "corpus") else ("own", 0):
             case = f"{source}-{workers}"

@@ -29,7 +29,7 @@ def bucket(node):
     bucket.destroy()
 
 
-@pytest.mark.parametrize("release", ["0b05e56", "e082f44", "fbb526d", "faf25c5", "b4fb283", "4299e51", "26eae0a", "d874a0d"])
+@pytest.mark.parametrize("release", ["0b05e56", "e082f44", "fbb526d", "faf25c5", "b4fb283", "4299e51", "26eae0a", "d874a0d", "7f30576"])
 def test_a_run_continues(node, bucket, release, tmp_path):
     with tarfile.open(ROOT / f"tests/released/loaders/{release}.tar.xz") as tar:
         tar.extractall(tmp_path)
