@@ -14,8 +14,8 @@ checkpoint.
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from . import _moved  # noqa: F401 (it lets old pickles load)
-from ._client import _waiting  # noqa: F401 (it hooks into the C extension)
+from . import _moved
+from ._client import _waiting
 from ._core import Epoch, Sample
 from ._core import version as __version__
 from .bucket import Bucket, Entry, Info
@@ -31,6 +31,9 @@ from .errors import (
     TimedOut,
     Unreachable,
 )
+
+_moved.install()
+_waiting.install()
 
 if TYPE_CHECKING:
     from . import checkpoints

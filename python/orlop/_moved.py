@@ -39,5 +39,6 @@ class _Finder:
         sys.modules[module.__name__] = import_module(NEW_NAMES[module.__name__])
 
 
-# First, so that a file which an earlier installation has left behind is not found instead.
-sys.meta_path.insert(0, _Finder())
+def install() -> None:
+    """The finder comes first, so that a file which an earlier installation has left behind is not found instead."""
+    sys.meta_path.insert(0, _Finder())

@@ -101,7 +101,8 @@ def _source_of(where: str | Bucket | SampleList, names: Sequence[Name] | None, o
 
 
 def _new_method(unit: str) -> int:
-    """Method 4 concerns only tables, and method 5 only CSV, so earlier releases can read the other new data sets."""
+    """Method 4 concerns only tables, and method 5 only CSV. The method is part of the identity to which saved positions
+    refer, so the other data sets keep the lowest method that gives the same samples."""
     return min(_METHOD, 4 if unit in TABLE_UNITS else 3)
 
 

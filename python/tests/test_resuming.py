@@ -1,11 +1,9 @@
 """A job finds its newest whole checkpoint, and never loads a mix of two."""
 
-import copyreg
 import io
 import os
 import pathlib
 import subprocess
-import types
 
 import pytest
 import safetensors.torch
@@ -202,14 +200,10 @@ def test_an_interrupted_overwrite_does_not_load(bucket, collectives):
         os._exit(0)
 
     def refuse(rank):
-        # PyTorch 2.10 pickles each error with the code objects of its traceback, which fails (its issue 174669).
-        copyreg.pickle(types.CodeType, lambda _: (type(None), ()))
         dist.init_process_group("gloo")
-        with pytest.raises((RuntimeError, AssertionError, dcp.CheckpointException)):
+        with pytest.raises((RuntimeError, AssertionError, dcp.CheckpointException)) as refusal:
             load(rank)
-        if rank and not collectives:  # The load of PyTorch 2.10 hides the reader's error.
-            with pytest.raises(orlop.Changed, match="different saves"):
-                ot.storage_reader(where).read_metadata(rank=rank)
+        assert collectives or not rank or "different saves" in str(refusal.value)
         os._exit(0)
 
     for job in overwrite, die, refuse, overwrite:

@@ -30,7 +30,9 @@ def prepare() -> None:
     if not shutil.which("go"):
         sys.exit("k8s: the step train requires Go 1.24 or later: install it, or name the other steps")
     run(ROOT / "csi/make")
-    python = run(ROOT / "python/tests/environment", cwd=ROOT).strip()
+    # The pods mount this Python, so it must have its own libraries.
+    python = run(ROOT / "tests/lib/conda", "torch", f"python={(ROOT / '.python-version').read_text().strip()}", "pip").strip() + "/python"
+    run(python, "-m", "pip", "install", "-r", ROOT / "python/tests/requirements.txt")
     run(python, "-m", "pip", "install", "--no-build-isolation", "--no-deps", "--force-reinstall", ROOT, env={"CC": "cc", **os.environ})
 
 

@@ -170,8 +170,6 @@ class _Copier:
             except Changed:  # The source was replaced meanwhile.
                 sent = self._send(source := find(), to, name)
         except Error as e:
-            if e.status == 501 and self._is_local:
-                raise Invalid(f"the nodes cannot copy to {to.uri}/{name}, which requires release 0.8.0 on all of them: {e}") from e
             if e.status != 412:
                 raise
             return self._present(to, name, check), True

@@ -9,9 +9,9 @@ from collections import defaultdict
 from collections.abc import Mapping
 from contextlib import suppress
 from itertools import chain, islice
-from posixpath import commonprefix
 
 from .. import _core
+from .._client._names import shared_start
 from .._corpora._blocks import Blocks
 from .._corpora._manifests import Manifest
 from .._sets import _engines, _pins, _versions
@@ -72,7 +72,7 @@ def _list_checksums(bucket: Bucket, wanted: dict[TextName, bytes], found: Found)
     """Removes the objects from `wanted` that a listing shows with an XXH64 checksum, or shows to be missing."""
     if not (unseen := {name for name in wanted if isinstance(name, str)}):
         return
-    entries = bucket.list(commonprefix([min(unseen), max(unseen)]).partition("*")[0])
+    entries = bucket.list(shared_start(unseen).partition("*")[0])
     progress = _engines.log_progress(f"freeze: listed %d objects of {bucket.uri}")
     with suppress(Denied, Invalid):  # A user may be allowed to read objects, but not to list their folder.
         for count, e in enumerate(islice(entries, _LISTED_PER_NAME * len(unseen)), 1):

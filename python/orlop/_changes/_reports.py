@@ -6,8 +6,8 @@ import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import chain, islice
-from posixpath import commonprefix
 
+from .._client._names import shared_start
 from .._client._printable import visible
 from .._client._rooted import Rooted
 from .._sets import _inventory
@@ -85,7 +85,7 @@ def check(frozen: SampleList, as_json: bool) -> int:
         for finding in _inventory.check(frozen):
             counts[finding.state] += 1
             buckets[bucket := split_uri(finding.name)[0]] += 1
-            folders[bucket] = _folder(commonprefix([folders.get(bucket, finding.name), finding.name]))
+            folders[bucket] = _folder(shared_start([folders.get(bucket, finding.name), finding.name]))
             if finding.state != "current":
                 yield finding
 

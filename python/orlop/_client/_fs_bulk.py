@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import hashlib
 import itertools
-import os
 import re
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -20,6 +19,7 @@ from fsspec.spec import AbstractFileSystem
 from ..bucket import Bucket, _raw
 from ..errors import Error, NotFound, TimedOut, Unreachable
 from ._limits import Pool
+from ._names import shared_start
 from ._streams import quoted
 
 AWAY = (Unreachable, TimedOut)
@@ -167,7 +167,7 @@ def _list_etags(bucket: Bucket, names: Sequence[str]) -> dict[str, str]:
     path = s3_path(bucket)
     if not path or not wanted:
         return {}
-    prefix = os.path.commonprefix(list(wanted))
+    prefix = shared_start(wanted)
     query = {"list-type": "2", "encoding-type": "url", "prefix": prefix, "start-after": min(wanted)[:-1]}
     with suppress(Error, ElementTree.ParseError):
         for _ in range(len(wanted) // _KEYS + 2):

@@ -33,4 +33,6 @@ def _waiting(message: str) -> None:
         log.warning("a rate limit slows this program down (%s): `orlop quota ls` shows the limits", message)
 
 
-_core.set_on_limit(_waiting)
+def install() -> None:
+    """Has the C extension report each wait for a rate limit."""
+    _core.set_on_limit(_waiting)

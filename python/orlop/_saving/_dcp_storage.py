@@ -14,7 +14,7 @@ from collections import Counter
 from typing import Any
 
 import torch.distributed as dist
-from torch.distributed.checkpoint._fsspec_filesystem import FsspecReader, FsspecWriter
+from torch.distributed.checkpoint import FsspecReader, FsspecWriter
 
 from ..checkpoints import _MARKER
 from ..errors import Changed
