@@ -76,9 +76,6 @@ static const char *advice(const struct orlop_error *e)
                 return ENABLE_PROVIDER;
         if (strstr(e->message, "no usable credentials"))
                 return "give every node the cloud's credentials (docs/use/cloud-buckets.md); \"orlop log\" shows why a node cannot use them";
-        if (strstr(e->message, "set-replication: found unknown field: reset"))
-                return "nothing was changed, because the primary runs 0.7.0, which would drop the "
-                       "options that you do not repeat; upgrade the nodes first";
         if (strstr(e->message, "invalid xaction (job) kind"))
                 return "\"orlop job start --help\" lists the kinds that can be started";
         if (strstr(e->message, "is already running - not starting another"))

@@ -6,7 +6,7 @@
 #include "cli/hosts.h"
 #include "cli/priv.h"
 
-#define LEVEL_OLDEST 13u /* that of release 0.7.0 */
+#define LEVEL_OLDEST 14u /* that of release 0.8.0 */
 
 struct err *cli_upgrade_check(const json_t *status)
 {
@@ -15,7 +15,7 @@ struct err *cli_upgrade_check(const json_t *status)
                 return NULL;
         return err_new(ERR_UNSUPPORTED,
                        "the cluster is at feature level %" PRIu64 ", but this command requires %u: "
-                       "upgrade the cluster to 0.7.0 or later, and run \"orlop cluster upgrade finish\"",
+                       "upgrade the cluster to 0.8.0 or later, and run \"orlop cluster upgrade finish\"",
                        level, LEVEL_OLDEST);
 }
 

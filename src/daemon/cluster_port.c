@@ -257,7 +257,8 @@ static struct err *await_migration(struct cluster *c)
                         return err_new(ERR_CANCELLED, "stopped before the migration");
                 if (clock_mono_ns() < said_ns + MIGRATION_LOG_NS)
                         continue;
-                log_warn("the cluster's feature level is below 13, and is raised when a majority of the voters runs this release: start the other nodes");
+                log_warn("the cluster's feature level is below %d, and is raised when a majority of the voters runs this release: start the other nodes",
+                         FEATURE_LEVEL_OLDEST);
                 said_ns = clock_mono_ns();
         }
 }

@@ -95,8 +95,8 @@ static const struct setting table[] = {
         TEXT("peers", "ORLOP_PEERS", peers, "HOST:PORT[,…]",
              "after all nodes have changed address at once: the new cluster address of any node"),
         TEXT("feature-level", "ORLOP_FEATURE_LEVEL", feature_level, "N",
-             "cap the feature level at N, as the previous release would; a level below 13 counts as "
-             "13 (default: no cap)"),
+             "cap the feature level at N, as the previous release would; a level below 14 counts as "
+             "14 (default: no cap)"),
         SWITCH("trusted-network", "ORLOP_TRUSTED_NETWORK", trusted_network,
                "do not encrypt object data between nodes that both set this"),
         SWITCH("openssl-alone", "ORLOP_OPENSSL_ALONE", openssl_alone,

@@ -210,7 +210,7 @@ static struct err *check_inherited_texts(const struct config *c)
 bool config_is_memory(struct str s)
 {
         uint64_t n;
-        if (!str_ends(s, STR("%"))) /* the text is stored, and earlier releases cannot read 512Mi */
+        if (!str_ends(s, STR("%"))) /* the text is stored, and 0.8.0 would not start with 512Mi */
                 return str_size(s, &n) && !str_ends(str_trim(s), STR("i"));
         s.n--;
         return str_u64(s, &n) && n <= 100;

@@ -25,6 +25,7 @@ from control_tools import (
     vote,
 )
 from lib.orlop import PATIENCE, Cluster, StartFailed, Wire, until
+from lib.releases import AT_PREVIOUS_LEVEL
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2] / "src"
 ROUTE = re.compile(r'\{\s*\.method\s*=\s*"([A-Z]+)",\s*\.path\s*=\s*"([^"]+)"([^}]*)\}', re.S)
@@ -284,13 +285,12 @@ def garbage(seed):
 
 def mixed_versions(seed):
     """A node of the previous release neither joins nor starts in a cluster whose upgrade is finished."""
-    old = ["--feature-level", "13"]
     with Cluster(3, 1, seed=seed) as c:
         x = c.add("target")
         c.members.remove(x)
-        joining = refusal(lambda: x.start("--join", c.token(), *old), "too old")
+        joining = refusal(lambda: x.start("--join", c.token(), *AT_PREVIOUS_LEVEL), "too old")
         m = c.members[2]
         m.kill()
-        starting = refusal(lambda: m.start(*old), "level", "feature")
+        starting = refusal(lambda: m.start(*AT_PREVIOUS_LEVEL), "level", "feature")
         m.start()
         return f"{joining[-70:]!r}, {starting[-70:]!r}"

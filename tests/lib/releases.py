@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 
 from lib.node import ROOT, skip
 
 PREVIOUS = (ROOT / "tests/released/previous").read_text().strip()
+# The feature levels of the previous release and of this one.
+PREVIOUS_LEVEL, LEVEL = map(int, re.findall(r"#define FEATURE_LEVEL_(\d+) ", (ROOT / "src/cluster/control.h").read_text()))
+AT_PREVIOUS_LEVEL = ["--feature-level", str(PREVIOUS_LEVEL)]
 
 
 def released(commit: str, *targets: str) -> str:

@@ -6,11 +6,11 @@ import time
 
 from lib.node import BINARY, until
 from lib.orlop import Cluster
-from lib.releases import PREVIOUS, released
+from lib.releases import AT_PREVIOUS_LEVEL, PREVIOUS, released
 
 
 def test_a_gateway_that_turns_to_another_node_is_found():
-    with Cluster(0, 0, both=3, mountpaths=1, args=["--feature-level", "13"]) as c, concurrent.futures.ThreadPoolExecutor() as pool:
+    with Cluster(0, 0, both=3, mountpaths=1, args=AT_PREVIOUS_LEVEL) as c, concurrent.futures.ThreadPoolExecutor() as pool:
         gateway = c.add_gateway()
         c.args, gateway.binary = [], released(PREVIOUS)
         for member in c.members:

@@ -1,4 +1,4 @@
-"""The chart's hook, the Ansible role's script, restore and import refuse a running cluster of 0.7.0 below feature level 13."""
+"""The chart's hook, the Ansible role's script, restore and import refuse a running cluster of 0.8.0 whose upgrade is not finished."""
 
 import os
 import pathlib
@@ -6,10 +6,10 @@ import subprocess
 
 from lib.node import BINARY, ROOT, Node, free_port, make_cert
 from lib.orlop import Cluster, until
-from lib.releases import PREVIOUS, released
+from lib.releases import PREVIOUS, PREVIOUS_LEVEL, released
 
 SCRIPTS = ROOT / "dist/ansible/roles/orlop/files"
-OLD_LEVEL = ["--feature-level", "12"]
+OLD_LEVEL = ["--feature-level", str(PREVIOUS_LEVEL - 1)]
 
 
 def run(*words, programs=BINARY, **env):
@@ -61,11 +61,11 @@ def test_a_running_cluster_is_refused_until_its_upgrade_is_finished(tmp_path):
         for words in ("backup", "ais://b", tmp_path / "backup"), ("restore", tmp_path / "backup"), ("import", f"{node.url}/s3"):
             done = run("orlop", "--endpoint", node.url, *words, AWS_ACCESS_KEY_ID="a", AWS_SECRET_ACCESS_KEY="b",
                        AWS_EC2_METADATA_DISABLED="true")
-            assert (done.returncode != 0) == ("feature level 12" in done.stderr) == (words[0] != "backup"), done
+            assert (done.returncode != 0) == (f"feature level {PREVIOUS_LEVEL - 1}" in done.stderr) == (words[0] != "backup"), done
         for done in role(node, key, old), hook(node, key, tmp_path):
             assert done.returncode == 1, done
-            assert "level 12" in done.stderr and "Upgrade all nodes to 0.7.0" in done.stderr and "stop all nodes" in done.stderr, done
-        assert hook(node, key, tmp_path, old).returncode == 0, "the chart cannot install 0.7.0"
+            assert f"level {PREVIOUS_LEVEL - 1}" in done.stderr and "Upgrade all nodes to 0.8.0" in done.stderr and "stop all nodes" in done.stderr, done
+        assert hook(node, key, tmp_path, old).returncode == 0, "the chart cannot install 0.8.0"
 
         stop()
         for done in role(node, key, old), hook(node, key, tmp_path):
@@ -80,7 +80,7 @@ def test_a_running_cluster_is_refused_until_its_upgrade_is_finished(tmp_path):
         assert done.returncode == 1 and "signature is wrong" in done.stderr, done
 
         until("the end of the upgrade", lambda: "is finished" in orlop("cluster", "upgrade", "finish").stdout)
-        until("the new level", lambda: "level: 13" in orlop("cluster", "upgrade", "status").stdout)
+        until("the new level", lambda: f"level: {PREVIOUS_LEVEL}" in orlop("cluster", "upgrade", "status").stdout)
         for done in role(node, key, old), hook(node, key, tmp_path):
             assert done.returncode == 0 and "not checked" not in done.stdout, done
         stop()

@@ -56,7 +56,6 @@ static struct err *gather_report(struct many *m, const char *member, uint64_t ep
         return NULL;
 }
 
-/* A primary of release 0.7.0 requires "gather". */
 static struct err *send_report(struct cluster *c, uint64_t epoch)
 {
         struct rpc_peer p;
@@ -64,7 +63,7 @@ static struct err *send_report(struct cluster *c, uint64_t epoch)
                 return gather_report(c->many, c->id.member, epoch);
         if (!cluster__leader_peer(c, &p))
                 return err_new(ERR_UNAVAILABLE, "no primary is known");
-        AUTO_JSON json_t *in = json_pack("{s:I, s:b}", "epoch", (json_int_t)epoch, "gather", 1);
+        AUTO_JSON json_t *in = json_pack("{s:I}", "epoch", (json_int_t)epoch);
         return rpc_call_json(c->many->client, &p, "POST", "/cluster/clean", in, clock_mono_ns() + RELAY_WAIT_NS, NULL);
 }
 

@@ -157,10 +157,6 @@ static struct err *ask(struct round *r, const struct rpc_peer *peer, json_t **re
         struct err *e = rpc_call_with(r->client, peer, &rq, &body);
         if (cluster__leader_told(extra, &primary)) /* by a target */
                 add_candidate(r, primary);
-        if (err_code(e) == ERR_UNAUTHORIZED) /* it does not know this call */
-                return err_recode(e, ERR_UNSUPPORTED,
-                                  "this node's release has no gateways: upgrade all nodes, then "
-                                  "run \"orlop cluster upgrade finish\"");
         TRY(e);
         TRY(json_parse(buf_str(&body), RPC_JSON_MAX, &response));
         struct str said = json_str(json_object_get(response, "said"));

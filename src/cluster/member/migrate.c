@@ -25,13 +25,13 @@ struct err *cluster__migration_refusal(struct cluster *c, const char *member)
                                "node %s runs an earlier release, and this node requires feature "
                                "level %d. It has joined, so the cluster counts it as down. Either "
                                "stop it, run \"orlop cluster remove %s\", finish the upgrade to "
-                               "0.7.0 with \"orlop cluster upgrade finish\", and join with a new "
+                               "0.8.0 with \"orlop cluster upgrade finish\", and join with a new "
                                "token, or stop all nodes, install this release on each, and start "
                                "them",
                                member, FEATURE_LEVEL_OLDEST, c->id.member);
         return err_new(ERR_FORMAT,
                        "node %s runs an earlier release, and a rolling upgrade requires feature "
-                       "level %d; nothing was changed. Either run release 0.7.0 on all nodes, "
+                       "level %d; nothing was changed. Either run release 0.8.0 on all nodes, "
                        "including this one, and run \"orlop cluster upgrade finish\" first, or "
                        "stop all nodes, install this release on each, and start them",
                        member, FEATURE_LEVEL_OLDEST);

@@ -1,6 +1,5 @@
 /* jobs/core/snap_json.c: questions about jobs and the snapshots that answer them, as nodes exchange them. Pure. */
 #include "jobs/core/snap_json.h"
-#include "base/redact.h"
 
 void jobs__query_write(struct json_w *w, const struct job_query *q)
 {
@@ -107,8 +106,6 @@ struct err *jobs__snap_read(const struct job_table *t, const json_t *doc, struct
         str_copy(r.s.abort_err, sizeof(r.s.abort_err), r.abort_err);
         str_copy(r.s.err, sizeof(r.s.err), r.err);
         str_copy(r.s.ctlmsg, sizeof(r.s.ctlmsg), r.ctlmsg);
-        if (str_eq(r.kind, STR("download"))) /* releases up to 0.7.0 report the whole link */
-                redact_links(r.s.ctlmsg);
         str_copy(r.s.user, sizeof(r.s.user), r.user);
         *ret = r.s;
         return NULL;

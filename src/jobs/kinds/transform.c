@@ -193,7 +193,7 @@ static struct err *skip_if_current(struct item *it, bool *ret_skipped)
                                : etl_dropped_has(n->etl, &now);
         if (*ret_skipped)
                 count(it, it->is_own ? TRANSFORM_UNCHANGED : TRANSFORM_DROPPED, 0);
-        /* ETLs without owners replace each other's results, as they did in 0.3.0. */
+        /* Administrators' ETLs have no owner, and may replace each other's results. */
         if (!*ret_skipped && it->is_own && !stale_is_by(it->t, &it->old) &&
             ((it->t->etl | it->old.etl) & STALE_OWNED))
                 return err_new(ERR_INVALID,
