@@ -243,7 +243,7 @@ def freeze(
     if not isinstance(where, (str, Bucket)):
         raise Invalid(
             f"freeze() requires the URI of stored files, not a {type(where).__name__}. To keep a subset, store its rows or a manifest of its "
-            'objects, and freeze that: see "Derive a data set" in docs/train/language-models.md'
+            'objects, and freeze that: see "Derive a data set" in docs/train/data-sets.md'
         )
     unit, advice = ("objects", "pass `unit` (--unit)") if unit is None else (unit, None)
     if dtype is not None and unit != "tokens":

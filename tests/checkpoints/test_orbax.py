@@ -12,7 +12,7 @@ import types
 from lib.node import BINARY, PATIENCE, ROOT, Node, free_port
 from mounting import mounted
 
-PROGRAM = re.search(r"### Orbax.*?```python\n(.*?)```", (ROOT / "docs/train/checkpoints-in-the-cloud.md").read_text(), re.DOTALL)[1]
+PROGRAM = re.search(r"### Orbax.*?```python\n(.*?)```", (ROOT / "docs/train/checkpoints.md").read_text(), re.DOTALL)[1]
 
 
 class Relay:

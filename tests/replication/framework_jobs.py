@@ -1,4 +1,4 @@
-"""Tiny jobs that save after each step, and resume as docs/train/checkpoints-in-the-cloud.md says.
+"""Tiny jobs that save after each step, and resume as docs/train/checkpoints.md says.
 
 Each takes the folders for newest(), its machine's local folder, and a function that gets the finished steps and the model."""
 

@@ -1,4 +1,4 @@
-"""Runs docs/train/checkpoints-in-the-cloud.md through an outage of the cloud and the loss of the cluster.
+"""Runs docs/train/checkpoints.md through an outage of the cloud and the loss of the cluster.
 
 With ARCHIVE=ceph, the cloud is Debian's Ceph."""
 
@@ -16,8 +16,8 @@ from lib.fixtures import Account
 from lib.node import PATIENCE, ROOT, free_port, until
 from sites import KEY, Link
 
-GUIDE = (ROOT / "docs/train/checkpoints-in-the-cloud.md").read_text()
-SET_UP, MAKE_KEY, JOB, _ORBAX, WAIT = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.M | re.S)
+GUIDE = (ROOT / "docs/train/checkpoints.md").read_text().partition("\n## Checkpoints in the cloud\n")[2]
+SET_UP, MAKE_KEY, JOB, WAIT, _ORBAX = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.M | re.S)
 RIGHTS = re.search(r"`(--bucket .*?)`", GUIDE)[1].split()
 FILES = {"__0_0.distcp", "__1_0.distcp", ".metadata"}
 

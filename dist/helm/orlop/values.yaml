@@ -53,7 +53,7 @@ ipv6: false
 # Use the network of the machine: one node on each, at the ports 8080, 9000 and 9080. The network policy then has no effect.
 hostNetwork: false
 
-# pods: transformers run as pods (docs/reference/etl.md). Administrators of the store can then start any pod
+# pods: transformers run as pods (docs/train/etl.md). Administrators of the store can then start any pod
 # in this namespace, and so read its Secrets.
 etl:
   pods: false
