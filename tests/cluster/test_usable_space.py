@@ -1,4 +1,4 @@
-"""The estimate of how much more data fits (docs/reference/disks.md#usable-space), on small file systems. It requires root."""
+"""The estimate of how much more data fits (docs/operate/disks.md#usable-space), on small file systems. It requires root."""
 
 import concurrent.futures
 import itertools

@@ -114,7 +114,10 @@ SCENARIOS = {
         "orlopd --audit $PWD/audit.log data; store data/o; orlop cp ais://data/o ais://data/p; orlop rm ais://data/o; "
         "orlopd data; exec >found", "has DELETE <found", {"/var/log/orlop/": ""}),
     "protect/backup-and-restore": Scenario(
-        NODE + "store train/a models/a", "orlop backup list backups | has ais://models", {"/backups/orlop": "backups"}, {"cron": "`commands` runs it"}),
+        NODE + "store train/a models/a people/ada.json; orlop bucket settings set ais://people versioning on",
+        "orlop backup list backups | has ais://models; [[ -z $(orlop ls ais://people) ]]",
+        {"/backups/orlop": "backups", "18f4d0134a1c77f0": "$(orlop --json versions ls ais://people/ada.json | jq -r .version)"},
+        {"cron": "`commands` runs it"}),
     "protect/redundancy": Scenario(
         NODE + "store train/a", "orlop bucket props show ais://scratch | has 'redundancy *1'", skip={"4+2": "requires six nodes"}),
     "operate/disks": Scenario(
@@ -123,13 +126,12 @@ SCENARIOS = {
          "orlop bucket props set ais://b mirror": "while orlop mountpath ls | has third; do sleep 0.2; done; orlop bucket props set --wait ais://b mirror",
          "orlop bucket removed": "store old/a; orlop bucket rm --force ais://b ais://old; orlop bucket removed",
          "purge ais://b": "purge --force ais://old"}),
-    "reference/disks": Scenario(NODE + "store b/a", "orlop cat ais://b/a"),
     "operate/managing-a-cluster": Scenario(
         "", "until orlop cluster nodes | grep -c target | has '^1$'; do sleep 0.2; done",
         {"TOKEN /data": "$(orlop cluster token) second",
          "orlop cluster decommission NODE": "orlop cluster rebalance status --wait; orlop cluster decommission "
          """$(orlop --json cluster nodes | jq -rs 'map(select(.url | test("0.2:")))[0].member')"""},
-        {"--discover": "requires DNS", "--cancel": "the node has left", "--lost": "`commands` runs it",
+        {"--discover": "requires DNS", "--cancel": "the node has left",
          "placement set": "tests/cluster/weights covers it"}),
     "operate/quotas-and-rate-limits": Scenario(NODE + ADMIN + "store data/a; orlop user add alice --admin", "orlop quota ls | has user:alice"),
     "operate/monitoring": Scenario(
