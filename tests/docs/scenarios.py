@@ -45,18 +45,17 @@ class Scenario:
 
 SCENARIOS = {
     "use/bucket-settings": Scenario(
-        NODE + ADMIN + "store data/{config.json,a.jpg,logo.png,report.pdf,public/a}; orlop user add ann --admin; key ann; "
+        "orlopd --s3-webhook hook=http://127.0.0.1:8080/ data; " + ADMIN +
+        "store data/{config.json,a.jpg,logo.png,report.pdf,public/a}; orlop user add ann --admin; key ann; "
         "orlop bucket settings set ais://data versioning on; orlop bucket settings set ais://data object-lock on",
         "orlop hold show ais://data/a.jpg | has ON; curl http://127.0.0.1:9000/data/logo.png | has hello; "
-        "curl http://127.0.0.1:9000/data/public/a | has hello", json="lifecycle.json",
+        "curl http://127.0.0.1:9000/data/public/a | has hello; orlop bucket settings show ais://data | has ObjectCreated",
+        {"::NAME": "::hook"}, json="lifecycle.json",
         skip={"restore -r --at 2h": "it requires versions that are two hours old; tests/cli/test_restore_folder.py runs it"}),
     "use/s3-api": Scenario(
         NODE + "store train/log; echo more >more.txt; export ORLOP_TOKEN=me:secret AWS_ENDPOINT_URL=http://127.0.0.1:9000",
         "orlop cat ais://bucket/key ais://bucket/hello ais://train/log.1 | has more",
         skip=dict.fromkeys(["ca.pem", "put-bucket-"], "`commands` runs it") | {"s3.meta": "a fragment"}),
-    "use/event-notifications": Scenario(
-        "orlopd --s3-webhook hook=http://127.0.0.1:8080/ data; " + ADMIN + "store data/a; key root",
-        "orlop bucket settings show ais://data | has ObjectCreated", {"::NAME": "::hook"}),
     "use/cloud-buckets": Scenario(
         OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store images/train/a tables/a paid/a; "
         "AWS_ENDPOINT_URL=http://127.0.0.1:8081/s3 STORAGE_EMULATOR_HOST=http://127.0.0.1:8081 orlopd data",
