@@ -1,6 +1,6 @@
 """The kinds of bucket that companies have, as profiles of the test cloud. Each names the source of its behavior.
 
-No profile was compared with the real service. docs/reference/cloud-providers.md says which providers they stand for."""
+No profile was compared with the real service. docs/use/cloud-buckets.md says which providers they stand for."""
 
 from __future__ import annotations
 

@@ -57,14 +57,11 @@ SCENARIOS = {
         "orlop cat ais://bucket/key ais://bucket/hello ais://train/log.1 | has more",
         skip=dict.fromkeys(["ca.pem", "put-bucket-"], "`commands` runs it") | {"s3.meta": "a fragment"}),
     "use/cloud-buckets": Scenario(
-        OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store images/train/a tables/a paid/a; "
+        OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store {images/train,tables,shared,paid,open}/a; "
         "AWS_ENDPOINT_URL=http://127.0.0.1:8081/s3 STORAGE_EMULATOR_HOST=http://127.0.0.1:8081 orlopd data",
-        "orlop cat ais://images/train/a ais://@far/tables/a",
-        {"s3://NAME": "s3://paid", "far.example.org:8080": "127.0.0.1:8081"}),
-    "reference/cloud-providers": Scenario(
-        OTHER + "ORLOP_ENDPOINT=http://127.0.0.1:8081 store paid/a open/a; AWS_ENDPOINT_URL=http://127.0.0.1:8081/s3 orlopd data; "
-        """orlop config set backend='{"aws": {}}'""",
-        "orlop cat s3://paid/a s3://open/a", {"s3://NAME": "s3://paid", "buckets/NAME": "buckets/open"},
+        "orlop cat ais://images/train/a ais://@far/tables/a s3://paid/a s3://open/a",
+        {"s3://NAME extra.direct_writes": "s3://shared extra.direct_writes", "s3://NAME": "s3://paid", "buckets/NAME": "buckets/open",
+         "far.example.org:8080": "127.0.0.1:8081"},
         {"addressing_style=virtual": "it requires a host name for the bucket; tests/clouds/test_addressing.py runs it"}),
     "train/batches-and-shards": Scenario(
         "orlopd --download-from 127.0.0.1/32 data; mkdir in; for i in {0000..0099}; do echo $i >in/train-$i.jpg; done; "
