@@ -1,4 +1,4 @@
-# See docs/deploy/volumes.md.
+# See docs/deploy/kubernetes.md#buckets-as-pod-volumes.
 
 # The URL of the Orlop cluster's native API. Required. With gateways, give their Service, a comma, and the nodes' Service.
 endpoint: ""

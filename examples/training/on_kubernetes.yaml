@@ -1,5 +1,5 @@
 # A Job that trains on two pods, and resumes after an eviction. Its service account is its only credential.
-# docs/deploy/volumes.md has the commands that prepare and start it.
+# docs/deploy/kubernetes.md#a-training-job has the commands that prepare and start it.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: trainer, namespace: ml}

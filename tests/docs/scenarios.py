@@ -83,7 +83,8 @@ SCENARIOS = {
         {"hf download": "tests/hub covers the real clients", "central:": "requires a second cluster", "disable-bend": "ends all downloads"}),
     "deploy/running-a-node": Scenario(
         "", "orlop config show | has 'out_of_space.*97'",
-        {"[options] DIR [DIR...]": "--config example.json", '"/data/': '"data'}, {"orlop.local": "requires the wheels; python/tests/test_local.py covers it"}),
+        {"[options] DIR [DIR...]": "--config example.json", '"/data/': '"data'},
+        {"orlop.local": "requires the wheels; python/tests/test_local.py covers it", "dist/toolchain": "it downloads a compiler"}),
     "deploy/networking": Scenario(
         NODE + "(umask 077; openssl rand -base64 32 >token.key)",
         "orlop config show | has app.example; curl http://127.0.2.1:8080/v1/health",
