@@ -3,6 +3,7 @@
 
 #include "api/request/author.h"
 #include "api/request/effects.h"
+#include "api/request/relay.h"
 #include "api/users/people.h"
 #include "flow/crypt/data_key.h"
 #include "flow/object/retention.h"
@@ -32,6 +33,22 @@ static const struct row {
         { ACCESS_SET_ACL, "s3:PutBucketAcl", S3_OP_NONE, false, true },
 };
 
+/* The target of a redirect decides again. It knows the user's name and not their roles, because
+ * clients send their token only to their endpoint. A request that it would deny is relayed. */
+static struct err *ask(struct api_req *r, struct policies_question q, struct auth_decision *ret)
+{
+        struct auth_decision at_target;
+        TRY(policies_decide(r, &q, ret, NULL));
+        if (auth_is_denied(ret->reason) || q.who.grant == NULL || !policies_read_token(r))
+                return NULL;
+        q.who.grant = NULL;
+        q.who.vouched = q.action.rights;
+        TRY(policies_decide(r, &q, &at_target, NULL));
+        if (auth_is_denied(at_target.reason))
+                api__relay_with_token(r);
+        return NULL;
+}
+
 static struct err *decide_row(struct api_req *r, struct policies_question q, uint64_t right, const struct row *row,
                               struct auth_decision *ret)
 {
@@ -44,7 +61,7 @@ static struct err *decide_row(struct api_req *r, struct policies_question q, uin
                 q.key = STR_NONE;
                 q.prefix = q.action.name != NULL && row->of_object;
         }
-        return policies_decide(r, &q, ret, NULL);
+        return ask(r, q, ret);
 }
 
 /* Deleting a bucket deletes all versions in it. */
@@ -269,9 +286,11 @@ static struct err *permit(struct api_req *r, struct policies_question q, uint64_
                 TRY(decide(r, q, bits, &d));
         note_effects(r, &q, bits, auth_is_yes(d.reason));
         if (LIKELY(auth_is_yes(d.reason))) {
-                /* A redirect does not sign the new name of a rename. Where that matters, the token has to come again. */
+                /* A redirect does not sign the new name of a rename. Where that matters, the rename is relayed. */
                 bool any_name = d.reason == AUTH_VOUCHED ||
-                                (d.reason == AUTH_GRANTED && !auth_has_policies(r->grant) && !policies_name_roles(r));
+                                (d.reason == AUTH_GRANTED && !auth_has_policies(r->grant) && !policies_read_token(r));
+                if (!any_name && (bits & ACCESS_MOVE_OBJ) != 0)
+                        api__relay_with_token(r);
                 r->asked |= any_name ? bits : bits & ~(uint64_t)ACCESS_MOVE_OBJ;
                 r->why = d.reason == AUTH_VOUCHED && r->may != ACCESS_ALL ? ACCESS_BY_NODE : auth_reason_text(d.reason);
                 TRY(effects_use(r, q.bck, bits));
@@ -378,7 +397,7 @@ static struct err *permit_carried(struct api_req *r, const struct api_copy *c, c
         a.writes = true;
         q.action = (struct auth_action){ .rights = what->lock ? ACCESS_UPDATE_OBJ : ACCESS_PUT, .name = what->action };
         q.prefix = !one;
-        TRY(policies_decide(r, &q, &d, NULL));
+        TRY(ask(r, q, &d));
         if (!is_refused(r, c, what, d.reason))
                 return NULL;
         TRY(effects_read_source(r));
@@ -399,7 +418,7 @@ static struct err *permit_source_tags(struct api_req *r, const struct api_copy *
         struct policies_question q = question(r, &a, c->from, c->from_name);
         struct auth_decision d;
         q.action = (struct auth_action){ .rights = ACCESS_GET, .name = "s3:GetObjectTagging" };
-        TRY(policies_decide(r, &q, &d, NULL));
+        TRY(ask(r, q, &d));
         if (!auth_is_denied(d.reason))
                 return NULL;
         TRY(effects_read_source(r));

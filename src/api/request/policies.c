@@ -115,10 +115,11 @@ struct err *policies_ask_for(struct api_req *r, const struct policies_question *
         return NULL;
 }
 
-bool policies_name_roles(const struct api_req *r)
+bool policies_read_token(const struct api_req *r)
 {
         for (const struct policies_read *p = r->policies; p != NULL; p = p->next)
-                if (s3_policy_names_roles(p->policy))
+                if (s3_policy_names_roles(p->policy) ||
+                    s3_policy_reads(p->policy, S3_C_BIT(PRINCIPAL_ARN) | S3_C_BIT(JWT)))
                         return true;
         return false;
 }

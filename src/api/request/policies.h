@@ -37,8 +37,8 @@ MUST_CHECK struct err *policies_ask_for(struct api_req *r, const struct policies
  * Workers. */
 MUST_CHECK struct err *policies_decide(struct api_req *r, const struct policies_question *q, struct auth_decision *ret,
                                        bool *ret_absent);
-/* Whether a bucket policy that was read for this request has a role as a principal. */
-bool policies_name_roles(const struct api_req *r);
+/* Whether a bucket policy that was read for this request depends on roles or claims, which only a token tells. */
+bool policies_read_token(const struct api_req *r);
 /* Checks the policy that a user, role, key or session is to get. INVALID. */
 MUST_CHECK struct err *policies_check_identity(struct api_req *r, const json_t *policy);
 

@@ -26,6 +26,18 @@
 #define LONG_CALL_NS                                                                               \
         (NS_PER_SEC * 6 * 3600) /* a call to a member that is declared down ends at once */
 
+/* Only a proxy relays, and only what no redirect has sent to it. */
+static bool can_relay(const struct snapshot *s, const struct http_req *rq)
+{
+        return s->proxy != NULL && !api__query_has(rq->query, "u");
+}
+
+void api__relay_with_token(struct api_req *r)
+{
+        if (r->rq != NULL && !r->internal && can_relay(r->snap, r->rq))
+                r->relay = RELAY_ALWAYS;
+}
+
 enum api_relay api__relay_wanted(const struct snapshot *s, const struct http_req *rq)
 {
         if (snapshot_is_gateway(s) || cluster_id_is_gateway(rq->peer_id))
@@ -33,7 +45,7 @@ enum api_relay api__relay_wanted(const struct snapshot *s, const struct http_req
         struct str wish = http_req_header(rq, STR("Orlop-Relay"));
         if (sdk_needs_relay(rq) && !api__is_forwarded(rq))
                 wish = STR("always");
-        if (wish.n == 0 || s->proxy == NULL || api__query_has(rq->query, "u"))
+        if (wish.n == 0 || !can_relay(s, rq))
                 return RELAY_NEVER;
         return str_eq(wish, STR("try")) ? RELAY_IF_REACHED : RELAY_ALWAYS;
 }

@@ -11,6 +11,8 @@
 
 /* Whether this node relays the request. Loops too. */
 enum api_relay api__relay_wanted(const struct snapshot *s, const struct http_req *rq);
+/* Relays this request instead of redirecting it, because its target needs the client's token. */
+void api__relay_with_token(struct api_req *r);
 /* Has the object's owner, or the target that the request names, serve a request. `own` serves it if that is this node.
  * Otherwise `nearby` may serve it here, or returns NOT_OWNER. */
 MUST_CHECK struct err *api__relay_object(struct api_req *r, api_handler_fn *own,
