@@ -114,7 +114,7 @@ static struct err *open_mountpaths(struct store *s, const struct store_options *
                 }
                 char text[512];
                 log_error("%s; it stays disabled, and objects that are not found elsewhere return an error "
-                          "until it is enabled or detached",
+                          "until its disk is mounted and enabled, or declared lost",
                           err_text(e, text, sizeof text));
                 atomic_store(&mp->unopened, true);
                 first = err_first(first, e);

@@ -162,6 +162,54 @@ struct err *openings__check(struct store *s, struct mountpath *mp)
                        mp->path, (unsigned long long)number, (unsigned long long)known->number, mp->path);
 }
 
+/* The disk that was opened last at a path, or null. */
+static const struct opening *last_at(const struct openings *o, const char *path)
+{
+        const struct opening *last = NULL;
+        for (unsigned i = 0; i < o->n; i++)
+                if (!strcmp(o->list[i].path, path) && (!last || o->list[i].number > last->number))
+                        last = &o->list[i];
+        return last;
+}
+
+static struct mountpath *find_open(struct store *s, const struct opening *disk)
+{
+        for (unsigned i = 0; disk && i < s->nmp; i++)
+                if (is_open(s->mp[i]) && !strcmp(s->mp[i]->id, disk->id))
+                        return s->mp[i];
+        return NULL;
+}
+
+static bool hides_missing_disk(struct store *s, const struct openings *o, const struct mountpath *mp)
+{
+        const struct opening *last = last_at(o, mp->path);
+        return is_open(mp) && last && !find_open(s, last);
+}
+
+/* The node would stop waiting for the missing disk, and respond with 404 for its objects. */
+static struct err *check_place(struct store *s, struct openings *o, const struct mountpath *mp)
+{
+        /* An attach that a crash interrupted has left a disk that no other disk knows. */
+        if (!hides_missing_disk(s, o, mp) || !find(o, mp->id))
+                return NULL;
+        for (unsigned i = 0; i < s->nmp; i++) /* the disks have changed places, and another path stays empty */
+                if (!atomic_load(&s->mp[i]->detached) && find_open(s, last_at(o, s->mp[i]->path)) == mp)
+                        return NULL;
+        return err_new(ERR_CONFLICT,
+                       "%s has another disk of this node than the one that was last there: mount the right disk, and run "
+                       "`orlop mountpath enable %s`", mp->path, mp->path);
+}
+
+struct err *openings__check_place(struct store *s, struct mountpath *mp)
+{
+        AUTO_FREE struct openings *o = NULL;
+        TRY(load_all(s, mp, &o));
+        if (!hides_missing_disk(s, o, mp))
+                return NULL;
+        return err_new(ERR_CONFLICT, "%s has another disk than the one that was last there: mount the right disk. If disks have "
+                       "changed places, restart the node", mp->path);
+}
+
 struct err *openings__newest(struct store *s, struct mountpath **ret)
 {
         uint64_t highest = 0;
@@ -227,14 +275,14 @@ static struct err *forget_moved(struct store *s, const struct openings *o)
 {
         bool all;
         TRY(all_are_here(s, &all));
+        for (unsigned i = 0; i < s->nmp; i++) /* the empty directory stands for the disk that is missing */
+                if (hides_missing_disk(s, o, s->mp[i]))
+                        return NULL;
         for (unsigned i = 0; i < s->nmp; i++) {
                 struct mountpath *gone = s->mp[i];
-                const struct opening *last = NULL;
                 if (!atomic_load(&gone->unopened))
                         continue;
-                for (unsigned k = 0; k < o->n; k++)
-                        if (!strcmp(o->list[k].path, gone->path) && (!last || o->list[k].number > last->number))
-                                last = &o->list[k];
+                const struct opening *last = last_at(o, gone->path);
                 for (unsigned k = 0; last && k < s->nmp; k++) {
                         struct mountpath *mp = s->mp[k];
                         if (!is_open(mp) || strcmp(mp->id, last->id) != 0)
@@ -259,6 +307,8 @@ struct err *openings__begin(struct store *s)
         for (unsigned i = 0; i < s->nmp; i++) {
                 struct mountpath *mp = s->mp[i];
                 struct err *e = is_open(mp) ? openings__check(s, mp) : NULL;
+                if (!e && (e = check_place(s, o, mp)) != NULL)
+                        *mp->id = 0; /* an enable must accept the right disk */
                 if (err_code(e) != ERR_CONFLICT) {
                         TRY(e);
                         continue;

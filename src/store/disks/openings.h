@@ -13,6 +13,9 @@ bool openings__read(struct str row, openings_fn *fn, void *arg);
 MUST_CHECK struct err *openings__begin(struct store *s);
 /* Whether a mountpath that was just opened may be used beside the others. CONFLICT: it is a copy. */
 MUST_CHECK struct err *openings__check(struct store *s, struct mountpath *mp);
+/* For a mountpath that is attached, and was just opened. CONFLICT: the disk that was last at its path is another one,
+ * and is still missing. */
+MUST_CHECK struct err *openings__check_place(struct store *s, struct mountpath *mp);
 /* The open mountpath that was in use most recently; null if all are new. */
 MUST_CHECK struct err *openings__newest(struct store *s, struct mountpath **ret);
 /* Notes on all active mountpaths that this set was opened now, durably. */

@@ -76,14 +76,29 @@ static struct err *remember_change(struct store *s, const char *gone, struct pee
         return NULL;
 }
 
+/* Only an attach may create a disk. At an attached path, an empty directory may be the mount point of the missing disk. */
+static struct err *open_to_join(struct mountpath *mp)
+{
+        if (atomic_load(&mp->detached))
+                return mountpath__open(mp, MOUNTPATH_MAKE_INSIDE);
+        struct err *e = mountpath__open(mp, MOUNTPATH_MAKE_NOTHING);
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return err_new(ERR_CONFLICT, "%s does not contain its disk's files: mount the disk, and enable it again. If the disk was "
+                       "replaced, `orlop mountpath attach --anew %s` declares the objects of the old disk lost", mp->path, mp->path);
+}
+
 static struct err *join(struct store *s, struct mountpath *mp)
 {
         struct peers p;
         TRY(peers__load(s, &p));
-        bool unopened = atomic_load(&mp->unopened);
-        TRY(mountpath__open(mp, MOUNTPATH_MAKE_INSIDE));
+        bool unopened = atomic_load(&mp->unopened), identified = *mp->id != 0;
+        TRY(open_to_join(mp));
         store__memory_check(s, p.nactive + 1);
         struct err *e = openings__check(s, mp);
+        if (!e && unopened && !identified)
+                e = openings__check_place(s, mp);
         if (!e)
                 e = outdated__refuse(&p, mp);
         if (!e)
@@ -109,6 +124,8 @@ static struct err *join(struct store *s, struct mountpath *mp)
                         clock_sleep_ns(NS_PER_MS);
                 mountpath__close(mp);
                 atomic_store(&mp->unopened, unopened); /* a failed return does not declare it lost */
+                if (!identified) /* the right disk may still be mounted */
+                        *mp->id = 0;
                 return e;
         }
         atomic_store(&mp->resumes, false);
@@ -141,7 +158,8 @@ static struct err *check_attach(struct store *s, const char *path)
                 if (atomic_load(&mp->detached) || !mountpath__nested(path, mp->path))
                         continue;
                 if (strcmp(path, mp->path) == 0)
-                        return err_new(ERR_INVALID, "it is attached already; if it is disabled, use `orlop mountpath enable`");
+                        return err_new(ERR_INVALID, "it is attached already; if it is disabled or missing, mount its disk and "
+                                       "use `orlop mountpath enable`");
                 return err_new(ERR_INVALID, "mountpaths %s and %s are the same or nested", path, mp->path);
         }
         struct stat st;
