@@ -114,7 +114,7 @@ static struct err *open_mountpaths(struct store *s, const struct store_options *
                 }
                 char text[512];
                 log_error("%s; it stays disabled, and objects that are not found elsewhere return an error "
-                          "until its disk is mounted and enabled, or declared lost",
+                          "until its disk is back or declared lost",
                           err_text(e, text, sizeof text));
                 atomic_store(&mp->unopened, true);
                 first = err_first(first, e);
@@ -124,6 +124,18 @@ static struct err *open_mountpaths(struct store *s, const struct store_options *
                 return NULL;
         }
         return first;
+}
+
+static struct err *note_returns(struct store *s)
+{
+        for (unsigned i = 0; i < s->nmp && mirror__any(s); i++) {
+                bool returns = false;
+                if (atomic_load(&s->mp[i]->open))
+                        TRY(peers__was_absent(s, s->mp[i], &returns));
+                if (returns)
+                        TRY(mirror__returns(s, s->mp[i]));
+        }
+        return NULL;
 }
 
 static struct err *first_set(struct store *s)
@@ -137,9 +149,11 @@ static struct err *first_set(struct store *s)
                         TRY(store__drop_load(s, s->mp[i]));
                         TRY(mirror__load(s, s->mp[i]));
                 }
+        TRY(note_returns(s));
         TRY(peers__load(s, &p));
         s->crashed = p.running;
-        if (p.resilver_due || (p.changed && mirror__any(s)))
+        bool may_lack_copies = p.changed || (p.mixed && p.nabsent > 0);
+        if (p.resilver_due || (may_lack_copies && mirror__any(s)))
                 resilver__mark(s);
         TRY(peers__save(s, &p));
         TRY(peers__set(s, &p, &set));

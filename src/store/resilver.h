@@ -13,7 +13,7 @@ uint64_t store_resilver_due(struct store *s);
 /* Removes the mark, unless there has been a later request than this one. */
 MUST_CHECK struct err *store_resilver_dismiss(struct store *s, uint64_t request);
 /* Whether store_mirror() has yet to add copies to objects of this bucket. False while a disk is
- * away, because its objects cannot get them. */
+ * away and was not declared lost, because its objects cannot get them. */
 bool store_mirror_is_due(struct store *s, uint64_t bid);
 
 #endif

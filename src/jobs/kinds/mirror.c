@@ -89,6 +89,8 @@ static struct err *start_if_missed(struct jobs *js, const struct snapshot *snap,
 /* The start was refused, or this target was down when the bucket's setting changed. */
 static struct err *look(struct jobs *js, const struct snapshot *snap)
 {
+        if (store_resilver_due(jobs__node(js)->store) != 0) /* the resilver makes the copies */
+                return NULL;
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);
 

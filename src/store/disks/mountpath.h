@@ -42,6 +42,8 @@ struct peers {
 };
 /* Reads what the active mountpaths remember and makes of it what holds now. */
 MUST_CHECK struct err *peers__load(struct store *s, struct peers *ret);
+/* At a start: whether one of the active disks remembers this one as absent. */
+MUST_CHECK struct err *peers__was_absent(struct store *s, const struct mountpath *mp, bool *ret);
 /* Gives a size to each active disk that has none. Returns whether there was such a disk. */
 bool peers__weigh(const struct store *s, struct peers *p);
 /* Whether the sizes in `p` give the disks of `set` the weights that they have there. */

@@ -196,8 +196,8 @@ static struct err *check_place(struct store *s, struct openings *o, const struct
                 if (!atomic_load(&s->mp[i]->detached) && find_open(s, last_at(o, s->mp[i]->path)) == mp)
                         return NULL;
         return err_new(ERR_CONFLICT,
-                       "%s has another disk of this node than the one that was last there: mount the right disk, and run "
-                       "`orlop mountpath enable %s`", mp->path, mp->path);
+                       "%s has another disk of this node than the one that was last there: mount the right disk, and restart "
+                       "the node", mp->path);
 }
 
 struct err *openings__check_place(struct store *s, struct mountpath *mp)
@@ -206,8 +206,8 @@ struct err *openings__check_place(struct store *s, struct mountpath *mp)
         TRY(load_all(s, mp, &o));
         if (!hides_missing_disk(s, o, mp))
                 return NULL;
-        return err_new(ERR_CONFLICT, "%s has another disk than the one that was last there: mount the right disk. If disks have "
-                       "changed places, restart the node", mp->path);
+        return err_new(ERR_CONFLICT, "%s has another disk than the one that was last there: mount the right disk, and restart "
+                       "the node", mp->path);
 }
 
 struct err *openings__newest(struct store *s, struct mountpath **ret)

@@ -85,7 +85,7 @@ static struct err *open_to_join(struct mountpath *mp)
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
-        return err_new(ERR_CONFLICT, "%s does not contain its disk's files: mount the disk, and enable it again. If the disk was "
+        return err_new(ERR_CONFLICT, "%s does not contain its disk's files: mount the disk, and restart the node. If the disk was "
                        "replaced, `orlop mountpath attach --anew %s` declares the objects of the old disk lost", mp->path, mp->path);
 }
 
@@ -106,7 +106,7 @@ static struct err *join(struct store *s, struct mountpath *mp)
         if (!e)
                 e = mirror__load(s, mp);
         if (!e)
-                e = mirror__save(s); /* what it did not know */
+                e = mirror__returns(s, mp);
         if (!e)
                 e = background_join(mp);
         if (!e)
@@ -158,8 +158,8 @@ static struct err *check_attach(struct store *s, const char *path)
                 if (atomic_load(&mp->detached) || !mountpath__nested(path, mp->path))
                         continue;
                 if (strcmp(path, mp->path) == 0)
-                        return err_new(ERR_INVALID, "it is attached already; if it is disabled or missing, mount its disk and "
-                                       "use `orlop mountpath enable`");
+                        return err_new(ERR_INVALID, "it is attached already; if it is disabled, use `orlop mountpath enable`; "
+                                       "if its disk is missing, mount that and restart the node");
                 return err_new(ERR_INVALID, "mountpaths %s and %s are the same or nested", path, mp->path);
         }
         struct stat st;
@@ -281,8 +281,8 @@ static struct err *leave(struct store *s, struct mountpath *mp, bool emptied)
         struct err *e = emptied ? forget_peers(mp) : NULL;
         if (!e)
                 e = remember_change(s, emptied ? mp->id : NULL, &p);
-        if (!e && !emptied && mirror__any(s)) /* the disk's mirror copies are missing from now on */
-                resilver__mark(s);
+        if (!e)
+                e = mirror__leaves(s, mp, p.nactive, !emptied);
         if (!e)
                 e = peers__publish(s, &p);
         if (e) {
@@ -306,7 +306,11 @@ static struct err *give_up(struct store *s, struct mountpath *mp)
                 return NULL;
         TRY(store__set_withdraw(s));
         atomic_store(&mp->unopened, false);
+        bool mixed = s->sets->mixed, resilvered = !mixed && atomic_load(&s->resilver_due) == 0;
         struct err *e = remember_change(s, NULL, &p);
+        p.mixed = mixed; /* the active disks are the same */
+        if (!e)
+                e = mirror__leaves(s, NULL, p.nactive, !resilvered);
         if (!e)
                 e = peers__publish(s, &p);
         if (e) {

@@ -245,6 +245,18 @@ struct err *peers__load(struct store *s, struct peers *ret)
         return load_homes(s, ret);
 }
 
+struct err *peers__was_absent(struct store *s, const struct mountpath *mp, bool *ret)
+{
+        char absent[STORE_MOUNTPATHS_MAX][32];
+        unsigned n = 0;
+        bool found;
+        for (unsigned i = 0; i < s->nmp; i++)
+                if (active(s->mp[i]))
+                        TRY(get_ids(s->mp[i], STR("absent"), absent, &n, &found));
+        *ret = has(absent, n, mp->id);
+        return NULL;
+}
+
 uint64_t peers__losses(const struct peers *p)
 {
         uint64_t sum = p->doubt;

@@ -35,8 +35,23 @@ MUST_CHECK struct err *mirror__load(struct store *s, struct mountpath *mp);
 MUST_CHECK struct err *mirror__save(struct store *s);
 /* Whether a bucket is mirrored. The caller holds store.lock, or is opening the store. */
 bool mirror__any(const struct store *s);
-/* A pass has shown that every object of a bucket has so many copies, and none has more. */
-MUST_CHECK struct err *mirror__all_have(struct store *s, uint64_t bid, unsigned copies);
+/* The disks and the numbers with which a pass over the records began. The pass proves nothing for later ones. */
+struct mirror_pass {
+        const struct mp_set *set;
+        uint64_t changes;
+};
+/* Waits for a change of the disks that is under way. */
+struct mirror_pass mirror__pass_begin(struct store *s);
+/* A pass has shown that every object of a bucket has its copies, and none has more. */
+MUST_CHECK struct err *mirror__all_have(struct store *s, uint64_t bid, struct mirror_pass pass);
+/* The next three calls save the numbers durably. The caller holds store.lock, and has withdrawn the set. */
+/* A resilver has given the objects of all buckets their copies. Its set is still the current one. */
+MUST_CHECK struct err *mirror__resilvered(struct store *s, struct mirror_pass pass);
+/* Call this before a disk serves again. Each object on it may be the only copy, until a resilver has ended. */
+MUST_CHECK struct err *mirror__returns(struct store *s, struct mountpath *mp);
+/* Call this before the store stops counting on a disk. takes_copies: its copies were not made again elsewhere.
+ * `readable` is that disk, or null if it has failed. */
+MUST_CHECK struct err *mirror__leaves(struct store *s, struct mountpath *readable, unsigned remaining, bool takes_copies);
 /* The first n mountpaths of a key by weight, home first; how many there are. */
 unsigned mirror__places(const struct mp_set *set, uint64_t digest, unsigned n, struct mountpath *ret[static MIRROR_MAX]);
 /* Waits for a key's lock. */

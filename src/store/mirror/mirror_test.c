@@ -446,6 +446,74 @@ static void test_lost_before(void **state)
         test_store_end(&t);
 }
 
+static void enable_when_closed(struct test_store *t, unsigned disk)
+{
+        bool changed;
+        for (int i = 0; i < 1200 && atomic_load(&t->s->mp[disk]->open); i++)
+                clock_sleep_ns(50 * NS_PER_MS);
+        assert_ok(store_mountpath_enable(t->s, t->path[disk], &changed));
+}
+
+/* Whether a listing is still complete after the loss of this disk. Ends the store. */
+static bool hides_loss_of(struct test_store *t, unsigned disk)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        bool changed;
+        assert_ok(store_mountpath_fail(t->s, t->path[disk], &changed));
+        AUTO_ERR struct err *e = test_get(t->s, "never was", &b);
+        assert_true(err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_UNAVAILABLE);
+        test_store_end(t);
+        return err_code(e) == ERR_NOT_FOUND;
+}
+
+/* A disk that was declared lost does not count, until it returns with objects that have one copy. */
+static void test_a_lost_disk_counts_only_when_it_returns(void **state)
+{
+        (void)state;
+        enum { STAYS_LOST, ENABLED, RESTARTED, RESILVERED, CASES };
+        for (unsigned how = 0; how < CASES; how++) {
+                struct test_store t;
+                char name[16];
+                bool changed;
+                begin(&t, 4, 1);
+                for (unsigned i = 0; i < 40; i++) {
+                        snprintf(name, sizeof name, "o%u", i);
+                        assert_ok(test_put(t.s, name, STR("x")));
+                }
+                assert_ok(store_mountpath_disable(t.s, t.path[3], true, &changed));
+                assert_ok(store_bucket_copies(t.s, BID, 2));
+                assert_true(store_mirror_is_due(t.s, BID));
+                assert_ok(store_mirror(t.s, BID, NULL, NULL));
+                assert_false(store_mirror_is_due(t.s, BID));
+                if (how == ENABLED)
+                        enable_when_closed(&t, 3);
+                if (how != STAYS_LOST) {
+                        test_store_reopen(&t); /* with all four disks */
+                        test_store_reopen(&t);
+                        assert_true(store_mirror_is_due(t.s, BID) && store_resilver_due(t.s) != 0);
+                }
+                if (how == RESILVERED)
+                        assert_ok(store_resilver(t.s, NULL, NULL));
+                assert_int_equal(hides_loss_of(&t, 0), how == STAYS_LOST || how == RESILVERED);
+        }
+}
+
+static void test_a_second_loss_is_hidden_only_after_the_resilver(void **state)
+{
+        (void)state;
+        for (unsigned resilvers = 0; resilvers < 2; resilvers++) {
+                struct test_store t;
+                bool changed;
+                begin(&t, 4, 2);
+                assert_ok(test_put(t.s, "a", STR("x")));
+                unsigned first = place(t.s, "a", 0)->index, second = place(t.s, "a", 1)->index;
+                assert_ok(store_mountpath_detach(t.s, t.path[first], true, &changed));
+                if (resilvers)
+                        assert_ok(store_resilver(t.s, NULL, NULL));
+                assert_int_equal(hides_loss_of(&t, second), resilvers);
+        }
+}
+
 static void test_scrub(void **state)
 {
         (void)state;
@@ -744,6 +812,8 @@ int main(void)
                 cmocka_unit_test(test_a_requested_resilver_removes_old_copies),
                 cmocka_unit_test(test_changes_during_a_resilver_leave_no_old_copy),
                 cmocka_unit_test(test_lost_before),
+                cmocka_unit_test(test_a_lost_disk_counts_only_when_it_returns),
+                cmocka_unit_test(test_a_second_loss_is_hidden_only_after_the_resilver),
                 cmocka_unit_test(test_rename_of_damaged_copy)
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,9 +3,12 @@
  * The numbers are rows of RECORDS_META on every active mountpath, "copies/<16 hex digits>" = {want, most, least}, so
  * that a store knows them before anybody tells it about its buckets. `most` is raised before the first change makes so
  * many, and lowered only when a pass has removed the rest: whoever deletes an object removes all copies that there may
- * be. `least` is what every object of the bucket has: how many mountpaths may be lost without a loss of objects. */
+ * be. `least` is what every object of the bucket has, on the disks that were not declared lost. It is lowered before a
+ * change of the disks takes effect, and raised after a complete pass of a mirror job or a resilver. A start takes the
+ * smallest value that any disk has, so a crash between two disks errs on the safe side. */
 #include "store/commit/commit.h"
 #include "store/engine.h"
+#include "store/mirror/due.h"
 #include "store/mirror/table.h"
 #include "store/resilver.h"
 
@@ -17,7 +20,7 @@ struct err *mirror__load(struct store *s, struct mountpath *mp)
         TRY(records_iter_new(mp->records, RECORDS_META, STR("copies/"), STR("copies0"), false, &it));
         struct err *e = NULL;
         for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
-                struct mirror_row row = { 0, 0, 0, 0 };
+                struct mirror_row row = {};
                 struct str v = records_iter_value(it);
                 const struct mirror_row *old;
                 if (!str_hex64(str_skip(records_iter_key(it), 7), &row.bid) || v.n != 3) {
@@ -32,6 +35,7 @@ struct err *mirror__load(struct store *s, struct mountpath *mp)
                 old = mirror__row(s->mirror, row.bid);
                 if (old) { /* one that was away may remember other numbers */
                         row.want = old->want;
+                        row.changed = old->changed;
                         row.most = MAX(row.most, old->most);
                         row.least = MIN(row.least, old->least);
                 }
@@ -74,30 +78,33 @@ struct err *mirror__save(struct store *s)
         return save_rows(s, s->mirror->rows, s->mirror->nrows);
 }
 
+static struct err *has_records(struct mountpath *mp, uint64_t bid, bool *ret)
+{
+        char from[RECORD_KEY_MAX];
+        struct records_iter *it;
+        struct obj_key key = { .bid = 0 };
+        TRY(records_iter_new(mp->records, RECORDS_OBJECTS, record_key_bound(bid, STR_NONE, from), STR_NONE, false, &it));
+        records_iter_seek(it, STR_NONE);
+        bool any = records_iter_valid(it);
+        struct err *e = any ? record_key_parse(records_iter_key(it), &key) : NULL;
+        *ret = any && key.bid == bid;
+        e = err_first(e, records_iter_error(it));
+        records_iter_free(it);
+        return e;
+}
+
 /* Whether a bucket has no records here. */
 static struct err *is_empty(struct store *s, uint64_t bid, bool *ret)
 {
-        char from[RECORD_KEY_MAX];
-        *ret = true;
-        for (unsigned i = 0; i < atomic_load(&s->nmp) && *ret; i++) {
-                struct records_iter *it;
-                struct obj_key key = { .bid = 0 };
+        bool any = false;
+        for (unsigned i = 0; i < atomic_load(&s->nmp) && !any; i++) {
                 if (!mountpath_enter(s->mp[i]))
                         continue;
-                struct err *e = records_iter_new(s->mp[i]->records, RECORDS_OBJECTS,
-                                                 record_key_bound(bid, STR_NONE, from), STR_NONE, false, &it);
-                if (!e) {
-                        records_iter_seek(it, STR_NONE);
-                        bool any = records_iter_valid(it);
-                        if (any)
-                                e = record_key_parse(records_iter_key(it), &key);
-                        *ret = !any || e || key.bid != bid;
-                        e = err_first(e, records_iter_error(it));
-                        records_iter_free(it);
-                }
+                struct err *e = has_records(s->mp[i], bid, &any);
                 mountpath_leave(s->mp[i]);
                 TRY(e);
         }
+        *ret = !any;
         return NULL;
 }
 
@@ -108,10 +115,11 @@ static struct err *change_row(struct store *s, struct mirror_row row)
         return mirror__set_row(s->mirror, row);
 }
 
-/* Whether no mountpath is missing, with objects that nobody can count now. */
+/* Whether no mountpath is missing, with objects that nobody can count now. A disk that was declared lost does not
+ * count, because mirror__returns() precedes its return. */
 static bool is_complete(const struct mp_set *set)
 {
-        return !set->unopened && !set->tombstones;
+        return !set->unopened;
 }
 
 bool mirror__any(const struct store *s)
@@ -124,15 +132,17 @@ bool mirror__any(const struct store *s)
 
 bool store_mirror_is_due(struct store *s, uint64_t bid)
 {
-        LOCK_SCOPE(&s->lock);
+        struct mp_set *set = store__set_enter(s);
         const struct mirror_row *row = mirror__row(s->mirror, bid);
-        return row && row->least < row->want && is_complete(s->sets);
+        bool due = row && row->least < MIN(row->want, set->n) && is_complete(set);
+        store__set_leave(set);
+        return due;
 }
 
 static struct err *want(struct store *s, uint64_t bid, uint8_t copies)
 {
         const struct mirror_row *old = mirror__row(s->mirror, bid);
-        struct mirror_row row = { bid, copies, copies, 1 };
+        struct mirror_row row = { bid, copies, copies, 1, ++s->mirror->changes };
         bool empty = false;
         if (old) {
                 row.most = MAX(old->most, copies);
@@ -180,15 +190,87 @@ struct err *store_bucket_copies(struct store *s, uint64_t bid, unsigned copies)
         return e;
 }
 
-struct err *mirror__all_have(struct store *s, uint64_t bid, unsigned copies)
+/* ---- passes ---- */
+
+struct mirror_pass mirror__pass_begin(struct store *s)
+{
+        struct mp_set *set = store__set_enter(s);
+        const struct mirror_pass pass = { set, s->mirror->changes };
+        store__set_leave(set);
+        return pass;
+}
+
+/* The row's `least` after a complete pass. */
+static uint8_t least_after(const struct mirror_row *row, struct mirror_pass pass)
+{
+        if (row->changed > pass.changes || !is_complete(pass.set))
+                return row->least;
+        return (uint8_t)MAX(row->least, MIN(row->want, pass.set->n));
+}
+
+struct err *mirror__all_have(struct store *s, uint64_t bid, struct mirror_pass pass)
 {
         LOCK_SCOPE(&s->lock);
         const struct mirror_row *old = mirror__row(s->mirror, bid);
-        if (!old || old->want != copies || (old->most == copies && old->least == copies))
+        if (!old || s->sets != pass.set || old->changed > pass.changes)
                 return NULL; /* changed meanwhile: the next pass will */
-        uint8_t least = is_complete(s->sets) ? old->want : MIN(old->least, old->want);
+        struct mirror_row row = { bid, old->want, old->want, least_after(old, pass), old->changed };
+        if (row.most == old->most && row.least == old->least)
+                return NULL;
         TRY(store__set_withdraw(s));
-        struct err *e = change_row(s, (struct mirror_row){ bid, old->want, old->want, least });
+        struct err *e = change_row(s, row);
         atomic_store(&s->set, s->sets);
         return e;
+}
+
+struct err *mirror__resilvered(struct store *s, struct mirror_pass pass)
+{
+        bool raised = false;
+        for (unsigned i = 0; i < s->mirror->nrows; i++) {
+                struct mirror_row *row = &s->mirror->rows[i];
+                uint8_t least = least_after(row, pass);
+                raised |= least != row->least;
+                row->least = least;
+        }
+        return raised ? mirror__save(s) : NULL;
+}
+
+/* ---- changes of the disks ---- */
+
+struct err *mirror__returns(struct store *s, struct mountpath *mp)
+{
+        for (unsigned i = 0; i < s->mirror->nrows; i++) {
+                struct mirror_row *row = &s->mirror->rows[i];
+                bool any = false;
+                if (row->least > 1)
+                        TRY(has_records(mp, row->bid, &any));
+                if (!any)
+                        continue;
+                row->least = 1;
+                resilver__mark(s);
+        }
+        return mirror__save(s);
+}
+
+/* A start opens a disabled disk and takes it out again. That must cost the mirror nothing if the disk is empty. */
+static bool may_have_records(struct mountpath *readable, uint64_t bid)
+{
+        bool any = true;
+        AUTO_ERR struct err *e = readable ? has_records(readable, bid, &any) : NULL;
+        return e || any;
+}
+
+struct err *mirror__leaves(struct store *s, struct mountpath *readable, unsigned remaining, bool takes_copies)
+{
+        if (!mirror__any(s))
+                return NULL;
+        for (unsigned i = 0; i < s->mirror->nrows; i++) {
+                struct mirror_row *row = &s->mirror->rows[i];
+                if (takes_copies && row->least > 1 && may_have_records(readable, row->bid))
+                        row->least--;
+                row->least = (uint8_t)MIN(row->least, MAX(remaining, 1u));
+        }
+        if (takes_copies)
+                resilver__mark(s);
+        return mirror__save(s);
 }

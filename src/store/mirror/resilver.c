@@ -491,8 +491,9 @@ static struct err *walk_while_room_grows(struct walk *w, const struct mp_set *se
 }
 
 /* Everything lies where `set` wants it, if that still is the set: says so on all mountpaths. */
-static struct err *settle(struct store *s, const struct mp_set *walked)
+static struct err *settle(struct store *s, struct mirror_pass pass)
 {
+        const struct mp_set *walked = pass.set;
         struct peers p;
         LOCK_SCOPE(&s->lock);
         if (atomic_load(&s->set) != walked)
@@ -500,8 +501,13 @@ static struct err *settle(struct store *s, const struct mp_set *walked)
         TRY(peers__load(s, &p));
         p.mixed = !peers__places_like(&p, walked); /* a change of weights may have failed halfway */
         TRY(store__set_withdraw(s));
+        struct err *e = mirror__resilvered(s, pass);
+        if (e) {
+                atomic_store(&s->set, s->sets);
+                return e;
+        }
         uint64_t due = atomic_exchange(&s->resilver_due, 0);
-        struct err *e = peers__publish(s, &p);
+        e = peers__publish(s, &p);
         if (e)
                 atomic_store(&s->resilver_due, due);
         return e;
@@ -511,12 +517,12 @@ struct err *store_resilver(struct store *s, bool (*go_on)(void *arg, uint64_t ob
 {
         ASSERT_MAY_BLOCK();
         struct walk w = { .store = s, .go_on = go_on, .arg = arg };
-        struct mp_set *set = store__set_enter(s); /* waits for a change that is under way */
-        store__set_leave(set);
+        const struct mirror_pass pass = mirror__pass_begin(s);
+        const struct mp_set *set = pass.set;
         TRY(walk_while_room_grows(&w, set));
         TRY(corrupt_left(&w));
         if (set->mixed || atomic_load(&s->resilver_due) != 0)
-                TRY(settle(s, set));
+                TRY(settle(s, pass));
         set = atomic_load(&s->set);
         if (!set || set->mixed || set->tombstones)
                 return NULL;
@@ -533,13 +539,11 @@ struct err *store_mirror(struct store *s, uint64_t bid,
         struct walk w = { .store = s, .go_on = go_on, .arg = arg, .from = record_key_bound(bid, STR_NONE, from) };
         if (bid < UINT64_MAX)
                 w.to = record_key_bound(bid + 1, STR_NONE, to);
-        struct mp_set *set = store__set_enter(s);
-        unsigned copies = mirror__number(set, bid).want;
-        store__set_leave(set);
-        TRY(walk_all(&w, set));
+        const struct mirror_pass pass = mirror__pass_begin(s);
+        TRY(walk_all(&w, pass.set));
         TRY(corrupt_left(&w));
         TRY(report(&w));
-        return atomic_load(&s->set) == set ? mirror__all_have(s, bid, copies) : NULL;
+        return mirror__all_have(s, bid, pass);
 }
 
 struct err *store__empty(struct store *s, struct mountpath *mp)

@@ -10,10 +10,12 @@
 struct mirror_row {
         uint64_t bid;
         uint8_t want, most, least;
+        uint64_t changed; /* mirror.changes when `want` was set; not stored */
 };
 struct mirror {
         struct mirror_row *rows; /* by bid; replaced while the set is withdrawn */
         unsigned nrows;
+        uint64_t changes; /* counts the changes of `want`; changed like the rows */
         _Atomic uint8_t busy[LOCKS];
         _Atomic unsigned waiters;
         struct mutex lock; /* RANK_STORE_CACHE: for those who wait */
