@@ -7,6 +7,7 @@
 #include "cli/bench/s3.h"
 #include "cli/hosts.h"
 #include "cli/settings.h"
+#include "os/sock.h"
 
 static const char LOCKED[] = "has Object Lock, which can prevent deleting the test data";
 static const char VERSIONED[] = "has S3 versioning, which would retain the deleted test data";
@@ -117,6 +118,8 @@ static uint64_t memory_of_targets(const struct bench *b)
         AUTO_JSON json_t *counted = json_object();
         json_object_foreach (json_object_get(nodes, "target"), id, target) {
                 const char *host = cli_host_of_target(b->cli, id);
+                if (sock_is_loopback(str_of(host))) /* all such addresses are one machine */
+                        host = "localhost";
                 if (!host[0] || !json_object_get(counted, host))
                         total += cli__number(json_object_get(target, "mem"), "Total");
                 json_object_set_new(counted, host, json_true());
