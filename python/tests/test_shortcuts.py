@@ -2,13 +2,12 @@
 
 import contextlib
 import re
-import ssl
 import subprocess
 
 import pytest
 
 import orlop
-from lib.orlop import ROOT, Cluster, make_cert
+from lib.orlop import ROOT, Cluster
 from orlop._client._streams import Version
 
 NAMES, DATA, READS = [f"o{i}" for i in range(30)], bytes(range(256)) * 100, 360
@@ -54,14 +53,8 @@ class Site:
 
 @contextlib.contextmanager
 def started(secure):
-    cluster, ca_file = Cluster(proxies=1, targets=3, mountpaths=1, secure=secure, faults=not secure), None
-    for member in cluster.members:
-        member.host = f"127.0.0.{member.number + 2}"
-    if secure:
-        ca_file, _ = make_cert(cluster.root, [member.host for member in cluster.members])
-        cluster.access = cluster.access._replace(tls=ssl.create_default_context(cafile=ca_file))
-    with cluster:
-        yield Site(cluster.rebalanced(), ca_file)
+    with Cluster(proxies=1, targets=3, mountpaths=1, secure=secure, faults=not secure) as cluster:
+        yield Site(cluster.rebalanced(), cluster.root / "cert.pem" if secure else None)
 
 
 @pytest.fixture(scope="module")

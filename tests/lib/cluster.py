@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import ipaddress
 import json
 import os
 import pathlib
@@ -35,6 +36,7 @@ from lib.wire import DISCONNECTED, Access, Follower, Unavailable, hosts
 
 Map = dict[str, Any]  # the cluster's map, as the native API has it
 LONG_LEASE = {"ORLOP_TEST_LEASE": "8"}  # seconds, instead of 2
+FIRST_ADDRESS = ipaddress.IPv4Address("127.0.0.1")  # Each further member or gateway gets the next.
 
 
 class Member:
@@ -47,8 +49,7 @@ class Member:
             self.host, self.port = f"10.77.{cluster.net}.{number + 2}", 8080
             self.cluster_port = 9080
         else:
-            self.host = f"127.0.0.{number + 1}" if cluster.own_addresses else "127.0.0.1"
-            self.port = cluster.base + 2 * number
+            self.host, self.port = str(FIRST_ADDRESS + number), cluster.base + 2 * number
             self.cluster_port = self.port + 1
         self.dir = cluster.root / self.name
         disks = [self.dir / f"mp{i}" for i in range(cluster.mountpaths)]
@@ -208,8 +209,6 @@ class Cluster:
     away, so the nodes get a longer lease, which a busy machine does not make them lose.
     closes: as for Node."""
 
-    own_addresses = False
-
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
                  root: str | pathlib.Path | None = None, copies: int | None = None, mtu: int = 1500,
@@ -235,7 +234,7 @@ class Cluster:
 
     def secure(self) -> Access:
         """Makes the daemons require TLS and tokens, and returns an administrator's access."""
-        cert, key = make_cert(self.root, [ip for n in range(20) for ip in (f"127.0.0.{n + 1}", f"10.77.{self.net}.{n + 2}")])
+        cert, key = make_cert(self.root, [ip for n in range(20) for ip in (str(FIRST_ADDRESS + n), f"10.77.{self.net}.{n + 2}")])
         secret = self.root / "token.key"
         secret.touch(0o600)
         secret.write_text(os.urandom(32).hex())

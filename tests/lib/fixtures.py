@@ -93,13 +93,9 @@ class Account:
         return account
 
 
-class _Cluster(Cluster):
-    own_addresses = True
-
-
 @contextlib.contextmanager
 def _started(**options):
-    with _Cluster(**{"both": 3, "proxies": 0, "targets": 0, "mountpaths": 2, "secure": True, **options}) as started:
+    with Cluster(**{"both": 3, "proxies": 0, "targets": 0, "mountpaths": 2, "secure": True, **options}) as started:
         yield started.rebalanced()
 
 

@@ -29,7 +29,8 @@ def cluster(name: str, targets: int, binary: str = BINARY, *args: str) -> Cluste
     c = Cluster(0, 0, mountpaths=1, root=WORK / name, args=args, copies=1)
     c.base = FIRST_PORT
     for role in "proxy", *["target"] * targets:
-        c.add(role).binary = binary
+        m = c.add(role)
+        m.host, m.binary = "127.0.0.1", binary  # the address that the recordings have
     return c
 
 

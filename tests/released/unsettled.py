@@ -43,7 +43,8 @@ def cluster(level: int, nodes: int, binary: str) -> Cluster:
     c = Cluster(0, 0, mountpaths=1, root=WORK / f"level-{level}")
     c.base = FIRST_PORT
     for _ in range(nodes):
-        c.add("both").binary = binary
+        m = c.add("both")
+        m.host, m.binary = "127.0.0.1", binary  # the address that the recordings have
     return c
 
 
@@ -82,7 +83,7 @@ def record() -> None:
             play(c, 1)
             c.members[RETURNED].start()
             new = c.add("both")
-            new.binary = released(commit)
+            new.host, new.binary = "127.0.0.1", released(commit)
             new.start("--join", c.token())
             c.settle()
             until("five voters", c.voters_complete)
