@@ -27,6 +27,7 @@ from ._loader._cursors import are_level, furthest, position_of
 from ._sets import _engines, _sides
 from ._sets._source import Bad, copy_out
 from ._sets._templates import ObjectsArgument, forms_of
+from ._tables._formats import require
 from ._tokens._packing import Packed
 from ._tokens._tokenizing import Tokenizer
 from .bucket import Bucket, Name
@@ -72,6 +73,21 @@ class Corpus:
         if not isinstance(table := self._selection("column"), Blocks):
             raise Invalid("column() requires rows or lines, but this corpus has objects")
         return [row[name] for row in Corpus(table.with_columns([name]))]
+
+    def to_dataset(self) -> Any:
+        """Copies the rows into the cache of Hugging Face datasets, and returns them as a `datasets.Dataset`, in their stored order.
+
+        The features that Parquet files have stored, such as ClassLabel, Image and Json, are kept. The feature of any other column
+        follows from all of its values. A later call uses the cache if the data set, the split, the part and the columns are the same."""
+        table = self._selection("to_dataset")
+        if isinstance(self._order, Joined):
+            raise Invalid("to_dataset() cannot copy a manifest's objects: load only the table with objects=False, or read it with Samples")
+        if not isinstance(table, Blocks) or table._frozen.unit == "tokens":
+            raise Invalid('to_dataset() requires a data set with the unit "rows", "lines" or "text": read other samples with Samples')
+        require("datasets", "to_dataset()")
+        from ._corpora._hugging_face import dataset_of
+
+        return dataset_of(table, self)
 
     def read(self, *, seed: int = 0, epoch: int = 0, start: int = 0, shuffle: bool = True) -> Iterator[Any]:
         """Yields an epoch, except for its first `start` samples. It does not require PyTorch."""
@@ -130,7 +146,7 @@ class Corpus:
 
         Samples with the same `by` stay together. It is a column such as "id" or "speaker", a list of columns, or a function
         of the row, the object's name, or a member's (shard, name). This call then reads the table; columns are read once per
-        file and machine. Changing `by`, `run` or `seed` draws all sides again, which invalidates the held-out part for earlier models.
+        file and machine. `by` gets Parquet's type JSON as its stored text. Changing `by`, `run` or `seed` draws all sides again, which invalidates the held-out part for earlier models.
 
         With `run`, and for token windows, the side follows from the file's name and the sample's number in it, and `run`
         neighbours stay together. That reads nothing, but rewriting or renaming a file moves its samples.

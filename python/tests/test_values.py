@@ -242,7 +242,6 @@ def test_every_other_arrow_type(bucket):
         None: [pa.null()],
         "é": [pa.string(), pa.large_string(), pa.string_view(), pa.dictionary(pa.int8(), pa.string())],
         b"ab": [pa.binary(), pa.large_binary(), pa.binary_view(), pa.binary(2)],
-        '{"a": 1}': [pa.json_()],
         uuid.UUID(int=7).bytes: [pa.uuid()],
         decimal.Decimal("1.10"): [kind(5, 2) for kind in (pa.decimal32, pa.decimal64, pa.decimal128, pa.decimal256)],
         moment.date(): [pa.date32(), pa.date64()],
@@ -304,9 +303,10 @@ print(load(orlop.freeze(sys.argv[1] + "/f", sys.argv[1] + "/f.frozen", unit="row
     assert load(f"{bucket.uri}/f.frozen", **bucket._options).split([1, 1], by=str)[1].column("n") == held_out
 
 
-def test_every_feature_of_datasets(bucket):
+def test_every_feature_of_datasets(bucket, tmp_path, monkeypatch):
     import datasets
 
+    monkeypatch.setattr(datasets.config, "HF_DATASETS_CACHE", tmp_path)
     numbers = {
         "Value": (datasets.Value("float32"), 0.1),
         "ClassLabel": (datasets.ClassLabel(names=["cat", "dog"]), 1),
@@ -321,7 +321,7 @@ def test_every_feature_of_datasets(bucket):
     others = {
         "Translation": (datasets.Translation(["de", "en"]), {"de": "Katze", "en": "cat"}),
         "TranslationVariableLanguages": (datasets.TranslationVariableLanguages(["de", "en"]), {"de": ["a", "b"], "en": "c"}),
-        "Json": (datasets.Json(decode=False), '{"a":1}'),
+        "Json": (datasets.Json(), {"a": 1}),
     }
     files = "Audio", "BioSequence", "BioStructure", "Image", "Mesh", "Nifti", "Pdf", "Video"
     assert {*numbers, *others, *files, "Features"} == {name for name in dir(datasets.features) if name[0].isupper()}
@@ -333,7 +333,7 @@ def test_every_feature_of_datasets(bucket):
         table = table.append_column(name, pa.array([{"bytes": b"data", "path": "a"}] * 2, features[name]()))
     ours, table = stored(bucket, table.replace_schema_metadata(features.arrow_schema.metadata))
     theirs = datasets.Dataset(table)
-    assert list(load(ours)) == list(theirs)
+    assert list(load(ours)) == list(theirs) == list(load(ours).to_dataset()) and load(ours).to_dataset().features == features
     batch, tensors = batch_of(ours), theirs.select_columns(list(numbers)).with_format("torch")[:]
     for name in numbers:
         assert_same(batch[name], tensors[name], name)

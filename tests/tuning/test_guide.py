@@ -112,7 +112,6 @@ def test_a_replaced_file_is_read_again(shell, tmp_path):
     converting = re.search(r"parts = .*\n.*\n", PAGE)[0]
     (tmp_path / "read.py").write_text(blocks("python")[0] + f"""
 import sys, orlop.corpus
-from datasets import Dataset
 project, version = os.environ["PROJECT"], "v1"
 {converting}
 for data in chats, train, held_out, load_dataset("parquet", data_files=files, split="train", streaming=True):

@@ -65,7 +65,7 @@ def _identified(frozen: SampleList, forms: Mapping[str, Form]) -> list[tuple[str
     table, identify = Blocks(frozen, None, None, None, manifest.uses_partitions(), 0), manifest.own_identity()
     table = table.with_columns(identify.columns) if identify.columns else table
     progress = _engines.log_progress(f"freeze: looked for moved objects in %d of {len(frozen)} rows")
-    for number, row in enumerate(chain.from_iterable(table.whole(range(len(table.sizes)))), 1):
+    for number, row in enumerate(chain.from_iterable(table.whole(range(len(table.sizes)), parses_json=True)), 1):
         if (identity := identify.function(row)) is not None:
             found += [(name_of(identity), checksum) for checksum in manifest.first_checksums(row)]
         progress(number)

@@ -41,7 +41,7 @@ def _names(table: SampleList, forms: Mapping[str, Form], has_function: bool) -> 
     by_key: dict[str, list[bytes]] = {key: [] for key in manifest.keys}
     unnamed, duplicates, problem, duplicate = 0, 0, "", b""
     progress = _engines.log_progress(f"freeze: read the names in %d of {len(table)} rows")
-    for number, row in enumerate(chain.from_iterable(blocks.whole(range(len(blocks.sizes)))), 1):
+    for number, row in enumerate(chain.from_iterable(blocks.whole(range(len(blocks.sizes)), parses_json=True)), 1):
         names, is_unnamed = [], False
         for key in manifest.keys:
             try:

@@ -489,13 +489,13 @@ class Blocks(Selection):
             raise Invalid(f"{self._frozen.uri} has tokens, so it cannot be split with `by`: split the documents before tokenize()")
         return _keys.of_rows(self, by)
 
-    def whole(self, blocks: Iterable[int]) -> Iterator[Iterable[Any]]:
-        """The samples of each chunk of these blocks, selected or not. Their numbers are as written, since splits refer to those."""
+    def whole(self, blocks: Iterable[int], parses_json: bool = False) -> Iterator[Iterable[Any]]:
+        """The samples of each chunk of these blocks, selected or not. Their numbers and JSON are as written, since splits refer to those."""
         opened = self.opener()
         for block in map(self._block, blocks):
             counts = (min(block.chunk_rows, block.rows - first) for first in range(0, block.rows, block.chunk_rows))
             for stored in self.stored(block, enumerate(map(numpy.arange, counts)), opened):
-                yield self._parsed(block.file, stored, None, is_flat=True)
+                yield self._parsed(block.file, stored, None, is_flat=True, parses_json=parses_json)
 
     def file_signature(self, number: int) -> int:
         """It covers the file's data and how that is read. It is 0 if the bucket does not identify the data."""
@@ -548,10 +548,12 @@ class Blocks(Selection):
         return _floats.of_set(self._frozen._floats, self._frozen._files)
 
     def decoded(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None, in_turn: bool = False) -> Iterable[Any]:
-        samples = self._parsed(file, stored, tensor, is_flat=False, in_turn=in_turn)
+        samples = self._parsed(file, stored, tensor, is_flat=False, parses_json=True, in_turn=in_turn)
         return map(partial(_floats.converted, self._float_tree), samples) if self._float_tree else samples
 
-    def _parsed(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None, is_flat: bool, in_turn: bool = True) -> Iterable[Any]:
+    def _parsed(
+        self, file: int, stored: Any, tensor: Callable[[Any], Any] | None, is_flat: bool, parses_json: bool, in_turn: bool = True
+    ) -> Iterable[Any]:
         if isinstance(self._format, _formats.Windows):
             return stored  # type: ignore[no-any-return]
         uri, blank = f"{self._frozen.bucket.uri}/{self._frozen._files[file]['name']}", self._blank(file)
@@ -561,7 +563,7 @@ class Blocks(Selection):
             return repeat((*blank.values(), tuple(blank)), len(stored)) if self._as_tuples else map(dict, repeat(blank, len(stored)))
         from .._tables import _columns  # which requires pyarrow
 
-        rows = _columns.rows(uri, stored, blank, tensor, is_flat, self._as_tuples, in_turn)
+        rows = _columns.rows(uri, stored, blank, tensor, is_flat, parses_json, self._as_tuples, in_turn)
         return map(partial(_aliases.with_aliases, self._aliased), rows) if self._aliased else rows
 
     def _names(self, chunk: Chunk) -> list[tuple[str, int]]:

@@ -24,6 +24,7 @@ class By(NamedTuple):
     function: Callable[[Any], Any]  # of a row
     columns: list[str] | None = None  # that it uses, if they are known
     description: str | None = None  # equal for equal functions; without it, nothing is cached
+    parses_json: bool = False  # A manifest names its objects from the rows as they are read.
 
 
 def _cached(name: int, rows: int, values: Iterable[Any]) -> Any:
@@ -57,7 +58,7 @@ def of_rows(table: Blocks, by: Any) -> Any:
 
     def values(blocks: range) -> Iterator[Any]:
         nonlocal done
-        for chunk in table.whole(blocks):
+        for chunk in table.whole(blocks, by.parses_json):
             yield from map(by.function, rows := list(chunk))
             progress(done := done + len(rows))
 

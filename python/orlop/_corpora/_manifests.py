@@ -69,7 +69,7 @@ class Manifest:
         if self._table is None or not (history := self._table._history()):
             return own
         description = own.description and f"{own.description} after {_core.xxh64(self._table._history_text)}"
-        return By(lambda row: _renames.first_name(history, _splitting.name_of(own.function(row))), own.columns, description)
+        return By(lambda row: _renames.first_name(history, _splitting.name_of(own.function(row))), own.columns, description, True)
 
     def own_identity(self) -> By:
         """The values from which a row's first object is named. Before method 4, it is that name."""
@@ -93,7 +93,7 @@ class Manifest:
                 return None
 
         description = f"{'values' if is_by_values else 'name'} of {list(forms)!r}"
-        return By(identify) if is_function else By(identify, columns, description)
+        return By(identify, parses_json=True) if is_function else By(identify, columns, description, True)
 
     def _warn_of_sides(self) -> None:
         if self._table is None:

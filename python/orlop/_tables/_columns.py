@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import accumulate, chain, repeat
@@ -37,8 +38,12 @@ def _is_wrapped_list(kind: Any) -> bool:
     return hasattr(kind, "storage_type") and _is_list(kind.storage_type)
 
 
-def _has_tensor(kind: Any) -> bool:
-    return _is_tensor(kind) or any(_has_tensor(kind.field(i).type) for i in range(kind.num_fields))
+def _is_json(kind: Any) -> bool:
+    return getattr(kind, "extension_name", None) == "arrow.json"
+
+
+def _has(kind: Any, is_wanted: Callable[[Any], bool]) -> bool:
+    return is_wanted(kind) or any(_has(kind.field(i).type, is_wanted) for i in range(kind.num_fields))
 
 
 def _in_shape(kind: Any, numbers: Any) -> Any:
@@ -46,22 +51,31 @@ def _in_shape(kind: Any, numbers: Any) -> Any:
     return numbers.reshape(kind.shape).transpose(kind.permutation or range(len(kind.shape)))
 
 
-def _shaped(kind: Any, value: Any) -> Any:
-    """Turns each tensor within a Python value into nested lists."""
-    if value is None or not _has_tensor(kind):
-        return value
-    if _is_tensor(kind):
-        return _in_shape(kind, numpy.array(value, object)).tolist()
-    if types.is_struct(kind):
-        return {field.name: _shaped(field.type, value[field.name]) for field in kind}
-    if types.is_map(kind):
-        return [(key, _shaped(kind.item_type, inner)) for key, inner in value]
-    return [_shaped(kind.value_type, inner) for inner in value]
+def _restorer(kind: Any, is_flat: bool, parses_json: bool) -> Callable[[Any], Any] | None:
+    """A function that turns each tensor within a Python value into nested lists, and parses its JSON. None if there is neither."""
+    if not _has(kind, lambda inner: (_is_tensor(inner) and not is_flat) or (_is_json(inner) and parses_json)):
+        return None
+    parts = kind.field(0).type if types.is_map(kind) else kind
+    inner = [_restorer(parts.field(i).type, is_flat, parses_json) or (lambda value: value) for i in range(parts.num_fields)]
+    is_json, is_tensor, is_struct, is_map = _is_json(kind), _is_tensor(kind), types.is_struct(kind), types.is_map(kind)
+
+    def restore(value: Any) -> Any:
+        if value is None:
+            return None
+        if is_json:
+            return json.loads(value)
+        if is_tensor:
+            return _in_shape(kind, numpy.array(value, object)).tolist()
+        if is_struct:
+            return {name: convert(field) for convert, (name, field) in zip(inner, value.items())}
+        return [(key, inner[1](item)) for key, item in value] if is_map else list(map(inner[0], value))
+
+    return restore
 
 
-def _plain(array: Any) -> list[Any]:
+def _plain(array: Any, is_flat: bool = False, parses_json: bool = True) -> list[Any]:
     values: list[Any] = array.to_pylist()
-    return [_shaped(array.type, value) for value in values] if _has_tensor(array.type) else values
+    return list(map(restore, values)) if (restore := _restorer(array.type, is_flat, parses_json)) else values
 
 
 def _dtype(kind: Any) -> Any:
@@ -103,34 +117,36 @@ def _typed(array: Any, tensor: Tensor) -> list[Any]:
     return _plain(array)
 
 
-def _converter(kind: Any, tensor: Tensor | None, is_flat: bool) -> Callable[[Any], list[Any]]:
+def _converter(kind: Any, tensor: Tensor | None, is_flat: bool, parses_json: bool) -> Callable[[Any], list[Any]]:
     if tensor and str(kind) not in _SIMPLE:
         return partial(_typed, tensor=tensor)
-    return _plain if not is_flat and _has_tensor(kind) else methodcaller("to_pylist")
+    return partial(_plain, is_flat=is_flat, parses_json=parses_json) if _restorer(kind, is_flat, parses_json) else methodcaller("to_pylist")
 
 
-def _slices(uri: str, table: Any, tensor: Tensor | None, is_flat: bool, scale: int) -> Iterator[list[list[Any]]]:
+def _slices(uri: str, table: Any, converters: list[Callable[[Any], list[Any]]], scale: int) -> Iterator[list[list[Any]]]:
     """The values of each column, for a few rows at a time."""
-    n, converters = len(table), [_converter(kind, tensor, is_flat) for kind in table.schema.types]
+    n = len(table)
     step = max(n // _SLICES, min(scale * n * _SLICE_BYTES // max(table.nbytes, 1), scale * _SLICE_ROWS), 1)
     for batch in table.to_batches():
         columns = list(zip(converters, batch.columns))
         for at in range(0, len(batch), step):
             try:
                 values = [convert(column.slice(at, step)) for convert, column in columns]
-            except (OverflowError, ValueError) as e:
+            except (OverflowError, RecursionError, ValueError) as e:
                 raise Invalid(f"{uri} has a value that cannot be read: {e}") from None
             yield values
 
 
-def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None, is_flat: bool, as_tuples: bool, in_turn: bool) -> Iterator[Any]:
+def rows(
+    uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None, is_flat: bool, parses_json: bool, as_tuples: bool, in_turn: bool
+) -> Iterator[Any]:
     """`blank` has the values of the columns that the table lacks. With `tensor`, numbers keep their stored types.
 
-    With `is_flat`, Arrow's tensors are flat lists, to which splits refer.
+    With `is_flat`, Arrow's tensors are flat lists, to which splits refer. They also refer to the stored text of the type JSON.
     A row is a dict. With `as_tuples` it is a tuple of the values, followed by the tuple of their names."""
     stored, constants = table.column_names, {name: repeat(value) for name, value in blank.items()}
     names = tuple({**blank, **dict.fromkeys(stored)})
-    scale = _IN_TURN if in_turn else 1
-    slices = ({**constants, **dict(zip(stored, values))}.values() for values in _slices(uri, table, tensor, is_flat, scale))
+    scale, converters = _IN_TURN if in_turn else 1, [_converter(kind, tensor, is_flat, parses_json) for kind in table.schema.types]
+    slices = ({**constants, **dict(zip(stored, values))}.values() for values in _slices(uri, table, converters, scale))
     tuples = chain.from_iterable(zip(*columns, repeat(names, len(table))) for columns in slices)
     return tuples if as_tuples else map(dict, map(zip, repeat(names), tuples))

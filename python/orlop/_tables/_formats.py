@@ -406,6 +406,11 @@ def _parquet(version: Version, file: File) -> Iterator[Callable[[Any], Any]]:
         raise ranges.error or Invalid(f"{version.uri} is not a readable Parquet file: {e}") from None
 
 
+def arrow_schema(version: Version, file: File) -> Any:
+    with _parquet(version, file) as opened:
+        return opened(_metadata(_footer(version))).schema_arrow
+
+
 def index_rows(version: Version, file: File, method: int, floats: _floats.Found) -> Iterator[tuple[Block, int]]:
     with _parquet(version, file) as opened:
         table = opened(_metadata(footer := _footer(version)))
