@@ -13,7 +13,7 @@ import calls
 DEFINITIONS = pathlib.Path("src/cluster/control.h")
 NUMBERED = re.compile(r"\bFEATURE_LEVEL_(\d+)\b|\bfeature_level *[<>=!]=? *(\d+)")
 ALLOWED = {DEFINITIONS, pathlib.Path("src/cluster/migration.h")}  # The second recognizes stored data.
-RELEASES = pathlib.Path("docs/operate/upgrade.md")
+RELEASES = pathlib.Path("CHANGELOG.md")
 MAY_STOP = "dist/ansible/roles/orlop/files/orlop-may-stop"
 # Where the previous release's level and its version are repeated.
 LEVEL_COPIES = {"src/cli/upgrade.c": r"#define LEVEL_OLDEST (\d+)", MAY_STOP: r"least=(\d+)",
