@@ -404,7 +404,7 @@ OTHERS = {
 
 def stated_limits():
     page = (ROOT / "docs/reference/limits.md").read_text()
-    tables = re.findall(r"^\| Item \| Limit \|\n(.*?)\n\n", page[: page.index("\n## Cluster")], re.M | re.S)
+    tables = re.findall(r"^\| Item \| Limit \|\n(.*?)\n\n", page[: page.index("## Cluster\n")], re.M | re.S)
     return dict(re.findall(r"^\| (.*?) \| (.*) \|$", "\n".join(tables), re.M))
 
 
