@@ -98,6 +98,7 @@ if(ORLOP_SANITIZE)
   endif()
   if(san MATCHES "undefined|fuzzer")
     add_compile_definitions(ORLOP_CHECK_BOUNDS)
+    add_compile_options($<$<C_COMPILER_ID:Clang>:-fexperimental-late-parse-attributes>) # a count may follow its pointer
   endif()
   if(san STREQUAL fuzzer)
     add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined)

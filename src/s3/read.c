@@ -269,7 +269,7 @@ enum s3_code s3_read_tagging_header(struct arena *a, struct str value, unsigned 
         if (t.tags == NULL)
                 return s3_fault_set(f, S3_SLOW_DOWN, NULL);
         while (http_query_next(&rest, &k, &v)) {
-                bool nothing = k.p + k.n == value.p + value.n || k.p[k.n] != '='; /* between two '&' */
+                bool nothing = k.p + k.n == value.p + value.n || value.p[k.p + k.n - value.p] != '='; /* between two '&' */
                 if (k.n == 0 && nothing)
                         continue;
                 struct s3_tag *one = &t.tags[t.n++];

@@ -471,9 +471,10 @@ static struct str doc_of(struct arena *a, struct str token)
 {
         unsigned char id[DIGEST_MAX];
         char hex[2 * DIGEST_MAX + 1];
-        while (token.n > 0 && token.p[--token.n] != '.') /* its signature */
+        size_t signed_n = token.n;
+        while (signed_n > 0 && token.p[--signed_n] != '.') /* its signature */
                 ;
-        digest_of(DIGEST_SHA256, token.p, token.n, id);
+        digest_of(DIGEST_SHA256, token.p, signed_n, id);
         str_to_hex(id, DIGEST_MAX, hex);
         return str_printf(a, REVOKED_DOC "%s", hex);
 }
