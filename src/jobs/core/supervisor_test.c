@@ -4,8 +4,12 @@
 
 #include "base/log.h"
 #include "flow/own/owner.h"
+#include "jobs/core/core.h"
+#include "jobs/core/docs.h"
+#include "jobs/core/running.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/table.h"
+#include "os/date.h"
 #include "os/thread.h"
 
 enum { NODES = 3, MOVED = 60 };
@@ -499,6 +503,48 @@ static void test_rename(void **state)
         assert_int_equal(running, 0);
 }
 
+static bool doc_has_ended(void *id)
+{
+        return !jobs_is_running(leader()->jobs, id);
+}
+
+/* Stores a running job whose document lacks "resumes", and returns how it ends. */
+static struct job_snap end_of_old_job(const char *kind, const char *id)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        const struct bucket *b = bucket(leader(), "old", &snap);
+        AUTO_JOB_DOC struct job_doc d = { .state = JOB_DOC_RUNNING };
+        AUTO_JOB_DOC struct job_doc after = { .plan = NULL };
+        struct job_snap s;
+
+        assert_ok(job__plan_new(jobs__kind(leader()->jobs, kind), &d.plan));
+        snprintf(d.plan->id, sizeof(d.plan->id), "%s", id);
+        if (d.plan->kind->scope == JOB_NODE)
+                str_copy(d.plan->node, sizeof(d.plan->node), str_of(snap->target->id));
+        d.plan->bck = b->bck;
+        d.plan->bid = b->bid;
+        d.plan->epoch = snapshot_owners_epoch(snap);
+        d.plan->start_ns = d.changed_ns = date_now_ns();
+        assert_ok(jobs__doc_put(leader()->jobs, &d));
+        assert_true(test_wait_until(doc_has_ended, d.plan->id, 30));
+        assert_ok(jobs__doc_get(leader()->jobs, id, &after));
+        assert_int_equal(after.state, JOB_DOC_ENDED);
+        job__doc_snap(&after, &s);
+        return s;
+}
+
+static void test_jobs_from_before_level_7(void **state)
+{
+        (void)state;
+        make_bucket("old");
+        put("old", "kept");
+        struct job_snap s = end_of_old_job("delete-listrange", "oldDelete");
+        assert_true(s.aborted);
+        assert_non_null(strstr(s.abort_err, "start the job again"));
+        assert_string_equal(end_of_old_job("make-n-copies", "oldMirror").abort_err, "");
+        assert_string_equal(end_of_old_job("resilver", "oldResilver").abort_err, "");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -506,6 +552,7 @@ int main(void)
                 cmocka_unit_test(test_each_name_once), cmocka_unit_test(test_long_list),
                 cmocka_unit_test(test_summary),        cmocka_unit_test(test_rename),
                 cmocka_unit_test(test_reports),        cmocka_unit_test(test_restart_and_stop),
+                cmocka_unit_test(test_jobs_from_before_level_7),
         };
 
         return cmocka_run_group_tests(tests, setup, teardown);
