@@ -38,7 +38,7 @@ WITHDRAWS = re.compile(r"stopping \(signal|this node leaves service")
 faults: list[float] = []  # the times of note_fault()
 _running: set[Node] = set()
 _leftovers: list[pathlib.Path] = []
-_given = set(range(24600, 24680))  # the stored clusters of tests/released need these ports
+_given = set(range(24600, 24720))  # the stored clusters of tests/released need these ports
 
 
 @atexit.register
