@@ -14,7 +14,7 @@ checkpoint.
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from . import _moved
+from . import _core, _moved, errors
 from ._client import _waiting
 from ._core import Epoch, Sample
 from ._core import version as __version__
@@ -32,6 +32,8 @@ from .errors import (
     Unreachable,
 )
 
+# With lazy imports, a module that nobody uses would never run, so the hooks are installed by calls.
+_core.set_errors(errors._BY_CODE)
 _moved.install()
 _waiting.install()
 

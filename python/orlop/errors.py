@@ -1,7 +1,5 @@
 """What can go wrong, as the exceptions that Python's people expect."""
 
-from . import _core
-
 
 class Error(OSError):
     """A call failed. `status` is the HTTP status of the response, or 0 if there was none."""
@@ -46,20 +44,18 @@ class Invalid(Error, ValueError):
 
 
 # The codes of `enum orlop_code` in orlop.h.
-_core.set_errors(
-    {
-        1: Error,
-        2: Invalid,
-        3: NotFound,
-        4: Exists,
-        5: Denied,
-        6: Damaged,
-        7: Invalid,
-        8: Busy,
-        9: Error,
-        10: Error,
-        11: Unreachable,
-        12: TimedOut,
-        13: Error,
-    }
-)
+_BY_CODE: dict[int, type[Error]] = {
+    1: Error,
+    2: Invalid,
+    3: NotFound,
+    4: Exists,
+    5: Denied,
+    6: Damaged,
+    7: Invalid,
+    8: Busy,
+    9: Error,
+    10: Error,
+    11: Unreachable,
+    12: TimedOut,
+    13: Error,
+}

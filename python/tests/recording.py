@@ -43,7 +43,8 @@ def corpus(url):
 
 
 def text(sample):
-    return sample.name if hasattr(sample, "name") else str(sample)
+    name = sample.name if hasattr(sample, "name") else str(sample)
+    return list(name) if isinstance(name, tuple) else name  # The name of a range is a tuple, which JSON lacks.
 
 
 def opened(case, url):

@@ -23,7 +23,7 @@ def compare(j: Judge, c: Any, know: dict[str, Any]) -> None:
         for name, size in KEPT.items():
             j.same(f"paged-copy/{name}", read(c, "paged-copy", name), content(name, size))
             j.same(f"{name} in shard.tgz", w.request("GET", f"/v1/objects/paged/shard.tgz?archpath={name}")[2], content(name, size))
-    refused = command("user", "add", "dora", "--password-file", __file__, at=five.NATIVE)
+    refused = command("user", "add", "dora", at=five.NATIVE)
     j.same("a reserved name", (refused.returncode, "orlop user release" in refused.stderr), (1, True))
 
 
