@@ -208,6 +208,7 @@ struct err *api__upload_complete(struct api_req *r)
         struct flow_put_options o;
         TRY(api__edit_completion(r, &o));
         TRY(api__header_condition(r, &o.cond));
+        TRY(api__checksum_headers(r, &o.verify, &o.verify_type, &o.verify_value));
         TRY(upload_id(r, &id));
         TRY(flow_upload_parts(r->node, r->bucket, r->object, id, r->arena, &have, &have_n));
         TRY(decode_parts(r, have_n, &parts, &n));

@@ -5,6 +5,7 @@
  * without reading the data again. */
 #include <stdio.h>
 
+#include "api/objects/objects.h"
 #include "api/request/count.h"
 #include "api/s3/body.h"
 #include "api/s3/copy.h"
@@ -445,6 +446,7 @@ static struct err *finish(struct s3_req *q, const struct s3_complete *c, struct 
         struct obj_meta m = { .has_id = bucket_versions(&q->r->bucket->props) == VERSIONS_ON };
         char value[128];
         TRY(s3_write_condition(q, &o.cond));
+        TRY(api__checksum_headers(q->r, &o.verify, &o.verify_type, &o.verify_value));
         TRY(collect(q, c, f));
         TRY(judge_promises(q, f));
         etag_text(&f->etag, ret_etag);

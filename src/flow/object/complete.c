@@ -104,11 +104,18 @@ static bool combine_crcs(const struct completion *c, char ret[static CKSUM_HEX_M
         return true;
 }
 
-/* Sets the checksum of the plaintext. */
-static struct err *find_checksum(struct completion *c)
+static struct err *read_checksum(struct completion *c, enum cksum_type type, char ret[static CKSUM_HEX_MAX])
 {
         AUTO_PLAINTEXT struct parts_plaintext plaintext = { .decryptor = NULL };
         struct flow_source source = c->source;
+        if (is_encrypted(c))
+                TRY(flow__parts_decrypt(c->node, c->upload.custom, c->parts.about, c->parts.n, &source, &plaintext));
+        return flow__source_cksum(&source, type, ret);
+}
+
+/* Sets the checksum of the plaintext. */
+static struct err *find_checksum(struct completion *c)
+{
         struct str first = c->parts.about[0].cksum;
         c->cksum_type = c->bucket->props.checksum.type;
         if (c->cksum_type == CKSUM_NONE)
@@ -117,13 +124,25 @@ static struct err *find_checksum(struct completion *c)
                 str_copy(c->cksum, sizeof(c->cksum), str_cut(&first, ' '));
                 return NULL;
         }
-        if ((source.size > REREAD_MAX || c->cksum_type == CKSUM_CRC32C) && combine_crcs(c, c->cksum)) {
+        if ((c->source.size > REREAD_MAX || c->cksum_type == CKSUM_CRC32C) && combine_crcs(c, c->cksum)) {
                 c->cksum_type = CKSUM_CRC32C;
                 return NULL;
         }
-        if (is_encrypted(c))
-                TRY(flow__parts_decrypt(c->node, c->upload.custom, c->parts.about, c->parts.n, &source, &plaintext));
-        return flow__source_cksum(&source, c->cksum_type, c->cksum);
+        return read_checksum(c, c->cksum_type, c->cksum);
+}
+
+/* Compares the whole plaintext with the checksum that the client has sent. */
+static struct err *verify(struct completion *c, const struct flow_put_options *o)
+{
+        char found[CKSUM_HEX_MAX];
+        if (o->verify_type == c->cksum_type)
+                memcpy(found, c->cksum, sizeof(found));
+        else if (o->verify_type != CKSUM_CRC32C || !combine_crcs(c, found))
+                TRY(read_checksum(c, o->verify_type, found));
+        if (str_eq_nocase(str_of(found), o->verify_value))
+                return NULL;
+        return err_new(ERR_INVALID, "BAD CHECKSUM: the parts of " STR_FMT " have the %s checksum %s, but the completion expects " STR_FMT,
+                       STR_ARG(c->upload.key.name), cksum_type_name(o->verify_type), found, STR_ARG(o->verify_value));
 }
 
 /* ---- the object's pairs ---- */
@@ -173,7 +192,7 @@ static struct err *refresh_key(struct completion *c)
 
 /* ---- the object ---- */
 
-static struct err *complete(struct completion *c, unsigned n, bool parts_suffice, struct stamp *ret_stamp)
+static struct err *complete(struct completion *c, unsigned n, const struct flow_put_options *given, struct stamp *ret_stamp)
 {
         AUTO_BUF struct buf pairs = BUF_INIT;
         struct flow_written written;
@@ -182,8 +201,10 @@ static struct err *complete(struct completion *c, unsigned n, bool parts_suffice
         TRY(open_parts(c, n));
         if (is_encrypted(c) && store_custom_get(c->custom, STR(CUSTOM_PARTS)).n == 0)
                 TRY(describe_encrypted(c));
-        else if (in_place && !parts_suffice)
+        else if (in_place && !given->parts_suffice)
                 TRY(find_checksum(c));
+        if (given->verify)
+                TRY(verify(c, given));
         TRY(refresh_key(c));
         store_custom_merge(c->upload.custom, c->custom, &pairs);
         TRY(buf_err(&pairs));
@@ -210,12 +231,13 @@ struct err *flow_upload_complete(struct node *n, const struct bucket *b, struct 
                                  struct stamp *ret_stamp)
 {
         struct flow_put_options given = o != NULL ? *o : (struct flow_put_options){ .size = 0 };
-        struct completion c = { .node = n, .bucket = b, .numbers = parts, .cond = given.cond, .custom = given.custom };
+        struct completion c = { .node = n, .bucket = b, .numbers = parts, .cond = given.cond, .custom = given.custom,
+                                .cksum_type = CKSUM_NONE };
         struct stamp stamp = { 0, 0 };
         arena_init(&c.arena, 4096, 0);
         struct err *e = flow__upload_find(n, b, name, id, true, &c.arena, &c.upload);
         if (e == NULL)
-                e = complete(&c, nparts, given.parts_suffice, &stamp);
+                e = complete(&c, nparts, &given, &stamp);
         completion_end(&c, e == NULL);
         if (ret_stamp != NULL)
                 *ret_stamp = stamp;
