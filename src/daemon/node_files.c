@@ -178,6 +178,40 @@ static void drop(json_t *j, const char *path, struct buf *list)
         json_object_del(j, key);
 }
 
+struct section {
+        bool exists, has_effect;
+};
+
+static struct section section_at(const char *path)
+{
+        struct section found = {};
+        struct description d;
+        for (size_t i = 0; describe_at(DESCRIBE_CONFIG, i, &d); i++)
+                if (str_starts_nocase(str_of(d.key), str_of(path)) && d.key[strlen(path)] == '.')
+                        found = (struct section){ true, found.has_effect || !d.no_effect };
+        return found;
+}
+
+/* AIStore adds keys with each release. Drops and lists the unknown ones in sections of which no key has an effect. */
+static void drop_unknown(json_t *j, const char *path, struct buf *list)
+{
+        bool is_unused = path[0] != '\0' && !section_at(path).has_effect;
+        struct description d;
+        const char *key;
+        json_t *member;
+        void *next;
+        json_object_foreach_safe (j, next, key, member) {
+                char longer[128];
+                snprintf(longer, sizeof(longer), "%s%s%s", path, path[0] != '\0' ? "." : "", key);
+                if (section_at(longer).exists) {
+                        drop_unknown(member, longer, list);
+                } else if (is_unused && !describe_find(DESCRIBE_CONFIG, str_of(longer), &d)) {
+                        list_values(longer, member, list);
+                        json_object_del(j, key);
+                }
+        }
+}
+
 static struct err *check_tracing(json_t *section)
 {
         AUTO_JSON json_t *patch = json_pack("{s:O}", "tracing", section);
@@ -226,6 +260,7 @@ static struct err *take_cluster(struct settings *s, json_t *j)
         AUTO_BUF struct buf dropped = BUF_INIT;
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 drop(j, own[i], &dropped);
+        drop_unknown(j, "", &dropped);
         if (dropped.n > 0)
                 ignored_warn(s, "these settings of %s have no effect: " STR_FMT, s->config.p,
                              STR_ARG(buf_str(&dropped)));

@@ -6,14 +6,22 @@
 #include "meta/bucket_priv.h"
 #include "meta/describe.h"
 
-#define KNOWN_FLAGS 28
+#define KNOWN_FLAGS 32
 
 /* By bit. Orlop implements the other known flags, or always behaves as if they were set. */
 static const char *const unused_flags[KNOWN_FLAGS] = {
-        [2] = "Do-not-Auto-Detect-FileShare",        [5] = "LZ4-Block-1MB",
-        [8] = "Ignore-LimitedCoexistence-Conflicts", [14] = "S3-Use-Path-Style",
-        [15] = "Do-not-Delete-When-Rebalancing",     [17] = "Trust-Crypto-Safe-Checksums",
-        [25] = "Enable-Go-Runtime-Metrics",          [26] = "Dload-Allow-Private-Egress",
+        [2] = "Do-not-Auto-Detect-FileShare",
+        [5] = "LZ4-Block-1MB",
+        [8] = "Ignore-LimitedCoexistence-Conflicts",
+        [14] = "S3-Use-Path-Style",
+        [15] = "Do-not-Delete-When-Rebalancing",
+        [17] = "Trust-Crypto-Safe-Checksums",
+        [25] = "Enable-Go-Runtime-Metrics",
+        [26] = "Dload-Allow-Private-Egress",
+        [28] = "Disable-KTLS",
+        [29] = "S3-TensorFlow-Query",
+        [30] = "Disable-GET-Deadline",
+        [31] = "Count-Client-Disconnect-Stats",
 };
 
 static void add(struct buf *list, const char *name)

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from lib.node import BINARY, ROOT, Node
+from lib.node import BINARY, ROOT, Node, StartFailed
 
 IN_CLUSTER = "--cluster-listen=127.0.0.1:9080"
 # The first option of each line has no effect.
@@ -114,6 +114,14 @@ def test_the_keys_of_the_cluster_file():
     with Node(args=files({}, values["warned"])) as node:
         words = re.findall(r"[\w.]+", "\n".join(line for line in node.log().splitlines() if "no effect" in line))
     assert {key: words.count(key) for key in values["warned"] if words.count(key) != 1} == {}
+
+
+def test_a_new_key_of_aistore():
+    with Node(args=files({}, {"transport.rx_timeout": "0s", "memsys.new": {"size": 1}})) as node:
+        assert re.search(r"no effect: .*transport\.rx_timeout, memsys\.new\.size", node.log())
+    for mistake in "versioning.enabeld", "transprot.quiescent", "timeout.max_host_bussy":
+        with pytest.raises(StartFailed, match=mistake.split(".")[0]):
+            Node(args=files({"confdir": mistake}, {mistake: True})).start()
 
 
 def test_a_file_that_was_edited_after_the_first_start():
