@@ -26,6 +26,7 @@
 #include "etl/caller.h"
 #include "etl/channel.h"
 #include "etl/jail.h"
+#include "etl/unseen.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/sock.h"
@@ -138,7 +139,10 @@ static NORETURN void become(int program, int tray, struct str argv, int in, int 
                 execvpe(words[0], words, env);
         else if (fcntl(tray, F_SETFD, 0) == 0)
                 fexecve(program, words, env);
-        dprintf(2, "orlop: cannot start %s: %s\n", words[0], strerror(errno));
+        char text[ETL_LAST_OUTPUT];
+        const char *cause = strerror(errno);
+        struct err *unseen = program < 0 ? etl__explain_unseen(words[0], str_of(getenv("PATH"))) : NULL;
+        dprintf(2, "orlop: cannot start %s: %s\n", words[0], unseen != NULL ? err_text(unseen, text, sizeof(text)) : cause);
         _exit(127);
 }
 
@@ -252,6 +256,7 @@ static struct err *answer_find(const char *program)
                 if (str_starts(one, STR("PATH=")) && program[0] != '/')
                         folders = str_skip(one, 5);
         }
+        const struct str all = folders;
         do {
                 struct str folder = str_cut(&folders, ':');
                 if (snprintf(path, sizeof(path), STR_FMT "/%s", STR_ARG(folder), program) >= (int)sizeof(path))
@@ -259,6 +264,7 @@ static struct err *answer_find(const char *program)
                 if (access(path, X_OK) == 0)
                         return answer_fds(STR("K"), NULL, 0);
         } while (folders.n > 0);
+        TRY(etl__explain_unseen(program, all));
         return err_new(ERR_INVALID, "the sandbox has no program %s: install it on every target, and add its folder to \"see\" in the --etl file",
                        program);
 }
