@@ -63,6 +63,12 @@ static const struct cli_option promote_options[] = {
         OPT_DRY_RUN,
         { 0 },
 };
+static const struct cli_option fetch_options[] = {
+        { 0, "overwrite", NULL, "also replace objects that no download has written", CLI_NOTHING },
+        OPT_WAIT,
+        OPT_DRY_RUN,
+        { 0 },
+};
 static const struct cli_option create_options[] = {
         { 'p', "props", "KEY=VALUE", "set a bucket property; may be repeated", CLI_NOTHING },
         { 0, "ignore-existing", NULL, "succeed if the bucket already exists", CLI_NOTHING },
@@ -432,10 +438,11 @@ static const struct cli_command commands[] = {
           .details = "LINK is an http or https URL and can contain ranges in braces. It must point to the public internet,\n"
                      "or to a network allowed by orlopd --download-from. If the URI names a bucket or ends in \"/\", the\n"
                      "last part of each link is appended. Objects that are already up to date are skipped.\n"
-                     "A dry run does not contact the links, so it lists those objects too.",
+                     "An object that was written in another way is kept, and is an error of the job.\n"
+                     "A dry run does not contact the links, so it lists all those objects too.",
           .examples = "  orlop fetch https://example.org/model.bin ais://models/\n"
                       "  orlop fetch --wait 'https://example.org/train-{000..146}.tar' ais://train/shards/",
-          .options = wait_dry_run_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_fetch,
+          .options = fetch_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_fetch,
           .preview = cli__preview_fetch },
         { .name = "mount", .synopsis = "URI DIR", .summary = "mount a bucket as a directory",
           .details = "Requires the orlop-mount package. A \"/\" in an object name separates directories. A written file is\n"

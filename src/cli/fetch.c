@@ -4,7 +4,7 @@
 #include "cli/priv.h"
 
 /* Wire: a "range" without braces is one link; its names come from the links. */
-static struct err *write_request(const char *link, const struct cli_uri *to, struct buf *b)
+static struct err *write_request(const char *link, const struct cli_uri *to, bool overwrite, struct buf *b)
 {
         size_t n = strlen(to->object);
         bool into = n == 0 || to->object[n - 1] == '/';
@@ -16,6 +16,7 @@ static struct err *write_request(const char *link, const struct cli_uri *to, str
         jw_cstr(&w, into ? "template" : "link", link);
         jw_cstr(&w, into ? "subdir" : "object_name", to->object);
         jw_strf(&w, "description", "%s", link);
+        jw_bool(&w, "overwrite", overwrite);
         jw_object_end(&w);
         return buf_err(b);
 }
@@ -31,7 +32,7 @@ int cli__run_fetch(struct cli *c, const struct cli_args *a)
         int code = cli__uri(a->pos[1], &to);
         if (code)
                 return code;
-        struct err *e = write_request(a->pos[0], &to, &b);
+        struct err *e = write_request(a->pos[0], &to, cli_has(a, "overwrite"), &b);
         if (e)
                 return cli__fail_err(e);
         const struct orlop_call call = { .method = "POST", .path = "/v1/download", .json = buf_cstr(&b) };

@@ -113,16 +113,17 @@ def counts(s):
 
 
 def test_single(open_node, web):
-    """A bucket that does not exist is made; what is there already is left alone, until the server or a client has changed it."""
+    """A bucket that does not exist is made; what is there already is left alone, until the server has changed it. A client's change stays."""
     s = end(open_node, start(open_node, "single", link=web.url + "/a.bin?x=1", description="one"))
     assert counts(s) == (1, 0, 0, 1) and s["description"] == "one" and not s["aborted"] and s["all_dispatched"] and s["scheduled_cnt"] == 1
     assert s["finished_tasks"][0]["name"] == "a.bin" and s["finished_tasks"][0]["downloaded"] == "700000"
     assert open_node.obj("GET", "single", "a.bin").content == FILES["/a.bin"]
     custom = open_node.obj("HEAD", "single", "a.bin").headers["Ais-Custom-Md"]
     assert "source=web" in custom and "web:" not in custom and "s3:" not in custom
-    assert counts(end(open_node, start(open_node, "single", link=web.url + "/a.bin"))) == (1, 1, 0, 1)
+    assert counts(end(open_node, start(open_node, "single", link=web.url + "/a.bin?x=1"))) == (1, 1, 0, 1)
     open_node.put("single", "a.bin", os.urandom(700_000))
-    assert counts(end(open_node, start(open_node, "single", link=web.url + "/a.bin"))) == (1, 0, 0, 1)
+    assert counts(end(open_node, start(open_node, "single", link=web.url + "/a.bin"))) == (0, 0, 1, 1)
+    assert counts(end(open_node, start(open_node, "single", link=web.url + "/a.bin", overwrite=True))) == (1, 0, 0, 1)
     assert open_node.obj("GET", "single", "a.bin").content == FILES["/a.bin"]
     web.files["/a.bin"] = b"new"
     assert counts(end(open_node, start(open_node, "single", link=web.url + "/a.bin"))) == (1, 0, 0, 1)

@@ -135,7 +135,7 @@ def sort(x, b):
 @kind
 def download(x, b):
     x.bucket(b)
-    request = {"type": "range", "bucket": {"name": b}, "template": x.origin + "/o{00..23}"}
+    request = {"type": "range", "bucket": {"name": b}, "template": x.origin + "/o{00..23}", "overwrite": True}
 
     def check(job):
         def ended():

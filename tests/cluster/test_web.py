@@ -1,9 +1,11 @@
 """A cluster of three downloads from a web site that breaks, throttles and changes, and posts to its webhooks."""
 
+import base64
 import collections
 import contextlib
 import email.utils
 import gzip
+import hashlib
 import http.server
 import json
 import random
@@ -245,3 +247,62 @@ def test_webhooks_get_their_urls_as_given(site, cluster, admin, bucket, tmp_path
         shown += "".join(bundle.extractfile(member).read().decode(errors="replace") for member in bundle if member.isfile())
     assert "webhook" in shown
     assert "Zx9secret" not in shown + "".join(m.log() for m in cluster.members)
+
+
+def test_another_link_with_the_same_etag(site, admin, bucket):
+    site.steps |= {"/en": [file(b"english", TAG | DATE)], "/de": [file(b"deutsch", TAG | DATE)]}
+    with admin.wire() as w:
+        for path, data, version in ("/en", b"english", "1"), ("/de", b"deutsch", "2"), ("/de", b"deutsch", "2"):
+            admin.orlop("fetch", "--wait", site.url + path, f"ais://{bucket}/o")
+            _, headers, body = w.get(bucket, "o")
+            assert (body, headers["Ais-Version"]) == (data, version)
+
+
+@pytest.mark.parametrize("headers", [TAG, {}], ids=["with an ETag", "without"])
+def test_a_corrected_object_is_kept(site, admin, bucket, headers):
+    site.steps["/labels"] = [file(b"wrong", headers)]
+    fetch = "fetch", "--wait", f"{site.url}/labels", f"ais://{bucket}/o"
+    admin.orlop(*fetch)
+    admin.orlop(*fetch)
+    with admin.wire() as w:
+        w.expect(w.put(bucket, "o", b"right", {"Ais-Custom-Md": "content-type=a/b"}))
+        assert "--overwrite" in admin.orlop(*fetch, status=1).stderr
+        assert w.get(bucket, "o")[2] == b"right"
+        admin.orlop(*fetch, "--overwrite")
+        _, stored, body = w.get(bucket, "o")
+        assert (body, stored["Content-Type"]) == (b"wrong", "application/octet-stream")
+    admin.orlop(*fetch)
+
+
+def test_a_write_during_the_transfer_is_kept(site, admin, bucket):
+    def slow(request):
+        """The kernel's buffers are smaller than this, so the node has begun to store the data."""
+        request.start(200, {"Content-Length": 16 * len(OLD) + 1, **TAG})
+        request.wfile.write(16 * OLD)
+        with admin.wire() as w:
+            w.expect(w.put(bucket, "o", b"mine"))
+        request.wfile.write(b"x")
+
+    site.steps["/slow"] = [slow, file()]
+    assert "is kept" in admin.orlop("fetch", "--wait", f"{site.url}/slow", f"ais://{bucket}/o", status=1).stderr
+    assert admin.orlop("cat", f"ais://{bucket}/o").stdout == "mine"
+
+
+def test_content_md5(fetch):
+    def md5(data):
+        return TAG | {"Content-MD5": base64.b64encode(hashlib.md5(data).digest()).decode()}
+
+    results = fetch({"right": [file(OLD, md5(OLD))], "resumed": [file(OLD, md5(OLD), pieces=3), file()], "wrong": [file(OLD, md5(NEW))]})
+    assert "Content-MD5" in results.pop("wrong")
+    assert wrong(results, OLD) == {}
+
+
+def test_another_port_gets_no_headers(site, fetch):
+    with http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Request) as other:
+        other.steps, other.seen, other.sent = {"/there": [file()]}, collections.defaultdict(list), collections.Counter()
+        threading.Thread(target=other.serve_forever, daemon=True).start()
+        site.steps["/here"] = [status(302, {"Location": f"http://127.0.0.1:{other.server_port}/there"})]
+        results = fetch({"moved": [status(302, {"Location": "/here"})]}, headers={"Authorization": ["Bearer secret"]})
+        other.shutdown()
+    assert wrong(results, OLD) == {}
+    assert (site.seen["/here"][0][1]["Authorization"], other.seen["/there"][0][1]["Authorization"]) == ("Bearer secret", None)

@@ -85,7 +85,7 @@ bool backend__is_theirs(struct str key)
 {
         static const char *const names[] = { "source",    "version",  "ETag",     "LastModified",      "Last-Modified", "md5",      "crc32c",
                                              "orig_fntl", "s3:etag",  "s3:parts", "s3:part-checksums", "s3:checksum",   "s3:upload", "s3:by", "s3:web",
-                                             "s3:sse-checksum", BACKEND_PAIR_TAG_COUNT, BACKEND_PAIR_ENCRYPTION, BACKEND_PAIR_KMS_KEY };
+                                             "s3:web-link", "s3:sse-checksum", BACKEND_PAIR_TAG_COUNT, BACKEND_PAIR_ENCRYPTION, BACKEND_PAIR_KMS_KEY };
         for (size_t i = 0; i < ARRAY_LEN(names); i++)
                 if (str_eq(key, str_of(names[i])))
                         return true;

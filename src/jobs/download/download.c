@@ -12,7 +12,9 @@
 
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "flow/hub/hub.h"
+#include "flow/object/condition.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
@@ -29,6 +31,9 @@
 #define PAGE 1000u /* names of a cloud that are listed, then fetched */
 /* What the server said of the content; goes when the content is written anew. */
 #define SEEN (CUSTOM_CONTENT "web")
+/* A hash of the link and of the transformation. Files of other links can have the same size, date and ETag. */
+#define LINK (CUSTOM_CONTENT "web-link")
+#define WRITE_TRIES 3u
 #define CODING "content-encoding" /* the key under which the S3 API stores that header */
 
 struct download {
@@ -92,7 +97,8 @@ static struct str coding_to_keep(const struct fetch *f, struct str coding)
 
 /* The metadata is AIStore's, and has the ETag without quotes. It is merged into `old`. seen: "" if the server tells nothing by which
  * a change would be noticed. */
-static struct err *describe(const struct fetch *f, const struct web_version *v, struct str old, struct buf *seen, struct buf *custom)
+static struct err *describe(const struct fetch *f, const struct web_version *v, struct str link, struct str old, struct buf *seen,
+                            struct buf *custom)
 {
         struct str plain = v->tag, coding = coding_to_keep(f, v->coding);
         if (v->tag.n > 0 || v->date.n > 0)
@@ -106,20 +112,54 @@ static struct err *describe(const struct fetch *f, const struct web_version *v, 
                 buf_add_lstr(custom, coding);
         }
         add_pair(custom, SEEN, buf_str(seen));
+        add_pair(custom, LINK, link);
         add_pair(custom, "source", STR("web"));
         return err_first(buf_err(seen), buf_err(custom));
 }
 
-/* The metadata of the object that the download would replace; empty if there is none. */
-static struct err *old_metadata(struct fetch *f, const struct bucket *b, struct str *ret)
+static struct str link_hash(struct fetch *f)
+{
+        const struct download_spec *s = &f->d->spec;
+        uint64_t hash = hash_xxh64(f->link->url.p, f->link->url.n, 0);
+        if (s->etl.n > 0)
+                hash = hash_xxh64(s->etl.p, s->etl.n, hash);
+        if (s->etl_args.n > 0)
+                hash = hash_xxh64(s->etl_args.p, s->etl_args.n, hash);
+        return str_printf(&f->arena, "%016llx", (unsigned long long)hash);
+}
+
+/* The object that a download would replace. */
+struct existing {
+        struct str custom;         /* empty if there is none */
+        bool is_foreign;           /* no download has written it */
+        struct obj_cond unchanged; /* none in a cloud bucket, whose cached copy may be outdated */
+};
+
+/* Every other write of the data removes these keys. Up to 0.8.0, a file without a date and an ETag got only the last. */
+static bool was_downloaded(struct str custom)
+{
+        return store_custom_get(custom, STR(LINK)).n > 0 || store_custom_get(custom, STR(SEEN)).n > 0 ||
+               str_eq(store_custom_get(custom, STR("source")), STR("web"));
+}
+
+static struct err *find_existing(struct fetch *f, const struct bucket *b, struct existing *ret)
 {
         struct obj_meta m;
         struct err *e = flow_head(job_node(f->d->job), b, f->link->name, &f->arena, &m);
-        *ret = e == NULL ? m.custom : STR("");
-        if (err_code(e) != ERR_NOT_FOUND)
+        if (e != NULL && e->code != ERR_NOT_FOUND)
                 return e;
+        *ret = (struct existing){ .custom = e == NULL ? m.custom : STR(""), .is_foreign = e == NULL && !was_downloaded(m.custom) };
+        if (flow_is_authoritative(b) && !f->d->spec.overwrite)
+                ret->unchanged = e == NULL ? flow_unchanged(b, &m) : (struct obj_cond){ .kind = COND_ABSENT };
         err_free(e);
         return NULL;
+}
+
+/* An object without the hash of its link was stored before feature level 15. */
+static bool is_current(struct str custom, struct str link, struct str seen)
+{
+        struct str stored = store_custom_get(custom, STR(LINK));
+        return seen.n > 0 && str_eq(store_custom_get(custom, STR(SEEN)), seen) && (stored.n == 0 || str_eq(stored, link));
 }
 
 /* Rests until the limit allows for what has come. False: aborted. */
@@ -165,7 +205,7 @@ static struct err *into_spool(void *spool, const void *p, size_t n)
 }
 
 /* What comes is put aside first: a transformer is told how much it is. */
-static struct err *store_transformed(struct fetch *f, struct body *r, const struct bucket *b, struct str custom)
+static struct err *store_transformed(struct fetch *f, struct body *r, const struct bucket *b, struct str custom, bool replaces)
 {
         struct node *n = job_node(f->d->job);
         const struct download_spec *s = &f->d->spec;
@@ -180,7 +220,7 @@ static struct err *store_transformed(struct fetch *f, struct body *r, const stru
         if (!e)
                 e = etl_transform(n->etl, s->etl, s->etl_args, &in, job__id(f->d->job), &result, &size);
         if (!e)
-                e = flow_spool_store(n, result, b, f->link->name, custom, &size);
+                e = (replaces ? flow_spool_replace : flow_spool_store)(n, result, b, f->link->name, custom, &size);
         if (!e)
                 job__stored(f->d->job, b->bid, size);
         flow_spool_free(result);
@@ -195,17 +235,24 @@ static struct err *store(struct fetch *f, struct body *r, enum download_outcome 
         const struct bucket *b;
         struct flow_put *put;
         struct obj_meta m;
-        struct str old;
+        struct existing old;
+        struct str link = link_hash(f);
+        if (link.p == NULL)
+                return err_static(ERR_NO_MEMORY);
         TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
-        TRY(old_metadata(f, b, &old));
-        TRY(describe(f, &r->version, old, &seen, &custom));
-        bool same = seen.n > 0 && str_eq(store_custom_get(old, STR(SEEN)), buf_str(&seen));
+        TRY(find_existing(f, b, &old));
+        if (old.is_foreign && !f->d->spec.overwrite)
+                return err_new(ERR_CONFLICT, "the object " STR_FMT " is kept, because it is not known to come from a download: delete it, or use orlop fetch --overwrite",
+                               STR_ARG(f->link->name));
+        TRY(describe(f, &r->version, snap->feature_level >= FEATURE_LEVEL_15 ? link : STR(""), old.custom, &seen, &custom));
+        bool same = is_current(old.custom, link, buf_str(&seen));
         *ret = same ? DOWNLOAD_SKIPPED : DOWNLOAD_STORED;
         if (same)
                 return NULL;
         if (f->d->spec.etl.n > 0)
-                return store_transformed(f, r, b, buf_str(&custom));
-        struct flow_put_options o = { .size = r->version.length, .custom = buf_str(&custom), .has_custom = true };
+                return store_transformed(f, r, b, buf_str(&custom), old.is_foreign);
+        struct flow_put_options o = { .size = r->version.length, .custom = buf_str(&custom), .has_custom = true,
+                                      .custom_replace = old.is_foreign, .cond = old.unchanged };
         TRY(flow_put_begin(job_node(f->d->job), b, f->link->name, &o, &put));
         struct err *e = copy(f, r, into_put, put);
         if (e) {
@@ -367,6 +414,17 @@ static struct err *fetch_once(struct fetch *f, enum download_outcome *ret)
         return hub != NULL ? fetch_from_hub(f, hub, &url.name, ret) : fetch_link(f, ret);
 }
 
+/* If the object was written during the transfer, that write is judged like any earlier one. */
+static struct err *fetch_unless_written(struct fetch *f, enum download_outcome *ret)
+{
+        for (unsigned tries = 1;; tries++) {
+                struct err *e = fetch_once(f, ret);
+                if (err_code(e) != ERR_PRECONDITION || job__was_done(e) || tries == WRITE_TRIES)
+                        return e;
+                err_free(e);
+        }
+}
+
 static void fetch(struct fetch *f)
 {
         struct download *d = f->d;
@@ -377,7 +435,7 @@ static void fetch(struct fetch *f)
         CAUSE_SCOPE(flow_cause()); /* see job__try_again() */
         download__begin(d->info, f->thread, f->link->name);
         do {
-                e = fetch_once(f, &o);
+                e = fetch_unless_written(f, &o);
                 arena_reset(&f->arena);
                 if (job__was_done(e)) {
                         err_free(e);

@@ -27,6 +27,7 @@ struct download_spec {
         bool from_cloud;                /* the bucket's cloud is the source: of the one link, or, without links, of all objects */
         struct str prefix, suffix;      /* whose names have these */
         bool synchronize;               /* cached copies of objects that the cloud no longer has are dropped */
+        bool overwrite;                 /* links also replace objects that no download has written */
         struct download_link *links;    /* by name */
         size_t n;
         struct arena arena;

@@ -14,7 +14,7 @@
 struct raw {
         struct str type, description, etl, etl_args, object, link, template_text, subdir, prefix, suffix;
         json_t *bck, *limits, *headers, *objects;
-        bool from_remote, synchronize;
+        bool from_remote, synchronize, overwrite;
 };
 static const struct json_field fields[] = {
         JSON_FIELD(struct raw, "type", JSON_F_STR, type),
@@ -32,6 +32,7 @@ static const struct json_field fields[] = {
         JSON_FIELD(struct raw, "prefix", JSON_F_STR, prefix),
         JSON_FIELD(struct raw, "suffix", JSON_F_STR, suffix),
         JSON_FIELD(struct raw, "synchronize", JSON_F_BOOL, synchronize),
+        JSON_FIELD(struct raw, "overwrite", JSON_F_BOOL, overwrite),
         JSON_FIELD(struct raw, "objects", JSON_F_ANY, objects),
 };
 
@@ -239,6 +240,7 @@ struct err *download_spec_read(const json_t *request, struct download_spec *ret)
         TRY(job__bck_decode("download: bucket", r.bck, &ret->bck));
         if (ret->bck.name[0] == '\0')
                 return err_new(ERR_INVALID, "download: missing 'bucket.name'");
+        ret->overwrite = r.overwrite;
         ret->etl = r.etl;
         ret->etl_args = r.etl_args;
         TRY(read_timeout(request, ret));

@@ -150,12 +150,20 @@ static struct err *refusal(const struct http_reply *r, struct setback *ret)
         return err_new(ERR_IO, "the server responded with %d", status);
 }
 
+/* A server's headers may hold a password. They go only to its own scheme, host and port, and from its port 80 to its HTTPS. */
+static bool is_same_server(const struct http_endpoint *first, const struct http_endpoint *now)
+{
+        bool upgrades = !first->tls && first->port == 80 && now->tls && now->port == 443;
+        return str_eq_nocase(now->host, first->host) &&
+               (upgrades || (now->tls == first->tls && now->port == first->port));
+}
+
 /* Sets w->reply to a response with status 200, or to the response to a range. */
 static struct err *ask(struct web_file *w, struct setback *ret)
 {
         AUTO_ARENA struct arena a;
-        struct str url = w->link.url, target, first_host = STR_NONE;
-        struct http_endpoint at;
+        struct str url = w->link.url, target;
+        struct http_endpoint at, first = {};
         arena_init(&a, 2048, 0);
         w->asked_ns = clock_mono_ns();
         w->has_advanced = false;
@@ -163,9 +171,8 @@ static struct err *ask(struct web_file *w, struct setback *ret)
                 *ret = (struct setback){ .is_final = true };
                 TRY(http_url_split(&a, url, &at, &target));
                 if (hop == 0)
-                        first_host = at.host;
-                /* The headers may hold a password, which other hosts must not get. */
-                bool is_own = str_eq_nocase(at.host, first_host);
+                        first = at;
+                bool is_own = is_same_server(&first, &at);
                 struct err *e = send_get(w, &at, target, is_own ? w->link.headers : STR(""));
                 if (e != NULL) {
                         ret->is_final = e->code == ERR_FORBIDDEN || e->code == ERR_INVALID;
@@ -274,6 +281,30 @@ static struct err *resume(struct web_file *w, struct err *e)
 
 /* ---- reading ---- */
 
+/* RFC 1864. A value of another form is no checksum. */
+static struct str promised_md5(const struct web_file *w)
+{
+        struct str sum = STR("");
+        AUTO_ERR struct err *e =
+                str_base64_decode(w->link.arena, header(w->reply, "Content-MD5"), &sum);
+        return e == NULL && sum.n == digest_size(DIGEST_MD5) ? sum : STR("");
+}
+
+/* Takes the next n bytes, or 0 at the end of the file. */
+static struct err *check_md5(struct web_file *w, const char *p, size_t n)
+{
+        unsigned char sum[DIGEST_MAX];
+        if (n > 0) {
+                digest_update(&w->sum, p, n);
+                return NULL;
+        }
+        size_t size = digest_final(&w->sum, sum);
+        if (memcmp(sum, w->md5.p, size) != 0)
+                return err_new(ERR_BAD_CHECKSUM,
+                               "the data does not match the server's Content-MD5");
+        return NULL;
+}
+
 struct err *web_open(struct web_file *w)
 {
         struct arena *a = w->link.arena;
@@ -291,6 +322,8 @@ struct err *web_open(struct web_file *w)
         if (v->tag.p == NULL || v->date.p == NULL || v->coding.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         w->validator = strong_validator(v, w->reply);
+        w->md5 = promised_md5(w);
+        digest_init(&w->sum, DIGEST_MD5);
         w->path = w->reply_path;
         w->total = v->length;
         return NULL;
@@ -313,7 +346,7 @@ struct err *web_read(struct web_file *w, char *p, size_t n, size_t *ret_n)
         w->has_advanced = true;
         w->failures = 0;
         w->pause_ns = 0;
-        return NULL;
+        return w->md5.n > 0 ? check_md5(w, p, *ret_n) : NULL;
 }
 
 bool web_starts_over(const struct web_file *w)

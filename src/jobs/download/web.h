@@ -5,6 +5,7 @@
 #ifndef ORLOP_JOBS_DOWNLOAD_WEB_H
 #define ORLOP_JOBS_DOWNLOAD_WEB_H
 
+#include "base/digest.h"
 #include "net/http_client.h"
 
 struct job;
@@ -13,7 +14,7 @@ struct web_link {
         struct http_client *client;
         struct arena *arena; /* for the texts of each version */
         struct str url;
-        struct str headers; /* lines for the link's own host */
+        struct str headers; /* lines for the link's own server */
         int64_t stall_ns;   /* the longest time without new bytes */
         int64_t try_ns;     /* the longest time of one request; 0: no limit */
 };
@@ -30,7 +31,9 @@ struct web_file {
         struct http_reply *reply;
         struct str validator;      /* for If-Range; empty: the transfer cannot be resumed */
         uint64_t path, reply_path; /* hashes of the paths that the version and `reply` came from */
-        int64_t at, total;         /* bytes; total is -1 until a response tells it */
+        struct str md5;            /* the bytes of Content-MD5, or empty */
+        struct digest sum;
+        int64_t at, total; /* bytes; total is -1 until a response tells it */
         int64_t asked_ns, progress_ns, pause_ns;
         unsigned failures, timeouts, restarts;
         bool has_advanced, starts_over;
@@ -38,7 +41,8 @@ struct web_file {
 
 /* Requests the file from its first byte. */
 MUST_CHECK struct err *web_open(struct web_file *w);
-/* Reads 1 to n bytes, or 0 at the end of the file. A broken transfer is resumed. */
+/* Reads 1 to n bytes, or 0 at the end of the file. A broken transfer is resumed.
+ * BAD_CHECKSUM at the end: the file is not what its Content-MD5 says. */
 MUST_CHECK struct err *web_read(struct web_file *w, char *p, size_t n, size_t *ret_n);
 /* Whether web_read() has failed only because the transfer cannot be resumed. The caller then discards
  * its bytes, and calls web_open() again. */
