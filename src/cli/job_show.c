@@ -5,6 +5,7 @@
 
 #include "cli/hosts.h"
 #include "cli/priv.h"
+#include "meta/job_notes.h"
 #include "os/backoff.h"
 #include "os/clock.h"
 
@@ -95,6 +96,7 @@ static void add_part(struct cli_job *j, const json_t *snap)
         j->start_s = MIN(j->start_s, start);
         j->end_s = MAX(j->end_s, end);
         j->aborted = j->aborted || json_is_true(json_object_get(snap, "aborted"));
+        j->is_minimum |= str_starts(str_of(cli__field(snap, "ctlmsg")), STR(JOB_NOTE_MINIMUM));
         j->running += end == 0 && !json_is_true(json_object_get(snap, "is_idle"));
         j->idle += end == 0 && json_is_true(json_object_get(snap, "is_idle"));
         j->objects += MAX(cli__number(stats, "loc-objs"), cli__number(stats, "out-objs"));
@@ -123,7 +125,7 @@ void cli__job_text(const struct cli_job *j, int64_t now_s, char *buf, size_t siz
         char a[32], b[32], c[32], d[32];
         int64_t end = j->running > 0 ? now_s : j->end_s, s = MAX(end - j->start_s, 1);
         uint64_t total = j->running > 0 && j->counted == j->parts ? MAX(j->total_objects, j->objects) : 0;
-        size_t n = (size_t)snprintf(buf, size, "%s%s%s object%s", cli__count(j->objects, a),
+        size_t n = (size_t)snprintf(buf, size, "%s%s%s%s object%s", j->is_minimum ? "at least " : "", cli__count(j->objects, a),
                                     total ? " of " : "", total ? cli__count(total, b) : "",
                                     MAX(total, j->objects) == 1 ? "" : "s");
         if (j->bytes > 0 && n < size)

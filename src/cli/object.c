@@ -281,22 +281,3 @@ int cli__run_append(struct cli *c, const struct cli_args *a)
 }
 
 /* ---- promote ---- */
-
-int cli__run_promote(struct cli *c, const struct cli_args *a)
-{
-        struct cli_uri u;
-        struct orlop_error e;
-        char job[64];
-        int code = cli__uri(a->pos[1], &u);
-        if (code)
-                return code;
-        struct orlop_promote_options o = {
-                .object = u.object,
-                .recursive = cli_has(a, "recursive"),
-                .overwrite = cli_has(a, "overwrite"),
-                .remove_source = cli_has(a, "delete-source"),
-        };
-        if (orlop_promote(c->h, &u.bucket, a->pos[0], &o, job, &e))
-                return cli__fail(&e, "promote %s", a->pos[0]);
-        return cli__job_started(c, a, "promote", job);
-}

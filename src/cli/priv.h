@@ -297,7 +297,7 @@ struct cli_job {
         unsigned parts, running, idle, counted; /* counted: parts whose total is known */
         int64_t start_s, end_s;
         uint64_t objects, bytes, total_objects;
-        bool aborted;
+        bool aborted, is_minimum; /* is_minimum: it may have done more than `objects` */
 };
 /* "running", "finished", … */
 const char *cli__job_state(const struct cli_job *j);

@@ -5,6 +5,7 @@ import pathlib
 import random
 import re
 import shutil
+import subprocess
 import tempfile
 import threading
 from collections.abc import Callable, Iterator
@@ -14,6 +15,7 @@ import pytest
 
 from lib import loopfs, pages, sick
 from lib.cluster import Member
+from lib.node import BINARY
 from lib.orlop import Cluster, until
 from lib.slow_syncs import SlowSyncs
 
@@ -221,6 +223,9 @@ def test_a_node_dies_in_the_middle_of_a_page(nodes: Cluster, syncs: SlowSyncs, k
             assert kept == len(SOME) or nodes.members[0].log().count(" is down") > failovers, "a source was removed before its object was confirmed"
             victim.kill()
         pages.wait(nodes, job)
+    if kind == "delete":
+        command = [pathlib.Path(BINARY).with_name("orlop"), "--endpoint", nodes.members[0].node.url, "job", "show", job]
+        assert " at least " in subprocess.check_output(command, text=True), "the victim's count is lost"
     expected = {} if kind == "delete" else SOME
     assert contents(nodes, bucket) == expected
     victim.start()

@@ -36,11 +36,14 @@ struct err *api__object_promote(struct api_req *r)
                 .overwrite = m.ovw,
                 .delete_source = m.dls,
         };
-        TRY(job_start_promote(r->api->jobs, r->bucket, &o, id));
-        if (id[0] != '\0')
+        struct job_promoted counts = {};
+        TRY(job_start_promote(r->api->jobs, r->bucket, &o, id, &counts));
+        if (id[0] != '\0') {
                 api_reply_text(r, 200, str_of(id));
-        else
-                api_reply_empty(r, 200);
+                return NULL;
+        }
+        api_reply_empty(r, 200);
+        http_resp_headerf(r->rs, "Orlop-Promoted", "%llu %llu", (unsigned long long)counts.stored, (unsigned long long)counts.skipped);
         return NULL;
 }
 

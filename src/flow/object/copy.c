@@ -337,7 +337,7 @@ struct err *flow_promote(struct node *n, const struct bucket *b, struct str name
         AUTO_FD int fd = -1;
         struct flow_source source;
         TRY(open_file(dirfd, path, &fd, &source, ret));
-        struct flow_put_options o = { .size = (int64_t)source.size };
+        struct flow_put_options o = { .size = (int64_t)source.size, .custom = STR(""), .has_custom = true, .custom_replace = true };
         if (!overwrite)
                 o.cond.kind = COND_ABSENT;
         return flow__write_anywhere(n, b, name, &o, &source, NULL);

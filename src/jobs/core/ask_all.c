@@ -231,18 +231,34 @@ static int newest_first(const void *a, const void *b)
         return (x->start_ns < y->start_ns) - (x->start_ns > y->start_ns);
 }
 
-static struct err *status_here(struct jobs *js, const struct job_query *q, struct arena *a, struct job_snap **ret,
-                               unsigned *ret_n)
+static struct err *add_remembered(void *arg, struct job_doc *d)
 {
-        struct job_snap *all;
-        unsigned n, kept = 0;
+        const struct statuses *st = arg;
 
-        TRY(jobs_query(js, q, a, &all, &n));
-        for (unsigned i = 0; i < n; i++)
-                if (all[i].kind->trait == JOB_NOTIFIES)
-                        all[kept++] = all[i];
-        *ret = all;
-        *ret_n = kept;
+        for (unsigned i = 0; i < st->n; i++)
+                if (strcmp(st->all[i].id, d->plan->id) == 0)
+                        return NULL;
+        return add_status(arg, d);
+}
+
+/* The jobs in memory, and those from before the node's start. */
+static struct err *status_here(struct jobs *js, struct statuses *st, struct job_snap **ret, unsigned *ret_n)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(js->node->cluster);
+
+        st->snap = snap;
+        TRY(jobs_query(js, st->q, st->arena, &st->all, &st->room));
+        for (unsigned i = 0; i < st->room; i++)
+                if (st->all[i].kind->trait == JOB_NOTIFIES)
+                        st->all[st->n++] = st->all[i];
+        unsigned in_memory = st->n;
+        bool is_found = in_memory > 0 && st->q->id.n > 0 && str_find(st->q->id, ',') < 0;
+        if (!st->q->only_running && !is_found)
+                TRY(jobs__doc_each(js, true, add_remembered, st));
+        if (st->n > in_memory)
+                qsort(st->all + in_memory, st->n - in_memory, sizeof(*st->all), newest_first);
+        *ret = st->all;
+        *ret_n = st->n;
         return NULL;
 }
 
@@ -253,7 +269,7 @@ struct err *jobs_status(struct jobs *js, const struct job_query *q, struct arena
         struct err *behind;
 
         if (!js->peers)
-                return status_here(js, q, a, ret, ret_n);
+                return status_here(js, &st, ret, ret_n);
         behind = cluster_sync(js->node->cluster, clock_mono_ns() + SYNC_TIMEOUT_NS);
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(js->node->cluster);
         st.snap = snap;

@@ -3,9 +3,13 @@
 
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "jobs/core/core.h"
 #include "jobs/core/counts.h"
+#include "jobs/core/disks.h"
 #include "jobs/core/docs.h"
+#include "jobs/core/stopped.h"
+#include "os/date.h"
 
 struct history {
         const struct job_query *q;
@@ -116,7 +120,7 @@ static struct err *append_missing(struct history *h, unsigned target)
 struct err *jobs_add_history(struct jobs *js, const struct job_query *q, struct arena *a,
                              struct job_target_snaps **all, unsigned *n)
 {
-        if (js->peers == NULL || (q->only_running && q->id.n == 0))
+        if (q->only_running && q->id.n == 0)
                 return NULL;
         struct history h = { q, job_kind_find(js->kinds, q->kind), a, *all, *n, BUF_INIT };
         struct str id = str_find(q->id, ',') < 0 ? str_trim(q->id) : STR("");
@@ -127,5 +131,49 @@ struct err *jobs_add_history(struct jobs *js, const struct job_query *q, struct 
         buf_fini(&h.missing);
         *all = h.all;
         *n = h.n;
+        return e;
+}
+
+/* ---- a single node ---- */
+
+static struct err *remember(struct job *j, struct job_plan *plan, struct err *result)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(j->js->node->cluster);
+        struct job_doc d = { .state = JOB_DOC_ENDED, .plan = plan, .changed_ns = date_now_ns() };
+        struct job_snap s;
+
+        mutex_lock(&j->js->lock);
+        jobs__snap_locked(j, &s);
+        mutex_unlock(&j->js->lock);
+        memcpy(d.err, s.err, sizeof(d.err));
+        memcpy(d.abort_err, s.abort_err, sizeof(d.abort_err));
+        if (result != NULL && !s.aborted) {
+                bool is_stopping = job__goes_on_later(j) || job__is_caused_by_stop(j, result);
+
+                if (is_stopping)
+                        str_copy(d.err, sizeof(d.err),
+                                 STR("the node was stopped: start the job again"));
+                else
+                        err_text(result, d.err, sizeof(d.err));
+                memcpy(d.abort_err, d.err, sizeof(d.abort_err));
+        }
+        const struct job_counts counts = job__counts_of_snap(&s);
+        AUTO_JSON json_t *of_target =
+                json_pack("{s:o}", snap->target->id, job__counts_json(&counts));
+        if (of_target == NULL)
+                return err_static(ERR_NO_MEMORY);
+        d.counts = of_target;
+        STOP_SHIELD();
+        TRY(jobs__doc_put(j->js, &d));
+        jobs__doc_trim(j->js);
+        return NULL;
+}
+
+struct err *job__run_and_remember(struct job *j, void *plan)
+{
+        struct err *e = job__run_with_disks(j, plan);
+
+        log_err(LOG_WARN, "jobs", remember(j, plan, e),
+                "the result of job %s will be forgotten at the next restart", job__id(j));
         return e;
 }

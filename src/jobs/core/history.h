@@ -12,4 +12,10 @@
 MUST_CHECK struct err *jobs_add_history(struct jobs *js, const struct job_query *q, struct arena *a,
                                         struct job_target_snaps **all, unsigned *n);
 
+struct job_plan;
+/* On a node without a cluster port, runs the job's only part, and then stores its document. A job_fn. */
+MUST_CHECK struct err *job__run_and_remember(struct job *j, void *plan);
+/* Starts a job at such a node. Takes the plan, also on error. */
+MUST_CHECK struct err *jobs__start_alone(struct jobs *js, struct job_plan *plan);
+
 #endif

@@ -22,6 +22,7 @@
 #include "jobs/core/core.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/docs.h"
+#include "jobs/core/history.h"
 #include "jobs/core/name_docs.h"
 #include "jobs/core/names.h"
 #include "jobs/core/running.h"
@@ -293,7 +294,7 @@ struct err *jobs__launch(struct jobs *js, struct job_plan *plan, char ret_id[sta
                 e = launch_all(js, plan);
                 job__plan_free(plan);
         } else {
-                e = jobs__start_part(js, plan, false);
+                e = jobs__start_alone(js, plan);
         }
         TRY(e);
         memcpy(ret_id, id, sizeof(id));

@@ -7,6 +7,7 @@
 #include "jobs/core/core.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/docs.h"
+#include "jobs/core/history.h"
 #include "jobs/core/names.h"
 
 struct job_reach job__plan_reach(const struct job_plan *p)
@@ -19,7 +20,7 @@ struct job_reach job__plan_reach(const struct job_plan *p)
         return reach;
 }
 
-struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
+static struct err *start(struct jobs *js, struct job_plan *plan, bool again, job_fn *run_unfenced)
 {
         AUTO_BUF struct buf message = BUF_INIT;
         bool fenced = js->peers && (job__change(plan) != JOB_CHANGE_NOTHING ||
@@ -36,7 +37,7 @@ struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
                                  .epoch = plan->epoch,
                                  .workers = (uint64_t)MAX(plan->copy.limits.workers, 0),
                                  .held = job__names_bytes(plan->names),
-                                 .run = fenced ? job__run_attempts : job__run_with_disks,
+                                 .run = fenced ? job__run_attempts : run_unfenced,
                                  .arg = plan,
                                  .free_arg = job__plan_free_arg };
         char id[40];
@@ -53,4 +54,15 @@ struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
         e = jobs__note_done(js, &spec, id);
         job__plan_free(plan);
         return e;
+}
+
+struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
+{
+        return start(js, plan, again, job__run_with_disks);
+}
+
+struct err *jobs__start_alone(struct jobs *js, struct job_plan *plan)
+{
+        return start(js, plan, false,
+                     job__has_document(plan) ? job__run_and_remember : job__run_with_disks);
 }

@@ -107,11 +107,15 @@ MUST_CHECK struct err *job_start_move(struct jobs *js, const struct bck *from, c
                                       char ret_id[static 40]);
 
 #define PROMOTE_ROOT "/var/lib/ais/promote" /* wire-level constant: clients put files there */
-/* Stores files as objects: at once when there are at most 16 (then ret_id is empty), else, or
- * with other nodes, as a job. PROMOTE_SOURCE; NOT_FOUND when the source does not exist. */
+struct job_promoted {
+        _Atomic uint64_t stored, skipped; /* a file is skipped if its object exists */
+};
+/* Stores files as objects: at once when there are at most 16 (then ret_id is empty, and `counts` is
+ * increased), else, or with other nodes, as a job, whose total includes the skipped files.
+ * PROMOTE_SOURCE; NOT_FOUND when the source does not exist. */
 MUST_CHECK struct err *job_start_promote(struct jobs *js, const struct bucket *b,
                                          const struct job_promote_options *o,
-                                         char ret_id[static 40]);
+                                         char ret_id[static 40], struct job_promoted *counts);
 
 struct dsort_buckets {
         struct bck in, out;

@@ -404,7 +404,7 @@ static void test_promote_refusals(void **state)
         for (size_t i = 0; i < ARRAY_LEN(sources); i++) {
                 struct job_promote_options o = { .source = str_of(sources[i]), .object = STR_NONE };
                 AUTO_SNAPSHOT const struct snapshot *s = NULL;
-                struct err *e = job_start_promote(f->jobs, bucket(f, "a", &s), &o, id);
+                struct err *e = job_start_promote(f->jobs, bucket(f, "a", &s), &o, id, &(struct job_promoted){});
 
                 assert_int_equal(err_code(e), ERR_PROMOTE_SOURCE);
                 err_free(e);

@@ -28,6 +28,7 @@ struct promote {
         char source[4096];
         char prefix[OBJECT_NAME_MAX + 1];
         bool recursive, overwrite, delete_source;
+        struct job_promoted *counts;
 };
 /* Object names of files that a job's workers will store together. */
 struct pending {
@@ -206,6 +207,8 @@ static struct err *conclude(const struct walk *w, const struct bucket *b, const 
         if (e && e->code != ERR_NOT_FOUND && e->code != ERR_PRECONDITION)
                 return e;
         err_free(e);
+        w->p->counts->stored += stored;
+        w->p->counts->skipped += refused && !job__repeats(); /* else an earlier attempt may have stored it */
         if (w->job && stored)
                 job__stored(w->job, b->bid, file->size);
         return NULL;
@@ -291,7 +294,8 @@ static struct err *store_together(struct walk *w, job_visit_fn *fn, const struct
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
         const struct job_pages pages = { .bid = w->p->bid, .add = add_to_page, .conclude = conclude_in_page,
-                                         .options.cond.kind = w->p->overwrite ? COND_NONE : COND_ABSENT };
+                                         .options = { .custom = STR(""), .has_custom = true, .custom_replace = true,
+                                                      .cond.kind = w->p->overwrite ? COND_NONE : COND_ABSENT } };
         struct job_walk how = { .bid = w->p->bid, .fn = fn, .arg = w, .pages = fn == store_named ? &pages : NULL };
         const struct bucket *b;
 
@@ -648,8 +652,9 @@ static struct err *promote(struct job *j, void *arg)
 {
         const struct job_plan *plan = arg;
         const struct job_promote_options *o = &plan->promote;
+        struct job_promoted counts = {};
         struct promote p = { .bid = plan->bid, .recursive = o->recursive, .overwrite = o->overwrite,
-                             .delete_source = o->delete_source };
+                             .delete_source = o->delete_source, .counts = &counts };
         struct walk w = { .p = &p, .visit = visit_store, .node = job_node(j), .job = j };
         struct stat st;
 
@@ -662,6 +667,7 @@ static struct err *promote(struct job *j, void *arg)
         bool everywhere = plan->node[0] == '\0';
         if (!e) {
                 TRY(walk_shared(&w, plan, S_ISDIR(st.st_mode)));
+                job__set_total(j, counts.stored + counts.skipped, 0);
         } else if (e->code == ERR_NOT_FOUND ? everywhere || (job__repeats() && o->delete_source) : everywhere && job__repeats() && !has_root()) {
                 err_free(e); /* other targets have it, or an earlier attempt has stored and deleted it */
         } else {
@@ -685,10 +691,10 @@ static struct err *check(const struct job_plan *plan)
 }
 
 struct err *job_start_promote(struct jobs *js, const struct bucket *b, const struct job_promote_options *o,
-                              char ret_id[static 40])
+                              char ret_id[static 40], struct job_promoted *counts)
 {
         struct promote p = {
-                .bid = b->bid, .recursive = o->recursive, .overwrite = o->overwrite, .delete_source = o->delete_source
+                .bid = b->bid, .recursive = o->recursive, .overwrite = o->overwrite, .delete_source = o->delete_source, .counts = counts
         };
         struct str source = o->source, prefix = o->object;
         struct job_plan *plan;
