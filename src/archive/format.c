@@ -21,17 +21,17 @@ enum archive_format archive_format_of_name(struct str name)
 
 enum archive_format archive_format_of_mime(struct str mime)
 {
+        /* The first match counts: "gzip" contains "zip", and "tar.gz" contains "tar". */
         static const struct {
                 struct str text;
                 enum archive_format format;
-        } more[] = { { STR("gzip"), ARCHIVE_TGZ }, { STR("lz4"), ARCHIVE_TLZ4 } };
+        } words[] = { { STR("tar.gz"), ARCHIVE_TGZ }, { STR("tgz"), ARCHIVE_TGZ }, { STR("gzip"), ARCHIVE_TGZ },
+                      { STR("lz4"), ARCHIVE_TLZ4 },   { STR("tar"), ARCHIVE_TAR }, { STR("zip"), ARCHIVE_ZIP } };
 
-        for (size_t i = 0; i < ARRAY_LEN(extensions); i++)
-                if (str_find_str(mime, str_skip(extensions[i].ext, 1)) >= 0)
-                        return extensions[i].format;
-        for (size_t i = 0; i < ARRAY_LEN(more); i++)
-                if (str_find_str(mime, more[i].text) >= 0)
-                        return more[i].format;
+        for (size_t i = 0; i < ARRAY_LEN(words); i++)
+                for (size_t at = 0; at < mime.n; at++)
+                        if (str_starts_nocase(str_skip(mime, at), words[i].text))
+                                return words[i].format;
         return ARCHIVE_NONE;
 }
 

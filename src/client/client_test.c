@@ -420,7 +420,7 @@ static void test_list(void **state)
         (void)state;
         assert_int_equal(orlop_list(h, &bucket, "p", "0", 0, collect_entry, &n, NULL), ORLOP_OK);
         assert_string_equal(n.text, "a:7 d/:0/ ");
-        assert_sent(0, "GET /v1/buckets/b?provider=ais HTTP/1.1\r\n");
+        assert_sent(0, "GET /v1/buckets/b?provider=ais&as-folder=true HTTP/1.1\r\n");
         assert_sent(0, "\"prefix\":\"p\"");
         assert_sent(0, "\"start_after\":\"0\"");
         assert_sent(0, "\"flags\":\"2080\"");

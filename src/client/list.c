@@ -45,6 +45,8 @@ static enum orlop_code ask_page(struct orlop *h, const struct orlop_bucket *b, c
         client__request_init(&rq, "GET", "/v1/buckets");
         client__path_add(&rq, b->name);
         client__query_bucket(&rq, b);
+        if (!(s->flags & ORLOP_LIST_RECURSIVE))
+                client__query_add(&rq, "as-folder", "true");
         if (h->latest)
                 client__query_add(&rq, "latest-ver", "true");
         client__header_add(&rq, "Accept", "application/json");

@@ -395,8 +395,8 @@ def test_flags_without_effect_on_a_local_bucket(wire, shared, flag):
     assert wire.names(shared, flags=str(flag)) == NAMES
 
 
-def test_inventory_flag_excludes_start_after(wire, shared):
-    check_error(wire.list(shared, flags="32768", start_after="x"), 400)
+def test_inventory_flag_excludes_cached(wire, shared):
+    check_error(wire.list(shared, flags="32769"), 400, text="incompatible flags")
 
 
 # -- one target

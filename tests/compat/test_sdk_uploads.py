@@ -83,9 +83,8 @@ def check_uploads(bucket, folder):
     assert bucket.object("team/parts").get_reader().read_all() == b"".join(pieces) + b"end"
 
 
-def test_at_a_node(cluster, admin, sdk, bucket, tmp_path):
-    one_folder = admin.add_user(f"--prefix={bucket}/team/=rw")
-    check_uploads(sdk(cluster.members[0].node.url, one_folder.token).bucket(bucket), tmp_path)
+def test_at_a_node(cluster, folder_user, sdk, bucket, tmp_path):
+    check_uploads(sdk(cluster.members[0].node.url, folder_user.token).bucket(bucket), tmp_path)
 
 
 @pytest.mark.parametrize("trusted", [False, True])

@@ -108,6 +108,8 @@ struct err *api__cloud_prefetch(struct api_req *r)
         struct job_names *sel;
         char id[40];
         TRY(api__check_remote(r, "prefetch-listrange"));
+        if (api_param(r, "tid").p != NULL)
+                return err_new(ERR_INVALID, "a prefetch on selected targets is not supported: remove the parameter tid");
         TRY(api_value(r, fields, ARRAY_LEN(fields), "prefetch-listrange", &m));
         if (m.threshold > 0 && m.threshold < THRESHOLD_MIN)
                 return err_new(ERR_INVALID, "blob-threshold is too small: %lld (expecting 1MiB or more)", (long long)m.threshold);

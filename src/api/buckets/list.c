@@ -179,7 +179,9 @@ enum list_flags {
         LIST_NO_RECURSION = 2048,
         LIST_DIFF = 4096,
         LIST_NO_DIRS = 8192, /* as in AIStore, only for cloud buckets */
-        LIST_INVENTORY = 32768
+        LIST_INVENTORY = 32768,
+        LIST_MEMBERS_ONLY = 65536,
+        LIST_KNOWN_FLAGS = 2 * LIST_MEMBERS_ONLY - 1
 };
 enum entry_flags {
         ENTRY_CACHED = 64,
@@ -217,8 +219,12 @@ struct page {
         uint64_t on_all;    /* rights that the requester has on every listed object */
         bool absent_only;   /* what lies here is left out */
         bool inside;        /* archives are listed with what is in them: */
+        bool members_only;  /* neither the archives themselves nor other entries are listed */
         int64_t until_ns;   /* clock_mono: then the page ends, since indexes may have to be made */
         struct err *failed; /* one could not be asked */
+        struct str before;  /* if it is set, the names from here on are left out */
+        bool reached;       /* such a name has come */
+        struct buf *newest; /* if it is set, it gets each name */
 };
 
 static bool has(struct str csv, const char *word)
@@ -273,10 +279,15 @@ static struct err *decode(struct api_req *r, struct list_msg *m)
 
 static struct err *check(struct api_req *r, struct list_msg *m)
 {
-        const uint64_t not_with_inventory = LIST_MISSING | LIST_DELETED | LIST_ARCHIVE | LIST_NOT_CACHED | LIST_DIFF;
+        const uint64_t not_with_inventory = LIST_CACHED | LIST_MISSING | LIST_DELETED | LIST_ARCHIVE | LIST_NOT_CACHED | LIST_DIFF;
         const struct cluster_node *target;
         char text[192];
 
+        if (m->flags & ~(uint64_t)LIST_KNOWN_FLAGS)
+                return err_new(ERR_INVALID, "list-objects: the flags %llu are not supported",
+                               (unsigned long long)(m->flags & ~(uint64_t)LIST_KNOWN_FLAGS));
+        if (m->flags & LIST_MEMBERS_ONLY)
+                m->flags |= LIST_ARCHIVE;
         if (m->page_size < 0)
                 return err_new(ERR_INVALID, "invalid pagesize %ld", (long)m->page_size);
         if (m->time_format.n > TIME_FORMAT_MAX)
@@ -292,8 +303,9 @@ static struct err *check(struct api_req *r, struct list_msg *m)
                 m->target_id = target->id;
         }
         if (m->flags & LIST_INVENTORY) {
-                if (m->flags & not_with_inventory || m->start_after.n)
-                        return err_new(ERR_INVALID, "listing by inventory: incompatible flags or start_after");
+                if (m->flags & not_with_inventory)
+                        return err_new(ERR_INVALID, "listing by inventory: incompatible flags %llu",
+                                       (unsigned long long)(m->flags & not_with_inventory));
                 return api__inventory_of(r, &m->inventory);
         }
         if (bck_is_remote(&r->bck))
@@ -312,6 +324,16 @@ static struct err *check(struct api_req *r, struct list_msg *m)
 
 /* ---- objects: entries ---- */
 
+static void add_escaped(struct buf *b, struct str text, struct str special)
+{
+        for (size_t i = 0; i < text.n; i++)
+                if (str_find(special, text.p[i]) >= 0)
+                        buf_printf(b, "%%%02X", (unsigned)text.p[i]);
+                else
+                        buf_addc(b, text.p[i]);
+}
+
+/* A pair that would be ambiguous begins with a colon, and is percent-encoded: "[a:50% :note:two%20words]". */
 static void custom_text(struct page *p, struct str custom)
 {
         struct str key, value;
@@ -321,7 +343,11 @@ static void custom_text(struct page *p, struct str custom)
         while (store_custom_next(&custom, &key, &value)) {
                 if (store_custom_is_content(key))
                         continue;
-                buf_printf(&p->scratch, "%s" STR_FMT ":" STR_FMT, sep, STR_ARG(key), STR_ARG(value));
+                bool escapes = str_find(key, ' ') >= 0 || str_find(key, ':') >= 0 || str_find(value, ' ') >= 0;
+                buf_printf(&p->scratch, "%s%s", sep, escapes ? ":" : "");
+                add_escaped(&p->scratch, key, escapes ? STR("% :") : STR(""));
+                buf_addc(&p->scratch, ':');
+                add_escaped(&p->scratch, value, escapes ? STR("% ") : STR(""));
                 sep = " ";
         }
         buf_addc(&p->scratch, ']');
@@ -514,7 +540,12 @@ static void visit(void *arg, const struct flow_list_entry *stored)
         unsigned flags = e->dir ? ENTRY_DIR : !e->target ? 0 : ENTRY_CACHED | (e->meta->chunks ? ENTRY_CHUNKED : 0);
         AUTO_ARCHIVE_INDEX struct archive_index *ix = NULL;
 
-        if (p->absent_only && e->target)
+        p->reached |= p->before.n > 0 && str_cmp(e->name, p->before) >= 0;
+        if (p->newest != NULL) {
+                buf_clear(p->newest);
+                buf_adds(p->newest, e->name);
+        }
+        if (p->reached || (p->absent_only && e->target))
                 return;
         flags |= e->there == FLOW_THERE_CHANGED ? ENTRY_CHANGED : e->there == FLOW_THERE_GONE ? ENTRY_GONE : 0;
         if (p->want.custom && e->meta && e->meta->custom.n &&
@@ -526,7 +557,8 @@ static void visit(void *arg, const struct flow_list_entry *stored)
         if (p->inside && !e->dir && !p->failed && archive_format_of_name(e->name) != ARCHIVE_NONE &&
             may_read(p, e->name, ACCESS_GET))
                 p->failed = open_archive(p, e->name, &ix);
-        add_entry(p, e, flags | (ix ? ENTRY_ARCHIVE : 0));
+        if (!p->members_only)
+                add_entry(p, e, flags | (ix ? ENTRY_ARCHIVE : 0));
         if (ix)
                 add_members(p, e->name, ix);
 }
@@ -549,7 +581,7 @@ static bool is_large(void *arg)
 {
         struct page *p = arg;
 
-        return p->b.n >= PAGE_BYTES_MAX || p->b.bad || p->count >= p->max || p->failed ||
+        return p->b.n >= PAGE_BYTES_MAX || p->b.bad || p->count >= p->max || p->failed || p->reached ||
                (p->inside && clock_mono_ns() > p->until_ns) || !may_grow(p);
 }
 
@@ -559,25 +591,104 @@ static void note_one(void *arg, const struct flow_list_entry *e)
         *(bool *)arg = true;
 }
 
-/* Wire: one level of a prefix that is the name of a "directory" is what lies in it, with or without
- * its slash. The token of a later page tells what the first one found. */
-static struct err *open_directory(struct api_req *r, struct list_msg *m)
+/* Sets *ret to the prefix with a slash, if a listing of one level meets a folder of that name. */
+static struct err *find_folder(struct api_req *r, const struct flow_list_options *o, struct str *ret)
 {
-        struct flow_list_options o = { .page_size = 1, .target = m->target_id };
+        struct flow_list_options probe = { .page_size = 1, .target = o->target };
         struct str last;
-        bool more, found;
+        bool more;
 
-        if (m->inventory != NULL || !(m->flags & LIST_NO_RECURSION) || m->prefix.n == 0 || m->prefix.p[m->prefix.n - 1] == '/')
+        *ret = STR("");
+        if (!o->no_recursion || o->prefix.n == 0 || str_ends(o->prefix, STR("/")))
                 return NULL;
-        o.prefix = str_printf(r->arena, STR_FMT "/", STR_ARG(m->prefix));
-        if (o.prefix.p == NULL)
+        probe.prefix = str_printf(r->arena, STR_FMT "/", STR_ARG(o->prefix));
+        if (probe.prefix.p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        found = str_starts(m->token, o.prefix);
-        if (m->token.n == 0)
-                TRY(flow_list(r->node, r->bucket, &o, note_one, &found, r->arena, &more, &last));
+        bool found = o->continues && str_starts(o->start_after, probe.prefix);
+        if (!found)
+                TRY(flow_list(r->node, r->bucket, &probe, note_one, &found, r->arena, &more, &last));
         if (found)
-                m->prefix = o.prefix;
+                *ret = probe.prefix;
         return NULL;
+}
+
+/* For Orlop's own clients, the name of a folder means only that folder. Those of 0.8.0 send no parameter. */
+static struct err *means_folder(struct api_req *r, bool *ret)
+{
+        TRY(api_param_bool(r, "as-folder", ret));
+        *ret |= str_starts(http_req_header(r->rq, STR("User-Agent")), STR("orlop/"));
+        return NULL;
+}
+
+/* Adds the entries of one range of names to the page. *token becomes the last name that was covered. */
+static struct err *list_range(struct page *p, const struct bucket *b, struct flow_list_options o, bool *ret_more, struct str *token)
+{
+        struct str last = STR("");
+
+        o.page_size = p->max - MIN(p->count, p->max - 1);
+        TRY(flow_list(p->r->node, b, &o, visit, p, p->r->arena, ret_more, &last));
+        if (last.n > 0)
+                *token = last;
+        return NULL;
+}
+
+/* Siblings may follow the folder, so a page that its last entry fills needs a token too. */
+static struct err *list_inside(struct page *p, const struct bucket *b, struct flow_list_options o, bool *ret_more, struct str *token)
+{
+        AUTO_BUF struct buf newest = BUF_INIT;
+
+        p->newest = &newest;
+        struct err *e = list_range(p, b, o, ret_more, token);
+        p->newest = NULL;
+        TRY(err_first(e, buf_err(&newest)));
+        if (*ret_more || p->count < p->max)
+                return NULL;
+        *ret_more = true;
+        *token = newest.n > 0 ? str_arena(p->r->arena, buf_str(&newest)) : o.prefix;
+        return token->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* As in AIStore, the folder's entries take its place among its siblings: "a-1", "a/x", "a/y/", "ab/". */
+static struct err *list_around(struct page *p, const struct bucket *b, struct flow_list_options o, struct str folder, bool *ret_more,
+                               struct str *ret_token)
+{
+        struct flow_list_options inner = o;
+        bool is_before = str_cmp(o.start_after, folder) < 0;
+
+        o.listing = inner.listing = 0; /* the targets keep one cursor for a listing */
+        inner.prefix = folder;
+        if (is_before) {
+                p->before = folder;
+                TRY(list_range(p, b, o, ret_more, ret_token));
+                if (*ret_more && !p->reached)
+                        return NULL;
+                p->before = inner.start_after = STR("");
+                p->reached = false;
+                *ret_token = folder;
+        }
+        if (is_before || str_starts(o.start_after, folder)) {
+                TRY(list_inside(p, b, inner, ret_more, ret_token));
+                if (*ret_more)
+                        return NULL;
+                o.start_after = folder;
+        }
+        return list_range(p, b, o, ret_more, ret_token);
+}
+
+static struct err *list_bucket(struct page *p, const struct bucket *b, struct flow_list_options o, bool *ret_more, struct str *ret_token)
+{
+        struct str folder;
+        bool only_folder;
+
+        TRY(means_folder(p->r, &only_folder));
+        if (only_folder && o.continues && !str_starts(str_skip(o.start_after, MIN(o.prefix.n, o.start_after.n)), STR("/")))
+                return list_range(p, b, o, ret_more, ret_token); /* the first page has found no folder */
+        TRY(find_folder(p->r, &o, &folder));
+        if (folder.n > 0 && !only_folder)
+                return list_around(p, b, o, folder, ret_more, ret_token);
+        if (folder.n > 0)
+                o.prefix = folder;
+        return list_range(p, b, o, ret_more, ret_token);
 }
 
 static struct err *scan(struct api_req *r, const struct list_msg *m, struct str uuid, struct page *p, struct str *ret_token)
@@ -600,20 +711,21 @@ static struct err *scan(struct api_req *r, const struct list_msg *m, struct str 
                 .stop = is_large,
         };
         struct bucket b = *r->bucket;
-        struct str last;
-        bool more, latest;
+        struct str last = STR("");
+        bool more = false, latest;
 
         TRY(api_param_bool(r, "latest-ver", &latest));
         b.props.versioning.validate_warm_get |= latest; /* a stale copy is shown as the cloud has the object */
         p->max = o.page_size;
         p->inside = m->flags & LIST_ARCHIVE;
+        p->members_only = m->flags & LIST_MEMBERS_ONLY;
         if (p->inside && api_may_prefix(r, &r->bucket->bck, m->prefix, ACCESS_GET))
                 p->on_all |= ACCESS_GET;
         if (w->custom && api_may_prefix(r, &r->bucket->bck, m->prefix, ACCESS_HEAD_OBJ))
                 p->on_all |= ACCESS_HEAD_OBJ;
         p->absent_only = m->flags & LIST_NOT_CACHED;
         p->until_ns = clock_mono_ns() + INSIDE_NS;
-        struct err *e = m->inventory == NULL ? flow_list(r->node, &b, &o, visit, p, r->arena, &more, &last) :
+        struct err *e = m->inventory == NULL ? list_bucket(p, &b, o, &more, &last) :
                                                flow_inventory_list(r->node, m->inventory, &r->bucket->bck, &o, visit, p,
                                                                    r->arena, &more, &last);
         TRY(err_first(p->failed, e));
@@ -692,7 +804,6 @@ static struct err *list_objects(struct api_req *r)
         TRY(api__limit_check(r));
         TRY(api__bucket_allows(r, r->bucket, ACCESS_LIST));
         TRY(check(r, &m));
-        TRY(open_directory(r, &m));
         choose_props(&m, &p.want);
         p.time_format = m.time_format.n ? m.time_format : STR("02 Jan 06 15:04 MST");
         random_id(uuid, UUID_LEN);

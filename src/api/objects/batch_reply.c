@@ -348,7 +348,7 @@ static struct err *count(struct api_req *r, struct batch_reply *b, unsigned miss
         stat_add(s, STAT_GETBATCH_GFN_N, work.again);
         stat_add(s, STAT_ERR_SOFT_GETBATCH_N, missing);
         TRY(jobs_demand(b->jobs, "get-batch", "gbt-", &r->bck, n[0] + n[1], bytes[0] + bytes[1], b->id));
-        if (r->api->is_gateway && !b->m.streaming) /* only a multipart response has the ID */
+        if (r->api->is_gateway && !b->m.streaming) /* a streamed batch does not wait for a target's ID */
                 api__gateway_batch_job(r, n[0] + n[1], bytes[0] + bytes[1], b->id);
         return NULL;
 }
@@ -393,6 +393,7 @@ static struct err *send(struct api_req *r, struct batch_reply *b, enum archive_f
                 return err_recode(e, ERR_RATE_LIMIT, "too many batches are in progress");
         TRY_WRAP(e, "the batch is too large: split it");
         TRY(count(r, b, missing));
+        http_resp_header(r->rs, "Ais-Xaction-Id", str_of(b->id));
         if (b->m.streaming)
                 http_resp_header(r->rs, "Content-Type", str_of(types[f]));
         else

@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "api/api.h"
+#include "api/objects/content_type.h"
 #include "api/objects/objects.h"
 #include "api/request/request.h"
 #include "flow/crypt/plaintext.h"
@@ -80,7 +81,7 @@ void api__read_headers(const struct obj_meta *meta, const struct obj_meta *whole
 {
         if (flow_is_encrypted(meta) && !meta->plaintext)
                 return; /* not to be served as it is stored */
-        buf_adds(out, STR("Content-Type: application/octet-stream\r\n"));
+        api__type_headers(api__stored_type(meta->custom), out);
         api__object_headers(meta, out);
         struct str etag = store_custom_get(meta->custom, STR("ETag"));
         buf_adds(out, STR("Etag: "));

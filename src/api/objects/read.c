@@ -8,6 +8,7 @@
 #include "api/api.h"
 #include "api/objects/conditions.h"
 #include "api/objects/edit.h"
+#include "api/objects/content_type.h"
 #include "api/objects/objects.h"
 #include "api/objects/slices.h"
 #include "api/request/bucket_find.h"
@@ -435,6 +436,9 @@ struct err *api__object_head(struct api_req *r)
                 head_v2(r, &m, bits);
         else
                 head_v1(r, &m);
+        struct str type = api__stored_type(m.custom);
+        if (type.n > 0)
+                api__type_headers(type, &r->rs->head);
         const char *replication = flow_site_status(r->node, r->snap, r->bucket->bid, r->object, &m);
         if (replication != NULL)
                 http_resp_header(r->rs, "Orlop-Replication-Status", str_of(replication));

@@ -125,19 +125,23 @@ struct err *browser_check_host(const struct api_req *r)
 
 /* The sandbox gives a document an origin of its own and stops its scripts and forms. Browsers may refuse to show a PDF in a
  * sandbox; with nosniff a PDF is never taken for a page. */
+struct str browser_sandbox_lines(struct str type)
+{
+        if (str_eq(type, STR("application/pdf")))
+                return STR("X-Content-Type-Options: nosniff\r\n");
+        return STR("X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n");
+}
+
 void browser_sandbox(struct http_resp *rs)
 {
-        struct str rest = buf_str(&rs->head);
+        struct str rest = buf_str(&rs->head), type = STR("");
         unsigned types = 0;
-        bool pdf = false;
         while (rest.n > 0) {
                 struct str line = str_cut(&rest, '\n'), name = STR("Content-Type:");
                 if (!str_starts_nocase(line, name))
                         continue;
                 types++;
-                pdf = str_eq(str_skip(line, name.n), STR(" application/pdf\r"));
+                type = str_trim(str_skip(line, name.n));
         }
-        http_resp_head_raw(rs, STR("X-Content-Type-Options: nosniff\r\n"));
-        if (!pdf || types != 1)
-                http_resp_head_raw(rs, STR("Content-Security-Policy: sandbox\r\n"));
+        http_resp_head_raw(rs, browser_sandbox_lines(types == 1 ? type : STR("")));
 }

@@ -24,5 +24,7 @@ MUST_CHECK struct err *browser_check_origin(const struct api_req *r);
 MUST_CHECK struct err *browser_check_host(const struct api_req *r);
 /* Adds the headers that keep a stored page from running in the origin of this API. */
 void browser_sandbox(struct http_resp *rs);
+/* The header lines that it adds for this Content-Type. */
+struct str browser_sandbox_lines(struct str type);
 
 #endif

@@ -83,6 +83,24 @@ static struct err *read_entry(const json_t *item, struct arena *a, struct backen
         return NULL;
 }
 
+/* If the prefix of one level names a folder, the cluster lists that folder's entries in its place. This is that folder, or empty. */
+static struct str opened_folder(const struct backend_list *l, struct arena *a)
+{
+        bool can_open = l->one_level && l->prefix.n > 0 && !str_ends(l->prefix, STR("/"));
+        return can_open ? str_printf(a, STR_FMT "/", STR_ARG(l->prefix)) : STR("");
+}
+
+static unsigned close_folder(struct backend_entry *entries, unsigned n, struct str folder)
+{
+        unsigned kept = 0;
+        for (unsigned i = 0; i < n; i++)
+                if (folder.n == 0 || !str_starts(entries[i].name, folder))
+                        entries[kept++] = entries[i];
+                else if (kept == 0 || !str_eq(entries[kept - 1].name, folder))
+                        entries[kept++] = (struct backend_entry){ .name = folder, .dir = true };
+        return kept;
+}
+
 static struct err *list(struct backends *be, const struct bucket *b, const struct backend_list *l, struct arena *a, struct backend_entry **ret, unsigned *ret_n,
                               bool *ret_more)
 {
@@ -91,6 +109,11 @@ static struct err *list(struct backends *be, const struct bucket *b, const struc
         struct json_w w;
         size_t i;
         json_t *item;
+        struct str folder = opened_folder(l, a), after = l->after;
+        if (folder.n > 0 && str_starts(after, folder))
+                after = cloud_after(&(struct backend_list){ .prefix = l->prefix, .after = folder, .one_level = true }, a);
+        if (folder.p == NULL || after.n < MIN(l->after.n, (size_t)1))
+                return err_static(ERR_NO_MEMORY);
         jw_init(&w, &body, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "action", "list");
@@ -100,7 +123,7 @@ static struct err *list(struct backends *be, const struct bucket *b, const struc
                 jw_cstr(&w, "time_format", "2006-01-02T15:04:05Z07:00");
         jw_cstr(&w, "flags", l->one_level ? ONE_LEVEL : "0");
         jw_str(&w, "prefix", l->prefix);
-        jw_str(&w, "continuation_token", l->after); /* wire: the last name of the page before */
+        jw_str(&w, "continuation_token", after); /* wire: the last name of the page before */
         jw_int(&w, "pagesize", MIN(l->max, PAGE_MAX));
         jw_object_end(&w);
         jw_object_end(&w);
@@ -113,6 +136,7 @@ static struct err *list(struct backends *be, const struct bucket *b, const struc
                 return err_static(ERR_NO_MEMORY);
         json_array_foreach(entries, i, item)
                 TRY(read_entry(item, a, &(*ret)[(*ret_n)++]));
+        *ret_n = close_folder(*ret, *ret_n, folder);
         *ret_more = json_str(json_object_get(page, "continuation_token")).n > 0;
         return *ret_more && *ret_n == 0 ? err_new(ERR_MALFORMED, "%s: the remote cluster returned an empty page of a truncated listing", b->bck.name) : NULL;
 }
