@@ -1,4 +1,4 @@
-"""What the clients of AIStore 5.3 ask for is done or refused, and listings and types are those of that release."""
+"""The requests of AIStore 5.3 are obeyed or refused, and listings and types are those of that release."""
 
 import hashlib
 import io

@@ -222,9 +222,9 @@ struct page {
         bool members_only;  /* neither the archives themselves nor other entries are listed */
         int64_t until_ns;   /* clock_mono: then the page ends, since indexes may have to be made */
         struct err *failed; /* one could not be asked */
-        struct str before;  /* if it is set, the names from here on are left out */
+        struct str before;  /* the first name to leave out, with all later ones; empty: none */
         bool reached;       /* such a name has come */
-        struct buf *newest; /* if it is set, it gets each name */
+        struct buf *newest; /* the last name that was visited; may be null */
 };
 
 static bool has(struct str csv, const char *word)
