@@ -27,7 +27,8 @@ struct err *store__await_copies(struct store *s, const struct commit_op *op, str
         while (e && op->behind && clock_mono_ns() < end) {
                 clock_sleep_ns(FULL_LOOK_NS);
                 struct mp_set *set = store__set_enter(s);
-                struct err *now = mirror__arrange_name(set, &op->key);
+                AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT };
+                struct err *now = mirror__arrange(set, &op->key, &space, (struct arrangement){ .versions = true });
                 store__set_leave(set);
                 if (!now) {
                         err_free(e);

@@ -22,8 +22,9 @@ static struct err *gather(struct mp_set *set, const struct obj_key *key)
 {
         if (!set->mixed)
                 return NULL;
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT };
         if (mirror__number(set, key->bid).most > 1)
-                return mirror__gather(set, key);
+                return mirror__arrange(set, key, &space, (struct arrangement){ .missing = COPIES_LEAVE_IF_IN_ORDER, .versions = true });
         TRY(store__gather_older(set, key));
         struct err *e = store__bring(set, key);
         if (err_code(e) != ERR_NOT_FOUND)

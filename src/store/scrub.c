@@ -15,6 +15,7 @@
 #include "store/mirror/mirror.h"
 
 #include "store/mirror/move.h"
+#include "store/resilver.h"
 #include "store/upkeep.h"
 
 #define DATE_ROW STR("scrubbed")
@@ -98,6 +99,18 @@ static void make_anew(struct scrub *w, const struct mountpath *mp, const struct 
                 store__object_text(w->store, key, &text));
 }
 
+/* A full disk must not keep the scrub from checking the other objects. */
+static struct err *add_missing_copies(struct mp_set *set, const struct obj_key *key, bool *ret_lacks_room)
+{
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPAIR };
+        struct err *e = mirror__arrange(set, key, &space, (struct arrangement){ .missing = COPIES_MAKE });
+        *ret_lacks_room = err_code(e) == ERR_NO_SPACE;
+        if (!*ret_lacks_room)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 static struct err *visit(struct scrub *w, struct mountpath *mp, struct str k, struct str v)
 {
         struct obj_key key;
@@ -111,14 +124,17 @@ static struct err *visit(struct scrub *w, struct mountpath *mp, struct str k, st
         struct mp_set *set = store__set_enter(w->store);
         struct err *left = NULL;
         struct err *e = repair(w, set, mp, &key, bad ? bad : mirror__check(mp, &key), &left);
+        bool lacks_room = false;
         if (!e && !set->mixed && mirror__number(set, key.bid).most > 1 && store__set_choose(set, obj_key_digest(&key)) == mp)
-                e = mirror__arrange(set, &key); /* copies that are missing */
+                e = add_missing_copies(set, &key, &lacks_room);
         if (!e && !bad && !left && (r.born || r.where == RECORD_CHUNKS))
                 store__refresh_description(mp, &key);
         if (!e && !bad && !left)
                 store__note_intact(mp, &key);
         bool disk_away = !bad && set->unopened;
         store__set_leave(set);
+        if (lacks_room && !store_mirror_is_due(w->store, key.bid) && store_resilver_due(w->store) == 0)
+                e = store_resilver_request(w->store); /* a resilver waits for space, and health reports that */
         if (left)
                 make_anew(w, mp, &key, disk_away, left);
         w->report.objects++;

@@ -36,7 +36,7 @@ static struct err *note_versions(struct mountpath *mp, struct str from, struct s
         return e;
 }
 
-struct err *store__each_older(struct mp_set *set, struct mountpath *mp, const struct obj_key *name, store_older_fn *fn)
+struct err *store__each_older(struct mp_set *set, struct mountpath *mp, const struct obj_key *name, store_older_fn *fn, void *arg)
 {
         char from_buf[RECORD_KEY_MAX], to_buf[RECORD_KEY_MAX];
         struct noted noted;
@@ -49,7 +49,7 @@ struct err *store__each_older(struct mp_set *set, struct mountpath *mp, const st
                 e = note_versions(mp, from, to, &noted);
                 for (unsigned i = 0; !e && i < noted.n; i++) {
                         const struct obj_key older = { name->bid, str_skip(noted.keys[i], 8) };
-                        e = fn(set, mp, &older);
+                        e = fn(arg, set, mp, &older);
                 }
                 if (noted.n == FAMILY_STEP) { /* on behind the last */
                         from.n = noted.keys[noted.n - 1].n;
@@ -61,8 +61,9 @@ struct err *store__each_older(struct mp_set *set, struct mountpath *mp, const st
         return e;
 }
 
-static struct err *bring(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
+static struct err *bring(void *arg, struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
+        (void)arg;
         struct err *e = store__move(mp, store__set_choose(set, obj_key_digest(key)), key);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
@@ -76,7 +77,7 @@ struct err *store__gather_older(struct mp_set *set, const struct obj_key *name)
         TRY(store__rescue(set, name, false));
         for (unsigned i = 0; set->mixed && i < set->nall; i++)
                 if (set->mp[i] != chosen)
-                        TRY(store__each_older(set, set->mp[i], name, bring));
+                        TRY(store__each_older(set, set->mp[i], name, bring, NULL));
         return NULL;
 }
 

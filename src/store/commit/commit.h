@@ -125,8 +125,9 @@ MUST_CHECK struct err *store__commit_versions(struct mp_set *set, struct commit_
                                               unsigned nfiles);
 /* Calls fn for each older version of a name that a mountpath of the set holds, dead ones too, the newest first; what it does
  * with them is its own. Its error ends it. versions.c */
-typedef struct err *store_older_fn(struct mp_set *set, struct mountpath *mp, const struct obj_key *key);
-MUST_CHECK struct err *store__each_older(struct mp_set *set, struct mountpath *mp, const struct obj_key *name, store_older_fn *fn);
+typedef struct err *store_older_fn(void *arg, struct mp_set *set, struct mountpath *mp, const struct obj_key *key);
+MUST_CHECK struct err *store__each_older(struct mp_set *set, struct mountpath *mp, const struct obj_key *name, store_older_fn *fn,
+                                         void *arg);
 /* In a mixed set, moves the older versions of a name to the mountpath that the name chooses. versions.c */
 MUST_CHECK struct err *store__gather_older(struct mp_set *set, const struct obj_key *name);
 /* As store__commit_async, but a full queue takes it too: for the copies of a change that had its place in a queue. */

@@ -93,17 +93,35 @@ static struct err *copy_files(struct content *c, struct mountpath *to, struct re
         return NULL;
 }
 
+/* Small data is in the database, which has a reserve of its own. Only a repair can add so much of it that it counts,
+ * and a resilver has admitted the records of its page already. */
+static uint64_t bytes_to_admit(const struct content *c, const struct record *r, struct placing how)
+{
+        uint64_t bytes = r->where == RECORD_SMALL && how.space->purpose == SPACE_FOR_REPAIR && !how.lazy ? r->size : 0;
+        for (unsigned i = 0; i < c->nslots; i++)
+                bytes += c->slots[i].size;
+        return bytes;
+}
+
 struct err *mirror__copy(struct mountpath *from, struct mountpath *to, const struct obj_key *key,
                          const struct record *source, bool copy, struct placing how)
 {
         AUTO_BUF struct buf chunks = BUF_INIT;
         struct record r = *source;
         struct content *c;
+        ASSERT(how.space);
         r.copy = copy;
         if (!record_alive(&r))
                 return store__place(to, key, &r, STR_NONE, how);
         TRY(store__content_open(from, key, source, &c));
-        struct err *e = c->nslots ? copy_files(c, to, &r, how, &chunks) : NULL;
+        uint64_t bytes = bytes_to_admit(c, &r, how);
+        /* Each replacement is admitted by itself, because only the first file of a reservation may pass the limit. */
+        AUTO_RESERVATION struct reservation own = { .purpose = SPACE_FOR_REPLACEMENT };
+        if (how.space->purpose == SPACE_FOR_REPLACEMENT && !reservation_has(how.space, to, bytes))
+                how.space = &own;
+        struct err *e = reservation_cover(how.space, to, bytes);
+        if (!e && c->nslots)
+                e = copy_files(c, to, &r, how, &chunks);
         if (!e)
                 e = store__place(to, key, &r, r.where == RECORD_SMALL ? content_mem(c) : STR_NONE, how);
         content_unref(c);

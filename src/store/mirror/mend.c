@@ -18,9 +18,6 @@
 #include "store/mirror/move.h"
 #include "store/mirror/rescue.h"
 
-/* A write of a key waits while its lock is held, and each of these keys can take a read from the disk. */
-#define LOCKED_MAX 32u
-
 enum held { NOTHING, RECORD, BAD }; /* BAD: a record that can not be read */
 
 /* What one mountpath has of a key. */
@@ -86,7 +83,7 @@ static struct err *newest(struct mp_set *set, struct mountpath *home, const stru
 }
 
 /* The record at home becomes the newest that there is, and no copy. */
-static struct err *bring_home(struct mp_set *set, struct mountpath *home, const struct obj_key *key, bool lazy)
+static struct err *bring_home(struct mp_set *set, struct mountpath *home, const struct obj_key *key, struct placing how)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct record r;
@@ -96,12 +93,12 @@ static struct err *bring_home(struct mp_set *set, struct mountpath *home, const 
         if (!at)
                 return NULL;
         if (at != home)
-                return take_from_others(set, home, key, &r, (struct placing){ .lazy = lazy });
+                return take_from_others(set, home, key, &r, (struct placing){ .lazy = how.lazy, .space = how.space });
         if (!r.copy)
                 return NULL;
         TRY(look(home, key, &b, &r, &held));
         r.copy = false;
-        return held == RECORD ? store__place(home, key, &r, STR_NONE, (struct placing){ .again = true, .lazy = lazy }) : NULL;
+        return held == RECORD ? store__place(home, key, &r, STR_NONE, (struct placing){ .again = true, .lazy = how.lazy }) : NULL;
 }
 
 /* Reads all of what a mountpath holds of a key. CORRUPT, IO. */
@@ -132,7 +129,9 @@ static struct err *mend(struct mp_set *set, struct mountpath *mp, const struct o
                         return bad;
         } else /* a change has its copies before it counts, so the newest of them is the record, or newer */
                 TRY(newest(set, mp, key, &r, &at));
-        struct err *e = at ? take_from_others(set, mp, key, &r, (struct placing){ .again = true }) : err_static(ERR_NOT_FOUND);
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT };
+        struct err *e = at ? take_from_others(set, mp, key, &r, (struct placing){ .again = true, .space = &space })
+                           : err_static(ERR_NOT_FOUND);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 return bad ? bad : err_new(ERR_CORRUPT, "no other copy of " STR_FMT, STR_ARG(key->name));
@@ -229,18 +228,14 @@ static struct err *gather_chunks(struct mountpath *home, const struct obj_key *k
         if (held != RECORD || !record_is_spread(&r))
                 return NULL;
         AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_CLIENT };
-        TRY(reservation_cover(&space, home, r.size));
         return mirror__copy(home, home, key, &r, false, (struct placing){ .again = true, .space = &space });
 }
 
-/* All of mirror__arrange_locked() but the removal of copies elsewhere. With `later`, the records are not synced, and
- * small ones wait there. *ret_raised: the key is gone. */
-static struct err *fill_places(struct mp_set *set, const struct obj_key *key,
-                               struct placements *later, bool *ret_raised)
+/* Gives each of the key's places the newest record. *ret_raised: the key is gone. */
+static struct err *fill_places(struct mp_set *set, const struct obj_key *key, struct placing how, bool *ret_raised)
 {
         struct mirror_number number = mirror__number(set, key->bid);
         struct mountpath *home = store__set_choose(set, obj_key_digest(key));
-        const struct placing how = { .lazy = later != NULL, .later = later };
         *ret_raised = false;
         if (set->mixed && object_is_older(key->name))
                 TRY(forget_raised(set, key, ret_raised));
@@ -248,7 +243,7 @@ static struct err *fill_places(struct mp_set *set, const struct obj_key *key,
                 return NULL;
         TRY(store__rescue(set, key, true));
         if (set->mixed)
-                TRY(bring_home(set, home, key, how.lazy));
+                TRY(bring_home(set, home, key, how));
         struct err *e = mirror__follow(set, key, number, how);
         if (mirror__is_bad(e)) { /* perhaps at home, and a copy is whole */
                 struct err *e2 = mend(set, home, key);
@@ -259,58 +254,6 @@ static struct err *fill_places(struct mp_set *set, const struct obj_key *key,
         }
         TRY(e);
         return number.want > 1 ? gather_chunks(home, key) : NULL;
-}
-
-struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key)
-{
-        bool raised;
-        TRY(fill_places(set, key, NULL, &raised));
-        return raised ? NULL : forget_rest(set, key, NULL);
-}
-
-struct err *mirror__bring_home_locked(struct mp_set *set, const struct obj_key *key)
-{
-        struct mountpath *home = store__set_choose(set, obj_key_digest(key)), *at;
-        struct record r;
-        TRY(store__rescue(set, key, true));
-        TRY(newest(set, home, key, &r, &at));
-        /* The resilver may have scanned the new disk already, so a moved object gets all copies now. */
-        return at == home ? bring_home(set, home, key, false) : mirror__arrange_locked(set, key);
-}
-
-/* The caller holds the locks of all keys. */
-static struct err *arrange_together(struct mp_set *set, struct arranging *keys, unsigned n)
-{
-        struct placements later = {};
-        arena_init(&later.arena, 64 * 1024, 0);
-        for (struct arranging *x = keys; x < keys + n; x++) {
-                struct stamp unused;
-                unsigned i = 0;
-                bool raised;
-                x->err = fill_places(set, &x->key, &later, &raised);
-                if (!x->err && !raised)
-                        x->err = find_rest(set, &x->key, &i, &unused);
-                x->has_rest = !x->err && !raised && i < set->nall;
-        }
-        return store__place_waiting(&later);
-}
-
-/* The locks stay until the copies are committed. Otherwise a delete could miss a copy that is about to appear. The thread
- * waits only for its first lock. */
-struct err *mirror__arrange_lazily(struct mp_set *set, struct arranging *keys, unsigned n)
-{
-        struct store *s = set->mp[0]->store;
-        for (unsigned locked; n > 0; keys += locked, n -= locked) {
-                mirror__lock(s, obj_key_digest(&keys->key));
-                for (locked = 1; locked < MIN(n, LOCKED_MAX) &&
-                                 mirror__trylock(s, obj_key_digest(&keys[locked].key));)
-                        locked++;
-                struct err *e = arrange_together(set, keys, locked);
-                for (unsigned i = 0; i < locked; i++)
-                        mirror__unlock(s, obj_key_digest(&keys[i].key));
-                TRY(e);
-        }
-        return NULL;
 }
 
 struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX])
@@ -325,39 +268,54 @@ struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, b
         return e;
 }
 
-static struct err *arrange_fn(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
+/* One call of mirror__arrange(). */
+struct arranging {
+        struct arrangement how;
+        struct placing placing;
+};
+
+static struct err *arrange_key(void *arranging, struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
+        const struct arranging *a = arranging;
+        struct stamp unused;
+        unsigned rest = 0;
+        bool raised;
         (void)mp;
-        return mirror__arrange_locked(set, key);
+        TRY(fill_places(set, key, a->placing, &raised));
+        if (raised)
+                return NULL;
+        if (!a->how.later)
+                return forget_rest(set, key, NULL);
+        TRY(find_rest(set, key, &rest, &unused));
+        *a->how.ret_has_rest = rest < set->nall;
+        return NULL;
 }
 
-static struct err *arrange_kept(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
+static struct err *arrange_kept(void *arranging, struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct record r;
         enum held held;
         TRY(look(mp, key, &b, &r, &held));
-        return held == RECORD && record_kept(&r) ? mirror__arrange_locked(set, key) : NULL;
+        return held == RECORD && record_kept(&r) ? arrange_key(arranging, set, mp, key) : NULL;
 }
 
 /* Older versions that there are go first, then the current one, and then those that are no more: a copy gives up a content
  * only when the version that it belongs to lies there under its new key. */
-struct err *mirror__arrange_versions(struct mp_set *set, const struct obj_key *key)
+static struct err *arrange_versions(struct arranging *a, struct mp_set *set, struct mountpath *home, const struct obj_key *name)
 {
-        const struct obj_key name = { key->bid, object_name_of(key->name) };
-        struct mountpath *home = store__set_choose(set, obj_key_digest(key));
         for (unsigned i = 0; i < set->nall; i++)
                 if (set->mixed || set->mp[i] == home)
-                        TRY(store__each_older(set, set->mp[i], &name, arrange_kept));
-        TRY(mirror__arrange_locked(set, &name));
+                        TRY(store__each_older(set, set->mp[i], name, arrange_kept, a));
+        TRY(arrange_key(a, set, home, name));
         for (unsigned i = 0; i < set->nall; i++)
-                TRY(store__each_older(set, set->mp[i], &name, arrange_fn));
+                TRY(store__each_older(set, set->mp[i], name, arrange_key, a));
         return NULL;
 }
 
 /* Succeeds if missing copies are all that is wrong with the key: each existing copy equals the metadata record on the
  * key's first disk, and is on a disk that should have one. Returns CONFLICT otherwise. */
-static struct err *check_order(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
+static struct err *check_order(void *arg, struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct mountpath *home = store__set_choose(set, obj_key_digest(key));
@@ -365,6 +323,7 @@ static struct err *check_order(struct mp_set *set, struct mountpath *mp, const s
         struct stamp unused;
         enum held at_home, held;
         unsigned rest = 0;
+        (void)arg;
         (void)mp;
         TRY(look(home, key, &b, &own, &at_home));
         TRY(find_rest(set, key, &rest, &unused));
@@ -381,30 +340,60 @@ static struct err *check_order(struct mp_set *set, struct mountpath *mp, const s
 }
 
 /* Clears the copy flag, which a metadata record still has after the key's first disk was lost. */
-static struct err *own_record(struct mp_set *set, struct mountpath *home, const struct obj_key *key)
+static struct err *own_record(void *arranging, struct mp_set *set, struct mountpath *home, const struct obj_key *key)
 {
-        return bring_home(set, home, key, false);
+        const struct arranging *a = arranging;
+        return bring_home(set, home, key, a->placing);
 }
 
-struct err *mirror__gather_locked(struct mp_set *set, const struct obj_key *key, bool versions)
+/* Succeeds if the caller lets the missing copies stay missing, and nothing else needs a copy. Returns CONFLICT otherwise.
+ * An object that moves gets all its copies, because the resilver may have scanned its new disk already. */
+static struct err *check_leaving(struct arrangement how, struct mp_set *set, struct mountpath *home, const struct obj_key *key)
 {
-        const struct obj_key name = { key->bid, object_name_of(key->name) };
+        if (how.missing == COPIES_LEAVE_IF_AT_HOME) {
+                struct mountpath *at;
+                struct record r;
+                TRY(store__rescue(set, key, true));
+                TRY(newest(set, home, key, &r, &at));
+                return at == home ? NULL : err_static(ERR_CONFLICT);
+        }
+        if (how.missing == COPIES_MAKE || object_is_older(key->name)) /* a noncurrent version may be current on another disk */
+                return err_static(ERR_CONFLICT);
+        TRY(check_order(NULL, set, home, key));
+        for (unsigned i = 0; how.versions && i < set->nall; i++)
+                TRY(store__each_older(set, set->mp[i], key, check_order, NULL));
+        return NULL;
+}
+
+static struct err *arrange(struct arranging *a, struct mp_set *set, const struct obj_key *key)
+{
         struct mountpath *home = store__set_choose(set, obj_key_digest(key));
-        /* A noncurrent version may be the current one on another disk. */
-        if (!versions && object_is_older(key->name))
-                return mirror__arrange_locked(set, key);
-        struct err *e = check_order(set, home, &name);
-        for (unsigned i = 0; versions && !e && i < set->nall; i++)
-                e = store__each_older(set, set->mp[i], &name, check_order);
+        struct err *e = check_leaving(a->how, set, home, key);
         if (err_code(e) == ERR_CONFLICT) {
                 err_free(e);
-                return versions ? mirror__arrange_versions(set, key)
-                                : mirror__arrange_locked(set, key);
+                return a->how.versions ? arrange_versions(a, set, home, key) : arrange_key(a, set, home, key);
         }
         TRY(e);
-        if (versions)
-                TRY(store__each_older(set, home, &name, own_record));
-        return own_record(set, home, &name);
+        if (a->how.versions)
+                TRY(store__each_older(set, home, key, own_record, a));
+        return own_record(a, set, home, key);
+}
+
+struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key, struct reservation *space, struct arrangement how)
+{
+        ASSERT(space);
+        ASSERT(!how.later || (how.locked && !how.versions && how.ret_has_rest));
+        ASSERT(!how.versions || how.missing != COPIES_LEAVE_IF_AT_HOME);
+        struct store *s = set->mp[0]->store;
+        struct arranging a = { how, { .lazy = how.later != NULL, .space = space, .later = how.later } };
+        const struct obj_key name = { key->bid, object_name_of(key->name) };
+        uint64_t digest = obj_key_digest(key);
+        if (!how.locked)
+                mirror__lock(s, digest);
+        struct err *e = arrange(&a, set, how.versions ? &name : key);
+        if (!how.locked)
+                mirror__unlock(s, digest);
+        return e;
 }
 
 static struct err *locked(struct err *(*fn)(struct mp_set *set, struct mountpath *mp, const struct obj_key *key),
@@ -416,33 +405,6 @@ static struct err *locked(struct err *(*fn)(struct mp_set *set, struct mountpath
         struct err *e = fn(set, mp, key);
         mirror__unlock(s, digest);
         return e;
-}
-
-static struct err *versions_fn(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
-{
-        (void)mp;
-        return mirror__arrange_versions(set, key);
-}
-
-struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key)
-{
-        return locked(arrange_fn, set, NULL, key);
-}
-
-struct err *mirror__arrange_name(struct mp_set *set, const struct obj_key *key)
-{
-        return locked(versions_fn, set, NULL, key);
-}
-
-static struct err *gather_fn(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
-{
-        (void)mp;
-        return mirror__gather_locked(set, key, true);
-}
-
-struct err *mirror__gather(struct mp_set *set, const struct obj_key *key)
-{
-        return locked(gather_fn, set, NULL, key);
 }
 
 struct err *mirror__check(struct mountpath *mp, const struct obj_key *key)
@@ -462,8 +424,9 @@ void mirror__mend_told(struct store *s, struct mountpath *mp, const struct obj_k
 {
         struct mp_set *set = store__set_enter(s);
         struct err *e = atomic_load(&mp->open) ? mirror__mend(set, mp, key) : NULL;
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT };
         if (!e && mirror__number(set, key->bid).most > 1)
-                e = mirror__arrange_name(set, key);
+                e = mirror__arrange(set, key, &space, (struct arrangement){ .versions = true });
         store__set_leave(set);
         if (e)
                 log_err(LOG_ERROR, LOG_FOLDER, e, "%s: a corrupt copy could not be replaced", mp->path);
@@ -475,8 +438,9 @@ static struct err *recover_one(struct mp_set *set, struct mountpath *mp, const s
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct commit_row row;
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT };
         if (!store__dropped(mp->store, key->bid))
-                TRY(mirror__arrange_versions(set, key));
+                TRY(mirror__arrange(set, key, &space, (struct arrangement){ .versions = true, .locked = true }));
         TRY(mirror__intent(key, &b, &row));
         row.remove = true;
         return store__commit_rows(mp, &row, 1, true);

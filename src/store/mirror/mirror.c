@@ -71,7 +71,8 @@ struct leader {
         bool spare_rest;     /* copies too many of a live record are left to who reads before he removes */
         bool adds_none;      /* missing copies are left to the resilver */
         bool fast, lazy;     /* as in struct placing */
-        struct reservation *space; /* for the files of the copies; may be null */
+        bool decided;        /* a change has just been committed at home */
+        struct reservation *space; /* for the files of the copies; null only if `decided` */
         struct placements *later;  /* as in struct placing */
 };
 
@@ -160,6 +161,10 @@ static struct err *follow_one(const struct leader *l, struct mountpath *mp, bool
                 file->mp = NULL;
                 return store__place(mp, l->key, &r, STR_NONE, how);
         }
+        /* A change cannot be refused after its commit. Its copies may pass the limit, like a replacement. */
+        AUTO_RESERVATION struct reservation rest = { .purpose = SPACE_FOR_REPLACEMENT };
+        if (l->decided && !(l->space && reservation_has(l->space, mp, r.size)))
+                how.space = &rest;
         return mirror__copy(l->home, mp, l->key, &l->record, true, how);
 }
 
@@ -187,13 +192,15 @@ static struct err *follow_all(const struct leader *l, struct mp_set *set, struct
         return NULL;
 }
 
-struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, struct placing how)
+static struct err *follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, struct placing how,
+                          bool decided)
 {
         struct leader l = { .key = key,
                             .home = store__set_choose(set, obj_key_digest(key)),
                             .fast = how.fast,
                             .lazy = how.lazy,
                             .spare_rest = true,
+                            .decided = decided,
                             .space = how.space,
                             .later = how.later };
         struct err *e = read_leader(&l);
@@ -201,6 +208,11 @@ struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct
                 e = follow_all(&l, set, number, NULL, 0);
         buf_fini(&l.b);
         return e;
+}
+
+struct err *mirror__follow(struct mp_set *set, const struct obj_key *key, struct mirror_number number, struct placing how)
+{
+        return follow(set, key, number, how, false);
 }
 
 /* ---- changes ---- */
@@ -255,13 +267,13 @@ static struct err *follow_older(struct mp_set *set, const struct commit_op *op, 
         char name[OBJECT_KEY_MAX];
         for (unsigned i = 0; i < op->nolder; i++) {
                 const struct obj_key key = { op->key.bid, object_version_key(op->key.name, op->older[i], name) };
-                TRY(mirror__follow(set, &key, number, how));
+                TRY(follow(set, &key, number, how, true));
         }
         for (size_t i = 1; i < op->nname_rows; i++)
-                TRY(mirror__follow(set, &(struct obj_key){ op->key.bid, op->name_rows[i].key }, number,
-                                   (struct placing){ .fast = op->fast, .space = space_of(&op->name_rows[i]) }));
+                TRY(follow(set, &(struct obj_key){ op->key.bid, op->name_rows[i].key }, number,
+                           (struct placing){ .fast = op->fast, .space = space_of(&op->name_rows[i]) }, true));
         if (op->revised && object_is_older(op->key.name))
-                TRY(mirror__follow(set, &(struct obj_key){ op->key.bid, object_name_of(op->key.name) }, number, how));
+                TRY(follow(set, &(struct obj_key){ op->key.bid, object_name_of(op->key.name) }, number, how, true));
         return NULL;
 }
 
@@ -300,13 +312,15 @@ static bool keeps_versions(const struct commit_op *op)
 static struct err *commit_locked(struct mp_set *set, struct mountpath *home, struct commit_op *op,
                                  struct mirror_number number, struct mirror_file *files, unsigned nfiles)
 {
-        struct leader l = { .key = &op->key, .home = home, .fast = op->fast,
+        struct leader l = { .key = &op->key, .home = home, .fast = op->fast, .decided = true,
                             .space = op->nname_rows > 0 ? space_of(op->name_rows) : op->space };
+        AUTO_RESERVATION struct reservation moves = { .purpose = SPACE_FOR_REPLACEMENT };
         if (set->mixed && (keeps_content(op) || keeps_versions(op)))
-                TRY(mirror__gather_locked(set, &op->key, keeps_versions(op)));
+                TRY(mirror__arrange(set, &op->key, &moves,
+                                    (struct arrangement){ .missing = COPIES_LEAVE_IF_IN_ORDER, .versions = keeps_versions(op), .locked = true }));
         l.adds_none = set->mixed && mirror__changes_only_role(op);
         if (l.adds_none)
-                TRY(mirror__bring_home_locked(set, &op->key));
+                TRY(mirror__arrange(set, &op->key, &moves, (struct arrangement){ .missing = COPIES_LEAVE_IF_AT_HOME, .locked = true }));
         if (op->kind == COMMIT_CONFIRM) /* an epoch that copies do not know is only asked for again */
                 return store__commit(home, op);
         struct err *e = commit_home(&l, op);

@@ -12,6 +12,7 @@
 
 #include "store/cache.h"
 #include "store/chunk/disks.h"
+#include "store/disks/reservation.h"
 
 #define MIRROR_MAX 32u /* copies of an object, its own record counted */
 
@@ -88,51 +89,44 @@ MUST_CHECK struct err *mirror__forget(struct mountpath *mp, const struct obj_key
 
 /* ---- mend.c ---- */
 
-/* Puts a key in order: see there. CORRUPT: no whole content is left. */
-MUST_CHECK struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key);
-struct arranging {
-        struct obj_key key;
-        uint64_t size; /* for the caller's progress, if the key `counts` */
-        bool counts;
-        struct err *err; /* the outcome, which the caller takes */
-        bool has_rest;   /* mountpaths other than its places have the key too */
+/* What mirror__arrange() does about missing copies. Those that it leaves are the resilver's work. */
+enum missing_copies {
+        COPIES_MAKE,
+        COPIES_LEAVE_IF_IN_ORDER, /* before a change: they are made only if a stale or misplaced copy has to go */
+        COPIES_LEAVE_IF_AT_HOME,  /* before a change of role: they are made only if the newest record has to move */
 };
-/* The first half of mirror__arrange() for several keys: adds the missing copies without syncing their records, and removes
- * nothing. After an error, any of the keys may lack copies. */
-MUST_CHECK struct err *mirror__arrange_lazily(struct mp_set *set, struct arranging *keys,
-                                              unsigned n);
-/* The second half, in the same stay in the set, after the key's places were synced: removes the other copies, and
- * marks their mountpaths in `unsynced`, by index. */
+struct placements;
+struct arrangement {
+        enum missing_copies missing;
+        bool versions; /* all versions of the key's name */
+        bool locked;   /* the caller holds the key's lock */
+        /* May be null. The new records are not synced, small ones wait here, and no copy is removed. The caller keeps the lock
+         * until it has placed them. If *ret_has_rest is set, it then syncs the key's places and calls mirror__forget_rest(). */
+        struct placements *later;
+        bool *ret_has_rest;
+};
+/* Puts a key in order: see mend.c. Every new file is admitted through `space`, which must not be null. NO_SPACE.
+ * CORRUPT: no intact data is left. */
+MUST_CHECK struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key, struct reservation *space,
+                                       struct arrangement how);
+/* Removes the copies on other mountpaths than the key's places, and marks those mountpaths in `unsynced`, by index. */
 MUST_CHECK struct err *mirror__forget_rest(struct mp_set *set, const struct obj_key *key, bool unsynced[static STORE_MOUNTPATHS_MAX]);
-/* As mirror__arrange for all versions of the name that the key has. */
-MUST_CHECK struct err *mirror__arrange_name(struct mp_set *set, const struct obj_key *key);
-/* As mirror__arrange_name(), before a change. If the object only lacks copies, they are left to the resilver, because
- * no space is reserved for them and the change may delete the object. */
-MUST_CHECK struct err *mirror__gather(struct mp_set *set, const struct obj_key *key);
-/* As mirror__gather; the key's lock is held. Without `versions`, other versions are skipped. */
-MUST_CHECK struct err *mirror__gather_locked(struct mp_set *set, const struct obj_key *key,
-                                             bool versions);
-/* As mirror__arrange; the key's lock is held. */
-MUST_CHECK struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key);
 /* Whether the change only confirms an object, or makes this node its owner or another holder. A repair does that to many
  * names without reserving space. Such a change therefore leaves missing copies to the resilver. */
 bool mirror__changes_only_role(const struct commit_op *op);
-/* As mirror__arrange_locked, but leaves the other copies as they are if the newest record is at home already. */
-MUST_CHECK struct err *mirror__bring_home_locked(struct mp_set *set, const struct obj_key *key);
-/* As mirror__arrange_name; the key's lock is held. */
-MUST_CHECK struct err *mirror__arrange_versions(struct mp_set *set, const struct obj_key *key);
 /* Reads what a mountpath has of a key. NOT_FOUND, CORRUPT, IO. */
 MUST_CHECK struct err *mirror__check(struct mountpath *mp, const struct obj_key *key);
 /* Reads what a mountpath has of a key, and if that is bad puts in its place what another one has. CORRUPT, IO: no other has it. */
 MUST_CHECK struct err *mirror__mend(struct mp_set *set, struct mountpath *mp, const struct obj_key *key);
-/* As mirror__mend, then mirror__arrange_name, for what a reader met (background_mend); a failure is said to the log. */
+/* As mirror__mend, then mirror__arrange, for what a reader met (background_mend); a failure is said to the log. */
 void mirror__mend_told(struct store *s, struct mountpath *mp, const struct obj_key *key);
 /* Puts the keys in order of which a mountpath holds an intent; what fails is said to the log, and stays an intent. */
 void mirror__recover(struct store *s, struct mountpath *mp);
 
 /* ---- copy.c ---- */
 
-/* Has `to` hold what `from` holds as `source`: contents that prove bad there are read from other copies. copy: as record.copy. */
+/* Has `to` hold what `from` holds as `source`: contents that prove bad there are read from other copies. copy: as record.copy.
+ * The copy is admitted through how.space, which must not be null. */
 MUST_CHECK struct err *mirror__copy(struct mountpath *from, struct mountpath *to, const struct obj_key *key,
                                     const struct record *source, bool copy, struct placing how);
 /* Reading c ended with e (taken): tries `read` with the same content of other mountpaths. */

@@ -514,6 +514,32 @@ static void test_a_second_loss_is_hidden_only_after_the_resilver(void **state)
         }
 }
 
+/* No copy is made without an admission, and a scrub leaves a copy that has no room to a resilver. */
+static void test_missing_copies_need_room(void **state)
+{
+        (void)state;
+        AUTO_BUF struct buf b = BUF_INIT, text = BUF_INIT;
+        struct test_store t;
+        struct scrub_report report;
+        struct record r;
+        const struct obj_key key = test_key("a");
+        begin(&t, 2, 2);
+        assert_ok(test_put(t.s, "a", fill(&b, 'x', 50000)));
+        struct mountpath *second = place(t.s, "a", 1);
+        assert_ok(store__record_here(second, &key, &text, &r));
+        assert_ok(mirror__forget(second, &key, r.stamp, false));
+        atomic_store(&second->near_repair_mark, true);
+        atomic_fetch_add(&second->promised, UINT64_C(1) << 60);
+        assert_ok(store_scrub(t.s, 0, NULL, NULL, &report));
+        assert_int_equal(test_holders(t.s, "a"), 1);
+        assert_true(store_resilver_due(t.s) != 0);
+        atomic_fetch_sub(&second->promised, UINT64_C(1) << 60);
+        assert_ok(store_resilver(t.s, NULL, NULL));
+        assert_int_equal(test_holders(t.s, "a"), 2);
+        assert_int_equal(atomic_load(&second->promised), 0);
+        test_store_end(&t);
+}
+
 static void test_scrub(void **state)
 {
         (void)state;
@@ -742,8 +768,9 @@ static void test_a_requested_resilver_removes_old_copies(void **state)
                 struct record r;
                 assert_ok(test_put(t.s, names[i], STR("old")));
                 assert_ok(store__record_here(home, &key, &b, &r));
+                AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPAIR };
                 assert_ok(mirror__copy(home, place(t.s, names[i], 2), &key, &r, true,
-                                       (struct placing){}));
+                                       (struct placing){ .space = &space }));
                 assert_ok(i == 0 ? store_delete(t.s, &key, NULL, false)
                                  : test_put(t.s, names[i], STR("new")));
                 assert_int_equal(test_holders(t.s, names[i]), 2 * i + 1);
@@ -778,11 +805,15 @@ static void test_nothing_is_forgotten_before_a_sync(void **state)
                         const struct obj_key key = test_key(names[i]);
                         moving += place(t.s, names[i], 0)->index >= 2;
                         struct mp_set *set = store__set_enter(t.s);
-                        struct arranging lazy = { .key = key };
                         if (how == OTHER_THREAD) {
-                                err_free(mirror__arrange_lazily(set, &lazy, 1));
-                                err_free(lazy.err);
-                                err_free(mirror__arrange(set, &key));
+                                AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT };
+                                struct placements later = {};
+                                bool has_rest;
+                                arena_init(&later.arena, 4096, 0);
+                                err_free(mirror__arrange(set, &key, &space,
+                                                         (struct arrangement){ .locked = true, .later = &later, .ret_has_rest = &has_rest }));
+                                err_free(store__place_waiting(&later));
+                                err_free(mirror__arrange(set, &key, &space, (struct arrangement){ .missing = COPIES_MAKE }));
                         }
                         store__set_leave(set);
                         assert_int_equal(has_record(t.s->mp[0], names[i]) + has_record(t.s->mp[1], names[i]), copies);
@@ -806,6 +837,7 @@ int main(void)
                 cmocka_unit_test(test_a_change_that_was_read_survives_its_home),
                 cmocka_unit_test(test_counted),
                 cmocka_unit_test(test_scrub),
+                cmocka_unit_test(test_missing_copies_need_room),
                 cmocka_unit_test(test_made_anew),
                 cmocka_unit_test(test_nothing_is_forgotten_before_a_sync),
                 cmocka_unit_test(test_pages_of_copies),

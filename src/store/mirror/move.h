@@ -36,7 +36,7 @@ struct placing {
         bool fast;                   /* without waiting for stable storage */
         bool lazy;                   /* files are synced, and the record is not */
         const struct obj_key *older; /* commit_op.to; null: none */
-        struct reservation *space;   /* the copied files use it up; may be null */
+        struct reservation *space;   /* admits the copied files; only mirror__copy() needs it */
         struct placements *later;    /* a small record may wait there; may be null */
 };
 /* Has `to` hold this record, whose files, if any, lie there; they are removed if it does not come to that. */

@@ -52,7 +52,12 @@ static struct err *await_copies(struct mp_set *set, const struct obj_key *key,
                 if (store_disk_hangs(s))
                         return err_new(ERR_UNAVAILABLE, "a disk does not respond");
                 if (mirror__trylock(s, digest)) {
-                        struct err *e = mirror__arrange_versions(set, key);
+                        AUTO_RESERVATION struct reservation space = {
+                                .purpose = SPACE_FOR_REPLACEMENT
+                        };
+                        struct err *e = mirror__arrange(
+                                set, key, &space,
+                                (struct arrangement){ .versions = true, .locked = true });
                         mirror__unlock(s, digest);
                         return e;
                 }

@@ -115,15 +115,17 @@ static struct err *make_noncurrent(struct mp_set *set, struct mountpath *mp, con
         struct commit_op op = { .kind = COMMIT_DEMOTE, .key = *key, .cond = &cond };
         struct mountpath *home = store__set_choose(set, obj_key_digest(key));
         TRY(store__commit(mp, &op));
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT };
         if (mirrored)
-                return mirror__arrange_locked(set, older);
+                return mirror__arrange(set, older, &space, (struct arrangement){ .locked = true });
         return mp == home ? NULL : store__move(mp, home, older);
 }
 
-static struct err *forget_version(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
+static struct err *forget_version(void *arg, struct mp_set *set, struct mountpath *mp, const struct obj_key *key)
 {
         struct record r;
         bool found;
+        (void)arg;
         (void)set;
         TRY(look(mp, key, &r, &found));
         return found ? mirror__forget(mp, key, r.stamp, true) : NULL;
@@ -138,7 +140,7 @@ static struct err *forget_stale_name(struct mp_set *set, struct mountpath *mp, c
         TRY(look(mp, key, &head, &found));
         if (!found || !store__head_is_void(mp->store, key->bid, &head, top))
                 return NULL;
-        TRY(store__each_older(set, mp, key, forget_version));
+        TRY(store__each_older(set, mp, key, forget_version, NULL));
         TRY(store__commit_rows(mp, NULL, 0, false));
         return mirror__forget(mp, key, head.stamp, false);
 }

@@ -28,6 +28,8 @@
 #define KEY_LOCKS 256u
 #define STEP 256u /* records */
 #define PAGE_KEYS 128u
+/* A write of a key waits while its lock is held, and each of these keys can take a read from the disk. */
+#define LOCKED_MAX 32u
 #define PAGE_BYTES ((uint64_t)1 << 20) /* of data; a change of the set waits for the page */
 
 /* The walks of all mountpaths. */
@@ -60,6 +62,15 @@ struct pending {
         struct stamp stamp; /* as the walk has read it */
 };
 
+/* A key of the page that has copies. */
+struct mirrored_key {
+        struct obj_key key;
+        uint64_t size; /* for the progress, if the key `counts` */
+        bool counts;
+        struct err *err; /* the outcome */
+        bool has_rest;   /* mountpaths other than its places have the key too */
+};
+
 /* The work that one thread has begun on the mountpath that it walks. */
 struct page {
         struct walk *walk;
@@ -70,7 +81,7 @@ struct page {
         uint64_t bytes;
         struct pending moved[PAGE_KEYS];
         struct move moves[PAGE_KEYS];
-        struct arranging mirrored[PAGE_KEYS]; /* the first `narranged` have their copies */
+        struct mirrored_key mirrored[PAGE_KEYS]; /* the first `narranged` have their copies */
         bool unsynced[STORE_MOUNTPATHS_MAX]; /* by index: it may have lazy copies */
         struct commit_op ops[STORE_MOUNTPATHS_MAX];
 };
@@ -198,12 +209,34 @@ static struct err *unless_corrupt(struct page *p, const struct obj_key *key, str
         return NULL;
 }
 
-/* Adds the copies of the mirrored keys that wait. After an error, no copy of those keys is removed. */
-static struct err *add_copies(struct page *p)
+/* The locks stay until the copies are committed. Otherwise a delete could miss a copy that is about to appear. The thread
+ * waits only for its first lock. */
+static struct err *arrange_lazily(struct mp_set *set, struct mirrored_key *keys, unsigned n, struct reservation *space)
 {
-        struct arranging *first = &p->mirrored[p->narranged], *end = &p->mirrored[p->nmirrored];
-        struct err *e = mirror__arrange_lazily(p->set, first, (unsigned)(end - first));
-        for (struct arranging *x = first; x < end; x++) {
+        struct store *s = set->mp[0]->store;
+        for (unsigned locked; n > 0; keys += locked, n -= locked) {
+                struct placements later = {};
+                arena_init(&later.arena, 64 * 1024, 0);
+                mirror__lock(s, obj_key_digest(&keys->key));
+                for (locked = 1; locked < MIN(n, LOCKED_MAX) && mirror__trylock(s, obj_key_digest(&keys[locked].key));)
+                        locked++;
+                for (struct mirrored_key *x = keys; x < keys + locked; x++)
+                        x->err = mirror__arrange(set, &x->key, space,
+                                                 (struct arrangement){ .locked = true, .later = &later, .ret_has_rest = &x->has_rest });
+                struct err *e = store__place_waiting(&later);
+                for (unsigned i = 0; i < locked; i++)
+                        mirror__unlock(s, obj_key_digest(&keys[i].key));
+                TRY(e);
+        }
+        return NULL;
+}
+
+/* Adds the copies of the mirrored keys that wait. After an error, no copy of those keys is removed. */
+static struct err *add_copies(struct page *p, struct reservation *space)
+{
+        struct mirrored_key *first = &p->mirrored[p->narranged], *end = &p->mirrored[p->nmirrored];
+        struct err *e = arrange_lazily(p->set, first, (unsigned)(end - first), space);
+        for (struct mirrored_key *x = first; x < end; x++) {
                 if (!e && !x->err && x->counts) {
                         p->walk->objects++;
                         p->walk->bytes += x->size;
@@ -218,9 +251,10 @@ static struct err *add_copies(struct page *p)
 
 static struct err *end_copies(struct page *p)
 {
-        struct err *e = add_copies(p);
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT }; /* only small records have waited */
+        struct err *e = add_copies(p, &space);
         TRY(err_first(e, sync_disks(p)));
-        for (const struct arranging *x = p->mirrored; x < p->mirrored + p->nmirrored; x++)
+        for (const struct mirrored_key *x = p->mirrored; x < p->mirrored + p->nmirrored; x++)
                 if (x->has_rest)
                         TRY(unless_corrupt(p, &x->key,
                                            mirror__forget_rest(p->set, &x->key, p->unsynced)));
@@ -280,7 +314,7 @@ static struct err *move_one(struct page *p, struct mountpath *chosen, struct str
  * home lacks the record. A surplus copy is never left to that walk, because a client may have
  * written the home's record after the walk had passed it. */
 static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct str k,
-                               const struct obj_key *key, const struct record *r)
+                               const struct obj_key *key, const struct record *r, struct reservation *space)
 {
         struct mountpath *at[MIRROR_MAX];
         struct pending x;
@@ -299,9 +333,9 @@ static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct 
         for (unsigned i = 0; i < n; i++)
                 p->unsynced[at[i]->index] = true;
         p->mirrored[p->nmirrored++] =
-                (struct arranging){ .key = x.key, .size = r->size, .counts = counts };
+                (struct mirrored_key){ .key = x.key, .size = r->size, .counts = counts };
         /* Files are copied while the caller has their space. A key must get to its home before another walk meets it. */
-        return r->where == RECORD_SMALL && is_at_home ? NULL : add_copies(p);
+        return r->where == RECORD_SMALL && is_at_home ? NULL : add_copies(p, space);
 }
 
 static unsigned count_copies(const struct mp_set *set, struct str k)
@@ -368,12 +402,14 @@ static struct err *visit(struct page *p, struct str k, struct str v)
                 return NULL;
         }
         TRY(e);
+        if (space.disk == NULL) /* each new copy takes the place of an old one on its file system */
+                space.purpose = SPACE_FOR_REPLACEMENT;
         if (chosen != mp && !mirrored)
                 return move_one(p, chosen, k, &r);
         if (r.tombstone && !r.moved && w->drop_tombstones && !set->mixed && !set->tombstones &&
             !atomic_load(&w->store->tombstones) && !store__is_replicated(w->store, key.bid)) /* no one left meanwhile, nor may other nodes have a copy */
                 return forget(mp, &key, COMMIT_PURGE, r.stamp);
-        return mirrored && !w->drop_tombstones ? arrange_one(p, chosen, k, &key, &r) : NULL;
+        return mirrored && !w->drop_tombstones ? arrange_one(p, chosen, k, &key, &r, &space) : NULL;
 }
 
 /* Several mountpaths may have a record of one key. Its lock is taken inside the set, because a page stays there. */
