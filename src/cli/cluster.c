@@ -358,14 +358,15 @@ int cli__run_mountpath_change(struct cli *c, const struct cli_args *a)
                 if (strcmp(changes[i].verb, verb) != 0)
                         continue;
                 bool give_up = cli_has(a, "give-up");
-                const char *query = cli_has(a, "force") ? "outdated=true" : NULL;
+                bool leaves = strcmp(verb, "detach") == 0 || strcmp(verb, "disable") == 0;
+                const char *query = !cli_has(a, "force") ? NULL : leaves ? "force=true" : "outdated=true";
                 query = cli_has(a, "anew") ? "anew=true" : query;
                 query = give_up ? "dntres=true" : query;
                 code = cli__act(c, changes[i].method, "/v1/reverse/daemon/mountpaths", query, node,
                                 changes[i].action, "", buf_cstr(&path), NULL);
                 if (!code)
                         cli__done(c, a->pos[0], changes[i].done);
-                if (code == CLI_CONNECTION && (strcmp(verb, "detach") == 0 || strcmp(verb, "disable") == 0))
+                if (code == CLI_CONNECTION && leaves)
                         cli__error("hint: after a timeout, the target goes on moving the disk's objects; repeat this command until it succeeds");
                 if (!code && give_up)
                         cli__say(c, "the target's log names the objects that were declared lost: orlop log\n");

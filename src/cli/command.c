@@ -118,8 +118,11 @@ static const struct cli_option attach_options[] = {
         { 0, "anew", NULL, "attach as an empty disk; existing data is moved to orlop/old-SECONDS", CLI_NOTHING },
         { 0 },
 };
+#define OPT_BREAK_MIRROR { 0, "force", NULL, "go on although too few disks remain for a mirrored bucket", CLI_NOTHING }
+static const struct cli_option disable_options[] = { OPT_NODE, OPT_BREAK_MIRROR, { 0 } };
 static const struct cli_option detach_options[] = {
         OPT_NODE,
+        OPT_BREAK_MIRROR,
         { 0, "give-up", NULL, "declare the disk lost without moving its objects; the log names those stored only there", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0 },
@@ -789,7 +792,7 @@ static const struct cli_command commands[] = {
           .options = enable_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
         { .name = "mountpath disable", .synopsis = "PATH", .summary = "move a disk's objects to the other disks and stop using it",
           .examples = "  orlop mountpath disable /data/disk3 --node NODE",
-          .options = node_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
+          .options = disable_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
         { .name = "mountpath adopt", .synopsis = "DIR...", .summary = "turn disks without a node identity into a standalone node",
           .details = "Their buckets are named adopted-N. Afterwards, start orlopd with the same directories.",
           .examples = "  orlop mountpath adopt /data/disk1 /data/disk2",
@@ -828,6 +831,7 @@ static const struct cli_command commands[] = {
                      "  lifecycle           apply S3 lifecycle rules\n"
                      "  rebalance           move objects to the targets that own them\n"
                      "  resilver            move objects to the right disks of one target (requires --node)\n"
+                     "  mirror              create the missing mirror copies of BUCKET\n"
                      "  ec-encode           create missing erasure-code slices in BUCKET\n"
                      "  prefetch-listrange  cache the objects of a cloud BUCKET\n"
                      "  rechunk             apply the chunks.* properties to the objects of BUCKET\n"

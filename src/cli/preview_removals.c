@@ -109,6 +109,34 @@ int cli__preview_node_rm(struct cli *c, const struct cli_args *a)
         return all.bad ? CLI_FAILED : print_losses(c, buf_cstr(&all));
 }
 
+/* The target makes the same check, but has no dry run. */
+static int check_mirrors(struct cli *c, const char *node, const char *path, const json_t *available)
+{
+        AUTO_JSON json_t *report = NULL;
+        const json_t *row, *member = NULL;
+        size_t i, working = json_array_size(available);
+        bool works = contains(available, NULL, path);
+        int code = cli__get_json(c, "/v1/orlop/health", "objects=false", NULL, NULL, &report);
+        if (code)
+                return code;
+        json_array_foreach (json_object_get(report, "nodes"), i, row)
+                if (strcmp(cli__field(row, "target"), node) == 0)
+                        member = row;
+        json_array_foreach (json_object_get(report, "disks_down"), i, row) {
+                if (strcmp(cli__field(row, "node"), cli__field(member, "id")) != 0)
+                        continue;
+                working -= contains(available, NULL, cli__field(row, "path"));
+                works = works && strcmp(cli__field(row, "path"), path) != 0;
+        }
+        uint64_t copies = cli__number(member, "mirror_copies");
+        if (!works || copies <= 1 || working > copies)
+                return CLI_OK;
+        cli__error("a bucket with mirror.copies=%u needs mountpath %s: attach another disk first, "
+                   "lower that property, or add --force",
+                   (unsigned)copies, path);
+        return CLI_FAILED;
+}
+
 int cli__preview_detach(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *all = NULL;
@@ -130,6 +158,9 @@ int cli__preview_detach(struct cli *c, const struct cli_args *a)
                 cli__error("target %s has no mountpath %s", node, a->pos[0]);
                 return CLI_NOT_FOUND;
         }
-        cli__would(c, cli_has(a, "give-up") ? "discard" : "detach", NULL, path);
-        return CLI_OK;
+        if (!cli_has(a, "give-up") && !cli_has(a, "force"))
+                code = check_mirrors(c, node, path, json_object_get(disks, "available"));
+        if (!code)
+                cli__would(c, cli_has(a, "give-up") ? "discard" : "detach", NULL, path);
+        return code;
 }

@@ -15,5 +15,10 @@ MUST_CHECK struct err *store_resilver_dismiss(struct store *s, uint64_t request)
 /* Whether store_mirror() has yet to add copies to objects of this bucket. False while a disk is
  * away and was not declared lost, because its objects cannot get them. */
 bool store_mirror_is_due(struct store *s, uint64_t bid);
+/* How many copies every object of the bucket is known to have on the disks in service. 0: a disk that is away may have
+ * the only copy of some. */
+unsigned store_mirror_copies(struct store *s, uint64_t bid);
+/* Whether the disks have changed since the last complete resilver. Copies of deleted objects may remain until then. */
+bool store_is_mixed(struct store *s);
 
 #endif

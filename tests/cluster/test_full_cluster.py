@@ -424,7 +424,7 @@ def test_an_owner_without_disks_for_the_mirror_relays_reads(cluster, admin):
     admin.orlop("bucket", "create", "ais://data", *(f"--props={prop}" for prop in MIRRORED))
     objects = {f"o{i}": os.urandom(100 * KIB) for i in range(40)}
     member = cluster.members[1]
-    admin.orlop("mountpath", "detach", member.dirs[1], "--node", member.ids()["target"])
+    admin.orlop("mountpath", "detach", "--force", member.dirs[1], "--node", member.ids()["target"])
     member.dirs.pop()
     member.stop()
     cluster.wait_map(lambda smap: len(smap["tmap"]) == 2)

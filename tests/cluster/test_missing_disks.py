@@ -5,7 +5,9 @@ import shutil
 
 import pytest
 
+from lib import sick
 from lib.node import until
+from lib.slow_syncs import SlowSyncs
 
 NAMES = [f"o{i}" for i in range(120)]
 MIRROR = "mirror.enabled=true", "mirror.copies=2"
@@ -125,3 +127,74 @@ def test_a_mirror_hides_a_lost_disk_after_an_earlier_replacement(cluster, admin)
         assert statuses(admin, bucket) == {200: len(NAMES)}
         with admin.wire() as w:
             assert sorted(w.names(bucket)) == sorted(NAMES)
+
+
+def row_of(admin, bucket):
+    report = admin.json("health", status=None)
+    return report, next(row for row in report["buckets"] if row["bucket"] == f"ais://{bucket}")
+
+
+@pytest.fixture
+def slow(tmp_path, monkeypatch):
+    """Ask for it before the cluster."""
+    syncs = SlowSyncs(tmp_path)
+    monkeypatch.setenv("LD_PRELOAD", str(syncs.library))
+    return syncs
+
+
+def stop_mirror_job(slow, cluster, admin, bucket):
+    with admin.wire() as w:
+        for i in range(150):
+            w.expect(w.put(bucket, f"large{i}", bytes(40_000)))
+        with slow.of([m.pid for m in cluster.members], 0.3):
+            w.expect(w.action("POST", f"/v1/buckets/{bucket}", "make-n-copies", 2))
+            until("the job to run", lambda: "lack mirror copies" in admin.orlop("health", status=None).stdout)
+            admin.orlop("job", "stop", "--kind", "make-n-copies")
+    cluster.idle()
+
+
+@pytest.mark.own_cluster
+def test_health_reports_a_mirror_whose_job_was_stopped(slow, cluster, admin):
+    fill(admin, "late", "redundancy=1")
+    stop_mirror_job(slow, cluster, admin, "late")
+    report, row = row_of(admin, "late")
+    assert '"orlop job start mirror ais://late"' in " ".join(report["problems"]) and not report["healthy"]
+    assert row["redundancy"] == "mirror 1/2" and row["mirror"] == {"copies": 2, "in_effect": 1}
+    with admin.wire() as w:
+        brief = w.expect(w.request("GET", "/v1/orlop/health?objects=false"))[2]
+    assert b"job start mirror" in brief and b"ais://late" not in brief
+    admin.orlop("job", "start", "mirror", "ais://late", "--wait")
+    report, row = row_of(admin, "late")
+    assert report["healthy"] and row["redundancy"] == "mirror 2" and row["unprotected"] > 0  # A lost node still loses them.
+
+
+@pytest.mark.own_cluster(both=1, mountpaths=3)
+def test_health_tells_a_complete_mirror_from_an_unfinished_one(slow, cluster, admin):
+    fill(admin, "complete", *MIRROR)
+    fill(admin, "late")
+    stop_mirror_job(slow, cluster, admin, "late")
+    assert row_of(admin, "complete")[1]["healthy"] == len(NAMES)
+    sick.empty(cluster.members[0].dirs[1])
+    until("the disk to leave", lambda: "taken out of service" in cluster.members[0].log())
+    cluster.idle()
+    report, complete = row_of(admin, "complete")
+    assert (complete["healthy"], complete["unavailable"], complete["incomplete"]) == (len(NAMES), 0, False)
+    assert "ais://complete" not in str([report["problems"], report["notes"], report["repair"]])
+    late = row_of(admin, "late")[1]
+    assert late["unavailable"] > 0 and late["incomplete"] and "only copy of objects of ais://late" in str(report["repair"])
+    admin.orlop("bucket", "rm", "--force", "ais://late")
+    assert "mirrors have its objects" in str(row_of(admin, "complete")[0]["repair"])
+
+
+@pytest.mark.own_cluster
+def test_a_working_disk_that_a_mirror_needs_leaves_only_by_force(cluster, admin):
+    fill(admin, "mirrored", *MIRROR)
+    working, failed = cluster.members[1:]
+    for words in ["detach", "--dry-run"], ["detach"], ["disable"]:
+        assert "mirror.copies=2 needs" in mountpath(admin, working, *words, working.dirs[1], status=1).stderr
+    mountpath(admin, working, "disable", "--force", working.dirs[1])
+    mountpath(admin, working, "enable", working.dirs[1])
+    healthy(admin)
+    restart(cluster, failed, lambda: unmount(failed.dirs[1]))
+    mountpath(admin, failed, "detach", "--dry-run", failed.dirs[1])
+    mountpath(admin, failed, "detach", failed.dirs[1])

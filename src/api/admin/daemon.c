@@ -390,12 +390,37 @@ static struct err *put_mountpath(struct api_req *r)
         return after_mountpath(r, true, !no_resilver);
 }
 
+/* Without a disk for each copy, a mirrored bucket loses its protection and refuses writes. */
+static struct err *check_mirrors(struct api_req *r, const char *path, bool give_up)
+{
+        struct mountpath_info *have = arena_alloc(r->arena, CLUSTER_MOUNTPATHS_MAX * sizeof(*have));
+        unsigned n, active = 0, copies = flow_mirror_copies_max(r->snap);
+        bool force, works = false;
+
+        TRY(api_param_bool(r, "force", &force));
+        if (force || give_up || copies <= 1)
+                return NULL;
+        if (!have)
+                return err_static(ERR_NO_MEMORY);
+        TRY(store_mountpaths(r->node->store, have, CLUSTER_MOUNTPATHS_MAX, &n));
+        for (unsigned i = 0; i < n; i++) {
+                bool sound = have[i].state == MOUNTPATH_ACTIVE && store_mountpath_fault(r->node->store, have[i].index) == DISK_SOUND;
+                active += sound;
+                works |= sound && strcmp(have[i].path, path) == 0;
+        }
+        if (!works || active > copies)
+                return NULL;
+        return err_new(ERR_CONFLICT, "a bucket with mirror.copies=%u needs mountpath %s, and would lose a copy and refuse writes: "
+                       "attach another disk first, lower that property, or add --force", copies, path);
+}
+
 /* Disabling a failed disk declares it lost. Where that loses objects, the operator must say so. */
 static struct err *disable_mountpath(struct api_req *r, const char *path, bool give_up, bool *ret_changed)
 {
         if (!give_up && flow_any_unreplicated(r->snap) && store_mountpath_has_failed(r->node->store, path))
                 return err_new(ERR_CONFLICT, "mountpath %s has failed or is missing, so its objects cannot be moved: enable it when "
                                "it works again, or declare its objects lost with `orlop mountpath detach --give-up`", path);
+        TRY(check_mirrors(r, path, give_up));
         return store_mountpath_disable(r->node->store, path, give_up, ret_changed);
 }
 
@@ -440,6 +465,7 @@ static struct err *delete_mountpath(struct api_req *r)
                         "it returns, "
                         "or declare its objects lost with `orlop mountpath detach --give-up`",
                         path);
+        TRY(check_mirrors(r, path, no_resilver));
         TRY(store_mountpath_detach(r->node->store, path, no_resilver, &changed));
         return after_mountpath(r, changed, !no_resilver);
 }

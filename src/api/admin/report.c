@@ -78,16 +78,37 @@ static bool may_store(const struct snapshot *s, const struct cluster_member *m)
 
 /* ---- nodes ---- */
 
+/* By its ID in a share. Null: there is none. */
+static const struct bucket *bucket_of(const struct report *r, const char *id)
+{
+        uint64_t bid;
+        return str_hex64(str_of(id), &bid) ? snapshot_bucket_by_id(r->snap, bid) : NULL;
+}
+
+static unsigned count_away(const json_t *share)
+{
+        const json_t *disks = json_object_get(share, "disks");
+        unsigned away = 0;
+        for (size_t i = 0; i < json_array_size(disks); i++)
+                away += json_is_true(json_object_get(json_array_get(disks, i), "away"));
+        return away;
+}
+
 /* A report without a scan requires no administrator, so it names no bucket. */
-static void add_disk_blocker(struct report *r, const struct cluster_member *m, const json_t *d)
+static void add_disk_blocker(struct report *r, const struct cluster_member *m, const json_t *share, const json_t *d)
 {
         const char *path = text(d, "path");
-        const struct bucket *single = flow_any_unreplicated(r->snap);
+        const struct bucket *single = flow_any_unreplicated(r->snap), *needs = bucket_of(r, text(share, "needs_away"));
         char uri[192] = "a bucket";
         if (single != NULL && r->options->scan_ns > 0)
-                bck_text(&single->bck, uri);
+                bck_text(needs != NULL ? &needs->bck : &single->bck, uri);
         bool away = json_is_true(json_object_get(d, "away"));
-        if (away && single == NULL && snapshot_is_pending(r->snap, str_of(m->target)))
+        if (away && single != NULL && needs == NULL && json_object_get(share, "needs_away") != NULL)
+                say(r->blockers,
+                    "mountpath %s of node %s is out of service, and mirrors have its objects: bring it back, or declare it lost with "
+                    "\"orlop mountpath detach %s --node %s --give-up\", which drops its unfinished uploads",
+                    path, m->id, path, m->target);
+        else if (away && single == NULL && snapshot_is_pending(r->snap, str_of(m->target)))
                 say(r->blockers,
                     "the repair of mountpath %s of node %s is not complete. It needs no action if "
                     "other targets have all of "
@@ -113,7 +134,7 @@ static void add_disks(struct report *r, const struct cluster_member *m, const js
                 const json_t *d = json_array_get(disks, i);
                 json_array_append_new(r->disks, json_pack("{s:s, s:s, s:s}", "node", m->id, "path", text(d, "path"), "state", text(d, "state")));
                 say(r->problems, "mountpath %s of node %s: %s", text(d, "path"), m->id, text(d, "state"));
-                add_disk_blocker(r, m, d);
+                add_disk_blocker(r, m, share, d);
         }
         for (size_t i = 0; i < json_array_size(disabled); i++) {
                 struct str path = json_str(json_array_get(disabled, i));
@@ -136,10 +157,30 @@ static void add_resilver(struct report *r, const struct cluster_member *m, const
         else if (strcmp(state, "disabled") == 0)
                 say(r->warnings, "a resilver is due on node %s, but resilver.enabled is false: set it to true, or run "
                                  "\"orlop job start resilver --node %s\"", m->id, m->target);
+        else if (strcmp(state, "skipped") == 0)
+                say(r->notes, "the disks of node %s have changed, and may keep the data of deleted objects until you run "
+                              "\"orlop job start resilver --node %s\"", m->id, m->target);
         else if (strcmp(state, "full") == 0)
                 say(r->problems, "a resilver is due on node %s, and waits for free space: delete objects, or add disks", m->id);
         else if (strcmp(state, "failed") == 0)
                 say(r->problems, "a resilver is due on node %s, and starts again after this error: %s", m->id, text(resilver, "error"));
+}
+
+static void add_due_mirrors(struct report *r, const struct cluster_member *m, json_t *due)
+{
+        for (void *it = json_object_iter(due); it != NULL; it = json_object_iter_next(due, it)) {
+                const struct bucket *b = bucket_of(r, json_object_iter_key(it));
+                char uri[192] = "BUCKET";
+                if (b == NULL)
+                        continue;
+                bool names = r->options->scan_ns > 0;
+                if (names)
+                        bck_text(&b->bck, uri);
+                say(r->problems, "objects of %s may lack mirror copies on node %s: if no mirror job or resilver is running, run "
+                                 "\"orlop job start mirror %s\"", names ? uri : "a bucket", m->id, uri);
+                if (!names)
+                        return;
+        }
 }
 
 static void add_mirrors(struct report *r, const struct cluster_member *m, const json_t *share)
@@ -155,6 +196,8 @@ static void add_mirrors(struct report *r, const struct cluster_member *m, const 
                     "node %s has lost a disk, and the repair of its mirrored buckets is not "
                     "complete",
                     m->id);
+        else
+                add_due_mirrors(r, m, json_object_get(share, "mirrors_due"));
         if (copies > disks)
                 say(r->problems,
                     "node %s has too few disks (%llu) for a bucket with mirror.copies=%llu, and "
@@ -209,6 +252,18 @@ static void add_space_blocker(struct report *r, const struct cluster_member *m, 
             r->snap->by_size ? "" : "; if other nodes are larger, run \"orlop cluster placement set size\"");
 }
 
+/* Another disk may be at the path of the lost one by now, so the advice names no path. */
+static void add_lost_chunks(struct report *r, const struct cluster_member *m, const json_t *share)
+{
+        if (!json_is_true(json_object_get(share, "lost_chunks")))
+                return;
+        if (count_away(share) > 0)
+                say(r->notes, "node %s keeps chunks for a disk that is out of service, because that disk needs them when it returns", m->id);
+        else
+                say(r->notes, "node %s keeps chunks for a disk that was declared lost. \"orlop job start cleanup-store --lost-disks\" "
+                              "frees their space, but the large objects of that disk cannot be recovered afterwards", m->id);
+}
+
 static void add_responding_node(struct report *r, const struct cluster_member *m, const json_t *share)
 {
         const json_t *disks = json_object_get(share, "disks"), *rebalance = json_object_get(share, "rebalance");
@@ -247,9 +302,7 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (json_is_true(json_object_get(share, "full")))
                 say(r->problems, "node %s is out of %s and refuses writes", m->id,
                     json_is_true(json_object_get(share, "lacks_inodes")) ? "inodes" : "space");
-        if (json_is_true(json_object_get(share, "lost_chunks")))
-                say(r->notes, "node %s keeps chunks for a disk that is out of service, in case it returns: to free their space, "
-                              "detach that disk and run \"orlop job start cleanup-store --lost-disks\"", m->id);
+        add_lost_chunks(r, m, share);
         add_space_blocker(r, m, share);
         if (!running && text(rebalance, "error")[0] != '\0' && snapshot_is_pending(r->snap, str_of(m->target)))
                 say(r->blockers, "the rebalance has stopped on node %s (%s): restart it with \"orlop cluster rebalance start\"", m->id,
@@ -311,6 +364,7 @@ static void add_nodes(struct report *r)
                                                           "slices", add_slice_blocker(r, m, needs)));
                 json_object_set_new(json_array_get(r->nodes, i), "can_vote", json_boolean(report_can_vote(r->snap, r->shares, i)));
                 json_object_set_new(json_array_get(r->nodes, i), "voter", json_boolean(report_is_voter(r->api->node->cluster, voters, m)));
+                json_object_set_new(json_array_get(r->nodes, i), "mirror_copies", json_integer((json_int_t)number(share, "mirror_copies")));
                 if (json_object_get(share, "load") != NULL)
                         json_object_set(json_array_get(r->nodes, i), "load",
                                         json_object_get(share, "load"));
@@ -375,13 +429,12 @@ static void add_missing_shares(const struct report *r, const struct bucket *b, c
 }
 
 /* Whether the target lacks enough disks to have lost every copy of an object that no other target stores. */
-static bool lacks_disks_of(const json_t *share, const struct bucket *b)
+static bool lacks_disks_of(const json_t *share, const struct bucket *b, const char *id)
 {
-        const json_t *disks = json_object_get(share, "disks");
-        int64_t away = 0;
-        for (size_t i = 0; i < json_array_size(disks); i++)
-                away += json_is_true(json_object_get(json_array_get(disks, i), "away"));
-        return flow_census_is_unprotected(b) && away >= (b->props.mirror.enabled ? b->props.mirror.copies : 1);
+        const json_t *copies = json_object_get(json_object_get(share, "mirrors"), id); /* release 0.8.0 reports none */
+        bool lacks = copies != NULL ? json_integer_value(copies) == 0
+                                    : count_away(share) >= (b->props.mirror.enabled ? b->props.mirror.copies : 1);
+        return flow_census_is_unprotected(b) && lacks;
 }
 
 static void add_shares(const struct report *r, const struct bucket *b, const char *uri, struct tally *t, json_t *names)
@@ -395,7 +448,7 @@ static void add_shares(const struct report *r, const struct bucket *b, const cha
                 for (unsigned k = 0; k < CENSUS_CLASSES; k++)
                         t->objects[k] += number(counts, report_class_names[k]);
                 t->estimated = t->estimated || json_is_true(json_object_get(counts, "estimated"));
-                t->stale = t->stale || lacks_disks_of(share, b);
+                t->stale = t->stale || lacks_disks_of(share, b, id);
                 json_array_extend(names, json_object_get(counts, "names"));
                 error = error[0] != '\0' ? error : text(counts, "error");
                 held += number(json_object_get(share, "held"), id);
@@ -406,7 +459,21 @@ static void add_shares(const struct report *r, const struct bucket *b, const cha
         add_missing_shares(r, b, id, held / MAX(targets, 1), t);
 }
 
-static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
+/* The fewest mirror copies that an object may have on a target that has reported them; -1 if there is no such target. */
+static json_int_t mirror_in_effect(const struct report *r, const struct bucket *b)
+{
+        json_int_t least = -1;
+        char id[20];
+        snprintf(id, sizeof(id), "%016llx", (unsigned long long)b->bid);
+        for (unsigned i = 0; i < r->snap->member_count && b->props.mirror.enabled; i++) {
+                const json_t *copies = json_object_get(json_object_get(json_array_get(r->shares, i), "mirrors"), id);
+                if (copies != NULL && (least < 0 || json_integer_value(copies) < least))
+                        least = json_integer_value(copies);
+        }
+        return least;
+}
+
+static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b, json_int_t mirror)
 {
         if ((bck_is_remote(&b->bck) && b->props.redundancy <= 1) || b->props.backend_bck.name[0] != '\0')
                 return json_string("cloud");
@@ -415,6 +482,9 @@ static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
         if (b->props.data_slices > 0)
                 return json_string(bucket_redundancy_text(&b->props, (char[24]){ 0 }));
         unsigned copies = flow_replicas_wanted(s, b);
+        long long wanted = b->props.mirror.copies;
+        if (copies <= 1 && mirror >= 0 && wanted > 1)
+                return mirror >= wanted ? json_sprintf("mirror %lld", wanted) : json_sprintf("mirror %lld/%lld", (long long)mirror, wanted);
         return copies > 1 ? json_sprintf("%u copies", copies) : json_string("1 copy");
 }
 
@@ -447,6 +517,8 @@ static bool may_hide_losses(struct report *r, const struct bucket *b, const char
         char missing[NODE_ID_MAX + 1] = "", why[256];
         if (b->props.redundancy <= 1 || r->targets_lost == 0 || flow_is_cache(b))
                 return false;
+        if (r->snap->placement.n <= 1 && r->snap->earlier_count == 0 && r->options->without == NULL && mirror_in_effect(r, b) > 0)
+                return false;
         AUTO_ERR struct err *e = flow_replica_missing(r->api->node, r->snap, b, roll, missing);
         if (e != NULL)
                 say(r->problems, "%s could not be checked for missing objects: %s", uri, err_text(e, why, sizeof(why)));
@@ -466,7 +538,10 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
         }
         if (all == 0 && !incomplete && r->options->brief)
                 return;
-        json_t *row = json_pack("{s:s, s:o}", "bucket", uri, "redundancy", redundancy_of(r->snap, b));
+        json_int_t mirror = mirror_in_effect(r, b);
+        json_t *row = json_pack("{s:s, s:o}", "bucket", uri, "redundancy", redundancy_of(r->snap, b, mirror));
+        if (mirror >= 0)
+                json_object_set_new(row, "mirror", json_pack("{s:I, s:I}", "copies", (json_int_t)b->props.mirror.copies, "in_effect", mirror));
         for (unsigned k = 0; k < CENSUS_CLASSES; k++)
                 json_object_set_new(row, report_class_names[k], json_integer((json_int_t)t->objects[k]));
         json_object_set_new(row, "estimated", json_boolean(t->estimated));

@@ -15,6 +15,7 @@
 #include "flow/crypt/missing_key.h"
 #include "flow/repair/policy.h"
 #include "flow/replica/failing.h"
+#include "flow/replica/spare.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/resilver.h"
 #include "orlop_version.h"
@@ -87,27 +88,43 @@ static void add_resilver(struct api *a, const struct snapshot *s, json_t *share)
         enum resilver_state state = jobs_resilver_state(a->jobs, s, error);
         if (state != RESILVER_NOT_DUE)
                 json_object_set_new(share, "resilver", json_pack("{s:s, s:o?}", "state", names[state], "error", json_string(error)));
+        else if (store_is_mixed(a->node->store))
+                json_object_set_new(share, "resilver", json_pack("{s:s}", "state", "skipped"));
+}
+
+static const char *id_text(const struct bucket *b, char text[static 20])
+{
+        snprintf(text, 20, "%016llx", (unsigned long long)b->bid);
+        return text;
 }
 
 /* A mirror hides a lost disk from the count of objects, because each object is still there. */
-static void add_mirrors(struct api *a, const struct snapshot *s, json_t *share)
+static void add_mirrors(struct api *a, const struct snapshot *s, const struct report_options *o, json_t *share)
 {
         struct store *store = a->node->store;
-        bool repairs = store_has_absent(store) &&
-                       (store_resilver_due(store) != 0 || jobs_disks_await_rebalance(a->jobs, s));
-        for (size_t i = 0; i < s->bucket_count; i++) {
+        unsigned most = flow_mirror_copies_max(s);
+        json_t *in_effect = json_object(), *due = json_object();
+        char id[20], path[STORE_PATH_MAX];
+        for (size_t i = 0; i < s->bucket_count && most > 1; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
-                if (store_refuses_moves(store) && store_mirror_is_due(store, b->bid))
-                        json_object_set_new(share, "mirror_waits", json_true());
                 if (!b->props.mirror.enabled || bck_is_removed(&b->bck))
                         continue;
-                if (repairs)
-                        json_object_set_new(share, "mirror_is_degraded", json_true());
-                if (b->props.mirror.copies >
-                    json_integer_value(json_object_get(share, "mirror_copies")))
-                        json_object_set_new(share, "mirror_copies",
-                                            json_integer(b->props.mirror.copies));
+                if (store_mirror_is_due(store, b->bid))
+                        json_object_set_new(due, id_text(b, id), json_true());
+                if (o->scan_ns > 0)
+                        json_object_set_new(in_effect, id_text(b, id), json_integer(store_mirror_copies(store, b->bid)));
         }
+        bool repairs = most > 0 && store_has_absent(store) &&
+                       (store_resilver_due(store) != 0 || jobs_disks_await_rebalance(a->jobs, s));
+        json_object_set_new(share, "mirror_waits", json_boolean(json_object_size(due) > 0 && store_refuses_moves(store)));
+        json_object_set_new(share, "mirror_is_degraded", json_boolean(repairs));
+        json_object_set_new(share, "mirror_copies", json_integer(most));
+        json_object_set_new(share, "mirrors", in_effect);
+        json_object_set_new(share, "mirrors_due", due);
+        if (!store_away(store, path))
+                return;
+        const struct bucket *needs = flow_any_needing_away(a->node, s);
+        json_object_set_new(share, "needs_away", json_string(needs != NULL ? id_text(needs, id) : ""));
 }
 
 static void add_links(struct node *n, const struct snapshot *s, json_t *share)
@@ -173,12 +190,6 @@ static json_t *count_bucket(struct node *n, const struct snapshot *s, const stru
         err_free(e);
         buf_fini(&sum.names);
         return counts;
-}
-
-static const char *id_text(const struct bucket *b, char text[static 20])
-{
-        snprintf(text, 20, "%016llx", (unsigned long long)b->bid);
-        return text;
 }
 
 /* Each bucket that needs a scan gets an equal part of the time that is left. Among many buckets even the shortest scans
@@ -265,7 +276,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
                 add_resilver(a, s, share);
-                add_mirrors(a, s, share);
+                add_mirrors(a, s, o, share);
                 add_links(a->node, s, share);
                 TRY(add_rebalance(a, s, o, share));
                 add_buckets(a, s, o, share);

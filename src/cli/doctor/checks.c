@@ -427,7 +427,9 @@ static void check_health(struct doctor *d, const json_t *health)
                 targets += is_target(nodes, i);
         for (size_t i = 0; i < json_array_size(buckets); i++) {
                 const json_t *row = json_array_get(buckets, i);
-                if (strcmp(cli__field(row, "redundancy"), "1 copy") == 0 || cli__number(row, "unprotected") > 0)
+                const char *redundancy = cli__field(row, "redundancy");
+                if (strcmp(redundancy, "1 copy") == 0 || str_starts(str_of(redundancy), STR("mirror")) ||
+                    cli__number(row, "unprotected") > 0)
                         names_add(&single, cli__field(row, "bucket"));
         }
         if (single.n > 0)

@@ -3,6 +3,7 @@
 
 #include "flow/replica/holders.h"
 #include "flow/replica/roll_call.h"
+#include "store/resilver.h"
 
 bool flow__has_cloud(const struct bucket *b)
 {
@@ -17,15 +18,39 @@ const struct bucket *flow_any_replicated(const struct snapshot *s)
         return NULL;
 }
 
+static bool is_unreplicated(const struct snapshot *s, const struct bucket *b)
+{
+        return !flow__has_cloud(b) &&
+               (!flow__is_replicated(s, b) || snapshot_bucket_is_converting(s, b));
+}
+
 const struct bucket *flow_any_unreplicated(const struct snapshot *s)
+{
+        for (size_t i = 0; i < s->bucket_count; i++)
+                if (is_unreplicated(s, snapshot_bucket_at(s, i)))
+                        return snapshot_bucket_at(s, i);
+        return NULL;
+}
+
+const struct bucket *flow_any_needing_away(struct node *n, const struct snapshot *s)
 {
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
-                if (!flow__has_cloud(b) &&
-                    (!flow__is_replicated(s, b) || snapshot_bucket_is_converting(s, b)))
+                if (is_unreplicated(s, b) && store_mirror_copies(n->store, b->bid) == 0)
                         return b;
         }
         return NULL;
+}
+
+unsigned flow_mirror_copies_max(const struct snapshot *s)
+{
+        unsigned most = 0;
+        for (size_t i = 0; i < s->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                if (b->props.mirror.enabled && !bck_is_removed(&b->bck))
+                        most = MAX(most, (unsigned)b->props.mirror.copies);
+        }
+        return most;
 }
 
 static bool ask(struct node *n, const struct snapshot *s, struct roll_call *roll)

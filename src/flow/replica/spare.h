@@ -8,6 +8,10 @@
 const struct bucket *flow_any_replicated(const struct snapshot *s);
 /* Any bucket of which one disk may have the only copy of an object, or null. Caches of clouds do not count. */
 const struct bucket *flow_any_unreplicated(const struct snapshot *s);
+/* The same, but only if no mirror makes up for this target's disks that are away. */
+const struct bucket *flow_any_needing_away(struct node *n, const struct snapshot *s);
+/* The most mirror copies that a bucket requires, or 0. */
+unsigned flow_mirror_copies_max(const struct snapshot *s);
 /* Whether users have replicated buckets, and these stay readable without this target.
  * Asks the other targets, and reads no disk. */
 bool flow_is_dispensable(struct node *n, const struct snapshot *s);

@@ -2,13 +2,13 @@
 #include "flow/single/count.h"
 #include "store/chunks.h"
 #include "store/lost.h"
+#include "store/resilver.h"
 #include "store/slices.h"
 
 /* The objects on disks that are down cannot be counted. Keys are spread evenly, so the other disks tell how many they are. */
 static struct err *estimate_missing_disks(const struct census_walk *w)
 {
         AUTO_FREE struct mountpath_info *disks = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*disks));
-        const struct bucket_props *props = &w->bucket->props;
         unsigned n, active = 0, down = 0;
         if (disks == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -17,7 +17,7 @@ static struct err *estimate_missing_disks(const struct census_walk *w)
                 active += disks[i].state == MOUNTPATH_ACTIVE;
                 down += disks[i].unopened;
         }
-        if (active > 0 && (int64_t)down >= (props->mirror.enabled ? props->mirror.copies : 1)) {
+        if (active > 0 && down > 0 && store_mirror_copies(w->node->store, w->bucket->bid) == 0) {
                 w->sum->objects[CENSUS_UNAVAILABLE] += w->held * down / active;
                 w->sum->estimated = true;
         }
@@ -28,6 +28,17 @@ static bool add_lost(void *sum, struct str name)
 {
         flow__census_add(sum, name, CENSUS_UNAVAILABLE);
         return true;
+}
+
+/* A mirror does not protect against the loss of a target, so it is enough only where there is no other one. */
+static enum census_class class_of_readable(const struct census_walk *w)
+{
+        const struct bucket_props *props = &w->bucket->props;
+        if (flow__census_excludes(w, w->snap->target->id))
+                return CENSUS_UNAVAILABLE;
+        bool mirrored = props->mirror.enabled && props->mirror.copies > 1 &&
+                        store_mirror_copies(w->node->store, w->bucket->bid) >= props->mirror.copies;
+        return mirrored && w->snap->placement.n <= 1 ? CENSUS_HEALTHY : CENSUS_UNPROTECTED;
 }
 
 struct err *flow__single_count(const struct census_walk *w)
@@ -41,8 +52,6 @@ struct err *flow__single_count(const struct census_walk *w)
         lacking = MAX(lacking, w->sum->objects[CENSUS_UNAVAILABLE]); /* the two sets can overlap */
         lacking = MIN(lacking, w->held);
         w->sum->objects[CENSUS_UNAVAILABLE] = lacking;
-        w->sum->objects[flow__census_excludes(w, w->snap->target->id) ? CENSUS_UNAVAILABLE
-                                                                      : CENSUS_UNPROTECTED] +=
-                w->held - lacking;
+        w->sum->objects[class_of_readable(w)] += w->held - lacking;
         return w->held > 0 && store_away(w->node->store, path) ? estimate_missing_disks(w) : NULL;
 }

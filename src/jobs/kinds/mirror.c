@@ -63,7 +63,7 @@ static struct err *find_running(void *arg, struct job_doc *d)
         return NULL;
 }
 
-/* A job that was stopped or has failed is not repeated: its client knows of that. */
+/* A job that was stopped or has failed is not repeated. Health reports its bucket until somebody starts the job again. */
 static struct err *start_if_missed(struct jobs *js, const struct snapshot *snap, const struct bucket *b)
 {
         const struct job_query q = { .kind = STR("make-n-copies"), .bck = b->bck };
@@ -101,11 +101,11 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
         return NULL;
 }
 
-static struct err *refuse(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
+static struct err *start(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
 {
-        (void)js;
-        (void)ret_id;
-        return err_new(ERR_NOT_IMPLEMENTED, "xaction \"%s\" is not implemented", a->kind->name);
+        const struct bucket *b = a->bucket;
+
+        return job_start_mirror(js, b, b->props.mirror.enabled ? (unsigned)b->props.mirror.copies : 1, ret_id);
 }
 
-const struct job_work job_work_mirror = { .part = mirror, .start = refuse, .look = look, .look_every_ns = LOOK_NS };
+const struct job_work job_work_mirror = { .part = mirror, .start = start, .look = look, .look_every_ns = LOOK_NS };

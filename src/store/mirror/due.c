@@ -15,6 +15,14 @@ uint64_t store_resilver_due(struct store *s)
         return atomic_load(&s->resilver_due);
 }
 
+bool store_is_mixed(struct store *s)
+{
+        struct mp_set *set = store__set_enter(s);
+        bool mixed = set->mixed;
+        store__set_leave(set);
+        return mixed;
+}
+
 static struct err *save_locked(struct store *s)
 {
         const struct commit_row row = { RECORDS_META, STR(RESILVER_DUE_ROW), STR(""),

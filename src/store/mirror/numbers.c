@@ -139,6 +139,16 @@ bool store_mirror_is_due(struct store *s, uint64_t bid)
         return due;
 }
 
+unsigned store_mirror_copies(struct store *s, uint64_t bid)
+{
+        struct mp_set *set = store__set_enter(s);
+        const struct mirror_row *row = mirror__row(s->mirror, bid);
+        unsigned least = row ? row->least : 1;
+        unsigned copies = least <= set->nunopened ? 0 : MIN(least - (set->mixed ? set->nunopened : 0), set->n);
+        store__set_leave(set);
+        return copies;
+}
+
 static struct err *want(struct store *s, uint64_t bid, uint8_t copies)
 {
         const struct mirror_row *old = mirror__row(s->mirror, bid);
