@@ -60,6 +60,7 @@ static const struct cli_option rm_options[] = {
         OPT_RECURSIVE("all objects in a bucket or directory"),
         { 'g', "glob", NULL, "all objects whose names match the wildcards *, **, ? and [a-z]", CLI_NOTHING },
         { 'f', "force", NULL, "do not ask for confirmation; ignore missing objects", CLI_NOTHING },
+        { 0, "all-versions", NULL, "permanently delete all versions and delete markers of the named objects", CLI_NOTHING },
         { 0, "older-than", "DURATION", "with -r or --glob, only objects written at least this long ago, such as 30d", CLI_NOTHING },
         OPT_JOBS,
         OPT_PROGRESS,

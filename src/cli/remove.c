@@ -12,6 +12,7 @@
 #include "cli/guard.h"
 #include "cli/priv.h"
 #include "cli/s3_call.h"
+#include "cli/settings.h"
 #include "os/clock.h"
 #include "s3/when.h"
 
@@ -294,6 +295,8 @@ static bool report_directories(struct removal *r, const struct cli_args *a)
 
 int cli__run_rm(struct cli *c, const struct cli_args *a)
 {
+        if (cli_has(a, "all-versions"))
+                return cli__rm_all_versions(c, a);
         unsigned jobs;
         bool recursive = cli_has(a, "recursive"), glob = cli_has(a, "glob"), patterns = false;
         AUTO_FREE struct removal *r = calloc(1, sizeof(*r));

@@ -25,6 +25,8 @@ enum orlop_code cli__next_versions(const struct cli *c, const struct orlop_bucke
 /* Calls fn for each version and delete marker below a prefix, in order of names. False from fn stops it: CANCELLED. */
 enum orlop_code cli__each_version(const struct cli *c, const struct orlop_bucket *b, const char *prefix,
                                   bool (*fn)(void *arg, const json_t *version), void *arg, struct orlop_error *ret_error);
+/* "orlop rm --all-versions". */
+int cli__rm_all_versions(struct cli *c, const struct cli_args *a);
 /* One step of a dry run, for an object or, unless `version` is null, for one of its versions. */
 void cli__would_object(const struct cli *c, const char *action, const struct orlop_bucket *b, const char *name, const char *version);
 

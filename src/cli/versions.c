@@ -151,12 +151,12 @@ static int dry_change(struct cli *c, const struct cli_uri *u, const char *action
         return w.found ? CLI_OK : CLI_NOT_FOUND;
 }
 
-static int change(struct cli *c, const struct cli_args *a, const char *method, const char *version, const char *done)
+static int change(struct cli *c, const struct cli_args *a, const char *object, const char *method, const char *version, const char *done)
 {
         AUTO_TARGET struct cli_target t = { .path = "" };
         struct cli_uri u;
         char text[80];
-        int code = cli__uri_object(a->pos[0], &u);
+        int code = cli__uri_object(object, &u);
         if (code)
                 return code;
         if (c->dry)
@@ -167,7 +167,7 @@ static int change(struct cli *c, const struct cli_args *a, const char *method, c
         code = cli__act(c, method, t.path, buf_cstr(&t.query), NULL, NULL, NULL, NULL, NULL);
         snprintf(text, sizeof(text), "version %s %s", version, done);
         if (!code)
-                cli__done_as(c, a->pos[0], done, text);
+                cli__done_as(c, object, done, text);
         return code;
 }
 
@@ -189,7 +189,7 @@ int cli__run_versions_restore(struct cli *c, const struct cli_args *a)
         if (a->npos < 2)
                 return cli__usage(a, err_new(ERR_INVALID, "missing argument: name a version, or "
                                                           "restore a folder with -r --at TIME"));
-        return change(c, a, "POST", a->pos[1], "restored");
+        return change(c, a, a->pos[0], "POST", a->pos[1], "restored");
 }
 
 int cli__run_versions_rm(struct cli *c, const struct cli_args *a)
@@ -197,9 +197,64 @@ int cli__run_versions_rm(struct cli *c, const struct cli_args *a)
         unsigned good = 0;
         int worst = CLI_OK;
         for (unsigned i = 1; i < a->npos; i++) {
-                int code = cli__interrupted() ? CLI_INTERRUPTED : change(c, a, "DELETE", a->pos[i], "deleted");
+                int code = cli__interrupted() ? CLI_INTERRUPTED : change(c, a, a->pos[0], "DELETE", a->pos[i], "deleted");
                 good += code == CLI_OK;
                 worst = worst ? worst : code;
         }
         return worst && good ? CLI_PARTIAL : worst;
+}
+
+struct history {
+        const char *name;
+        json_t *ids; /* the newest first */
+};
+
+static bool note_version(void *history, const json_t *version)
+{
+        struct history *h = history;
+        return strcmp(cli__field(version, "name"), h->name) == 0 &&
+               json_array_append(h->ids, json_object_get(version, "version")) == 0;
+}
+
+/* The oldest version goes first, so that no older one becomes current if the command fails. */
+static int rm_history(struct cli *c, const struct cli_args *a, const char *object, unsigned *deleted)
+{
+        AUTO_JSON json_t *ids = json_array();
+        struct cli_uri u;
+        struct orlop_error e;
+        int code = cli__uri_object(object, &u);
+        if (code)
+                return code;
+        if (cli__each_version(c, &u.bucket, u.object, note_version, &(struct history){ u.object, ids }, &e) &&
+            (e.code != ORLOP_CANCELLED || cli__interrupted()))
+                return cli__fail(&e, "list the versions of %s", object);
+        if (json_array_size(ids) == 0 && !cli_has(a, "force")) {
+                cli__error("%s has no versions", object);
+                return CLI_NOT_FOUND;
+        }
+        for (size_t i = json_array_size(ids); !code && i-- > 0;) {
+                const char *id = json_string_value(json_array_get(ids, i));
+                if (c->dry)
+                        cli__would_object(c, "remove", &u.bucket, u.object, id);
+                else
+                        code = cli__interrupted() ? CLI_INTERRUPTED : change(c, a, object, "DELETE", id, "deleted");
+                *deleted += code == CLI_OK;
+        }
+        return code;
+}
+
+int cli__rm_all_versions(struct cli *c, const struct cli_args *a)
+{
+        static const char *const others[] = { "recursive", "glob", "older-than", "include", "exclude", "exclude-from", "jobs", "progress" };
+        unsigned deleted = 0;
+        int worst = CLI_OK;
+        for (size_t i = 0; i < ARRAY_LEN(others); i++)
+                if (cli_has(a, others[i]))
+                        return cli__usage(a, err_new(ERR_INVALID, "--all-versions takes the names of objects, and cannot be "
+                                                                  "combined with --%s", others[i]));
+        for (unsigned i = 0; i < a->npos; i++) {
+                int code = cli__interrupted() ? CLI_INTERRUPTED : rm_history(c, a, a->pos[i], &deleted);
+                worst = worst ? worst : code;
+        }
+        return worst && worst != CLI_INTERRUPTED && deleted > 0 ? CLI_PARTIAL : worst;
 }

@@ -7,6 +7,7 @@
  *
  * The set of mountpaths may change while bytes arrive. The mountpath is chosen again at commit, since all writes of a
  * key must pass one commit thread at a time; if it is another one, the file is copied. */
+#include "meta/upload_key.h"
 #include "base/hash.h"
 #include "os/date.h"
 #include "store/chunk/relink.h"
@@ -28,6 +29,7 @@
 
 #include "store/space.h"
 #include "store/unstored.h"
+#include "store/upload/activity.h"
 #include "store/upload/upload.h"
 
 /* Reserves the space of a repair at home, and on the disks of its mirror copies. */
@@ -204,6 +206,8 @@ struct err *store_put_begin(struct store *s, const struct obj_key *key, int64_t 
         struct put *p;
         TRY(store__put_new(s, PUT_OBJECT, purpose, key, store__set_choose(set, obj_key_digest(key)), size_hint,
                            s->o.small_max, &p));
+        if (key->name.n >= UPLOAD_KEY_SIZE && str_starts(key->name, STR(UPLOAD_KEY_MAGIC)))
+                p->upload = store_upload_tag(str_skip(key->name, UPLOAD_KEY_ID_AT));
         struct err *e = purpose == SPACE_FOR_REPAIR && size_hint > 0 ? admit_repair(p, set, (uint64_t)size_hint) : NULL;
         if (e)
                 store__put_free(p);
@@ -307,6 +311,8 @@ static struct err *write_data(struct put *p, const void *data, size_t n)
 
 struct err *store_put_write(struct put *p, const void *data, size_t n)
 {
+        if (p->upload != 0)
+                store__upload_sends(p->store, p->upload);
         struct err *e = before_commit(p->mp, &p->key, write_data(p, data, n));
         p->lost |= store_is_unstored(e) || (p->under_lock && err_code(e) == ERR_UNAVAILABLE);
         return e;

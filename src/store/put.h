@@ -28,6 +28,7 @@ struct put {
         bool direct;          /* see store_put_set_direct(); false again once `writer` was told */
         bool lost;            /* its disk has failed, or the commit has taken its files */
         atomic_int holds;     /* see put_hold.h */
+        uint64_t upload;      /* store_upload_tag() of the upload or append that gets the data, or 0 */
         void *ext;          /* of parts and appends */
         void (*ext_end)(struct put *p); /* called before a put of that kind ends, whatever the outcome */
 };

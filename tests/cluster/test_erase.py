@@ -1,6 +1,9 @@
 """The data of deleted objects can be made to leave the files of nodes and gateways."""
 
 import os
+import re
+import shutil
+import time
 
 import pytest
 from botocore.exceptions import ClientError
@@ -91,3 +94,108 @@ def test_a_gateway_drops_what_is_gone(user, bucket, gateway):
         cached.get_object(Bucket=bucket, Key="deleted-elsewhere")
     until("the removal", lambda: not files_with(gateway.cache, b"data of deleted"))
     assert len(files_with(gateway.cache, b"data of kept")) == 2
+
+
+def refusal(admin):
+    done = admin.orlop(*ERASE, status=1)
+    return done.stdout + done.stderr
+
+
+def follow(admin, message):
+    """Runs the command that a refusal names."""
+    admin.orlop(*re.search(r'"orlop ([^"]+)"', message)[1].split())
+
+
+@pytest.mark.own_cluster(mountpaths=3)
+def test_an_erase_names_what_a_change_of_disks_has_left(cluster, admin):
+    s3, member = admin.s3(), cluster.members[2]
+    disk, node = member.dirs[1], ("--node", member.ids()["target"])
+    admin.orlop("bucket", "create", "ais://large", "-p", "chunks.objsize_limit=64KiB", "-p", "chunks.chunk_size=32KiB")
+    admin.orlop("bucket", "create", "ais://mirrored", "-p", "mirror.enabled=true", "-p", "mirror.copies=2")
+    for i in range(24):
+        for name in "large", "mirrored":
+            s3.put_object(Bucket=name, Key=f"o{i}", Body=body(b"private-data ", 128_000))
+    admin.orlop("mountpath", "detach", "--give-up", disk, *node)
+    cluster.rebalanced().idle()
+    admin.orlop("config", "set", "resilver.enabled=false")
+    admin.orlop("mountpath", "attach", "--anew", disk, *node)
+    cluster.rebalanced()
+    for name in "large", "mirrored":
+        admin.orlop("rm", "-r", "--force", f"ais://{name}")
+
+    aside = re.search(r'"rm -r ([^"]+)"', refusal(admin))[1]
+    assert aside.startswith(f"{disk}/orlop/old-") and files_with(aside, b"private-data")
+    shutil.rmtree(aside)
+    assert "job start resilver" in (message := refusal(admin))
+    follow(admin, message)
+    cluster.rebalanced()
+    note = next(note for note in admin.json("health", status=None)["notes"] if "keeps chunks" in note)
+    assert "detach" not in note and "cannot be recovered" in note
+    assert "--lost-disks" in (message := refusal(admin)) and files_with(member.dir, b"private-data")
+    follow(admin, message)
+
+    (quarantine := disk / "orlop/quarantine").mkdir()
+    (quarantine / "row").write_bytes(b"private-data")
+    assert f"rm -r {quarantine}" in refusal(admin)
+    (quarantine / "row").unlink()
+    admin.orlop("config", "set", "space.keep_removed=1h")
+    admin.orlop("bucket", "rm", "--force", "ais://large")
+    assert "bucket purge --all" in refusal(admin)
+    admin.orlop("bucket", "purge", "--all", "--force")
+    admin.orlop(*ERASE)
+    assert files_with(cluster.root, b"private-data") == []
+
+
+@pytest.mark.parametrize("redundancy", [1, 3])
+def test_an_erase_awaits_only_the_earlier_uploads_that_are_sending(cluster, admin, redundancy):
+    s3, bucket = admin.s3(), f"uploads{redundancy}"
+    admin.orlop("bucket", "create", f"ais://{bucket}", "-p", f"redundancy={redundancy}")
+
+    def begin(name, data):
+        upload = {"Bucket": bucket, "Key": name, "UploadId": s3.create_multipart_upload(Bucket=bucket, Key=name)["UploadId"]}
+        s3.upload_part(**upload, PartNumber=1, Body=body(data, 100_000))
+        return upload
+
+    begin("abandoned", b"abandoned-data ")
+    assert f"uploads rm ais://{bucket}/abandoned" in (message := refusal(admin)) and files_with(cluster.root, b"abandoned-data")
+    follow(admin, message)
+
+    sending = begin("sending", b"abandoned-data ")
+    job = admin.json(*ERASE[:-1])["job"]
+    for _ in range(24):  # This takes longer than an upload may be idle.
+        s3.upload_part(**sending, PartNumber=2, Body=b"more")
+        time.sleep(0.5)
+    later = begin("later", b"later-data ")
+    s3.abort_multipart_upload(**sending)
+    admin.orlop("job", "wait", job)
+    assert files_with(cluster.root, b"abandoned-data") == [] and files_with(cluster.root, b"later-data")
+    s3.abort_multipart_upload(**later)
+
+
+def test_an_erase_names_an_unflushed_append(admin, bucket):
+    with admin.wire() as w:
+        assert w.append(bucket, "log", "", b"unflushed")[0] == 200
+    assert f"--appends ais://{bucket}/log" in (message := refusal(admin))
+    follow(admin, message)
+
+
+def test_rm_deletes_all_versions_of_a_name(admin, user, bucket):
+    s3, uri = user.s3(), f"ais://{bucket}/a"
+
+    def names():
+        listed = s3.list_object_versions(Bucket=bucket)
+        return [v["Key"] for v in listed.get("Versions", []) + listed.get("DeleteMarkers", [])]
+
+    s3.put_object(Bucket=bucket, Key="never-versioned", Body=b"x")
+    admin.orlop("rm", "--all-versions", f"ais://{bucket}/never-versioned")
+    s3.put_object(Bucket=bucket, Key="a", Body=b"null")
+    admin.orlop("bucket", "settings", "set", f"ais://{bucket}", "versioning", "on")
+    for name in "a", "a", "ab":
+        s3.put_object(Bucket=bucket, Key=name, Body=b"x")
+    s3.delete_object(Bucket=bucket, Key="a")
+    assert len(admin.orlop("rm", "--all-versions", "--dry-run", uri).stdout.splitlines()) == 4 == len(names()) - 1
+    admin.orlop("rm", "--all-versions", "-r", uri, status=2)
+    admin.orlop("rm", "--all-versions", uri)
+    assert names() == ["ab"]
+    admin.orlop("rm", "--all-versions", uri, status=3)
+    admin.orlop("rm", "--all-versions", "--force", uri)

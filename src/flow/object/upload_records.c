@@ -219,6 +219,11 @@ struct err *flow__upload_new(struct node *n, const struct bucket *b, struct str 
                       (struct flow_write){ .put = put, .data = flow__put_source(put), .attrs.custom = buf_str(&pairs) });
 }
 
+struct str flow__upload_name_of(const struct obj_meta *record)
+{
+        return store_custom_get(record->custom, STR(PAIR_NAME));
+}
+
 struct str flow__upload_custom_of(const struct obj_meta *record)
 {
         return store_custom_get(record->custom, STR(PAIR_CUSTOM));

@@ -57,6 +57,8 @@ MUST_CHECK struct err *flow__upload_locate(struct node *n, const struct bucket *
 MUST_CHECK struct err *flow__upload_read_anywhere(struct upload_record *u, struct str id, struct arena *a);
 /* The pairs that an upload was started with. */
 struct str flow__upload_custom_of(const struct obj_meta *record);
+/* The name of the future object. */
+struct str flow__upload_name_of(const struct obj_meta *record);
 /* Removes the record. Its parts are removed in the background. */
 MUST_CHECK struct err *flow__upload_remove(const struct upload_record *u);
 

@@ -3,6 +3,7 @@
  * With FLAG_ERASE, it also removes the data of deleted objects from the disks' databases. */
 #include "base/log.h"
 #include "flow/cloud/pieces.h"
+#include "flow/object/upload_drain.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/own/pins.h"
 #include "flow/repair/lost_chunks.h"
@@ -54,6 +55,28 @@ static struct err *check_erasable(struct node *n)
         return NULL;
 }
 
+static struct err *check_retained(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+
+        for (size_t i = 0; i < s->bucket_count; i++)
+                if (bck_is_removed(&snapshot_bucket_at(s, i)->bck))
+                        return err_new(ERR_CONFLICT, "removed buckets are retained with their data: restore those that you need, and "
+                                       "lose the others with \"orlop bucket purge --all\"");
+        return NULL;
+}
+
+/* Whatever may be a last copy stays, and makes the job fail before its long work. */
+static struct err *prepare_erase(struct job *j)
+{
+        TRY(check_erasable(job_node(j)));
+        TRY(check_retained(job_node(j)));
+        TRY(store_check_erasable(job_node(j)->store));
+        TRY(flow_uploads_drain(job_node(j)));
+        /* Other nodes' reads keep deleted data for so long. */
+        return job__sleep(j, PIN_GRACE_NS + NS_PER_SEC) ? NULL : job__cancelled();
+}
+
 static struct err *cleanup(struct job *j, void *plan)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
@@ -64,13 +87,11 @@ static struct err *cleanup(struct job *j, void *plan)
         uint64_t files = 0, bytes = 0, indexes = 0;
 
         TRY(job__plan_args(plan, fields, ARRAY_LEN(fields), &a, &doc));
-        TRY(a.erase ? check_erasable(job_node(j)) : NULL);
-        if (a.erase && !job__sleep(j, PIN_GRACE_NS + NS_PER_SEC)) /* other nodes' reads keep deleted data for so long */
-                return job__cancelled();
+        TRY(a.erase ? prepare_erase(j) : NULL);
         if (!job_go_on(j))
                 return job__cancelled();
         flow_sweep_uploads_soon(job_node(j));
-        TRY(store_cleanup(job_node(j)->store, config_int(snap->config, "space.dont_cleanup_time"), &files, &bytes));
+        TRY(store_cleanup(job_node(j)->store, a.erase ? 0 : config_int(snap->config, "space.dont_cleanup_time"), &files, &bytes));
         struct flow_moved removed = { files, bytes, 0 };
         TRY(a.lost_disks ? release_chunks(j, &removed) : NULL);
         for (size_t i = 0; i < snap->bucket_count; i++) {

@@ -144,12 +144,20 @@ static struct err *search_home(void *search, uint64_t digest)
                        : content_has_guests(x->disk->contents, digest, &x->found);
 }
 
-bool store_has_homeless_chunks(struct store *s)
+struct err *chunks_find_homeless(struct store *s, bool *ret)
 {
         struct search x = { .found = false };
+        TRY(each_home(s, &x.disk, search_home, &x));
+        *ret = x.found;
+        return NULL;
+}
+
+bool store_has_homeless_chunks(struct store *s)
+{
+        bool found = false;
         if (store_has_absent(s))
-                err_free(each_home(s, &x.disk, search_home, &x));
-        return x.found;
+                err_free(chunks_find_homeless(s, &found));
+        return found;
 }
 
 /* ---- the home has returned ---- */

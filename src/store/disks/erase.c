@@ -137,6 +137,8 @@ struct err *store_erase(struct store *s)
 {
         struct err *first = NULL;
         ASSERT_MAY_BLOCK();
+        uint64_t joined = atomic_load(&s->joined);
+        TRY(store_check_erasable(s));
         for (unsigned round = 0; round < 3; round++)
                 for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                         struct erasing x = { .mp = s->mp[i] };
@@ -146,5 +148,8 @@ struct err *store_erase(struct store *s)
                                         first,
                                         err_wrap(e, "deleted data may remain on %s", x.mp->path));
                 }
-        return first;
+        TRY(first);
+        if (joined != atomic_load(&s->joined))
+                return err_new(ERR_CONFLICT, "a disk was added during the erase: run it again");
+        return store_check_erasable(s);
 }

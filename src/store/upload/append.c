@@ -14,6 +14,7 @@
 #include "store/disks/calls.h"
 #include "store/engine.h"
 #include "store/put.h"
+#include "store/upload/activity.h"
 #include "store/upload/upload.h"
 
 enum { COPY_PIECE = 256 * 1024 };
@@ -87,6 +88,7 @@ static struct err *new_put(struct store *s, const struct obj_key *key, struct st
                 return e;
         }
         p->ext = ext;
+        p->upload = store_upload_tag(id);
         p->ext_end = append_end;
         *ret = p;
         return NULL;

@@ -24,6 +24,7 @@
 #include "store/engine.h"
 #include "store/put.h"
 #include "store/upload/unfinished.h"
+#include "store/upload/activity.h"
 #include "store/upload/upload.h"
 #include "store/upload/list.h"
 
@@ -250,6 +251,7 @@ struct err *store_upload_part_begin(struct store *s, const struct obj_key *key, 
         ext->part = part;
         memcpy(ext->id, id.p, UPLOAD_ID);
         p->ext = ext;
+        p->upload = store_upload_tag(id);
         p->ext_end = part_end;
         *ret = p;
         return NULL;

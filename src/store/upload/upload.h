@@ -76,6 +76,7 @@ struct uploads {
         struct mutex lock; /* guards held */
         struct cond changed;
         struct list held;
+        _Atomic uint64_t sending[4093]; /* activity.c */
 };
 struct upload_lock {
         struct list link;
