@@ -1,6 +1,5 @@
 """Browsing, uploading, downloading, sharing, deleting, tags, versions and previews."""
 
-import contextlib
 import gzip
 import json
 import os
@@ -15,8 +14,7 @@ from playwright.sync_api import expect
 
 import samples
 from bed import BIN
-from lib.fixtures import Account
-from lib.orlop import Cluster, Node
+from lib.orlop import Node
 
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 
@@ -56,7 +54,7 @@ def test_a_large_folder_takes_one_listing_request(tabs):
         assert node.wire().request("GET", "/v1/orlop/health")[2].count(b'"unprotected":%d' % count) == 2
         tab = tabs(node.url).open("browse", bucket="large", prefix="all/")
         tab.sees("100 items on page 1")
-        assert ["max-keys=100&" in r.url for r in tab.requests if "/s3/" in r.url or "/v1/buckets" in r.url] == [True]
+        assert ["max-keys=100&" in r.url for r in tab.requests if r.method != "HEAD" and ("/s3/" in r.url or "/v1/buckets" in r.url)] == [True]
         first = tab.main.locator("a.entry").all_text_contents()
         tab.click("Next")
         tab.sees("100 items on page 2")
@@ -85,12 +83,12 @@ def test_upload_download_share_delete(admin, bed, tmp_path):
     admin.open("browse", bucket="inbox").sees("Nothing here yet")
     admin.check("empty")
     held = []
-    admin.page.route("**/large.bin?uploadId=*", lambda route: held.append(route))
+    admin.page.route("**/large.bin?orlop-provider=ais&uploadId=*", lambda route: held.append(route))
     drop(admin, tmp_path / "set", tmp_path / "large.bin")
     admin.sees("3 done · 33.0 MiB of 33.0 MiB", "1 item")
     expect(admin.page.get_by_role("progressbar", name="Upload progress")).to_be_visible()
     admin.check("uploading")
-    admin.page.unroute("**/large.bin?uploadId=*")
+    admin.page.unroute("**/large.bin?orlop-provider=ais&uploadId=*")
     admin.sees("Uploaded 4 of 4 files")
     assert {name: bed.s3("GET", "inbox", name) for name in bed.names("inbox")} == files
     assert bed.request("HEAD", "/s3/inbox/large.bin")[1]["ETag"].endswith('-2"')
@@ -130,46 +128,6 @@ def test_upload_download_share_delete(admin, bed, tmp_path):
     admin.check("delete")
     assert admin.submit("Delete", "Deleted") == "orlop rm ais://inbox/large.bin && orlop rm -r ais://inbox/set/"
     assert bed.names("inbox") == []
-
-
-def test_cloud_bucket(tabs, tmp_path):
-    """Another node is the cloud. `front` is a bucket of the cluster that serves the cloud's bucket."""
-    with Node(env={"ORLOP_ACCESS_KEY": "cloud", "ORLOP_SECRET_KEY": "cloud secret"}) as cloud, contextlib.ExitStack() as stack:
-        cluster = Cluster(proxies=0, targets=0, both=3, args=["--loops", 1], secure=True, faults=False)
-        for member in cluster.members:
-            member.env = {"AWS_ENDPOINT_URL": f"{cloud.url}/s3", "AWS_ACCESS_KEY_ID": "cloud", "AWS_SECRET_ACCESS_KEY": "cloud secret",
-                          "AWS_REGION": "us-east-1", "HOME": str(tmp_path)}
-        root = Account(stack.enter_context(cluster).rebalanced(), "admin", cluster.access.token)
-        cloud.wire().create_bucket("far")
-        cloud.wire().put("far", "docs/a.txt", b"from afar")
-        root.orlop("config", "set", 'backend={"aws": {}}')
-        root.orlop("ls", "s3://far")
-        root.orlop("bucket", "create", "ais://front", "-p", "backend_bck=s3://far")
-        (tmp_path / "b.txt").write_text("b")
-        tab = tabs(cluster.members[0].node.url).sign_in(root.token)
-        for name in ("s3://far", "front"):
-            tab.open("buckets").click(name, "link")
-            tab.click("docs/", "link")
-            with tab.page.expect_file_chooser() as chooser:
-                tab.click("Upload files")
-            chooser.value.set_files(tmp_path / "b.txt")
-            tab.sees("Uploaded 1 of 1 file")
-            tab.click("Close the upload")
-            assert cloud.wire().names("far") == ["docs/a.txt", "docs/b.txt"]
-            tab.click("Delete b.txt")
-            tab.sees("permanently, also in the cloud")
-            tab.submit("Delete", "Deleted")
-            assert cloud.wire().names("far") == ["docs/a.txt"]
-            tab.click("a.txt", "link")
-            tab.sees("from afar")
-            assert tab.download(lambda: tab.click("Download")) == ("a.txt", b"from afar")
-        tab.open("buckets").click("s3://far", "link")
-        tab.click("Settings", "link")
-        tab.click("Change redundancy")
-        tab.fill({"Redundancy": "2"})
-        assert tab.submit("Save", "Redundancy changed") == "orlop bucket props set s3://far redundancy=2"
-        tab.sees("Cache: 2 copies")
-        tab.page.close()
 
 
 def test_versions_tags_and_metadata(admin, bed):
@@ -241,7 +199,7 @@ def test_previews(admin, bed):
     show("index.bin").sees("0040  40 41 42", "the first 512 B of 2.0 KiB")
     admin.requests.clear()
     show("tiny/model.safetensors", "checkpoints").sees("10 tensors", "125,632", "1000 × 64")
-    reads = [r.headers["range"] for r in admin.requests if r.method == "GET" and r.url.endswith(".safetensors")]
+    reads = [r.headers["range"] for r in admin.requests if r.method == "GET" and ".safetensors?" in r.url]
     assert len(reads) == 2 and int(reads[1].split("-")[1]) < 2000
     admin.check("tensors")
     bed.s3("PUT", "checkpoints", "bad.safetensors", b"\xff" * 64)

@@ -5,6 +5,7 @@
  * meta/version.h. */
 #include "api/s3/find.h"
 
+#include "api/request/redirect_sign.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
 #include "api/s3/headers.h"
@@ -122,6 +123,18 @@ static struct err *find_by_full_name(struct s3_req *q)
         return api_find_bucket(r, &r->bck, &r->bucket);
 }
 
+/* Buckets of several providers can have one name, and a new bucket can take that name over at any time. */
+static struct err *check_provider(struct s3_req *q)
+{
+        struct str expected = api__query_value(q->r->rq->query, "orlop-provider");
+        char text[192];
+        if (expected.p == NULL || str_eq(expected, str_of(provider_name(q->r->bck.provider))))
+                return NULL;
+        return s3_refuse(q, S3_INVALID_BUCKET_STATE,
+                         "this bucket cannot be used through S3, where its name stands for %s: use the orlop command",
+                         bck_text(&q->r->bck, text));
+}
+
 struct err *s3_find_bucket(struct s3_req *q)
 {
         struct api_req *r = q->r;
@@ -148,6 +161,7 @@ struct err *s3_find_bucket(struct s3_req *q)
         if (r->bucket == NULL)
                 return q->t.op == S3_OP_PREFLIGHT ? NULL : s3_refuse(q, S3_NO_SUCH_BUCKET, NULL);
         r->bck = snapshot_bucket_s3_named(r->snap, q->t.bucket)->bck;
+        TRY(check_provider(q));
         r->itself = s3_is_about_rights(q->t.op);
         TRY(api_find_bucket(r, &r->bck, &r->bucket));
         r->op = q->t.appends ? API_OP_APPEND : op_counted(q->t.op);

@@ -79,6 +79,12 @@ static bool clients_compare(enum s3_code c)
                c == S3_ACCESS_DENIED;
 }
 
+/* Whether the cloud has refused this node, or may be what is unavailable. Orlop's own refusals have set q->fault. */
+static bool is_by_cloud(const struct s3_req *q, const struct err *e)
+{
+        return q->fault.code == S3_OK && bck_is_remote(&q->r->bck) && (e->code == ERR_FORBIDDEN || e->code == ERR_UNAVAILABLE);
+}
+
 /* The code of what went wrong: the handler's own, or what the error means to clients of S3. */
 static void fault_of(struct s3_req *q, const struct err *e)
 {
@@ -87,8 +93,7 @@ static void fault_of(struct s3_req *q, const struct err *e)
                 return;
         enum s3_code code = s3_code_of(e->code);
         err_text(e, text, sizeof(text));
-        bool by_cloud = bck_is_remote(&q->r->bck) && (e->code == ERR_FORBIDDEN || e->code == ERR_UNAVAILABLE);
-        if (by_cloud || e->code == ERR_ACCESS || e->code == ERR_NOT_IMPLEMENTED ||
+        if (is_by_cloud(q, e) || e->code == ERR_ACCESS || e->code == ERR_NOT_IMPLEMENTED ||
             (s3_code_status(code) < 500 && !clients_compare(code)))
                 s3_fault_set(&q->fault, code, "%s", text);
         else if (code == S3_SERVICE_UNAVAILABLE)
@@ -120,6 +125,7 @@ void s3_reply_err(struct s3_req *q, struct err *e)
         AUTO_BUF struct buf b = BUF_INIT;
         e = api_explain_cancel(e);
         enum err_code cause = e->code;
+        bool by_cloud = is_by_cloud(q, e);
         fault_of(q, e);
         err_free(e);
         bool close = rs->close;
@@ -130,6 +136,8 @@ void s3_reply_err(struct s3_req *q, struct err *e)
                 api__count_failed(q->r, rs->status == 404 ? ERR_NOT_FOUND : cause);
         own_headers(q);
         http_resp_head_raw(rs, q->error_lines);
+        if (by_cloud)
+                http_resp_header(rs, "x-orlop-cause", STR("cloud"));
         if (rs->status == 503)
                 api__retry_after(q->r);
         if (q->fault.code == S3_NOT_MODIFIED || q->r->rq->method == HTTP_HEAD) {

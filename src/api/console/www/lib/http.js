@@ -3,14 +3,14 @@
 const TIMEOUT_MS = 60_000;
 
 export class ApiError extends Error {
-  // status: 0 if there was no response. code: S3's error code, if any.
+  // status: 0 if there was no response. code: S3's error code, if any. request() sets `cloud` if the bucket's cloud has failed.
   constructor(status, message, code = '') {
     super(message);
     Object.assign(this, { status, code });
   }
 
   get forbidden() {
-    return this.status === 401 || (this.status === 403 && this.code !== 'QuotaExceeded');
+    return this.status === 401 || (this.status === 403 && !this.cloud && !['QuotaExceeded', 'InvalidObjectState'].includes(this.code));
   }
 }
 
@@ -38,6 +38,11 @@ function errorOf(xhr) {
   } catch {
     return new ApiError(xhr.status, fallback);
   }
+}
+
+function withCause(error, xhr) {
+  if (xhr.getResponseHeader('x-orlop-cause') !== 'cloud') return error;
+  return Object.assign(error, { cloud: true }, xhr.status === 403 && { message: `The cloud has refused the cluster’s request: ${error.message}` });
 }
 
 let clockOffset = 0;
@@ -73,7 +78,7 @@ export function request(method, url, { headers = {}, body, limit, progress, slow
     }
     if (progress) xhr.upload.onprogress = event => progress(event.loaded);
     else if (!slow) xhr.timeout = TIMEOUT_MS;
-    xhr.onload = () => (xhr.status < 300 ? resolve(xhr) : reject(errorOf(xhr)));
+    xhr.onload = () => (xhr.status < 300 ? resolve(xhr) : reject(withCause(errorOf(xhr), xhr)));
     xhr.onreadystatechange = () => xhr.readyState === xhr.HEADERS_RECEIVED && followClock(xhr);
     xhr.onerror = () => reject(new ApiError(0, `The node at ${location.host} cannot be reached.`));
     xhr.ontimeout = () => reject(new ApiError(0, `The node at ${location.host} did not respond within a minute.`));

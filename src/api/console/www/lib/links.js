@@ -1,7 +1,7 @@
 // Links that work without an Authorization header: for downloads, media players and other people.
 import { encode, now, queryString, request } from './http.js';
 import { presign } from './presign.js';
-import { call, pathOf, text } from './s3.js';
+import { addressOf, AS_STORED, checkReadable, text } from './s3.js';
 import { credentials } from './session.js';
 
 const STS_MIN_SECONDS = 900;
@@ -21,8 +21,8 @@ async function temporaryKey(token, seconds) {
 export const canSign = () => Boolean(credentials().token || credentials().key);
 
 // Returns { url, expires }. Without a token or a key the link is plain, and `expires` is undefined.
-export async function link(bucket, key, seconds, query) {
-  const path = pathOf(bucket, key);
+export async function link(bucket, key, seconds, parameters) {
+  const [path, query] = addressOf(bucket, key, parameters);
   const { token, key: s3Key } = credentials();
   if (!canSign()) return { url: location.origin + path + queryString(query) };
   const [, access, secret] = token?.match(/^([^:]+):(.+)$/) ?? [];
@@ -31,13 +31,10 @@ export async function link(bucket, key, seconds, query) {
   return { url: location.origin + presign('GET', path, query, signer, seconds), expires };
 }
 
-// Without this, a browser decodes an object that has a Content-Encoding.
-export const AS_STORED = { 'response-content-encoding': 'identity' };
-
-// A link that saves the stored bytes. The browser would not tell the page that the object is gone, so that is checked first.
+// A link that saves the stored bytes. The browser would not tell the page that the link fails, so that is checked first.
 export async function downloadLink(bucket, key, seconds, query) {
-  await call('HEAD', bucket, key, { query: { versionId: query?.versionId } }).catch(error => {
-    if (error.status === 404) throw new Error('This object no longer exists.');
+  await checkReadable(bucket, key, { versionId: query?.versionId }).catch(error => {
+    throw error.status === 404 ? new Error('This object no longer exists.') : error;
   });
   const disposition = `attachment; filename*=UTF-8''${encode(key.split('/').pop())}`;
   return link(bucket, key, seconds, { 'response-content-disposition': disposition, ...AS_STORED, ...query });

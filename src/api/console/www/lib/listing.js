@@ -1,4 +1,5 @@
 // The entries of a folder: one page in the order of S3, or many pages for another order or a search.
+import { listCached } from './native.js';
 import { list, listVersions } from './s3.js';
 
 export const SCAN_MAX = 50_000;
@@ -27,7 +28,39 @@ async function listWithDeleted(bucket, { after, count, ...options }) {
   return { entries: await markDeletedFolders(bucket, entries, { ...options, after }), next };
 }
 
-export function loadPage(bucket, { withDeleted, token, count, ...options }) {
+const folderOf = (prefix, delimiter) => (delimiter ? prefix.slice(0, prefix.lastIndexOf(delimiter) + 1) : prefix);
+
+// A name that sorts just before this one. The native API starts only after a name, and takes a partial name for a folder.
+const before = name => name.replace(/.$/su, last => `${String.fromCodePoint(last.codePointAt(0) - 1)}\u{10ffff}`);
+
+async function listOnlyCached(bucket, { prefix, token, ...options }) {
+  const folder = folderOf(prefix, options.delimiter);
+  const { entries, next } = await listCached(bucket, { ...options, prefix: folder, after: token ?? (prefix === folder ? '' : before(prefix)) });
+  const isBehind = ({ key }) => key > prefix && !key.startsWith(prefix);
+  return { entries: entries.filter(({ key }) => key.startsWith(prefix)), next: entries.some(isBehind) ? undefined : next };
+}
+
+// Sets `cached` in the objects of a page. It stays undefined for a user who may list only through S3.
+async function markCached(bucket, page, { prefix, delimiter, signal }) {
+  const objects = page.entries.filter(entry => !entry.folder);
+  const cached = new Set();
+  try {
+    for (let after = objects.length && before(objects[0].key); after && after < objects.at(-1).key;) {
+      const { entries, next } = await listCached(bucket, { prefix: folderOf(prefix, delimiter), delimiter, after, count: page.entries.length + 1, signal });
+      for (const entry of entries) cached.add(entry.key);
+      after = next;
+    }
+  } catch (error) {
+    if (error.forbidden) return page;
+    throw error;
+  }
+  return { ...page, entries: page.entries.map(entry => (entry.folder ? entry : { ...entry, cached: cached.has(entry.key) })) };
+}
+
+// cache: for a cloud bucket, "only" or "marked".
+export async function loadPage(bucket, { withDeleted, cache, token, count, ...options }) {
+  if (cache === 'only') return listOnlyCached(bucket, { ...options, token, count });
+  if (cache) return markCached(bucket, await list(bucket, { ...options, token, count }), options);
   return withDeleted ? listWithDeleted(bucket, { ...options, after: token, count: Math.min(count, LIST_MAX - 1) }) : list(bucket, { ...options, token, count });
 }
 

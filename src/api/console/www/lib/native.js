@@ -20,6 +20,7 @@ export const ask = (path, body, options) => call('POST', path, { body, headers: 
 export const askJson = async (...args) => JSON.parse((await ask(...args)).responseText);
 
 const SCHEMES = { aws: 's3', gcp: 'gs', azure: 'az', oci: 'oc' };
+export const PROVIDERS = ['ais', ...Object.keys(SCHEMES)];
 
 export function bucketOf(name, provider = 'ais', namespace = '') {
   const uri = `${SCHEMES[provider] ?? provider}://${namespace && `${namespace}/`}${name}`;
@@ -51,6 +52,12 @@ export function restoreVersion(bucket, object, version) {
   return call('POST', `versions/${encode(bucket.name)}`, { query: { provider: bucket.provider, object, version }, slow: true });
 }
 
+// The URI of the cloud bucket that has this bucket's objects, or undefined. `props` are required for a bucket with backend_bck.
+export function cloudOf(bucket, props = bucket.props) {
+  const backend = props?.backend_bck;
+  return bucket.provider !== 'ais' ? bucket.uri : backend?.name ? bucketOf(backend.name, backend.provider).uri : undefined;
+}
+
 export async function bucketProps(bucket) {
   return JSON.parse((await call('HEAD', bucket.path)).getResponseHeader('Ais-Bucket-Props'));
 }
@@ -70,13 +77,33 @@ export async function summarize(bucket, signal) {
   }
 }
 
-const LIST_ARCHIVES = '8';
+const LIST_CACHED = 1;
+const LIST_ARCHIVES = 8;
+const LIST_ONE_LEVEL = 2048;
 const IN_ARCHIVE = 128;
+const IS_FOLDER = 256;
 
+async function list(bucket, flags, value, signal) {
+  const page = await askJson(bucket.path, { action: 'list', value: { ...value, flags: String(flags) } }, { signal });
+  return { entries: page.entries ?? [], next: page.continuation_token || undefined };
+}
+
+// One page of the cached objects after the name `after`, as S3's list() has them. The cloud is not asked.
+export async function listCached(bucket, { prefix, delimiter, after, count, signal }) {
+  const value = { prefix, start_after: after, pagesize: count, props: 'name,size,modified', time_format: '2006-01-02T15:04:05Z07:00' };
+  const { entries, next } = await list(bucket, LIST_CACHED | (delimiter ? LIST_ONE_LEVEL : 0), value, signal);
+  const entryOf = ({ name, flags, size = 0, modified = 0 }) => (
+    flags & IS_FOLDER ? { key: name.replace(/\/?$/, '/'), folder: true } : { key: name, size: Number(size), modified: new Date(modified), cached: true });
+  return { entries: entries.map(entryOf), next };
+}
+
+export const isCached = async (bucket, key, signal) => (await listCached(bucket, { prefix: key, count: 1, signal })).entries[0]?.key === key;
+
+// The cache comes first, because it responds while the cloud is down.
 export async function listMembers(bucket, key, signal) {
-  const value = { prefix: key, pagesize: 1, props: 'name,size', flags: LIST_ARCHIVES };
-  const { entries } = await askJson(bucket.path, { action: 'list', value }, { signal });
-  return (entries ?? [])
+  const read = async flags => (await list(bucket, flags, { prefix: key, pagesize: 1, props: 'name,size' }, signal)).entries;
+  const cached = await read(LIST_ARCHIVES | LIST_CACHED);
+  return (cached[0]?.name === key ? cached : await read(LIST_ARCHIVES))
     .filter(entry => entry.flags & IN_ARCHIVE && entry.name.startsWith(`${key}/`))
     .map(entry => ({ name: entry.name.slice(key.length + 1), size: Number(entry.size ?? 0) }));
 }

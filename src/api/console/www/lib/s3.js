@@ -1,24 +1,28 @@
 // The S3 API at /s3. Any node serves it without redirects.
 import { plural } from './format.js';
 import { ApiError, encode, queryString, request } from './http.js';
+import { bucketOf, PROVIDERS } from './native.js';
 import { presign } from './presign.js';
 import { authorization, checkSession, credentials, session } from './session.js';
 import { base64, sha256 } from './sha256.js';
 
 // Browsers resolve "." and ".." in a path, even when encoded, which would address another object or the bucket.
 // Orlop refuses such names, but a link or a cloud's listing can contain them.
-export function pathOf(bucket, key) {
+function pathOf(bucket, key) {
   const parts = [bucket.name, ...key?.split('/') ?? []];
   if (key === '' || parts.includes('.') || parts.includes('..')) throw new Error(`The name "${key ?? bucket.name}" is not valid.`);
   return `/s3/${parts.map(encode).join('/')}`;
 }
 
+// Every address of S3 comes from here. S3 knows a bucket only by its name, so the node is told whose bucket is meant.
+export const addressOf = (bucket, key, query) => [pathOf(bucket, key), { ...query, 'orlop-provider': bucket.provider }];
+
 // options: those of request(), and `query`. `xml` is a body that is sent with its checksum.
 export async function call(method, bucket, key, { query, xml, ...options } = {}) {
   const headers = { ...options.headers, 'x-amz-checksum-sha256': xml && base64(sha256(xml)) };
-  const path = pathOf(bucket, key);
+  const [path, parameters] = addressOf(bucket, key, query);
   const s3Key = credentials().key;
-  const url = s3Key ? presign(method, path, query, s3Key, 900, headers) : path + queryString(query);
+  const url = s3Key ? presign(method, path, parameters, s3Key, 900, headers) : path + queryString(parameters);
   try {
     return await request(method, url, { body: xml, ...options, headers: { ...headers, ...authorization() } });
   } catch (error) {
@@ -26,6 +30,14 @@ export async function call(method, bucket, key, { query, xml, ...options } = {})
     error.needsKey = error.forbidden && session.value.me?.asked === false;
     throw error;
   }
+}
+
+// The bucket that S3 clients get under this name. A node responds with 409 for the other providers.
+export async function findByName(name) {
+  for (const bucket of PROVIDERS.map(provider => bucketOf(name, provider))) {
+    if (await call('HEAD', bucket).then(() => true, error => error.status !== 409)) return bucket;
+  }
+  return undefined;
 }
 
 export const children = (node, name) => [...(node?.children ?? [])].filter(child => child.localName === name);
@@ -82,11 +94,23 @@ export async function listVersions(bucket, { prefix, delimiter, markers, count, 
 // Headers arrive as Latin-1, but clients store UTF-8.
 const fromLatin1 = value => new TextDecoder().decode(Uint8Array.from(value, c => c.charCodeAt(0)));
 
+// Without this, a browser decodes an object that has a Content-Encoding.
+export const AS_STORED = { 'response-content-encoding': 'identity' };
+
+const UNREADABLE = { 403: 'You may not read this object.', 404: 'This object does not exist.', 503: 'The object is not available now.' };
+
+// Reads one byte, and fails with the reason if that is impossible. An empty object responds with 416.
+export async function checkReadable(bucket, key, { versionId, signal } = {}) {
+  await call('GET', bucket, key, { query: { versionId, ...AS_STORED }, headers: { Range: 'bytes=0-0' }, signal }).catch(error => {
+    if (error.status !== 416) throw Object.assign(error, error.forbidden && { message: UNREADABLE[403] });
+  });
+}
+
 export async function head(bucket, key, signal) {
-  const response = await call('HEAD', bucket, key, { signal }).catch(error => {
+  const response = await call('HEAD', bucket, key, { signal }).catch(async error => {
     // The response to a HEAD has no body that could say why.
-    const message = { 403: 'You may not read this object.', 404: 'This object does not exist.', 503: 'The object is not available now.' }[error.status];
-    throw Object.assign(error, message && { message });
+    if (error.cloud || error.status === 409) await checkReadable(bucket, key, { signal });
+    throw Object.assign(error, !error.cloud && UNREADABLE[error.status] && { message: UNREADABLE[error.status] });
   });
   const lines = response.getAllResponseHeaders().trim().split('\r\n');
   const headers = Object.fromEntries(lines.map(line => line.match(/^([^:]*): ?(.*)$/s)).map(([, name, value]) => [name, fromLatin1(value)]));

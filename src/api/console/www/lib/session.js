@@ -13,9 +13,12 @@ export const authorization = (token = credentials().token) => ({ Authorization: 
 
 const whoami = async token => JSON.parse((await request('GET', '/v1/authn/whoami', { headers: authorization(token) })).responseText);
 
+let lastUser;
+
 export async function checkSession() {
   try {
     session.set({ me: await whoami() });
+    lastUser = session.value.me.user;
   } catch (error) {
     if (!error.forbidden) return session.value.me || session.set({ error });
     if (session.value.signedOut) return;
@@ -26,12 +29,13 @@ export async function checkSession() {
   }
 }
 
-// A new page keeps nothing of what the previous user has loaded.
+// A new page keeps nothing of what another user has loaded. The same user keeps the page, and thus the files of their uploads.
 export async function signInWithToken(token, revoke = false) {
   if (!/^[ -~]+$/.test(token)) throw new Error('This is not a token: it contains characters that no token has.');
-  await whoami(token);
+  const me = await whoami(token);
   keep({ token, revoke });
-  location.reload();
+  if (lastUser && me.user === lastUser) session.set({ me });
+  else location.reload();
 }
 
 export async function signInWithPassword(user, password) {

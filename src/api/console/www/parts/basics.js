@@ -122,6 +122,8 @@ export const Pager = ({ page, more, onPage, children }) => html`
       </div>`}
   </div>`;
 
+const SHORT_COMMAND = 100; // A longer one may scroll, which the keyboard must be able to do.
+
 // Text with a button that copies it. Short words, such as options, are not broken across lines.
 // Pages that come over plain HTTP have no navigator.clipboard.
 export function Copyable({ text, label, class: extra = '' }) {
@@ -132,7 +134,7 @@ export function Copyable({ text, label, class: extra = '' }) {
   }
   return html`
     <div class="copyable ${extra}">
-      <code>${text.split(/( )/).map(word => (/^\S{2,24}$/.test(word) ? html`<span>${word}</span>` : word))}</code>
+      <code tabindex=${text.length > SHORT_COMMAND ? 0 : undefined}>${text.split(/( )/).map(word => (/^\S{2,24}$/.test(word) ? html`<span>${word}</span>` : word))}</code>
       <${Button} kind="quiet" icon=${copied === text ? 'check' : 'copy'} label="Copy the ${label}" onClick=${copy} />
     </div>`;
 }

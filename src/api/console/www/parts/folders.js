@@ -2,9 +2,8 @@
 import { html, useLayoutEffect, useMemo } from '../vendor/preact.js';
 import { commands } from '../lib/commands.js';
 import { bytes, command, count, plural, sum, visible } from '../lib/format.js';
-import { AS_STORED } from '../lib/links.js';
 import { bucketHref } from '../lib/route.js';
-import { call, list } from '../lib/s3.js';
+import { AS_STORED, call, list } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Zip } from '../lib/zip.js';
 import { Command, Name, Notice } from './basics.js';
@@ -44,6 +43,7 @@ async function plan(bucket, prefix, selection, signal) {
     entries.push(...page.filter(entry => entry.key !== prefix || entry.size > 0));
     return fits();
   });
+  if (!entries.length) return { refusal: 'This folder has no objects to download.' };
   if (!fits()) return { refusal: `The console downloads up to ${plural(OBJECTS_MAX, 'object')} and ${bytes(BYTES_MAX)} at a time. Use this command instead.` };
   const keys = new Set(entries.map(entry => entry.key));
   const clash = entries.flatMap(({ key }) => [...key.matchAll(/\//g)].map(slash => key.slice(0, slash.index))).find(folder => keys.has(folder) && !folder.endsWith('/'));

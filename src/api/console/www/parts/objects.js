@@ -2,12 +2,12 @@
 import { html, useEffect, useMemo } from '../vendor/preact.js';
 import { bytes, command, count, plural, sum, time } from '../lib/format.js';
 import { canSign, downloadLink } from '../lib/links.js';
-import { bucketProps } from '../lib/native.js';
+import { bucketProps, cloudOf } from '../lib/native.js';
 import { bucketHref, href } from '../lib/route.js';
 import { deleteMany, list } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Copyable, Name, Notice } from './basics.js';
-import { Action, Dialog, DoneButton, open } from './dialog.js';
+import { Action, Dialog, DoneButton, open, toast } from './dialog.js';
 import { Field } from './form.js';
 
 const BATCH = 1000;
@@ -19,6 +19,12 @@ export function crumbsOf(bucket, prefix) {
   const parts = prefix.split('/').slice(0, -1);
   const folders = parts.map((part, i) => [part || '(empty)', bucketHref('browse', bucket, { prefix: `${parts.slice(0, i + 1).join('/')}/` })]);
   return [['Buckets', href('buckets')], [bucket.name, bucketHref('browse', bucket)], ...folders];
+}
+
+// The URI of the cloud bucket that has this bucket's objects, once that is known.
+export function useCloud(bucket) {
+  const props = useLoad(async () => (cloudOf(bucket) ? null : bucketProps(bucket).catch(() => null)), [], { once: true });
+  return cloudOf(bucket, props.data);
 }
 
 const LIFETIMES = [['900', '15 minutes'], ['3600', '1 hour'], ['43200', '12 hours']];
@@ -64,7 +70,7 @@ async function measure(bucket, selection, signal) {
     return !next;
   });
   const props = await bucketProps(bucket).catch(() => ({ hidden: true }));
-  return { ...found, unsure: props.hidden, versioned: props.versions === 'enabled', inCloud: bucket.provider !== 'ais' || Boolean(props.backend_bck?.name) };
+  return { ...found, unsure: props.hidden, versioned: props.versions === 'enabled', inCloud: Boolean(cloudOf(bucket, props)) };
 }
 
 function Loss({ result: { data, error } }) {
@@ -92,6 +98,9 @@ export function Delete({ bucket, selection, then }) {
     await walk(bucket, selection, control.signal, async entries => {
       await deleteMany(bucket, entries.map(entry => entry.key), control.signal);
       report(`${count(deleted += entries.length)} deleted…`);
+    }).catch(error => {
+      if (control.signal.aborted) toast(`The deletion was stopped. ${deleted ? `At least ${plural(deleted, 'object')} had` : 'Some objects may have'} been deleted.`, 'warn');
+      throw error;
     });
     return deleted > 0;
   }

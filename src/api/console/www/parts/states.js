@@ -33,12 +33,17 @@ function NeedsKey({ error }) {
 // S3 does not say why it responds with 503.
 const Unavailable = () => html`<br />A node or disk may be down, or the cluster is busy. The <a href=${href('overview')}>overview</a> shows what is down.`;
 
+const CloudFailed = ({ status }) => html`<br />${status === 403
+  ? 'Your own permissions are not the cause. An administrator must check the nodes’ credentials for this cloud.'
+  : 'The cloud may be down or busy.'} The button “Cached only” lists the objects that can be read without the cloud.`;
+
 export function Failure({ error, hint }) {
   if (error.needsKey) return html`<${NeedsKey} error=${error} />`;
   if (error.forbidden) return html`<${Empty} icon="lock" title="You do not have permission">${hint ?? capital(error.message)}<//>`;
   const retry = html`<${Button} onClick=${refresh}>Try again<//>`;
   const title = error.status === 404 ? 'Not found' : error.status === 503 || error.status === 0 ? 'This is unavailable' : 'This could not be loaded';
-  return html`<${Empty} icon="warning" tone="bad" title=${title} action=${retry}>${capital(error.message)}${error.status === 503 && html`<${Unavailable} />`}<//>`;
+  const advice = error.cloud ? html`<${CloudFailed} status=${error.status} />` : error.status === 503 && html`<${Unavailable} />`;
+  return html`<${Empty} icon="warning" tone="bad" title=${title} action=${retry}>${capital(error.message)}${advice}<//>`;
 }
 
 // Renders children(data) for a result of useLoad(). `hint` replaces the message of a refusal.

@@ -14,7 +14,7 @@ import { Badge, Button, BY_NAME, Card, Name, Notice, Page, Pager, Search, sorted
 import { open, toast, toastError } from '../parts/dialog.js';
 import { DownloadZip, NewFolder } from '../parts/folders.js';
 import { Icon } from '../parts/icon.js';
-import { crumbsOf, Delete, folderOf, Share } from '../parts/objects.js';
+import { crumbsOf, Delete, folderOf, Share, useCloud } from '../parts/objects.js';
 import { Empty, Loaded } from '../parts/states.js';
 import { Thumbnail } from '../previews/media.js';
 
@@ -24,12 +24,12 @@ const iconOf = entry => (entry.folder ? 'folder' : kindOf(entry.key));
 // Another search or order starts on the first page.
 const restart = changes => setPlace({ ...changes, page: 0, tokens: [] });
 
-// The switch applies to all folders of a bucket. A history entry with page tokens keeps its own value, which those tokens require.
-const showsDeleted = bucket => sessionStorage.getItem(`deleted in ${bucket.uri}`) === 'true';
+// A switch applies to all folders of a bucket. A history entry with page tokens keeps its own value, which those tokens require.
+const isOn = (bucket, name) => sessionStorage.getItem(`${name} in ${bucket.uri}`) === 'true';
 
-function showDeleted(bucket, withDeleted) {
-  sessionStorage.setItem(`deleted in ${bucket.uri}`, withDeleted);
-  restart({ withDeleted });
+function setSwitch(bucket, name, on) {
+  sessionStorage.setItem(`${name} in ${bucket.uri}`, on);
+  restart({ [name]: on });
 }
 
 // A search for "team-a/x" goes on inside team-a/, which may be all that the user can list.
@@ -77,7 +77,9 @@ function useDrop(onFiles, folder) {
   return over;
 }
 
-function Rows({ bucket, prefix, order, entries, linkOf, nameOf, selected, setSelected }) {
+const cacheMark = ({ cached }) => (cached ? html`<${Badge} tone="good">Cached<//>` : cached === false && html`<span class="muted">Not cached</span>`);
+
+function Rows({ bucket, prefix, cache, order, entries, linkOf, nameOf, selected, setSelected }) {
   const deletable = entries.filter(entry => !entry.deleted).map(entry => entry.key);
   const toggle = key => setSelected(selected.includes(key) ? selected.filter(other => other !== key) : [...selected, key]);
   const isAll = selected.length > 0 && deletable.every(key => selected.includes(key));
@@ -96,6 +98,7 @@ function Rows({ bucket, prefix, order, entries, linkOf, nameOf, selected, setSel
         <input type="checkbox" aria-label="Select ${visible(nameOf(entry))}" checked=${selected.includes(entry.key)} onChange=${() => toggle(entry.key)} />`,
     },
     { title: 'Name', sort: 'key', cell: entry => html`<a class="entry" href=${linkOf(entry)}><${Icon} name=${iconOf(entry)} /><${Name} text=${nameOf(entry)} /></a>` },
+    ...(cache ? [{ title: 'Cache', class: 'nowrap', cell: cacheMark }] : []),
     { title: 'Size', sort: 'size', class: 'number', cell: entry => (entry.deleted ? html`<${Badge} tone="warn">Deleted<//>` : !entry.folder && bytes(entry.size)) },
     { title: 'Modified', sort: 'modified', class: 'optional nowrap muted', cell: entry => entry.modified && time(entry.modified) },
     { title: 'Actions', class: 'optional bare actions', cell: entry => !entry.deleted && actions(entry) },
@@ -111,16 +114,16 @@ const Grid = ({ bucket, entries, linkOf, nameOf }) => html`
         <a href=${linkOf(entry)}>
           <${Thumbnail} icon=${iconOf(entry)} source=${!entry.folder && !entry.deleted && objectSource(bucket, entry.key, entry.size, entry.modified)} />
           <${Name} text=${nameOf(entry)} />
-          <small>${entry.deleted ? 'Deleted' : entry.folder ? 'Folder' : bytes(entry.size)}</small>
+          <small>${entry.deleted ? 'Deleted' : entry.folder ? 'Folder' : bytes(entry.size)}${entry.cached && ' · Cached'}</small>
         </a>
       </li>`)}
   </ul>`;
 
 // A result of useLoad() for the page on screen. The previous page stays while the next one loads, so the focus stays too.
-function useEntries({ bucket, prefix, search, deep, withDeleted }, report) {
+function useEntries({ bucket, prefix, search, deep, withDeleted, cache }, report) {
   const { order = BY_NAME, page = 0, tokens = [] } = usePlace();
   const whole = deep || order.by !== BY_NAME.by || order.down;
-  const options = deep ? { prefix, withDeleted } : { prefix: prefix + search, delimiter: '/', withDeleted };
+  const options = { withDeleted, cache, ...deep ? { prefix } : { prefix: prefix + search, delimiter: '/' } };
   const load = async signal => (whole
     ? { ...await scan(bucket, { ...options, signal }, report).finally(() => report(0)), whole }
     : { ...await loadPage(bucket, { ...options, token: tokens[page - 1], count: PAGE, signal }), page });
@@ -130,7 +133,7 @@ function useEntries({ bucket, prefix, search, deep, withDeleted }, report) {
   const { next, partial } = result.data;
   const entries = result.data.entries.filter(isShown);
   if (!result.data.whole) {
-    const turn = number => setPlace({ withDeleted, page: number, tokens: [...tokens.slice(0, result.data.page), next] });
+    const turn = number => setPlace({ withDeleted, onlyCached: cache === 'only', page: number, tokens: [...tokens.slice(0, result.data.page), next] });
     return { ...result, data: { entries, order: BY_NAME, page: result.data.page, more: Boolean(next), turn } };
   }
   const all = sorted(sorted(entries, order), { by: 'folder', down: true });
@@ -139,17 +142,18 @@ function useEntries({ bucket, prefix, search, deep, withDeleted }, report) {
 }
 
 function Listing(props) {
-  const { bucket, prefix, search, deep, grid } = props;
+  const { bucket, prefix, search, deep, grid, cache } = props;
   const [selected, setSelected] = useState([]);
   const [scanned, setScanned] = useState(0);
   const result = useEntries(props, setScanned);
-  useLayoutEffect(() => setSelected([]), [search, deep, result.data?.page]);
+  useLayoutEffect(() => setSelected([]), [search, deep, cache, result.data?.page]);
   const nameOf = entry => entry.key.slice(prefix.length) || '(folder marker)';
   const linkOf = entry => (entry.folder
     ? bucketHref('browse', bucket, { prefix: entry.key })
     : bucketHref('object', bucket, { key: entry.key, tab: entry.deleted && 'versions' }));
   function show({ entries, order, page, more, turn }) {
     if (!entries.length && !more && page === 0) {
+      if (cache === 'only' && !search) return html`<${Empty} icon="search" title="Nothing is cached here" />`;
       const wider = !deep && html`<${Button} onClick=${() => searchAnywhere(bucket, prefix, search)}>Search within names and subfolders<//>`;
       return search
         ? html`<${Empty} icon="search" title="No matches" action=${wider}>No name ${deep ? 'that was searched contains' : 'in this folder begins with'} “${search}”.<//>`
@@ -168,7 +172,7 @@ function Listing(props) {
           <${Button} icon="download" onClick=${() => open(DownloadZip, { bucket, prefix, selection })}>Download selected<//>
           <${Button} icon="trash" onClick=${() => open(Delete, { bucket, selection, then: () => setSelected([]) })}>Delete selected<//>
         </div>`}
-      <${grid ? Grid : Rows} ...${{ bucket, prefix, order, entries, linkOf, nameOf, selected, setSelected }} />
+      <${grid ? Grid : Rows} ...${{ bucket, prefix, cache, order, entries, linkOf, nameOf, selected, setSelected }} />
       <${Pager} page=${page} more=${more} onPage=${turnAndScroll}>
         ${plural(entries.length, 'item')}${(more || page > 0) && ` on page ${page + 1}`}
       <//>`;
@@ -183,7 +187,10 @@ function Listing(props) {
 
 export function Browse({ bucket, params }) {
   const prefix = folderOf(params.prefix ?? '');
-  const { search = (params.prefix ?? '').slice(prefix.length), withDeleted = showsDeleted(bucket), anywhere = false } = usePlace();
+  const { search = (params.prefix ?? '').slice(prefix.length), anywhere = false, ...switches } = usePlace();
+  const { withDeleted = isOn(bucket, 'withDeleted'), onlyCached = isOn(bucket, 'onlyCached') } = switches;
+  const cloud = useCloud(bucket);
+  const cache = cloud && (onlyCached ? 'only' : 'marked');
   const [grid, setGrid] = useState(localStorage.getItem('layout') === 'grid');
   const shown = anywhere ? prefix : folderOf(prefix + search); // a search for "team-a/" shows that folder
   const readOnly = useLoad(() => isReadOnly(bucket, shown), [shown]).data;
@@ -202,21 +209,22 @@ export function Browse({ bucket, params }) {
     <${UploadButton} folders icon="folder" onFiles=${onFiles}>Upload folder<//>
     <${UploadButton} kind=${readOnly ? '' : 'primary'} icon="upload" onFiles=${onFiles}>Upload files<//>`;
   return html`
-    <${Page} title=${crumbs.at(-1)[0]} crumbs=${crumbs.slice(0, -1)} actions=${actions}>
+    <${Page} title=${crumbs.at(-1)[0]} crumbs=${crumbs.slice(0, -1)} actions=${actions} about=${cloud && `Stored in the cloud bucket ${cloud}`}>
       ${bucket.system && html`<${Notice} tone="warn">This is a system bucket. Orlop manages its objects itself; do not change them.<//>`}
       <${Card} flush>
         <div class="toolbar">
           <${Search} label=${anywhere ? 'Search for any part of a name' : 'Search by prefix'} value=${search} onSearch=${text => restart({ search: text })} />
           <${Button} icon="folder" aria-pressed=${anywhere}
             onClick=${() => (anywhere ? restart({ anywhere: false }) : searchAnywhere(bucket, prefix, search))}>Search subfolders<//>
-          ${bucket.provider === 'ais' && html`
-            <${Button} icon="history" aria-pressed=${withDeleted} onClick=${() => showDeleted(bucket, !withDeleted)}>Show deleted<//>`}
+          ${cloud
+            ? html`<${Button} icon="check" aria-pressed=${onlyCached} onClick=${() => setSwitch(bucket, 'onlyCached', !onlyCached)}>Cached only<//>`
+            : html`<${Button} icon="history" aria-pressed=${withDeleted} onClick=${() => setSwitch(bucket, 'withDeleted', !withDeleted)}>Show deleted<//>`}
           <div class="segments">
             <${Button} icon="list" label="Show as a list" aria-pressed=${!grid} onClick=${layout('list')} />
             <${Button} icon="grid" label="Show as a grid" aria-pressed=${grid} onClick=${layout('grid')} />
           </div>
         </div>
-        <${Listing} deep=${anywhere && search !== ''} ...${{ bucket, prefix, search, withDeleted, grid }} />
+        <${Listing} deep=${anywhere && search !== ''} ...${{ bucket, prefix, search, withDeleted, cache, grid }} />
       <//>
       ${dragging && html`<div class="drop"><${Icon} name="upload" /><p>Drop to upload to <${Name} text="${bucket.name}/${shown}" /></p></div>`}
     <//>`;

@@ -2,10 +2,11 @@
 import { html, useState } from '../vendor/preact.js';
 import { loadHealth } from '../lib/cluster.js';
 import { bytes, command, count, fromNanoseconds, plural, time } from '../lib/format.js';
-import { act, bucketOf, get, listBuckets, summarize } from '../lib/native.js';
+import { act, bucketOf, bucketOfUri, cloudOf, get, listBuckets, summarize } from '../lib/native.js';
 import { setPlace, usePlace } from '../lib/place.js';
 import { redundancyLabel } from '../lib/redundancy.js';
 import { bucketHref } from '../lib/route.js';
+import { findByName } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Button, BY_NAME, Card, Notice, Page, Pager, Search, sorted, Table } from '../parts/basics.js';
 import { Action, open } from '../parts/dialog.js';
@@ -26,15 +27,20 @@ export function BucketLink({ bucket }) {
   return html`<span class="entry" title="S3 cannot address this bucket. Use the orlop command.">${text}</span>`;
 }
 
+// The cluster counts only what it stores, which for a cloud bucket is the cache.
+export const total = (bucket, text) => (cloudOf(bucket) ? `${text} cached` : text);
+
 // For users who have a policy but no role, and therefore may not see the cluster.
 export function OpenByName() {
   const listed = useLoad(() => get('buckets'), []).data ?? [];
   const own = listed.filter(one => !one.namespace?.name && !one.namespace?.uuid).map(one => ({ ...bucketOf(one.name, one.provider), global: true, browsable: true }));
   const columns = [{ title: 'Bucket', cell: bucket => html`<${BucketLink} bucket=${bucket} />` }];
-  function run({ place }) {
-    const [, name, prefix] = place.trim().match(/^(?:ais:\/\/|s3:\/\/)?([^/]*)\/?(.*)$/s);
+  async function run({ place }) {
+    const [, scheme = 's3://', name, prefix] = place.trim().match(/^(\w+:\/\/)?([^/]*)\/?(.*)$/s);
     if (!name) throw new Error('Begin with the name of a bucket.');
-    location.hash = bucketHref('browse', bucketOf(name), { prefix });
+    const bucket = scheme === 's3://' ? await findByName(name) : bucketOfUri(scheme + name);
+    if (!bucket) throw new Error(`The console cannot open ${scheme}${name}.`);
+    location.hash = bucketHref('browse', bucket, { prefix });
   }
   const form = html`<${Form} submit="Open" run=${run}><${Field} label="Bucket or folder" name="place" placeholder="bucket/folder/" required /><//>`;
   return html`
@@ -68,7 +74,7 @@ const features = ({ versions, object_lock: lock, lifecycle }) => html`
 
 function columnsOf(health, sizes) {
   const counts = bucket => health?.buckets?.find(row => row.bucket === bucket.uri);
-  const sized = show => bucket => (sizes?.has(bucket.uri) ? show(sizes.get(bucket.uri)) : '–');
+  const sized = show => bucket => (sizes?.has(bucket.uri) ? total(bucket, show(sizes.get(bucket.uri))) : '–');
   return [
     { title: 'Name', sort: 'key', cell: bucket => html`<${BucketLink} bucket=${bucket} />` },
     { title: 'Objects', sort: 'objects', class: 'number', cell: sized(size => count(size.objects)) },

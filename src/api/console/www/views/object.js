@@ -2,13 +2,14 @@
 import { html } from '../vendor/preact.js';
 import { bytes, command, count, time } from '../lib/format.js';
 import { download } from '../lib/links.js';
+import { isCached } from '../lib/native.js';
 import { bucketHref } from '../lib/route.js';
 import { head } from '../lib/s3.js';
 import { kindOf, objectSource } from '../lib/source.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Command, Facts, Name, Page, Tabs } from '../parts/basics.js';
 import { open, toastError } from '../parts/dialog.js';
-import { crumbsOf, Delete, folderOf, Share } from '../parts/objects.js';
+import { crumbsOf, Delete, folderOf, Share, useCloud } from '../parts/objects.js';
 import { Loaded } from '../parts/states.js';
 import { Transform } from '../previews/etl.js';
 import { Preview } from '../previews/preview.js';
@@ -40,7 +41,9 @@ function Details({ bucket, name, object: { headers, size, modified } }) {
 export function ObjectView({ bucket, params: { key: name, tab = '' } }) {
   const object = useLoad(signal => head(bucket, name, signal), []);
   const folder = folderOf(name);
-  const tabs = [['', 'Preview'], ...(bucket.provider === 'ais' ? [['versions', 'Versions']] : []), ['etl', 'Transform']]
+  const cloud = useCloud(bucket);
+  const cached = useLoad(async signal => (cloud ? isCached(bucket, name, signal) : null), [cloud]).data;
+  const tabs = [['', 'Preview'], ...(cloud ? [] : [['versions', 'Versions']]), ['etl', 'Transform']]
     .map(([id, label]) => [label, bucketHref('object', bucket, { key: name, tab: id }), id === tab]);
   const leave = () => location.assign(bucketHref('browse', bucket, { prefix: folder }));
   const actions = object.data && html`
@@ -60,7 +63,8 @@ export function ObjectView({ bucket, params: { key: name, tab = '' } }) {
       </div>`;
   }
   return html`
-    <${Page} title=${name.slice(folder.length) || '(folder marker)'} crumbs=${crumbsOf(bucket, folder)} actions=${actions}>
+    <${Page} title=${name.slice(folder.length) || '(folder marker)'} crumbs=${crumbsOf(bucket, folder)} actions=${actions}
+      about=${cloud && `Stored in the cloud bucket ${cloud}${cached ? ', and cached' : cached === false ? ', and not cached when this page was loaded' : ''}`}>
       <${Tabs} label="Object" tabs=${tabs} />
       ${content()}
     <//>`;

@@ -12,7 +12,7 @@ import { Dialog, DoneButton, open } from '../parts/dialog.js';
 import { Health, HealthBar, objectCount } from '../parts/health.js';
 import { Empty, Failure, Loaded } from '../parts/states.js';
 import { JobProgress, nodeAddress, StateBadge, Usage } from '../parts/status.js';
-import { BucketLink, OpenByName } from './buckets.js';
+import { BucketLink, OpenByName, total } from './buckets.js';
 
 const ROWS = 6;
 
@@ -59,7 +59,7 @@ function BucketRows({ buckets, health }) {
     { title: 'Name', cell: bucket => html`<${BucketLink} bucket=${bucket} />` },
     { title: 'Redundancy', class: 'nowrap', cell: bucket => redundancyLabel(bucket.props, health?.targets) },
     ...(health?.buckets ? [
-      { title: 'Objects', class: 'number', cell: bucket => count(size(bucket)) },
+      { title: 'Objects', class: 'number', cell: bucket => total(bucket, count(size(bucket))) },
       { title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBar} counts=${counts(bucket)} />` },
     ] : []),
   ];

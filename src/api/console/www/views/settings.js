@@ -1,6 +1,6 @@
 // The settings of a bucket. Each section is a module in settings/.
 import { html } from '../vendor/preact.js';
-import { bucketProps } from '../lib/native.js';
+import { bucketProps, cloudOf } from '../lib/native.js';
 import { isAdmin } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
 import { Card, Page } from '../parts/basics.js';
@@ -17,14 +17,15 @@ import { ObjectLock, Versioning } from '../settings/versioning.js';
 export function Settings({ bucket }) {
   const props = useLoad(() => bucketProps(bucket), []);
   const own = bucket.provider === 'ais';
+  const cloud = cloudOf(bucket, props.data);
   const sections = list => list.filter(Boolean).map(Section => html`<${Section} bucket=${bucket} props=${props.data} />`);
   return html`
-    <${Page} title="Settings" crumbs=${crumbsOf(bucket, '')} about=${!own && 'Versions, encryption and policies of a cloud bucket are set in its cloud.'}>
+    <${Page} title="Settings" crumbs=${crumbsOf(bucket, '')} about=${cloud && `Versions, encryption and ${own ? 'lifecycle rules' : 'policies'} of ${cloud} are set in its cloud.`}>
       ${props.data
         ? html`
-          <${Card} title="Data protection" flush>${sections(own ? [Redundancy, Versioning, ObjectLock, Encryption] : [Redundancy])}<//>
+          <${Card} title="Data protection" flush>${sections(cloud ? [Redundancy] : [Redundancy, Versioning, ObjectLock, Encryption])}<//>
           ${(own || isAdmin()) && html`<${Card} title="Access and limits" flush>${sections([own && Policy, isAdmin() && Quota])}<//>`}
-          ${own && sections([Lifecycle, Removal])}`
+          ${own && sections([!cloud && Lifecycle, Removal])}`
         : html`<${Card}><${Loaded} result=${props} /><//>`}
     <//>`;
 }

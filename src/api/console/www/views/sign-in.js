@@ -5,6 +5,7 @@ import { signInWithPassword, signInWithToken } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Card, Notice } from '../parts/basics.js';
 import { Field, Form } from '../parts/form.js';
+import { Uploads } from '../parts/uploads.js';
 
 function signInAt(issuer) {
   sessionStorage.setItem('return-to', location.hash);
@@ -38,6 +39,7 @@ export function SignIn({ message }) {
         ${settings?.issuers.map(issuer => html`<${Button} onClick=${() => signInAt(issuer)}>Continue with ${issuer.replace('https://', '')}<//>`)}
         <${Button} onClick=${() => setByToken(!byToken)}>${byToken ? 'Use a password' : 'Use a token'}<//>
       <//>
+      <${Uploads} />
       <small>${settings && `Orlop ${settings.version}`}</small>
     </main>`;
 }
