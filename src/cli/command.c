@@ -968,8 +968,9 @@ static const struct cli_command commands[] = {
           .details = "Without USER, it lists everybody who has the permission.\n"
                      "USER may also be an access key. ACCESS is a permission such as GET, PUT, DELETE-OBJECT or\n"
                      "LIST-OBJECTS, or an action of S3 such as s3:PutObjectTagging. Without OBJECT the question is about\n"
-                     "all objects; for a listing it is the prefix. Condition keys that depend on the request have no\n"
-                     "value, except with --from and --tls; the output names those that a policy asked for.\n"
+                     "all objects, and with a final slash about all objects in that folder. For a listing, OBJECT is\n"
+                     "the prefix. Condition keys that depend on the request have no value, except with --from and\n"
+                     "--tls; the output names those that a policy asked for.\n"
                      "Exit code 1: at least one of the two APIs denies it.",
           .examples = "  orlop can alice PUT ais://data\n"
                       "  orlop can alice GET ais://data/team-a/train.tar",

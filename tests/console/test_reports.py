@@ -64,6 +64,21 @@ def test_permissions_name_the_rule(tab, root):
     expect(tab.row("s3:GetBucketTagging")).to_contain_text(re.compile("Only S3 has this action.*Allowed"))
 
 
+def test_permissions_name_a_denied_folder(tab, root):
+    root.orlop("mb", "office")
+    user = root.add_user("--bucket=office=rw")
+    statement = {"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::office/data/hr/*"}
+    root.orlop("bucket", "settings", "set", "office", "policy", json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    for place, verdict in {"data/hr/": "Denied", "data/it/": "Allowed", "": "Partly allowed", "data/": "Partly allowed"}.items():
+        row = ask(tab, user, "office", **{"Object or prefix": place, "Client uses TLS": "true"})
+        expect(row.locator(".badge")).to_have_text([verdict] * 2)
+        expect(tab.row("Write objects").locator(".badge")).to_have_text(["Allowed"] * 2)
+        root.orlop("can", user.name, "GET", f"ais://office/{place}", status=int(verdict != "Allowed"))
+    expect(row).to_contain_text("Except data/hr/:")
+    tab.sees("ais://office/data/, with TLS")
+    tab.check("partly-allowed")
+
+
 @pytest.fixture(scope="module")
 def many(root):
     root.orlop("mb", "many")
@@ -81,6 +96,21 @@ def test_a_failed_copy_says_so(tab, root, many):
     row = tab.open("jobs").row(job)
     expect(row.locator(".badge.bad")).to_have_text("Failed")
     expect(row).to_contain_text(re.compile("ais://many → ais://small.*quota", re.S))
+
+
+@pytest.mark.parametrize("cause", ["permission", "request"])
+def test_only_a_deliberate_stop_is_called_stopped(tab, root, cause):
+    root.orlop("mb", cause)
+    user = root.add_user(f"--bucket={cause}=rw")
+    endless = {"action": "delete-listrange", "value": {"template": "{1..9000000}", "num-workers": -1}}
+    with user.wire() as wire:
+        job = wire.expect(wire.request("DELETE", f"/v1/buckets/{cause}", json.dumps(endless)))[2].decode()
+    if cause == "request":
+        user.orlop("job", "stop", job)
+    else:
+        root.orlop("bucket", "props", "set", f"ais://{cause}", "access=ro")
+    root.orlop("job", "wait", job, status=1)
+    expect(tab.open("jobs").row(job).locator(".badge")).to_have_text("Stopped" if cause == "request" else "Failed")
 
 
 def test_one_object_is_singular(root):
@@ -105,9 +135,16 @@ def test_a_finished_job_keeps_its_count(tab, root, many):
     victim.kill()
     until("the node to be down", lambda: "is down" in root.orlop("health", status=None).stdout)
     counted()
+    expect(tab.open().row("many")).to_contain_text("2 copies instead of 3, 1 target down")
+    assert "3 copies" not in " ".join(tab.main.get_by_role("row").all_inner_texts())
+    tab.check("copies-down")
     victim.start()
     root.cluster.rebalanced()
     counted()
+    expect(tab.open("jobs").row("rebalance").first.locator(".badge")).to_have_text("Done")
+    states = tab.row("rebalance").locator(".badge").all_text_contents()
+    assert "Superseded" in states and "Failed" not in states
+    tab.check("superseded")
 
 
 def test_the_overview_shows_the_copies_that_exist(tab, root, many):

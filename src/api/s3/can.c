@@ -6,8 +6,9 @@
  *           If the rule of a role decided, a question about one user also gets "rule", a sentence that names the role.
  *
  * With user=* the response is {"allowed": [{"kind", "name", "native", "s3"}…], "unknown"}.
- * Only administrators ask about others. Without an object the question is about all objects; for a listing the object is
- * the prefix. `access` may also be an action of S3; "native" is then left out unless the native API has that action.
+ * Only administrators ask about others. Without an object the question is about all objects, and with a final slash about all
+ * in that folder; for a listing the object is the prefix.
+ * `access` may also be an action of S3; "native" is then left out unless the native API has that action.
  * There is no request, so other condition keys have no value. "unknown" lists those that a policy asked for.
  * "denied_effects" lists what such a request may include, such as tags, and a policy denies. */
 #include "api/s3/can.h"
@@ -166,7 +167,7 @@ static struct err *decide_s3(struct api_req *r, struct policies_question q, cons
         if (about->op == S3_OP_NONE)
                 return api_decide_rights(r, q, about->bits, ret);
         q.action = s3_action_of(about->op, about->of_version);
-        q.prefix = of_object && q.key.p == NULL;
+        q.prefix = of_object && (q.prefix || q.key.p == NULL);
         q.key = of_object ? q.key : STR_NONE;
         TRY(policies_decide(r, &q, ret, NULL));
         if (s3_reaches_too_far(r, q.who.grant, about->op, ret->reason))
@@ -201,7 +202,7 @@ static struct err *write_denied_effects(struct api_req *r, struct policies_quest
                 { expires, "s3:DeleteObject" },
                 { expires, "s3:DeleteObjectVersion" },
         };
-        q.prefix = q.key.p == NULL;
+        q.prefix = q.prefix || q.key.p == NULL;
         jw_array(w, "denied_effects");
         for (size_t i = 0; i < ARRAY_LEN(effects); i++) {
                 struct auth_decision d;
@@ -225,6 +226,7 @@ static struct policies_question question_for(struct api_req *r, struct str user,
                                                                    : &r->bucket->bck,
                                            .bid = r->front != NULL ? r->front->bid : r->bucket->bid,
                                            .key = object.n > 0 ? object : STR_NONE,
+                                           .prefix = str_ends(object, STR("/")),
                                            .value = value,
                                            .arg = about };
 }

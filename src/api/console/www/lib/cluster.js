@@ -9,10 +9,13 @@ const STATS_WAIT_MS = 8000;
 
 const withoutObjects = ({ objects, buckets, repair, replication, ...rest }) => rest;
 
-// The report counts a node in maintenance as up. This gives such nodes their own state, and adds the number of `targets` in service.
+// The report counts a node in maintenance as up. This gives such nodes their own state, and adds the number of `targets` in service,
+// and how many of those are `down`.
 function withMembers(report, members) {
   const stateOf = node => absenceOf(members.find(member => member.id === node.id)) ?? node.state;
-  return { ...report, nodes: report.nodes.map(node => ({ ...node, state: stateOf(node) })), targets: targetsInService(members) };
+  const nodes = report.nodes.map(node => ({ ...node, state: stateOf(node) }));
+  const down = targetsInService(members.filter(member => (nodes.find(node => node.id === member.id)?.state ?? 'up') !== 'up'));
+  return { ...report, nodes, targets: targetsInService(members), down };
 }
 
 // Only administrators get the states of objects. In an outage they would mislead, because no object can be read.
@@ -97,6 +100,9 @@ function recordRates(nodes) {
   previous = reading;
 }
 
+// The API has no code for a deliberate stop. These are the ends of its fixed phrases, and the first is AIStore's.
+const ON_REQUEST = /: (user abort|skipped on request)$/;
+
 // parts: what each target reports about one job.
 function jobOf(parts) {
   const { id, kind, bck, ctlmsg, 'src-bck': from, 'dst-bck': to } = parts[0];
@@ -108,10 +114,11 @@ function jobOf(parts) {
   const objects = sum(parts, part => done(part, 'objs'));
   const total = sum(parts, part => Number(part['total-objs'] ?? 0));
   const error = parts.map(part => part.err).find(Boolean);
-  const aborted = parts.some(part => part.aborted);
+  const aborts = parts.filter(part => part.aborted).map(part => part['abort-err']);
   return {
     id, kind, running, started, seconds, objects, total,
-    state: running ? 'running' : error ? 'failed' : aborted ? 'stopped' : 'done',
+    state: running ? 'running' : error ? 'failed' : !aborts.length ? 'done' : aborts.some(why => ON_REQUEST.test(why)) ? 'stopped' : 'failed',
+    targets: parts.map(part => part.target),
     note: ctlmsg,
     cause: error ?? parts.map(part => part['abort-err']).find(Boolean),
     user: parts.map(part => part.user).find(Boolean),
@@ -121,14 +128,20 @@ function jobOf(parts) {
   };
 }
 
+// A later rebalance, or a later resilver on the same targets, does all that an earlier one has left undone.
+const supersedes = (later, job) => later.kind === job.kind && later.started > job.started && !later.bucket
+  && (job.kind === 'rebalance' || (job.kind === 'resilver' && job.targets.every(target => later.targets.includes(target))));
+
 // Counts, listings, batches, reads and writes are requests rather than work, and a running ETL is a job for as long as it exists.
 const NOT_SHOWN = ['summary-bck', 'list', 'get-batch', 'put-copies', 'ec-put', 'ec-get', 'ec-resp', 'etl-inline'];
 
 export async function loadJobs(onlyRunning, signal) {
   const targets = await askJson('cluster?what=qryxstats', {}, { signal });
   const byId = new Map();
-  for (const part of Object.values(targets).flat()) {
+  for (const part of Object.entries(targets).flatMap(([target, parts]) => parts.map(one => ({ ...one, target })))) {
     if (!NOT_SHOWN.includes(part.kind)) byId.set(part.id, [...(byId.get(part.id) ?? []), part]);
   }
-  return [...byId.values()].map(jobOf).filter(job => job.running || !onlyRunning).sort((a, b) => b.running - a.running || b.started - a.started);
+  const jobs = [...byId.values()].map(jobOf);
+  for (const job of jobs) if (job.state === 'failed' && jobs.some(later => supersedes(later, job))) job.state = 'superseded';
+  return jobs.filter(job => job.running || !onlyRunning).sort((a, b) => b.running - a.running || b.started - a.started);
 }

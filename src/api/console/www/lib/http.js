@@ -40,11 +40,6 @@ function errorOf(xhr) {
   }
 }
 
-function withCause(error, xhr) {
-  if (xhr.getResponseHeader('x-orlop-cause') !== 'cloud') return error;
-  return Object.assign(error, { cloud: true }, xhr.status === 403 && { message: `The cloud has refused the cluster’s request: ${error.message}` });
-}
-
 let clockOffset = 0;
 
 // The time by the node's clock. Signatures and the ages of jobs depend on it, and the browser's clock may be wrong.
@@ -78,7 +73,7 @@ export function request(method, url, { headers = {}, body, limit, progress, slow
     }
     if (progress) xhr.upload.onprogress = event => progress(event.loaded);
     else if (!slow) xhr.timeout = TIMEOUT_MS;
-    xhr.onload = () => (xhr.status < 300 ? resolve(xhr) : reject(withCause(errorOf(xhr), xhr)));
+    xhr.onload = () => (xhr.status < 300 ? resolve(xhr) : reject(Object.assign(errorOf(xhr), { cloud: xhr.getResponseHeader('x-orlop-cause') === 'cloud' })));
     xhr.onreadystatechange = () => xhr.readyState === xhr.HEADERS_RECEIVED && followClock(xhr);
     xhr.onerror = () => reject(new ApiError(0, `The node at ${location.host} cannot be reached.`));
     xhr.ontimeout = () => reject(new ApiError(0, `The node at ${location.host} did not respond within a minute.`));

@@ -15,6 +15,9 @@ export async function call(method, path, { query, body, headers, signal, slow } 
 export const get = async (path, query, options) => JSON.parse((await call('GET', path, { query, ...options })).responseText);
 export const act = (method, path, action, value, name) => call(method, path, { body: { action, value, name } });
 
+// For questions about permissions: an object's name that no rule mentions.
+export const ANY_NAME = '(any)';
+
 // A GET with a body.
 export const ask = (path, body, options) => call('POST', path, { body, headers: { 'X-HTTP-Method-Override': 'GET' }, ...options });
 export const askJson = async (...args) => JSON.parse((await ask(...args)).responseText);
@@ -98,6 +101,12 @@ export async function listCached(bucket, { prefix, delimiter, after, count, sign
 }
 
 export const isCached = async (bucket, key, signal) => (await listCached(bucket, { prefix: key, count: 1, signal })).entries[0]?.key === key;
+
+// The native checksum, which S3 does not show. A cloud's object has one only while it is cached.
+export async function checksumOf(bucket, key, signal) {
+  const { entries } = await list(bucket, LIST_CACHED, { prefix: key, pagesize: 1, props: 'name,checksum' }, signal);
+  return entries.find(entry => entry.name === key)?.checksum;
+}
 
 // The cache comes first, because it responds while the cloud is down.
 export async function listMembers(bucket, key, signal) {

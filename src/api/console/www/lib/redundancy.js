@@ -18,7 +18,11 @@ export const copies = n => (n === 1 ? '1 copy' : `${n} copies`);
 // Whether this redundancy asks for more copies than there are targets.
 export const isReduced = (value, targets) => !value.includes('+') && Number(value) > targets;
 
-export const labelInEffect = (value, targets) => (isReduced(value, targets) ? `${copies(targets)} instead of ${value}` : describeRedundancy(value).label);
+// The second argument is the health report, if it has loaded.
+export function labelInEffect(value, { targets, down = 0 } = {}) {
+  const label = isReduced(value, targets - down) ? `${copies(targets - down)} instead of ${value}` : describeRedundancy(value).label;
+  return down ? `${label}, ${plural(down, 'target')} down` : label;
+}
 
 export function describeRedundancy(value) {
   const [first, parity] = value.split('+').map(Number);
@@ -26,9 +30,9 @@ export function describeRedundancy(value) {
   return { label: copies(first), cost: first, losses: first - 1, targets: first };
 }
 
-export function redundancyLabel({ redundancy, ec, provider, backend_bck: backend }, targets) {
+export function redundancyLabel({ redundancy, ec, provider, backend_bck: backend }, report) {
   const value = ec.enabled ? `${ec.data_slices}+${ec.parity_slices}` : redundancy ?? '1';
-  const [label, { losses }] = [labelInEffect(value, targets), describeRedundancy(value)];
+  const [label, { losses }] = [labelInEffect(value, report), describeRedundancy(value)];
   if (backend?.name || (provider !== 'ais' && !losses)) return 'In the cloud';
   return provider === 'ais' ? label : `Cache: ${label.toLowerCase()}`;
 }

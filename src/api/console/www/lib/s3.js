@@ -81,6 +81,7 @@ export async function listVersions(bucket, { prefix, delimiter, markers, count, 
   const versions = [...root.children].filter(node => ['Version', 'DeleteMarker'].includes(node.localName)).map(node => ({
     ...entryOf(node),
     id: text(node, 'VersionId'),
+    etag: text(node, 'ETag'),
     latest: text(node, 'IsLatest') === 'true',
     deleted: node.localName === 'DeleteMarker',
   }));

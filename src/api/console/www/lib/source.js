@@ -1,6 +1,6 @@
 // What a preview reads: an object, a member of a shard, or the result of an ETL.
 import { ApiError } from './http.js';
-import { call } from './s3.js';
+import { AS_STORED, call } from './s3.js';
 
 export const WHOLE_MAX = 32 * 1024 * 1024;
 
@@ -38,6 +38,16 @@ export function objectSource(bucket, key, size, version, encoding) {
     return new Uint8Array(xhr.response);
   }
   return { id: [bucket.uri, key, size, version], name: key, size, bucket, key, read, encoded: Boolean(encoding) && encoding !== 'identity' };
+}
+
+// The stored bytes of the version with this ETag. It has no `bucket`, because links and members would be those of the current version.
+export function pinnedSource(bucket, key, size, etag, versionId) {
+  async function read(start, length, signal) {
+    if (start >= size || length === 0) return new Uint8Array();
+    const headers = { Range: `bytes=${start}-${start + length - 1}`, 'If-Match': etag };
+    return new Uint8Array((await call('GET', bucket, key, { query: { versionId, ...AS_STORED }, headers, limit: length, signal })).response);
+  }
+  return { id: [bucket.uri, key, size, etag], name: key, size, read };
 }
 
 // Members and results cannot be read by range.

@@ -87,7 +87,7 @@ function outcomeOf(error, { replace }) {
   if (error.code === 'PreconditionFailed') return { state: 'exists', error: error.repeated && 'Already exists, perhaps from an interrupted attempt' };
   // A cloud that lets the cluster write but not read refuses the check of the condition.
   if (!replace && (error.code === 'NotImplemented' || (error.cloud && error.status === 403))) return { state: 'unchecked', error: `May exist. ${capital(error.message)}` };
-  return { state: error.lost ? 'lost' : 'failed', error: error.message };
+  return { state: error.lost ? 'lost' : 'failed', error: capital(error.message) };
 }
 
 function nextWaiting() {

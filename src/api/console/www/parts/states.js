@@ -33,9 +33,9 @@ function NeedsKey({ error }) {
 // S3 does not say why it responds with 503.
 const Unavailable = () => html`<br />A node or disk may be down, or the cluster is busy. The <a href=${href('overview')}>overview</a> shows what is down.`;
 
-const CloudFailed = ({ status }) => html`<br />${status === 403
-  ? 'Your own permissions are not the cause. An administrator must check the nodes’ credentials for this cloud.'
-  : 'The cloud may be down or busy.'} The button “Cached only” lists the objects that can be read without the cloud.`;
+const CloudFailed = ({ status }) => html`
+  <br />${status === 403 ? 'The cloud refuses the cluster, whatever your own permissions are.' : 'The cloud may be down or busy.'}
+  <br />In a folder, “Cached only” lists the objects that can be read without the cloud.`;
 
 export function Failure({ error, hint }) {
   if (error.needsKey) return html`<${NeedsKey} error=${error} />`;

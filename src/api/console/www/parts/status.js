@@ -3,7 +3,7 @@ import { html } from '../vendor/preact.js';
 import { bytes, capital, count, duration, plural } from '../lib/format.js';
 import { Badge, Meter } from './basics.js';
 
-const TONES = { up: 'good', done: 'good', running: 'info', maintenance: 'info', leaving: 'warn', draining: 'warn', unreachable: 'warn', stopped: '', disabled: '' };
+const TONES = { up: 'good', done: 'good', running: 'info', maintenance: 'info', leaving: 'warn', draining: 'warn', unreachable: 'warn', stopped: '', superseded: '', disabled: '' };
 
 export const StateBadge = ({ state }) => html`<${Badge} tone=${TONES[state] ?? 'bad'}>${capital(state)}<//>`;
 

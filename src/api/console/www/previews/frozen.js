@@ -1,14 +1,17 @@
 // The summary of a frozen data set, from its header and its first names (docs/format/frozen-set.md).
 import { html } from '../vendor/preact.js';
 import { bytes, command, count, sum } from '../lib/format.js';
+import { findFrozen } from '../lib/frozen-file.js';
 import { bucketOfUri } from '../lib/native.js';
-import { bucketHref } from '../lib/route.js';
-import { WHOLE_MAX } from '../lib/source.js';
+import { bucketHref, route } from '../lib/route.js';
+import { kindOf, WHOLE_MAX } from '../lib/source.js';
 import { useLoad } from '../lib/state.js';
-import { Command, Facts, Name, Table } from '../parts/basics.js';
+import { Command, Facts, Name, Notice, Table } from '../parts/basics.js';
 import { Loaded } from '../parts/states.js';
 import { isTemplate } from '../tables/templates.js';
 import { Cell } from './cell.js';
+import { Rows } from './rows.js';
+import { Text } from './text.js';
 
 const START = 24;
 const LAST_FORMAT = 7;
@@ -39,10 +42,9 @@ async function parse(source, signal) {
   const header = JSON.parse(decode(await read(START, length)));
   const { unit, samples, pins, prefix, shards, root } = header;
   const tables = START + length + 8 * (header.signatures ?? 0) + (header.history ?? 0);
-  const files = shards ? [] : header.files;
-  const stored = shards ?? files.map(file => file.name);
-  const objects = String(new URLSearchParams(Object.entries(pins?.objects ?? {}).filter(([, form]) => isTemplate(form))));
-  const lists = [{ title: shards ? 'Shards' : 'Files', total: stored.length, names: stored.slice(0, LISTED).map(String), links: { objects } }];
+  const files = shards ? [] : header.files.map((file, i) => ({ s3_etag: header.s3_etag?.[i], ...file, name: (root ?? '') + file.name }));
+  const stored = shards ?? header.files.map(file => file.name);
+  const lists = [{ title: shards ? 'Shards as they are now' : 'Files', total: stored.length, names: stored.slice(0, LISTED).map(String), links: shards ? 'current' : 'frozen' }];
   if (unit === 'objects') {
     const first = await names(tables, samples, tables + 8 * (2 * samples + 1));
     lists.push({ title: 'Objects as they are now', total: samples, names: first.map(name => prefix + name), media: true });
@@ -62,17 +64,35 @@ async function parse(source, signal) {
     ['Digest', fields.getBigUint64(16, true).toString(16).padStart(16, '0')],
   ];
   // A copy has its objects below its root, where the templates of its table would not find them.
-  const copied = list => ({ ...list, names: list.names.map(name => root + (pins ? name.replace('://', '/') : name)), links: list.links && {} });
-  return { bucket: bucketOfUri(header.bucket), facts, lists: lists.filter(list => list.total).map(list => (root === undefined ? list : copied(list))) };
+  const templates = root === undefined ? Object.entries(pins?.objects ?? {}).filter(([, form]) => isTemplate(form)) : [];
+  const copied = list => ({ ...list, names: list.names.map(name => root + (pins ? name.replace('://', '/') : name)) });
+  return { bucket: bucketOfUri(header.bucket), facts, files, templates, lists: lists.filter(list => list.total).map(list => (root === undefined ? list : copied(list))) };
 }
 
 export const load = (source, signal) => parse(source, signal).catch(error => {
   throw [SyntaxError, TypeError, RangeError].some(kind => error instanceof kind) ? new Error(DAMAGED) : error;
 });
 
-function List({ bucket, title, total, names, links, media }) {
+// One file of the data set, as training reads it.
+function File({ bucket, file, templates }) {
+  const found = useLoad(signal => findFrozen(bucket, file.name, file, signal), [file], { once: true });
+  function show({ source, change }) {
+    const happened = `This file was ${change} after the data set was frozen.`;
+    if (!source) return html`<${Notice} tone="warn">${happened} The console finds no version with the frozen data. The command above tells whether training can read it.<//>`;
+    const kind = kindOf(file.name);
+    return html`
+      ${change && html`<${Notice}>${happened} This is the frozen version, which training reads.<//>`}
+      ${kind === 'table'
+        ? html`<${Rows} source=${source} frozen=${{ bucket, key: file.name, file, templates }} />`
+        : html`<${Text} source=${source} kind=${kind} />`}`;
+  }
+  return html`<${Loaded} result=${found}>${show}<//>`;
+}
+
+function List({ source, bucket, title, total, names, links, media }) {
   function cell(name) {
-    if (links && bucket) return html`<a href=${bucketHref('object', bucket, { key: name, ...links })}><${Name} text=${name} /></a>`;
+    const target = links === 'current' ? [bucket, { key: name }] : links && source.bucket && [source.bucket, { key: source.key, file: name }];
+    if (bucket && target) return html`<a href=${bucketHref('object', ...target)}><${Name} text=${name} /></a>`;
     if (media && !name.includes('\0')) return html`<${Cell} value=${name} table=${{ bucket, key: '' }} column=${title} />`;
     return html`<${Name} text=${name.replace(RANGE, (_, at, length) => `[${at}:${Number(at) + Number(length)}]`).replace('\0', '/')} />`;
   }
@@ -82,11 +102,17 @@ function List({ bucket, title, total, names, links, media }) {
 
 export function Frozen({ source }) {
   const result = useLoad(signal => load(source, signal), [source.id], { once: true });
-  const show = ({ bucket, facts, lists }) => html`
+  const { file: chosen } = route.use().params;
+  const file = result.data?.bucket && result.data.files.find(one => one.name === chosen);
+  const show = ({ bucket, facts, lists, templates }) => html`
     <div class="card-body">
       <${Facts} facts=${facts.map(([name, value]) => [name, value && html`<${Name} text=${String(value)} />`])} />
       ${source.bucket && html`<${Command} text=${command('python -m orlop check', `${source.bucket.uri}/${source.key}`)} />`}
     </div>
-    ${lists.map(list => html`<${List} bucket=${bucket} ...${list} />`)}`;
+    ${file
+      ? html`
+        <div class="toolbar"><strong><${Name} text="${file.name} as it was frozen" /></strong><a href=${bucketHref('object', source.bucket, { key: source.key })}>All files</a></div>
+        <${File} ...${{ bucket, file, templates }} />`
+      : lists.map(list => html`<${List} source=${source} bucket=${bucket} ...${list} />`)}`;
   return html`<${Loaded} result=${result}>${show}<//>`;
 }

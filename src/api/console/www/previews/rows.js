@@ -2,7 +2,6 @@
 import { html, useMemo } from '../vendor/preact.js';
 import { count, plural, visible } from '../lib/format.js';
 import { setPlace, usePlace } from '../lib/place.js';
-import { route } from '../lib/route.js';
 import { useLoad } from '../lib/state.js';
 import { Notice, Pager, Table } from '../parts/basics.js';
 import { Loaded } from '../parts/states.js';
@@ -18,27 +17,28 @@ function describe({ columns, rows, first, more, total, width = columns.length })
   return rows.length && (first || more) ? `${size} · rows ${count(first + 1)} to ${count(first + rows.length)}` : size;
 }
 
-export function Rows({ source }) {
+// frozen: { bucket, key, file, templates } for a file of a frozen data set. `file` is its entry there. Each template adds a column.
+export function Rows({ source, frozen }) {
   const place = `page of ${source.id}`;
   const number = usePlace()[place] ?? 0;
-  // The summary of a frozen manifest passes its templates, each of which adds a column.
-  const templates = [...new URLSearchParams(route.use().params.objects)];
+  const { file, templates = [], ...home } = frozen ?? {};
+  const table = { ...source, ...home };
   const reader = useMemo(() => ({}), [place]);
   const result = useLoad(async signal => {
     const { open } = await import(/\.parquet$/i.test(source.name) ? '../tables/parquet.js' : '../tables/text.js');
-    reader.page ??= open(source, PAGE, COLUMNS_MAX);
+    reader.page ??= open(source, PAGE, COLUMNS_MAX, file);
     return reader.page(number, signal);
   }, [source.id, number], { once: true });
   function show({ columns, types, rows, first, notes }) {
     const numbers = { title: 'Row', class: 'number row-number', cell: row => count(first + row + 1) };
     const named = templates.map(([key, template]) => ({
-      title: visible(`${key} (object)`),
-      cell: row => html`<${Cell} value=${fill(template, columns, rows[row])} table=${{ bucket: source.bucket, key: '' }} column=${key} />`,
+      title: visible(`${key} (object as it is now)`),
+      cell: row => html`<${Cell} value=${fill(template, columns, rows[row])} table=${{ bucket: table.bucket, key: '' }} column=${key} />`,
     }));
     const parts = templates.flatMap(([, template]) => columnsOf(template, columns));
     const cells = columns.slice(0, COLUMNS_MAX).map((column, i) => ({
       title: html`<bdi>${visible(column) || '(no name)'}</bdi><small>${types[i]}</small>`,
-      cell: row => html`<${Cell} value=${rows[row][i]} table=${source} row=${first + row} column=${column} plain=${parts.includes(column)} />`,
+      cell: row => html`<${Cell} value=${rows[row][i]} table=${table} row=${first + row} column=${column} plain=${parts.includes(column)} />`,
     }));
     return html`
       <div class="sheet rows">

@@ -38,7 +38,7 @@ export function Redundancy({ bucket, props }) {
   const targets = useTargetCount();
   const plain = !props.ec.enabled && !props.backend_bck?.name;
   const about = bucket.provider === 'ais' ? 'How many failures the objects survive.' : 'How many failures the cached copies survive. The cloud keeps the objects.';
-  const show = () => html`<strong>${redundancyLabel(props, targets)}</strong>${plain && html`<small>${explainRedundancy(props.redundancy ?? '1', targets)}</small>`}`;
+  const show = () => html`<strong>${redundancyLabel(props, { targets })}</strong>${plain && html`<small>${explainRedundancy(props.redundancy ?? '1', targets)}</small>`}`;
   return html`
     <${Setting} title="Redundancy" about=${about} bucket=${bucket} result=${{ data: props }} show=${show} load=${load} edit=${Edit} />`;
 }

@@ -17,8 +17,8 @@ const trimmed = (text = '') => text.replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, '');
 const occurrences = (line, delimiter) => line.split(delimiter).length - 1;
 
 // The rows that have a value, or undefined if the quotes are invalid. quoting: double, backslash or none.
-// Unless the text is `complete`, a last row whose quote is still open is left out.
-export function parseCsv(text, delimiter, quoting, complete) {
+// Unless the text is `complete`, a last row whose quote is still open is left out. `withBlanks` keeps rows without a value.
+export function parseCsv(text, delimiter, quoting, complete, withBlanks) {
   const rows = [];
   const ends = c => c === delimiter || c === '\n' || c === '\r' || c === undefined;
   let row = [];
@@ -38,7 +38,7 @@ export function parseCsv(text, delimiter, quoting, complete) {
     }
     if (text[i] !== delimiter) {
       const isOneQuotedValue = row.length === 1 && text[start] === '"';
-      if (isOneQuotedValue || row.some(trimmed)) rows.push(row);
+      if (withBlanks || isOneQuotedValue || row.some(trimmed)) rows.push(row);
       row = [];
     }
   }
@@ -101,5 +101,16 @@ export function csvTable(text, complete, isTsv) {
       notes: odd < 0 ? notes : [...notes, `Row ${start + odd + 1} does not have the same number of values as the first line.`],
     };
   }
+  return { length: body.length, slice };
+}
+
+const STORED_TYPES = { int64: 'integer', long: 'integer', double: 'float', bool: 'boolean', 'date32[day]': 'date' };
+
+// Like csvTable(), but nothing is detected: `file` is the table's entry in a frozen data set (docs/format/frozen-set.md).
+export function frozenCsvTable(text, complete, { delimiter, quotes, escapes, skip, skips_blanks: skipsBlanks, columns, aliases = {}, types }) {
+  const body = parseCsv(text, delimiter, !quotes ? 'none' : escapes ? 'backslash' : 'double', complete, !skipsBlanks)?.slice(skip);
+  if (!body) throw new Error('The quotes of this file do not match.');
+  const names = columns.map(name => (Object.hasOwn(aliases, name) ? aliases[name] : name)).filter(name => name !== null);
+  const slice = (start, end) => ({ columns: names, types: names.map((_, i) => STORED_TYPES[types[i]] ?? 'string'), rows: body.slice(start, end), notes: [] });
   return { length: body.length, slice };
 }

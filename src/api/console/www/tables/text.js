@@ -1,7 +1,7 @@
 // The pages of a table that is text. A row has no known offset, so this reads and parses a growing beginning of the file.
 import { bytes } from '../lib/format.js';
 import { WHOLE_MAX } from '../lib/source.js';
-import { csvTable } from './csv.js';
+import { csvTable, frozenCsvTable } from './csv.js';
 import { jsonLinesTable } from './json-lines.js';
 
 const FIRST_READ = 1024 * 1024;
@@ -53,9 +53,19 @@ async function decompress(data, complete, most) {
   return [await joined(pieces), complete && size <= most];
 }
 
+// The browser's name for the encoding of a frozen file, or undefined for UTF-8. Its codec has Python's names, such as "gzip+euc_kr".
+function encodingOf({ codec, encoding }) {
+  const name = codec?.split('+').find(step => step !== 'gzip' && step !== 'zstd') ?? encoding ?? 'utf-8';
+  try {
+    return name.startsWith('utf-8') ? undefined : new TextDecoder(name.replace('_', '-').replace(/-([lb]e)$/, '$1')).encoding;
+  } catch {
+    throw new Error(`This file has the encoding ${name}, which browsers cannot decode.`);
+  }
+}
+
 // [text, notes]
-function decode(data, complete) {
-  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[data.subarray(0, 2).join()];
+function decode(data, complete, file) {
+  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[data.subarray(0, 2).join()] ?? (file && encodingOf(file));
   if (!encoding && data.subarray(0, 64).includes(0)) throw new Error('The name of this file is that of a table, but its data is not text.');
   try {
     return [new TextDecoder(encoding, { fatal: !encoding }).decode(data, { stream: !complete }), []];
@@ -65,16 +75,18 @@ function decode(data, complete) {
 }
 
 // Returns page(number, signal), which resolves with { columns, types, rows, notes, first, more }, and `total` if that is known.
-export function open(source, pageRows) {
+// `file` is the table's entry in a frozen data set, which says how to read it.
+export function open(source, pageRows, _, file) {
   const [, letter] = source.name.toLowerCase().match(/\.([ct])sv(\.\w+)?$/) ?? [];
   let known = { stored: new Uint8Array(), limit: 0 };
   async function grown({ stored: before, limit: last }, signal) {
     const limit = last ? 2 * last : FIRST_READ;
     const stored = await joined([before, await source.read(before.length, limit - before.length, signal)]);
     const [data, complete] = await decompress(stored, stored.length >= source.size, limit);
-    const [text, notes] = decode(data, complete);
+    const [text, notes] = decode(data, complete, file);
     const lines = complete ? text : text.slice(0, Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r')) + 1);
-    return { stored, limit, complete, notes, table: letter ? csvTable(lines, complete, letter === 't') : jsonLinesTable(lines) };
+    const table = file?.delimiter ? frozenCsvTable(lines, complete, file) : letter ? csvTable(lines, complete, letter === 't') : jsonLinesTable(lines);
+    return { stored, limit, complete, notes, table };
   }
   return async (number, signal) => {
     const [first, end] = [number * pageRows, (number + 1) * pageRows];

@@ -3,7 +3,7 @@ import { html, useEffect, useLayoutEffect, useRef, useState } from '../vendor/pr
 import { bytes, count, plural, time, visible } from '../lib/format.js';
 import { download } from '../lib/links.js';
 import { loadPage, scan, SCAN_MAX } from '../lib/listing.js';
-import { get } from '../lib/native.js';
+import { ANY_NAME, get } from '../lib/native.js';
 import { setPlace, usePlace } from '../lib/place.js';
 import { bucketHref } from '../lib/route.js';
 import { session } from '../lib/session.js';
@@ -42,7 +42,7 @@ function searchAnywhere(bucket, prefix, search) {
 // Only a hint: conditions in policies can decide otherwise for the real request.
 async function isReadOnly(bucket, prefix) {
   const { admin, user } = session.value.me;
-  return !admin && !(await get('orlop/can', { user, access: 'PUT', bucket: bucket.name, provider: bucket.provider, object: prefix })).s3.allowed;
+  return !admin && !(await get('orlop/can', { user, access: 'PUT', bucket: bucket.name, provider: bucket.provider, object: prefix + ANY_NAME })).s3.allowed;
 }
 
 function UploadButton({ folders, onFiles, ...button }) {

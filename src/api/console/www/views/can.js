@@ -1,7 +1,8 @@
 // Who can do what: the decisions of both APIs for one user and one bucket or object, with their reasons.
 import { html, useState } from '../vendor/preact.js';
 import { capital, command } from '../lib/format.js';
-import { get, listBuckets } from '../lib/native.js';
+import { ANY_NAME, get, listBuckets } from '../lib/native.js';
+import { call } from '../lib/s3.js';
 import { isAdmin, session } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Card, Name, Page, Table } from '../parts/basics.js';
@@ -19,14 +20,36 @@ const FIELDS = { 'aws:SourceIp': 'the client’s address', 'aws:SecureTransport'
 // `unknown` has the condition keys that a policy reads and the question does not give.
 function decision(answer, { unknown, denied_effects: effects }) {
   if (!answer) return html`<span class="muted">Only S3 has this action</span>`;
-  const { allowed, reason, rule, policy, statement } = answer;
+  const { allowed, reason, rule, policy, statement, partly, places } = answer;
+  const [tone, verdict] = allowed ? ['good', 'Allowed'] : partly ? ['warn', 'Partly allowed'] : ['bad', 'Denied'];
+  const partial = partly && html`<small>Except <${Name} text=${places?.join(', ') || 'some objects'} />:</small>`;
   const why = html`<small><${Name} text=${capital(rule ?? (policy ? `${reason} (${policy}, statement ${statement})` : reason))} /></small>`;
   const except = allowed && effects?.length > 0 && html`<small>A request is still refused if it includes ${effects.join(', ')}.</small>`;
-  if (!unknown.length) return html`<${Badge} tone=${allowed ? 'good' : 'bad'}>${allowed ? 'Allowed' : 'Denied'}<//>${why}${except}`;
+  if (!unknown.length) return html`<${Badge} tone=${tone}>${verdict}<//>${partial}${why}${except}`;
   return html`
     <${Badge} tone="warn">Depends<//>
-    <small>A policy depends on ${unknown.map(key => FIELDS[key] ?? key).join(' and ')}. Without a value, the request would be ${allowed ? 'allowed' : 'denied'}:</small>
-    ${why}${except}`;
+    <small>A policy depends on ${unknown.map(key => FIELDS[key] ?? key).join(' and ')}. Without a value, the request would be ${verdict.toLowerCase()}:</small>
+    ${partial}${why}${except}`;
+}
+
+// The objects that a statement of the bucket's policy names, if the user may read that policy.
+async function placesOf(bucket, { policy, statement }) {
+  const response = policy === 'the bucket' && await call('GET', bucket, undefined, { query: { policy: '' } }).catch(() => undefined);
+  const resources = response ? [JSON.parse(response.responseText).Statement].flat()[statement - 1]?.Resource : undefined;
+  return [resources ?? []].flat().filter(arn => arn.includes('/')).map(arn => arn.slice(arn.indexOf('/') + 1).replace(/\/\*$/, '/'));
+}
+
+const isAboutObjects = access => /object|^(get|put|append|promote)$/i.test(access) && !/list/i.test(access);
+
+// The node denies a question about a folder if it denies any object there. A name that no rule mentions shows what holds for the rest.
+async function ask(bucket, { object, ...question }) {
+  const about = name => get('orlop/can', { ...question, bucket: bucket.name, provider: bucket.provider, object: name });
+  const all = await about(object);
+  const denied = ['native', 's3'].filter(api => all[api]?.allowed === false);
+  if (!denied.length || !isAboutObjects(question.access) || (object && !object.endsWith('/'))) return all;
+  const rest = await about(object + ANY_NAME);
+  for (const api of denied.filter(each => rest[each].allowed)) Object.assign(all[api], { partly: true, places: await placesOf(bucket, all[api]) });
+  return all;
 }
 
 const COLUMNS = [
@@ -44,8 +67,9 @@ export function Can({ params }) {
   const buckets = useLoad(async () => (await listBuckets()).filter(bucket => bucket.global), []);
   const users = useLoad(async () => (isAdmin() ? Object.keys(await get('authn/users')) : []), []).data;
   async function check({ user, uri, object, action, from, tls }) {
-    const { name: bucket, provider } = buckets.data.find(one => one.uri === uri);
-    const answer = async ([label, access]) => ({ label, ...await get('orlop/can', { user, access, bucket, provider, object, from: from.trim(), tls }) });
+    const bucket = buckets.data.find(one => one.uri === uri);
+    const client = [from.trim() && `from ${from.trim()}`, tls && (tls === 'true' ? 'with TLS' : 'without TLS')].filter(Boolean).map(text => `, ${text}`).join('');
+    const answer = async ([label, access]) => ({ label, client, ...await ask(bucket, { user, access, object, from: from.trim(), tls }) });
     setRows(undefined);
     setRows(await Promise.all((action.trim() ? [['Your action', action.trim()]] : QUESTIONS).map(answer)));
   }
@@ -54,7 +78,7 @@ export function Can({ params }) {
       <div class="fields">
         <${Field} label="User or access key" name="user" list="users" required readonly=${!isAdmin()} value=${params.user ?? session.value.me.login ?? session.value.me.user} />
         <${Field} label="Bucket" name="uri" options=${all.map(bucket => [bucket.uri, bucket.uri])} />
-        <${Field} label="Object or prefix" name="object" placeholder="All objects" />
+        <${Field} label="Object or prefix" name="object" placeholder="All objects" hint="End a folder with /" />
       </div>
       <div class="fields">
         <${Field} label="Action" name="action" placeholder="The usual ones" hint="Such as GET or s3:PutObjectTagging" />
@@ -63,10 +87,11 @@ export function Can({ params }) {
       </div>
       <datalist id="users">${users?.map(user => html`<option value=${user} />`)}</datalist>
     <//>`);
-  const subject = rows && html`<${Name} text="${rows[0].user} in ${rows[0].bucket}${rows[0].object ? `/${rows[0].object}` : ''}" />`;
+  const subject = rows && html`<${Name} text="${rows[0].user} in ${rows[0].bucket}${rows[0].object ? `/${rows[0].object}` : ''}${rows[0].client}" />`;
+  const about = rows && /(^|\/)$/.test(rows[0].object ?? '') && 'Where nothing permits an action here, a policy can still permit it in a folder within.';
   return html`
     <${Page} title="Permissions" about="Check what a user may do, and why.">
       <${Card}><${Loaded} result=${buckets}>${form}<//><//>
-      ${rows && html`<${Card} title=${subject} flush><${Table} label="Decisions" columns=${COLUMNS} rows=${rows} /><//>`}
+      ${rows && html`<${Card} title=${subject} about=${about} flush><${Table} label="Decisions" columns=${COLUMNS} rows=${rows} /><//>`}
     <//>`;
 }

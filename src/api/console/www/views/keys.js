@@ -114,7 +114,7 @@ const COLUMNS = [
     title: 'Actions',
     class: 'bare actions',
     cell: key => html`
-      ${isAdmin() && html`<a class="button quiet optional" href=${href('can', { user: key.policy ? key.access_key : key.user })}>Permissions</a>`}
+      ${isAdmin() && html`<a class="button quiet optional" href=${href('can', { user: key.policy || key.disabled ? key.access_key : key.user })}>Permissions</a>`}
       ${!key.rotated && html`<${Button} kind="quiet" label="Rotate ${key.access_key}" onClick=${() => open(RotateKey, key)}>Rotate<//>`}
       <${Button} kind="quiet" label="${verb(key)} ${key.access_key}" onClick=${() => open(SwitchKey, key)}>${verb(key)}<//>
       <${Button} kind="quiet" icon="trash" label="Delete ${key.access_key}" onClick=${() => open(DeleteKey, key)} />`,

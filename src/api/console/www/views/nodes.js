@@ -58,6 +58,7 @@ const StopMaintenance = ({ node }) => html`
   <${Action} title="End maintenance" submit="End maintenance" done="Maintenance ended"
     run=${() => change('stop-maintenance', node)} command=${() => command('orlop cluster maintenance stop', node.target || node.proxy)}>
     <p>Node <strong>${nodeAddress(node)}</strong> (${node.id}) returns to service, and a rebalance moves its objects back.</p>
+    ${!node.up && html`<${Notice} tone="warn">This node is not running. Start it first, or it will count as down.<//>`}
   <//>`;
 
 const IsPrimary = () => html`

@@ -57,7 +57,7 @@ function BucketRows({ buckets, health }) {
   const trouble = bucket => (counts(bucket)?.unavailable ?? 0) + (counts(bucket)?.at_risk ?? 0);
   const columns = [
     { title: 'Name', cell: bucket => html`<${BucketLink} bucket=${bucket} />` },
-    { title: 'Redundancy', class: 'nowrap', cell: bucket => redundancyLabel(bucket.props, health?.targets) },
+    { title: 'Redundancy', class: health?.down ? '' : 'nowrap', cell: bucket => redundancyLabel(bucket.props, health) },
     ...(health?.buckets ? [
       { title: 'Objects', class: 'number', cell: bucket => total(bucket, count(size(bucket))) },
       { title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBar} counts=${counts(bucket)} />` },
@@ -74,15 +74,15 @@ const NODE_COLUMNS = [
 const problemsFirst = nodes => nodes.toSorted((a, b) => (a.state === 'up') - (b.state === 'up')).slice(0, ROWS);
 
 const estimate = n => (n === null ? 'Unknown' : bytes(n));
-const usableColumns = targets => [
-  { title: 'Redundancy', cell: row => `${labelInEffect(row.redundancy, targets)}${row.mirror > 1 ? `, each on ${row.mirror} disks` : ''}` },
+const usableColumns = report => [
+  { title: 'Redundancy', cell: row => `${labelInEffect(row.redundancy, report)}${row.mirror > 1 ? `, each on ${row.mirror} disks` : ''}` },
   { title: 'Until writes stop', class: 'number', cell: row => estimate(row.bytes) },
   { title: 'Below the high watermark', class: 'number', cell: row => estimate(row.bytes_below_highwm) },
 ];
 
-const UsableSpace = ({ report: { usable: rows, targets } }) => html`
+const UsableSpace = ({ report, report: { usable: rows } }) => html`
   <${Card} title="Usable space" flush>
-    <${Table} label="Usable space" columns=${usableColumns(targets)} rows=${rows} />
+    <${Table} label="Usable space" columns=${usableColumns(report)} rows=${rows} />
     <p class="card-body muted">
       ${rows.some(row => row.bytes === null)
         ? 'A target does not report its space.'

@@ -14,7 +14,7 @@ import { Empty, Loaded } from '../parts/states.js';
 const PAGE = 100;
 
 const Restore = ({ bucket, version: { key, id, modified } }) => html`
-  <${Action} title="Restore this version" submit="Restore" done="Version restored"
+  <${Action} title="Restore this version" submit="Restore" done="Version restored" then=${() => setPlace({ trail: undefined })}
     run=${() => restoreVersion(bucket, key, id)} command=${() => commands.restoreVersion(bucket, key, id)}>
     <p>The version of ${exactTime(modified)} is copied and becomes the current version. All other versions remain.</p>
   <//>`;
@@ -30,7 +30,12 @@ const DeleteVersion = ({ bucket, version: { key, id, modified, size, deleted, la
 
 export function Versions({ bucket, name }) {
   const { trail = [undefined] } = usePlace();
-  const load = async signal => ({ ...await listVersions(bucket, { prefix: name, markers: trail.at(-1), count: PAGE, signal }), markers: trail });
+  async function load(signal) {
+    const read = (markers, count) => listVersions(bucket, { prefix: name, markers, count, signal });
+    const { entries, next } = await read(trail.at(-1), PAGE);
+    // The listing also continues if only other names with this beginning follow.
+    return { entries, next, markers: trail, more: next?.['key-marker'] === name && (await read(next, 1)).entries[0]?.key === name };
+  }
   const page = useLoad(load, [], { when: trail.length });
   const actions = version => html`
     ${!version.latest && !version.deleted && html`<${Button} icon="history" onClick=${() => open(Restore, { bucket, version })}>Restore<//>`}
@@ -46,10 +51,9 @@ export function Versions({ bucket, name }) {
     { title: 'Size', class: 'number', cell: version => !version.deleted && bytes(version.size) },
     { title: 'Actions', class: 'bare actions', cell: actions },
   ];
-  function show({ entries, next, markers }) {
+  function show({ entries, next, markers, more }) {
     const rows = entries.filter(version => version.key === name);
     if (!rows.length && markers.length === 1) return html`<${Empty} icon="history" title="This object has no versions" />`;
-    const more = next?.['key-marker'] === name;
     const unversioned = rows.length === 1 && rows[0].id === 'null';
     return html`
       <${Table} label="Versions" columns=${columns} rows=${rows} />
