@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 
 import samples
 from lib.fixtures import Account
-from lib.orlop import Cluster, free_port
+from lib.orlop import PATIENCE, Cluster, free_port
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "clouds"))
 from aws_double import KEY, SECRET
@@ -252,6 +252,7 @@ def test_every_action_while_the_cloud_fails(tab, root, cloud, lake, tmp_path, mo
     expect(tab.dialog).to_contain_text(cause)
     tab.click("Cancel")
     tab.upload(local(tmp_path, "new.txt"))
+    expect(tab.page.get_by_label("Uploads")).to_contain_text(cause, timeout=5000 * PATIENCE)  # after all its retries
     expect(tab.main.locator(".empty")).to_contain_text(cause)
     expect(tab.main).not_to_contain_text(re.compile("You may not|You do not have|node or disk"))
     tab.check(f"cloud-{next(iter(modes))}")
@@ -268,7 +269,6 @@ def test_every_action_while_the_cloud_fails(tab, root, cloud, lake, tmp_path, mo
     tab.open("object", bucket=name, provider="aws", key="warm.tar").sees("a caption")
     tab.open("object", bucket=name, provider="aws", key="cold.txt")
     expect(tab.main.locator(".empty")).to_contain_text(cause)
-    expect(tab.page.get_by_label("Uploads")).to_contain_text(cause)
     assert stored(cloud, name) == objects
     cloud.modes.clear()
     tab.click("Retry 1 file")

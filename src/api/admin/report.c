@@ -132,7 +132,8 @@ static void add_disks(struct report *r, const struct cluster_member *m, const js
         const json_t *disks = json_object_get(share, "disks"), *disabled = json_object_get(share, "disabled");
         for (size_t i = 0; i < json_array_size(disks); i++) {
                 const json_t *d = json_array_get(disks, i);
-                json_array_append_new(r->disks, json_pack("{s:s, s:s, s:s}", "node", m->id, "path", text(d, "path"), "state", text(d, "state")));
+                json_array_append_new(r->disks, json_pack("{s:s, s:s, s:s, s:b}", "node", m->id, "path", text(d, "path"), "state", text(d, "state"),
+                                                          "away", json_is_true(json_object_get(d, "away"))));
                 say(r->problems, "mountpath %s of node %s: %s", text(d, "path"), m->id, text(d, "state"));
                 add_disk_blocker(r, m, share, d);
         }
@@ -368,6 +369,8 @@ static void add_nodes(struct report *r)
                 if (json_object_get(share, "load") != NULL)
                         json_object_set(json_array_get(r->nodes, i), "load",
                                         json_object_get(share, "load"));
+                if (json_array_size(json_object_get(share, "rebuilt")) > 0)
+                        json_object_set(json_array_get(r->nodes, i), "rebuilt_disks", json_object_get(share, "rebuilt"));
                 if (m->host[0] != '\0')
                         json_object_set_new(json_array_get(r->nodes, i), "address",
                                             json_sprintf(str_find(str_of(m->host), ':') >= 0 ? "[%s]:%u" : "%s:%u", m->host, m->port));

@@ -44,14 +44,23 @@ const char *const report_class_names[CENSUS_CLASSES] = {
         [CENSUS_UNAVAILABLE] = "unavailable", [CENSUS_UNPROTECTED] = "unprotected", [CENSUS_UNCHECKED] = "unchecked",
 };
 
-static struct err *add_disks(struct store *store, json_t *share)
+/* Whether a disk is out of service although nobody has disabled it. The node has then retired it after a repair. */
+static bool is_rebuilt(struct store *store, const struct snapshot *s, const struct mountpath_info *d)
+{
+        for (size_t i = 0; i < s->mountpath_count; i++)
+                if (strcmp(s->mountpaths[i].path, d->path) == 0)
+                        return s->mountpaths[i].enabled && !d->unopened && store_mountpath_is_released(store, d->index);
+        return false;
+}
+
+static struct err *add_disks(struct store *store, const struct snapshot *s, json_t *share)
 {
         AUTO_FREE struct mountpath_info *disks = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*disks));
         unsigned n;
         if (disks == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(store_mountpaths(store, disks, CLUSTER_MOUNTPATHS_MAX, &n));
-        json_t *down = json_array(), *disabled = json_array();
+        json_t *down = json_array(), *disabled = json_array(), *rebuilt = json_array();
         unsigned active = 0;
         uint64_t unrepaired = 0, by_scrub = store_scrub_postponed(store), by_reads = store_count_postponed(store);
         uint64_t postponed = MAX(by_scrub, by_reads); /* both may have found the same objects */
@@ -66,7 +75,10 @@ static struct err *add_disks(struct store *store, json_t *share)
                         unrepaired += d->unrepaired;
                 else
                         json_array_append_new(disabled, json_string(d->path));
+                if (is_rebuilt(store, s, d))
+                        json_array_append_new(rebuilt, json_string(d->path));
         }
+        json_object_set_new(share, "rebuilt", rebuilt);
         json_object_set_new(share, "disks", down);
         json_object_set_new(share, "disabled", disabled);
         json_object_set_new(share, "disks_in_service", json_integer(active));
@@ -274,7 +286,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         report_metadata_share(a->node->cluster, s, share);
         gateway_list_share(a->gateways, share);
         if (a->node->store != NULL && s->target != NULL) {
-                TRY(add_disks(a->node->store, share));
+                TRY(add_disks(a->node->store, s, share));
                 add_resilver(a, s, share);
                 add_mirrors(a, s, o, share);
                 add_links(a->node, s, share);

@@ -26,10 +26,14 @@ export async function loadHealth({ scanTime = '1s', without, signal } = {}) {
 }
 
 // Later entries of a path override earlier ones.
-function disksOf(stats, mountpaths, failed) {
+function disksOf(stats, mountpaths, down, rebuilt = []) {
   const working = Object.entries(stats?.capacity.mountpaths ?? {}).map(([path, disk]) => (
     { path, state: 'up', used: Number(disk.used), size: Number(disk.used) + Number(disk.avail) }));
   const listed = (name, state) => (mountpaths?.[name] ?? []).map(path => ({ path, state }));
+  const failed = [
+    ...rebuilt.map(path => ({ path, state: 'missing', rebuilt: true })),
+    ...down.map(disk => (disk.away ? { ...disk, state: 'missing', cause: disk.state } : disk)),
+  ];
   const all = [...working, ...listed('waiting_dd', 'draining'), ...listed('disabled', 'disabled'), ...failed];
   return [...new Map(all.map(disk => [disk.path, disk])).values()].sort((a, b) => a.path.localeCompare(b.path));
 }
@@ -58,7 +62,7 @@ export async function loadNodes(signal) {
       address: reported?.address ?? member.host,
       primary: member.primary && cluster.leased,
       url: (smap.pmap?.[member.proxy] ?? smap.tmap?.[member.target])?.public_net.direct_url ?? member.url,
-      disks: disksOf(target, mountpaths?.targets?.[member.target], health.disks_down.filter(disk => disk.node === member.id)),
+      disks: disksOf(target, mountpaths?.targets?.[member.target], health.disks_down.filter(disk => disk.node === member.id), reported?.rebuilt_disks),
       tracker: target?.tracker,
       used,
       size: used + Number(target?.capacity.total_avail ?? 0),

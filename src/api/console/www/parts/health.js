@@ -23,11 +23,11 @@ export function HealthBar({ counts }) {
 }
 
 // The worst state of a bucket's objects.
-export function HealthBadge({ counts }) {
+export function HealthBadge({ counts, empty = 'Empty' }) {
   const tones = { unavailable: 'bad', at_risk: 'bad', degraded: 'warn', unprotected: '', unchecked: '', healthy: 'good' };
   if (counts.incomplete && !counts.unavailable) return html`<${Badge} tone="bad">May be unavailable<//>`;
   const worst = Object.keys(tones).find(state => counts[state] > 0);
-  return html`<${Badge} tone=${tones[worst]}>${STATES.find(([state]) => state === worst)?.[1] ?? 'Empty'}<//>`;
+  return html`<${Badge} tone=${tones[worst]}>${STATES.find(([state]) => state === worst)?.[1] ?? empty}<//>`;
 }
 
 // [tone, title, sentence]. It claims no more than the report shows.

@@ -80,7 +80,7 @@ function columnsOf(health, sizes) {
     { title: 'Objects', sort: 'objects', class: 'number', cell: sized(size => count(size.objects)) },
     { title: 'Size', sort: 'bytes', class: 'number', cell: sized(size => bytes(size.bytes)) },
     { title: 'Redundancy', class: 'optional', cell: bucket => redundancyLabel(bucket.props, health) },
-    ...(health?.buckets ? [{ title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBadge} counts=${counts(bucket)} />` }] : []),
+    ...(health?.buckets ? [{ title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBadge} counts=${counts(bucket)} empty=${cloudOf(bucket) && 'Nothing cached'} />` }] : []),
     { title: 'Features', class: 'optional', cell: bucket => features(bucket.props) },
     { title: 'Created', sort: 'created', class: 'extra nowrap muted', cell: bucket => time(fromNanoseconds(bucket.props.created)) },
     {

@@ -11,6 +11,7 @@ import { Badge, Button, Card, Command, Facts, Name, Notice, Page, Table } from '
 import { Action, Dialog, DoneButton, open } from '../parts/dialog.js';
 import { Loaded } from '../parts/states.js';
 import { nodeAddress, StateBadge, Usage } from '../parts/status.js';
+import { diskAction } from './disks.js';
 
 const change = (action, node) => act('PUT', 'cluster', action, { sids: [node.target || node.proxy] });
 const useLosses = node => useLoad(signal => loadHealth({ scanTime: '10s', without: node.target, signal }), [], { once: true });
@@ -109,19 +110,6 @@ function DeclareLost({ node }) {
     <//>`;
 }
 
-function ChangeDisk({ node, disk }) {
-  const verb = disk.state === 'up' ? 'disable' : 'enable';
-  const last = verb === 'disable' && node.disks.filter(one => one.state === 'up').length === 1;
-  const run = () => call('POST', 'reverse/daemon/mountpaths', { headers: { 'Ais-Node-Id': node.target }, body: { action: `${verb}-mp`, value: disk.path } });
-  return html`
-    <${Action} title=${verb === 'disable' ? 'Disable the disk' : 'Enable the disk'} submit=${verb === 'disable' ? 'Disable' : 'Enable'} done="Disk ${verb}d"
-      run=${run} command=${() => command(`orlop mountpath ${verb}`, disk.path, '--node', node.target)}>
-      ${last
-        ? html`<${Notice} tone="warn">This is the node’s only disk in service, so it cannot be disabled. To empty the node, use maintenance.<//>`
-        : html`<p>${verb === 'disable' ? 'Its objects move to the other disks of the node, which then stops using it.' : 'The disk returns to service and gets its share of the objects.'}</p>`}
-    <//>`;
-}
-
 const ACTIONS = {
   up: [['Maintenance…', StartMaintenance], ['Decommission…', Decommission]],
   maintenance: [['End maintenance…', StopMaintenance], ['Decommission…', Decommission]],
@@ -141,15 +129,15 @@ function Node({ node }) {
     ['Uptime', node.tracker && duration(node.tracker['up.ns.time'] / 1e9)],
     ['Down since', !node.up && node.down > 0 && time(fromNanoseconds(node.down))],
   ];
+  function button(disk) {
+    const [label, dialog] = diskAction(disk) ?? [];
+    return label && html`<${Button} kind="quiet" onClick=${() => open(dialog, { node, disk })}>${label}<//>`;
+  }
   const columns = [
     { title: 'Disk', class: 'mono half', cell: disk => html`<${Name} text=${disk.path} />` },
     { title: 'State', class: 'fifth', cell: disk => html`<${StateBadge} state=${disk.state} />` },
     { title: 'Space', class: 'optional', cell: disk => html`<${Usage} used=${disk.used} size=${disk.size} label="Space of ${disk.path}" />` },
-    {
-      title: 'Actions',
-      class: 'bare actions',
-      cell: disk => isAdmin() && disk.state !== 'draining' && html`<${Button} kind="quiet" onClick=${() => open(ChangeDisk, { node, disk })}>${disk.state === 'up' ? 'Disable…' : 'Enable…'}<//>`,
-    },
+    { title: 'Actions', class: 'bare actions', cell: disk => isAdmin() && button(disk) },
   ];
   return html`
     <${Card} title=${title} actions=${actions} flush>
