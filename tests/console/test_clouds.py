@@ -258,6 +258,9 @@ def test_every_action_while_the_cloud_fails(tab, root, cloud, lake, tmp_path, mo
     tab.check(f"cloud-{next(iter(modes))}")
     tab.click("Cached only")
     assert tab.download(lambda: tab.click("Download warm.tar"))[1] == objects["warm.tar"]
+    tab.click("warm.tar", "link")
+    tab.sees("a caption")
+    tab.click(name, "link")
     for button, fields, submit in [("Delete warm.tar", {}, "Delete"), ("New folder", {"Name": "n"}, "Create"), ("Download folder", {}, None)]:
         tab.click(button)
         tab.fill(fields)
@@ -266,7 +269,6 @@ def test_every_action_while_the_cloud_fails(tab, root, cloud, lake, tmp_path, mo
         expect(tab.dialog.get_by_role("alert")).to_contain_text(cause)
         tab.page.keyboard.press("Escape")
         expect(tab.dialog).to_have_count(0)
-    tab.open("object", bucket=name, provider="aws", key="warm.tar").sees("a caption")
     tab.open("object", bucket=name, provider="aws", key="cold.txt")
     expect(tab.main.locator(".empty")).to_contain_text(cause)
     assert stored(cloud, name) == objects

@@ -142,9 +142,20 @@ def test_a_finished_job_keeps_its_count(tab, root, many):
     root.cluster.rebalanced()
     counted()
     expect(tab.open("jobs").row("rebalance").first.locator(".badge")).to_have_text("Done")
-    states = tab.row("rebalance").locator(".badge").all_text_contents()
-    assert "Superseded" in states and "Failed" not in states
+    assert "Failed" not in tab.row("rebalance").locator(".badge").all_text_contents()
+
+    def all_fail(route):  # Whether a restart interrupts a rebalance depends on its timing.
+        targets = route.fetch().json()
+        for part in (part for parts in targets.values() for part in parts if part["kind"] == "rebalance"):
+            part.update({"aborted": True, "abort-err": "a target is down", "err": "a target is down"})
+        route.fulfill(json=targets)
+
+    tab.page.route("**/cluster?what=qryxstats", all_fail)
+    badges = tab.row("rebalance").locator(".badge")
+    expect(badges.first).to_have_text("Failed")
+    assert set(badges.all_text_contents()[1:]) == {"Superseded"}
     tab.check("superseded")
+    tab.page.unroute_all(behavior="wait")
 
 
 def test_the_overview_shows_the_copies_that_exist(tab, root, many):

@@ -1,6 +1,7 @@
 """Uploads, downloads and links that cannot succeed say so, on a cluster of three with TLS."""
 
 import json
+import re
 
 import pytest
 from playwright.sync_api import expect
@@ -24,13 +25,13 @@ def test_an_upload_outlives_its_sign_in(tabs, root, tmp_path, leaves):
         file.write_text(file.name)
     tab, held = tabs(root.cluster.members[0].node.url).open("browse", bucket=name, prefix="own/"), []
     sign_in(tab, name)
-    tab.page.route("**/own/0[2-4].txt?*", lambda route: held.append(route))
+    tab.page.route(slow := re.compile(r"/own/0[2-4]\.txt"), lambda route: held.append(route))
     tab.upload(*files)
     tab.sees("2 done")
     with root.wire() as wire:
         token = json.loads(tab.page.evaluate("sessionStorage.credentials"))["token"]
         wire.expect(wire.request("DELETE", "/v1/authn/tokens", json.dumps({"token": token})))
-    tab.page.unroute("**/own/0[2-4].txt?*")
+    tab.page.unroute(slow)
     tab.sees("Sign in to Orlop", "Uploaded 2 of 12 files", "Sign in again to retry 10 files")
     expect(tab.main.get_by_role("listitem").filter(has_text="the sign-in has ended")).to_have_count(10)
     tab.check("upload-signed-out")

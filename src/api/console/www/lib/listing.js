@@ -37,7 +37,8 @@ async function listOnlyCached(bucket, { prefix, token, ...options }) {
   const folder = folderOf(prefix, options.delimiter);
   const { entries, next } = await listCached(bucket, { ...options, prefix: folder, after: token ?? (prefix === folder ? '' : before(prefix)) });
   const isBehind = ({ key }) => key > prefix && !key.startsWith(prefix);
-  return { entries: entries.filter(({ key }) => key.startsWith(prefix)), next: entries.some(isBehind) ? undefined : next };
+  const found = entries.filter(({ key }) => key.startsWith(prefix));
+  return { entries: [...found.filter(entry => entry.folder), ...found.filter(entry => !entry.folder)], next: entries.some(isBehind) ? undefined : next };
 }
 
 // Sets `cached` in the objects of a page. It stays undefined for a user who may list only through S3.
