@@ -199,7 +199,7 @@ def test_previews(admin, bed):
     show("index.bin").sees("0040  40 41 42", "the first 512 B of 2.0 KiB")
     admin.requests.clear()
     show("tiny/model.safetensors", "checkpoints").sees("10 tensors", "125,632", "1000 × 64")
-    reads = [r.headers["range"] for r in admin.requests if r.method == "GET" and ".safetensors?" in r.url]
+    reads = [r.headers["range"] for r in admin.requests if r.method == "GET" and r.url.endswith(".safetensors?orlop-provider=ais")]
     assert len(reads) == 2 and int(reads[1].split("-")[1]) < 2000
     admin.check("tensors")
     bed.s3("PUT", "checkpoints", "bad.safetensors", b"\xff" * 64)

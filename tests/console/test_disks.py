@@ -64,6 +64,7 @@ def test_an_unmounted_disk_returns_with_its_objects(tab, root):
     member.dirs[1].rmdir()
     away.rename(member.dirs[1])
     tab.click("Enable")
+    expect(tab.page.locator(".toast, dialog [role=alert]")).to_have_text(["Disk enabled"])
     expect(row.locator(".badge")).to_have_text("Up")
     root.cluster.rebalanced()
     assert readable(root, "single")

@@ -10,14 +10,14 @@ from orlop.corpus import load
 
 
 @pytest.fixture(scope="module")
-def bucket(root):
+def bucket(root, tmp_path_factory):
     root.orlop("mb", "sets")
     root.orlop("bucket", "settings", "set", "sets", "versioning", "on")
     with pytest.MonkeyPatch.context() as patch:
         for name in "ORLOP_ENDPOINT", "ORLOP_TOKEN", "ORLOP_CA_FILE":
             patch.setenv(name, root.env()[name])
-        with orlop.open("ais://sets") as opened:
-            yield opened
+        patch.setenv("ORLOP_CACHE", str(tmp_path_factory.mktemp("cache")))
+        yield orlop.Bucket("ais://sets")
 
 
 def freeze(tab, name, **options):

@@ -135,7 +135,7 @@ def test_a_finished_job_keeps_its_count(tab, root, many):
     victim.kill()
     until("the node to be down", lambda: "is down" in root.orlop("health", status=None).stdout)
     counted()
-    expect(tab.open().row("many")).to_contain_text("2 copies instead of 3, 1 target down")
+    expect(tab.open().row("many")).to_contain_text("2 copies instead of 3 (1 target down)")
     assert "3 copies" not in " ".join(tab.main.get_by_role("row").all_inner_texts())
     tab.check("copies-down")
     victim.start()

@@ -98,7 +98,7 @@ def cells(tab):
 
 
 def bytes_read(tab, name):
-    return sum(int(r.response().headers["content-length"]) for r in tab.requests if r.method == "GET" and f"{name}?" in r.url)
+    return sum(int(r.response().headers["content-length"]) for r in tab.requests if r.method == "GET" and r.url.endswith(f"{name}?orlop-provider=ais"))
 
 
 @pytest.mark.parametrize("name", FILES)

@@ -1,6 +1,7 @@
 """Uploads, downloads and links that cannot succeed say so, on a cluster of three with TLS."""
 
 import json
+import os
 import re
 
 import pytest
@@ -50,6 +51,7 @@ def test_a_file_that_was_edited_meanwhile(tab, root, tmp_path):
     root.orlop("mb", "edited")
     root.orlop("put", "-", "ais://edited/doc.txt", stdin="old")
     (tmp_path / "doc.txt").write_text("first")
+    os.utime(tmp_path / "doc.txt", (10**9, 10**9))  # Chromium overlooks a change within a second.
     tab.open("browse", bucket="edited").upload(tmp_path / "doc.txt")
     tab.sees("Already exists")
     (tmp_path / "new").write_text("the second draft")

@@ -21,7 +21,7 @@ export const isReduced = (value, targets) => !value.includes('+') && Number(valu
 // The second argument is the health report, if it has loaded.
 export function labelInEffect(value, { targets, down = 0 } = {}) {
   const label = isReduced(value, targets - down) ? `${copies(targets - down)} instead of ${value}` : describeRedundancy(value).label;
-  return down ? `${label}, ${plural(down, 'target')} down` : label;
+  return down ? `${label} (${plural(down, 'target')} down)` : label;
 }
 
 export function describeRedundancy(value) {

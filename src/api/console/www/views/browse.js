@@ -129,7 +129,7 @@ function useEntries({ bucket, prefix, search, deep, withDeleted, cache }, report
     : { ...await loadPage(bucket, { ...options, token: tokens[page - 1], count: PAGE, signal }), page });
   const result = useLoad(load, [options], { every: uploading.use() && !whole ? 3 : undefined, when: whole || page });
   if (!result.data) return result;
-  const isShown = ({ key, size, deleted }) => (key !== prefix || size > 0 || deleted) && (!deep || key.slice(prefix.length).toLowerCase().includes(search.toLowerCase()));
+  const isShown = ({ key, size, deleted }) => (key !== folderOf(options.prefix) || size > 0 || deleted) && (!deep || key.slice(prefix.length).toLowerCase().includes(search.toLowerCase()));
   const { next, partial } = result.data;
   const entries = result.data.entries.filter(isShown);
   if (!result.data.whole) {

@@ -78,7 +78,7 @@ export function Can({ params }) {
       <div class="fields">
         <${Field} label="User or access key" name="user" list="users" required readonly=${!isAdmin()} value=${params.user ?? session.value.me.login ?? session.value.me.user} />
         <${Field} label="Bucket" name="uri" options=${all.map(bucket => [bucket.uri, bucket.uri])} />
-        <${Field} label="Object or prefix" name="object" placeholder="All objects" hint="End a folder with /" />
+        <${Field} label="Object or prefix" name="object" placeholder="All objects, or folder/" />
       </div>
       <div class="fields">
         <${Field} label="Action" name="action" placeholder="The usual ones" hint="Such as GET or s3:PutObjectTagging" />
