@@ -61,10 +61,10 @@ def test_an_unmounted_disk_returns_with_its_objects(tab, root):
     tab.check("missing-disk-dialog")
     tab.click("Enable")
     expect(tab.dialog.get_by_role("alert")).to_contain_text("mount the disk")
-    member.dirs[1].rmdir()
-    away.rename(member.dirs[1])
+    for entry in away.iterdir():  # The node's sandbox knows only the directory that it started with.
+        entry.rename(member.dirs[1] / entry.name)
     tab.click("Enable")
-    expect(tab.page.locator(".toast, dialog [role=alert]")).to_have_text(["Disk enabled"])
+    expect(tab.dialog).to_have_count(0)
     expect(row.locator(".badge")).to_have_text("Up")
     root.cluster.rebalanced()
     assert readable(root, "single")

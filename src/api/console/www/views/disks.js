@@ -51,7 +51,7 @@ function Missing({ node, disk }) {
         ? html`<${Notice}>Its objects have been rebuilt from other copies, so none depends on it.<//>`
         : html`<${Loaded} result=${health}>${Dependents}<//>`}
       <h3>If the disk still has its data</h3>
-      <p>Mount it at that path, and press Enable. This loses nothing: the node refuses an empty mount point.</p>
+      <p>Mount it at that path, and press Enable. This loses nothing: the node refuses an empty mount point. If its sandbox forbids the mounted disk, restart the node.</p>
       <${Command} text=${commandOf('enable', node, disk)} />
       <h3>If the disk is broken</h3>
       <p>
