@@ -48,7 +48,7 @@ def move(source, destination):
 
 
 def unmount(disk):
-    """What the mount has hidden appears again."""
+    """The files that the mount has hidden appear again."""
     move(disk, disk.with_suffix(".away"))
     move(disk.with_suffix(".hidden"), disk)
 

@@ -78,7 +78,7 @@ static bool may_store(const struct snapshot *s, const struct cluster_member *m)
 
 /* ---- nodes ---- */
 
-/* By its ID in a share. Null: there is none. */
+/* Finds the bucket whose ID a share names, or returns null. */
 static const struct bucket *bucket_of(const struct report *r, const char *id)
 {
         uint64_t bid;

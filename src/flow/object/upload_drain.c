@@ -14,12 +14,12 @@
 
 #define POLL_NS (NS_PER_SEC / 2)
 #define IDLE_NS (10 * NS_PER_SEC)
-#define SWEEP_NS (120 * NS_PER_SEC) /* for the parts of an upload that has ended */
+#define SWEEP_NS (120 * NS_PER_SEC) /* for the parts of a finished upload */
 
 struct awaited {
         uint64_t tag;
         int64_t active_ns;
-        uint64_t newest_part; /* its timestamp, in an upload with a record */
+        uint64_t newest_part; /* a timestamp; only for an upload with a record */
 };
 
 struct drain {

@@ -30,7 +30,7 @@ static struct err *check_inside(void *mountpath, const char *name, unsigned char
         return str_starts(str_of(name), STR("old-")) ? refuse_folder(mp, "orlop/", name) : NULL;
 }
 
-/* What a node had before it left its cluster (daemon/left.h). */
+/* A node sets its data aside when it leaves its cluster (daemon/left.h). */
 static struct err *check_beside(void *mp, const char *name, unsigned char type)
 {
         (void)type;

@@ -48,7 +48,7 @@ MUST_CHECK struct err *mirror__all_have(struct store *s, uint64_t bid, struct mi
 /* The next three calls save the numbers durably. The caller holds store.lock, and has withdrawn the set. */
 /* A resilver has given the objects of all buckets their copies. Its set is still the current one. */
 MUST_CHECK struct err *mirror__resilvered(struct store *s, struct mirror_pass pass);
-/* Call this before a disk serves again. Each object on it may be the only copy, until a resilver has ended. */
+/* Call this before a disk serves again. Each object on it may be the only copy, until a resilver has finished. */
 MUST_CHECK struct err *mirror__returns(struct store *s, struct mountpath *mp);
 /* Call this before the store stops counting on a disk. takes_copies: its copies were not made again elsewhere.
  * `readable` is that disk, or null if it has failed. */
@@ -89,7 +89,7 @@ MUST_CHECK struct err *mirror__forget(struct mountpath *mp, const struct obj_key
 
 /* ---- mend.c ---- */
 
-/* What mirror__arrange() does about missing copies. Those that it leaves are the resilver's work. */
+/* Says whether mirror__arrange() makes missing copies. The resilver makes the others. */
 enum missing_copies {
         COPIES_MAKE,
         COPIES_LEAVE_IF_IN_ORDER, /* before a change: they are made only if a stale or misplaced copy has to go */
