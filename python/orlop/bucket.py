@@ -86,8 +86,9 @@ class Bucket:
     ORLOP_TOKEN, AIS_AUTHN_TOKEN or AIS_AUTHN_TOKEN_FILE. Any number of threads may share one Bucket. It may be
     used before and after a fork, and pickled for a spawned process.
 
-    Without a token or a client certificate, it uses the login that `orlop login` has saved for its endpoint;
-    `token=""` prevents that. If no endpoint is named, ORLOP_PROFILE selects one, and the environment's token is ignored.
+    Without a token or a client certificate, it uses the login that `orlop login` has saved for its endpoint.
+    Last comes the key in ORLOP_ACCESS_KEY and ORLOP_SECRET_KEY, but only for the default of `endpoint`.
+    `token=""` prevents both. If no endpoint is named, ORLOP_PROFILE selects one, and the environment's token is ignored.
 
     `endpoint` may be several nodes, as a list or with commas between them; the others are learned from the cluster map. While the
     cluster is unreachable or busy, calls are repeated for `patience` seconds. The default is ORLOP_RETRY, else 120 seconds

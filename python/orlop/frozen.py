@@ -275,7 +275,7 @@ def freeze(
             builder.add_objects(page)
             report(len(builder))
         _succession.warn_of_method(earlier, stored := _store(builder, home, name, earlier))
-        _versions.warn_if_not_kept(bucket, to)
+        _versions.warn_if_not_kept(bucket, prefix, to)
         return stored
 
     listed = {file["name"] for file in earlier._files} if earlier is not None and unit in BLOCK_UNITS else set()
@@ -327,5 +327,5 @@ def freeze(
     stored = _store(builder, home, name, earlier, forms)
     journal.remove()
     _succession.warn_of_method(earlier, stored)
-    _versions.warn_if_not_kept(bucket, to)
+    _versions.warn_if_not_kept(bucket, prefix, to)
     return stored

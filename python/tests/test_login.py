@@ -65,6 +65,32 @@ def test_a_bucket_follows_the_logins(url: str) -> None:
         command("--endpoint", url, "logout")
 
 
+def test_the_key_that_closes_a_node_comes_last(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    other = "http://127.0.0.1:9"  # never contacted
+    key = command("--endpoint", url, "login", "ann", "--password-file", "-")
+    key = command("--endpoint", url, "s3", "key", "add", "ann", "--format=token", ORLOP_TOKEN=key)
+    for names in ("MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"), ("ORLOP_ACCESS_KEY", "ORLOP_SECRET_KEY"):
+        assert token_of() == ""
+        for name, value in zip(names, key.split(":"), strict=True):
+            monkeypatch.setenv(name, value)
+    assert token_of() == token_of(endpoint="http://127.0.0.1:8080") == key and token_of(endpoint=url) == ""
+    command("profile", "set", "forwarded", "http://127.0.0.1:8080")
+    with monkeypatch.context() as patch:
+        patch.setenv("ORLOP_PROFILE", "forwarded")
+        assert token_of() == ""
+    monkeypatch.setenv("ORLOP_ENDPOINT", url)
+    bucket = orlop.Bucket("ais://data")
+    assert read(bucket) == b"private" and key.encode() not in pickle.dumps(bucket._options_elsewhere())
+    assert orlop.Bucket(bucket.uri, **bucket._options_elsewhere())._core.token() == key
+    assert token_of(endpoint=other) == token_of(endpoint="http://127.0.0.1:8080") == token_of(token="") == ""
+    command("profile", "set", "lab", url)
+    assert b"token required" in subprocess.run(["orlop", "--profile=lab", "ls"], capture_output=True).stderr
+    login()
+    assert token_of() not in ("", key)
+    monkeypatch.setenv("ORLOP_TOKEN", "first")
+    assert token_of() == "first"
+
+
 def test_a_login_stays_with_its_cluster(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     other = "http://127.0.0.1:9"  # never contacted
     command("profile", "set", "lab", f"{url},{other}")

@@ -21,6 +21,8 @@
 #include "api/users/rights.h"
 #include "base/log.h"
 #include "cluster/document.h"
+#include "cluster/many_docs.h"
+#include "flow/accounts/arrivals.h"
 #include "os/background.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -255,8 +257,22 @@ static struct err *call_json(struct api *api, struct arena *a, struct str line, 
 
 /* ---- the steps of each kind ---- */
 
+/* A new bucket that asks for AIStore's property, which it would have anyway, is meant to keep versions. */
+static struct err *check_versioning(struct api *api, const struct provision_item *b)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(api->node->cluster);
+        bool asks = json_is_true(json_get_nocase(json_get_nocase(b->props, "versioning"), "enabled"));
+        if (!asks || b->versioning || snapshot_bucket_ais(s, b->name) != NULL ||
+            !config_bool_at(s->config, CONFIG_O_VERSIONING_ENABLED))
+                return NULL;
+        return err_new(ERR_INVALID, "the property versioning.enabled only counts overwrites, and keeps no versions: "
+                                    "remove it from \"props\", and write \"versioning\": true beside the bucket's name to keep versions");
+}
+
 static struct err *bucket_step(struct api *api, struct arena *a, const struct provision_item *b, unsigned step)
 {
+        if (step == 0)
+                TRY(check_versioning(api, b));
         struct str line = str_printf(a, "POST /v1/buckets/%s?provider=ais", b->name.p);
         if (step == 0 && has_policy(b))
                 return call(api, a, line, STR(""), b);
@@ -270,8 +286,13 @@ static struct err *bucket_step(struct api *api, struct arena *a, const struct pr
 
 static struct err *role_step(struct api *api, struct arena *a, const struct provision_item *role, unsigned step)
 {
+        bool exists;
         if (step > 0)
                 return NULL;
+        TRY(users_has(api->node->cluster, USERS_ROLE, role->name, &exists));
+        struct err *reserved = exists ? NULL : flow_arrivals_check_role(api->node->cluster, role->name);
+        if (reserved != NULL)
+                return err_recode(reserved, ERR_INVALID, "the next start tries again");
         return call_json(api, a, STR("POST /v1/authn/roles"), json_pack("{s:s, s:O}", "name", role->name.p, "policy", role->policy));
 }
 
@@ -337,6 +358,12 @@ static struct err *create(struct api *api, struct arena *a, const struct provisi
         return NULL;
 }
 
+/* The document that says that the item has been created. */
+static struct str key_of(struct arena *a, const struct provision_item *item)
+{
+        return str_printf(a, "provisioned/%s/%s", provision_kind_names[item->kind], item->name.p);
+}
+
 /* NOT_PRIMARY: it is not done yet, and another node has to do it. */
 static struct err *apply_item(struct api *api, const struct provision_item *item, struct progress *at)
 {
@@ -344,7 +371,7 @@ static struct err *apply_item(struct api *api, const struct provision_item *item
         struct cluster *c = api->node->cluster;
         struct str recorded;
         arena_init(&a, 4096, 0);
-        struct str key = str_printf(&a, "provisioned/%s/%s", provision_kind_names[item->kind], item->name.p);
+        struct str key = key_of(&a, item);
         if (key.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(cluster_doc_get(c, key, &a, &recorded));
@@ -381,11 +408,24 @@ static struct err *apply_rest(void *arg)
         return NULL;
 }
 
+/* Only the primary is sure which buckets exist. A node that becomes the primary later logs the same error. */
+static struct err *check_new_buckets(struct provision *p)
+{
+        struct cluster *c = p->api->node->cluster;
+        for (unsigned i = 0; i < p->n && cluster_is_leader(c); i++) {
+                const struct provision_item *item = &p->items[i];
+                if (item->kind == PROVISION_BUCKET && !cluster_doc_exists(c, key_of(&p->arena, item)))
+                        TRY_WRAP(check_versioning(p->api, item), "--provision: bucket %s", item->name.p);
+        }
+        return NULL;
+}
+
 struct err *provision_start(struct provision *p, struct api *a)
 {
         if (p == NULL)
                 return NULL;
         p->api = a;
+        TRY(check_new_buckets(p));
         return apply(p) ? NULL : task_start(&p->task, "provision", POLL_NS, apply_rest, p);
 }
 

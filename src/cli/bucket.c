@@ -92,6 +92,20 @@ static struct err *set_path(json_t *out, const json_t *like, const char *arg)
         }
 }
 
+static bool counts_overwrites(const json_t *props)
+{
+        return json_is_true(json_object_get(json_object_get(props, "versioning"), "enabled"));
+}
+
+/* Somebody who turns on AIStore's property although it is on already means to keep versions. */
+static struct err *check_versioning(const json_t *change, const json_t *now)
+{
+        if (!counts_overwrites(change) || !counts_overwrites(now) || str_eq(json_str(json_object_get(now, "versions")), STR("enabled")))
+                return NULL;
+        return err_new(ERR_INVALID, "versioning.enabled is true already, and only counts overwrites. To keep old versions, enable S3 "
+                                    "versioning: orlop bucket settings set BUCKET versioning on");
+}
+
 static struct err *props_of_args(const char *const *args, unsigned n, const json_t *like, bool force, char **ret)
 {
         AUTO_JSON json_t *out = json_object();
@@ -99,6 +113,7 @@ static struct err *props_of_args(const char *const *args, unsigned n, const json
                 TRY(set_path(out, NULL, "force=true"));
         for (unsigned i = 0; i < n; i++)
                 TRY(set_path(out, like, args[i]));
+        TRY(check_versioning(out, like));
         *ret = json_dumps(out, JSON_COMPACT);
         return *ret ? NULL : err_static(ERR_NO_MEMORY);
 }

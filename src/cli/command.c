@@ -235,6 +235,8 @@ static const struct cli_option backup_forget_options[] = {
         OPT_S3_ENDPOINT,
         { 0 },
 };
+#define OPT_SAME_NAMES \
+        { 0, "same-names", NULL, "give the arriving rights to this cluster's users and roles of the same names", CLI_NOTHING }
 static const struct cli_option backup_restore_options[] = {
         { 0, "at", "TIME", "use the newest backup started by this time, such as 2d or 2026-12-24T06:44:00+01:00; UTC if it has no zone", CLI_NOTHING },
         { 0, "backup", "ID", "use this backup", CLI_NOTHING },
@@ -244,6 +246,7 @@ static const struct cli_option backup_restore_options[] = {
         { 0, "revive", "NAME", "with --state: also restore this removed user, role, issuer or access key; may be repeated", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0, "settings", NULL, "give existing buckets the saved settings, even if they have objects", CLI_NOTHING },
+        OPT_SAME_NAMES,
         OPT_S3_ENDPOINT,
         OPT_JOBS,
         OPT_PROGRESS,
@@ -258,6 +261,7 @@ static const struct cli_option import_options[] = {
         { 0, "prefix", "TEXT", "only names with this prefix", CLI_NOTHING },
         { 0, "old-url", "URL,...", "the URLs by which earlier runs reached the same source", CLI_NOTHING },
         { 0, "addressing-style", "STYLE", "path, or virtual if the source requires the bucket in the host name (default: as the AWS profile says, or path)", CLI_NOTHING },
+        OPT_SAME_NAMES,
         { 0, "no-encryption", NULL, "do not carry over the source's server-side encryption", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0, "allow-loss", NULL, "let --delete and --final delete locked versions, or most of a bucket or of the users", CLI_NOTHING },
@@ -1031,6 +1035,11 @@ static const struct cli_command commands[] = {
           .examples = "  orlop role rm readers",
           .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_role_rm,
           .preview = cli__preview_role_rm },
+        { .name = "role release", .synopsis = "NAME...", .summary = "let a new role have a reserved name, with the rights that it was given",
+          .details = "A restored, replicated or imported bucket policy reserves the names of the roles that this cluster lacks.\n"
+                     "After this command, the next role of that name gets those rights.",
+          .examples = "  orlop role release analysts",
+          .min_args = 1, .max_args = 1000, .run = cli__run_role_release },
         { .name = "issuer add", .synopsis = "NAME URL", .summary = "accept the tokens of an OpenID Connect issuer",
           .details = "URL is the claim iss of its tokens. --audience is required. The issuer's users and groups are called\n"
                      "NAME:USER and NAME:GROUP. The command fails if the primary cannot fetch the issuer's keys.",

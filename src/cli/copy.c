@@ -9,6 +9,7 @@
 #include "cli/guard.h"
 #include "cli/output.h"
 #include "cli/priv.h"
+#include "client/folder.h"
 #include "os/clock.h"
 #include "os/file.h"
 
@@ -153,7 +154,8 @@ static int upload_source(struct upload *u, const char *source, bool recursive)
                 }
                 unsigned skipped = 0;
                 u->prefix = object;
-                const struct cli_walk walk = { .follow = !u->t.remove, .filter = &u->cli->filter, .file = upload_found, .arg = u };
+                const struct cli_walk walk = { .links = u->t.remove ? CLI_LINKS_NONE : cli__links_of(u->t.args),
+                                               .filter = &u->cli->filter, .file = upload_found, .arg = u };
                 struct err *e = cli__tree_walk(source, &walk, &skipped);
                 if (e)
                         return cli__fail_err(e);
@@ -180,6 +182,8 @@ static int upload(struct cli *c, const struct cli_args *a, bool remove)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         *u = (struct upload){ .cli = c, .t = { a, remove, n > 1, claims, NULL, NULL } };
         int code = cli__uri(a->pos[n], &u->to);
+        for (unsigned i = 0; !code && !remove && cli_has(a, "recursive") && i < n; i++)
+                code = cli__check_links(c, a, a->pos[i]);
         if (!code)
                 code = cli__check_dry_bucket(c, &u->to.bucket);
         if (!code)
@@ -845,10 +849,10 @@ int cli__run_cat(struct cli *c, const struct cli_args *a)
 /* Users of mc write "data/b" for "ais://data/b". */
 static bool lacks_scheme(const struct cli *c, const char *to)
 {
-        AUTO_FREE char *props = NULL;
         struct cli_uri u;
+        bool cached;
         return strchr(to, '/') && !orlop_uri_parse(to, &u.bucket, u.object, NULL) && access(u.bucket.name, F_OK) != 0 &&
-               !orlop_bucket_props(c->h, &u.bucket, &props, NULL);
+               !client_folder_is_cached(c->h, &u.bucket, u.object, &cached, NULL);
 }
 
 static void warn_if_given(const struct cli_args *a, const char *option, const char *where)
@@ -874,6 +878,8 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                 return refused;
         warn_if_given(a, "checksum", "except on uploads");
         warn_if_given(a, "part-size", "except on uploads");
+        warn_if_given(a, "follow-links", "except on uploads");
+        warn_if_given(a, "skip-links", "except on uploads");
         if (!to_remote) {
                 warn_if_given(a, "content-type", "on downloads");
                 warn_if_given(a, "custom", "on downloads");

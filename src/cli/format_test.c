@@ -180,7 +180,7 @@ static void test_tree(void **state)
         assert_int_equal(symlink(root, loop), 0);
         assert_int_equal(symlink("/nonexistent", dangling), 0);
         assert_int_equal(symlink("b", link), 0);
-        const struct cli_walk walk = { .follow = true, .filter = &(struct cli_filter){ .includes = 0 }, .file = on_file, .arg = &f };
+        const struct cli_walk walk = { .links = CLI_LINKS_INSIDE, .filter = &(struct cli_filter){ .includes = 0 }, .file = on_file, .arg = &f };
         assert_null(cli__tree_walk(root, &walk, &skipped));
         assert_string_equal(f.names, "a/y/x a/z b link ");
         assert_int_equal(f.bytes, 7);

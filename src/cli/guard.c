@@ -195,3 +195,26 @@ bool cli__file_has(const char *path, const char *type, const char *want)
         orlop_cksum_final(c, hex);
         return strcmp(hex, want) == 0;
 }
+
+static bool stop_at_once(void *arg, const struct orlop_entry *e)
+{
+        (void)arg;
+        (void)e;
+        return false;
+}
+
+static bool may_list(const struct cli *c, const struct cli_uri *u)
+{
+        return orlop_list(c->h, &u->bucket, u->object, NULL, 0, stop_at_once, NULL, NULL) !=
+               ORLOP_DENIED;
+}
+
+void cli__enter_own_folder(const struct cli *c, struct cli_uri *u)
+{
+        size_t n = strlen(u->object);
+        if (n == 0 || n >= ORLOP_OBJECT_MAX || u->object[n - 1] == '/' || may_list(c, u))
+                return;
+        memcpy(u->object + n, "/", 2);
+        if (!may_list(c, u))
+                u->object[n] = '\0';
+}

@@ -37,5 +37,7 @@ bool cli__plan_path(json_t *planned, const char *path);
 void cli__add_argument(struct buf *command, const char *word);
 /* Whether a file has this checksum. Any thread. */
 bool cli__file_has(const char *path, const char *type, const char *want);
+/* Adds the final slash to the name of a folder if the user may list it only with that. */
+void cli__enter_own_folder(const struct cli *c, struct cli_uri *u);
 
 #endif

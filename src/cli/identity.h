@@ -22,6 +22,7 @@ int cli__run_s3_key_rotate(struct cli *c, const struct cli_args *a);
 /* Each of these serves both "disable" and "enable". */
 int cli__run_user_switch(struct cli *c, const struct cli_args *a);
 int cli__run_user_release(struct cli *c, const struct cli_args *a);
+int cli__run_role_release(struct cli *c, const struct cli_args *a);
 int cli__run_s3_key_switch(struct cli *c, const struct cli_args *a);
 
 #endif

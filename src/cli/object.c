@@ -104,9 +104,17 @@ static int list_objects(struct cli *c, const struct cli_args *a, const char *tex
         if (l.details && !l.summary && !c->json && c->tty_out) /* programs read lines that are all alike */
                 printf(LONG_LINE "%s\n", "SIZE", "WRITTEN", "VER.", "CHECKSUM", "NAME");
         orlop_uri_text(&u.bucket, prefix[0] ? prefix : NULL, uri, sizeof(uri));
-        enum orlop_code r = orlop_list(c->h, &u.bucket, prefix, cli_opt(a, "start-after"),
-                                       (deep ? ORLOP_LIST_RECURSIVE : 0) | (l.details ? ORLOP_LIST_DETAILS : 0) |
-                                               (cli_has(a, "cached") ? ORLOP_LIST_CACHED : 0), list_entry, &l, &e);
+        const char *after = cli_opt(a, "start-after");
+        unsigned flags = (deep ? ORLOP_LIST_RECURSIVE : 0) | (l.details ? ORLOP_LIST_DETAILS : 0) |
+                         (cli_has(a, "cached") ? ORLOP_LIST_CACHED : 0);
+        enum orlop_code r = orlop_list(c->h, &u.bucket, prefix, after, flags, list_entry, &l, &e);
+        /* The user may be limited to the folder, whose name has a final slash. */
+        bool lacks_slash = r == ORLOP_DENIED && !extra && cli__basename(prefix)[0] && l.objects + l.dirs == 0;
+        AUTO_FREE char *folder = lacks_slash ? cli__join(prefix, "") : NULL;
+        if (folder) {
+                orlop_uri_text(&u.bucket, folder, uri, sizeof(uri));
+                r = orlop_list(c->h, &u.bucket, folder, after, flags, list_entry, &l, &e);
+        }
         if (r == ORLOP_CANCELLED && ferror(stdout))
                 return CLI_OK; /* told by cli__flush */
         if (r)

@@ -21,6 +21,9 @@
         { 0, "include", "PATTERN", "only files or directories that match, such as '*.jpg'; may be repeated", CLI_NOTHING }, \
         { 0, "exclude", "PATTERN", "leave out files or directories that match, even if included; may be repeated", CLI_NOTHING }, \
         { 0, "exclude-from", "FILE", "read patterns for --exclude from FILE, one per line; may be repeated", CLI_FILE }
+#define OPT_LINKS                                                                                                      \
+        { 0, "follow-links", NULL, "upload the directories outside of the source to which symbolic links lead", CLI_NOTHING }, \
+        { 0, "skip-links", NULL, "leave out symbolic links to directories outside of the source", CLI_NOTHING }
 #define OPT_RANGE { 0, "range", "A-B", "read bytes A to B; A- reads from A to the end, -N the last N bytes", CLI_NOTHING }
 #define OPT_ARCHPATH { 0, "archpath", "NAME", "read one member of an archive (tar, tgz, tar.lz4, zip)", CLI_NOTHING }
 #define OPT_NO_VERIFY { 0, "no-verify", NULL, "do not verify the checksum", CLI_NOTHING }
@@ -38,7 +41,7 @@ static const struct cli_option ls_options[] = {
         { 0 },
 };
 static const struct cli_option put_options[] = {
-        OPT_RECURSIVE("upload directories recursively"), OPT_FILTER, OPT_DRY_RUN,
+        OPT_RECURSIVE("upload directories recursively"), OPT_FILTER, OPT_LINKS, OPT_DRY_RUN,
         OPT_JOBS, OPT_UPLOAD, OPT_PROGRESS, { 0 },
 };
 #define OPT_ETL \
@@ -69,7 +72,7 @@ static const struct cli_option rm_options[] = {
         { 0 },
 };
 static const struct cli_option cp_options[] = {
-        OPT_RECURSIVE("include everything under a directory or prefix"), OPT_FILTER, OPT_DRY_RUN,
+        OPT_RECURSIVE("include everything under a directory or prefix"), OPT_FILTER, OPT_LINKS, OPT_DRY_RUN,
         OPT_JOBS, OPT_UPLOAD, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
 };
 static const struct cli_option mv_options[] = {
@@ -99,7 +102,7 @@ static const struct cli_option shard_create_options[] = {
         { 0, "overwrite", NULL, "replace existing shards", CLI_NOTHING },
         { 0, "shuffle", NULL, "pack the samples in a random order, so that each shard has a mix of all folders", CLI_NOTHING },
         { 0, "seed", "N", "choose another order for --shuffle (default 0)", CLI_NOTHING },
-        OPT_FILTER, OPT_DRY_RUN, OPT_PROGRESS,
+        OPT_FILTER, OPT_LINKS, OPT_DRY_RUN, OPT_PROGRESS,
         { 0 },
 };
 static const struct cli_option shard_sort_options[] = {
@@ -125,6 +128,7 @@ static const struct cli_option sync_options[] = {
         OPT_JOBS,
         OPT_PROGRESS,
         OPT_FILTER,
+        OPT_LINKS,
         { 0 },
 };
 // clang-format on

@@ -3,6 +3,7 @@
 
 #include "cli/preview.h"
 #include "cli/settings.h"
+#include "client/folder.h"
 #include "meta/hub.h"
 #include "meta/link.h"
 #include "meta/selection.h"
@@ -208,19 +209,16 @@ static int list_cached(struct eviction *v, const struct selection *names, uint64
         return cli__interrupted() ? CLI_INTERRUPTED : CLI_OK;
 }
 
-static int check_is_cache(struct cli *c, const struct orlop_bucket *b)
+static int check_is_cache(struct cli *c, const struct cli_uri *u)
 {
-        AUTO_JSON json_t *props = NULL;
-        AUTO_FREE char *text = NULL;
+        const struct orlop_bucket *b = &u->bucket;
         struct orlop_error error;
+        bool cached;
         if (strcmp(b->provider, "ais") != 0 || (b->namespace_[0] == '@' && b->namespace_[1] != '#'))
                 return CLI_OK;
-        if (orlop_bucket_props(c->h, b, &text, &error))
+        if (client_folder_is_cached(c->h, b, u->object, &cached, &error))
                 return cli__fail(&error, "evict ais://%s", b->name);
-        struct err *e = json_parse(str_of(text), SIZE_MAX, &props);
-        if (e)
-                return cli__fail_err(e);
-        if (cli__field(json_object_get(props, "backend_bck"), "name")[0])
+        if (cached)
                 return CLI_OK;
         cli__error("evict ais://%s: only a cloud bucket has cached objects", b->name);
         return CLI_FAILED;
@@ -231,7 +229,7 @@ int cli__preview_evict(struct cli *c, const struct cli_args *a)
         struct eviction v = { .cli = c };
         int code = cli__uri(a->pos[0], &v.uri);
         if (!code)
-                code = check_is_cache(c, &v.uri.bucket);
+                code = check_is_cache(c, &v.uri);
         if (code)
                 return code;
         struct str text = str_of(v.uri.object);

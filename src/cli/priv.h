@@ -191,14 +191,26 @@ MUST_CHECK struct err *cli__jobs(const struct cli_args *a, unsigned *ret);
 
 /* ---- tree.c: local files ---- */
 
+/* What a walk does with symbolic links to directories. It always follows links to files. */
+enum cli_links {
+        CLI_LINKS_NONE,   /* it follows none, and counts each as a failure */
+        CLI_LINKS_INSIDE, /* it follows those that stay below the root, and counts the others as failures */
+        CLI_LINKS_SKIP,   /* the same, but leaving out the others is no failure */
+        CLI_LINKS_ALL,
+};
 struct cli_walk {
-        bool follow;                     /* links to directories; links to files are always followed */
+        enum cli_links links;
         const struct cli_filter *filter;
         /* Gets each regular file, in order of names. `below` is its path below the root. False stops the walk. */
         bool (*file)(void *arg, const char *path, const char *below, uint64_t size);
         void (*skipped)(void *arg, const char *below); /* gets each path that was reported as skipped; may be null */
         void *arg;
 };
+/* The choice of --follow-links and --skip-links. */
+enum cli_links cli__links_of(const struct cli_args *a);
+/* Before an upload: refuses a link to a directory outside of the source, unless an option says what to do with it.
+ * Returns an exit code. */
+int cli__check_links(const struct cli *c, const struct cli_args *a, const char *source);
 /* Walks a directory. What is left out is reported; what cannot be read is counted in *ret_skipped. */
 MUST_CHECK struct err *cli__tree_walk(const char *root, const struct cli_walk *how, unsigned *ret_skipped);
 /* The absolute path at which a file would be created, with the links in its directories resolved. Heap.

@@ -129,6 +129,8 @@ struct err *cli_profile_apply(const struct cli_args *a)
                 return err_new(ERR_INVALID,
                                "--profile is given twice, but a command uses one cluster; \"orlop "
                                "cp --help\" shows how to copy between two");
+        if (profiles_variable("ORLOP_ACCESS_KEY") && setenv(PROFILES_KEY_IGNORED, "1", 1) != 0)
+                return err_sys(errno, PROFILES_KEY_IGNORED);
         TRY(profiles_load(&f.doc));
         if (!name && !endpoint)
                 name = profiles_variable("ORLOP_PROFILE");

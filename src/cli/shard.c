@@ -78,15 +78,18 @@ static bool add_object(void *arg, const struct orlop_entry *e)
         return add_member(p, e->name, name, e->size);
 }
 
-static int list_source(struct packing *p, const char *source)
+static int list_source(struct packing *p, const struct cli_args *a, const char *source)
 {
         const struct cli_walk walk = {
-                .follow = true, .filter = &p->work.cli->filter, .file = add_member, .arg = p
+                .links = cli__links_of(a), .filter = &p->work.cli->filter, .file = add_member, .arg = p
         };
         struct orlop_error error;
         unsigned skipped = 0;
         orlop_set_latest(p->work.cli->h, true);
         if (p->local) {
+                int refused = cli__check_links(p->work.cli, a, source);
+                if (refused)
+                        return refused;
                 struct err *e = cli__tree_walk(source, &walk, &skipped);
                 if (e)
                         return cli__fail_err(e);
@@ -400,7 +403,7 @@ static int create(struct packing *p, const struct cli_args *a)
 {
         int code = cli__check_dry_bucket(p->work.cli, &p->to.bucket);
         if (!code)
-                code = list_source(p, a->pos[0]);
+                code = list_source(p, a, a->pos[0]);
         if (code)
                 return code;
         if (!p->last) {

@@ -40,6 +40,7 @@ struct side {
         bool failed;        /* out of memory */
         bool beside_files;  /* the other side is a directory */
         bool source;
+        enum cli_links links;
         unsigned skipped;
         const struct cli_filter *filter;
         json_t *unseen;     /* as keys, the paths that the walk has skipped; true once a message has named one */
@@ -197,7 +198,7 @@ static int side_read(struct cli *c, struct side *s, bool source, const struct si
                         return cli__fail(&error, "list %s", orlop_uri_text(&s->at.bucket, s->at.object, uri, sizeof(uri)));
         } else if (cli__is_dir(s->dir)) {
                 /* What lies behind a link is not the destination's to remove. */
-                const struct cli_walk walk = { .follow = source, .filter = s->filter, .file = add_file, .skipped = add_unseen, .arg = s };
+                const struct cli_walk walk = { .links = s->links, .filter = s->filter, .file = add_file, .skipped = add_unseen, .arg = s };
                 struct err *e = cli__tree_walk(s->dir, &walk, &s->skipped);
                 if (e)
                         return cli__fail_err(e);
@@ -658,6 +659,9 @@ int cli__run_sync(struct cli *c, const struct cli_args *a)
                 code = cli__usage(a, err_new(ERR_INVALID, "sync: one side must be a URI with a scheme, like ais://bucket/dir"));
         if (!code && overlap(c->h, &s->from, &s->to))
                 code = cli__usage(a, err_new(ERR_INVALID, "sync: one side is inside the other"));
+        if (!code && s->from.local)
+                code = cli__check_links(c, a, s->from.dir);
+        s->from.links = cli__links_of(a);
         if (!code)
                 code = sync_sides(s, a, jobs);
         side_fini(&s->from);

@@ -1,6 +1,6 @@
 /* cli/tree.c: walking a local directory, in order of names.
  *
- * Links are followed, but for those that lead back to where the walk came from: it would never end.
+ * A link that leads back to where the walk came from is never followed, because the walk would not end.
  * What has no bytes to give is told, and is no failure: nothing is lost with it. */
 #include <dirent.h>
 #include <errno.h>
@@ -87,7 +87,9 @@ char *cli__real_place(const char *path)
 struct walk {
         struct cli_walk how;
         size_t root_len; /* path bytes before what is below the root */
-        const char *inside; /* the root without links, and a "/"; null after the warning about a link that leaves it */
+        const char *inside; /* the root without links, and a "/"; null if no link to a directory is followed */
+        bool is_check;      /* it only looks for a link to a directory outside of the root, and prints nothing */
+        bool has_warned;    /* of a link to a file outside of the root */
         unsigned skipped;
         bool stop;
         struct {
@@ -129,11 +131,17 @@ static struct err *names_add(void *arg, const char *name, unsigned char type)
         return s->v[s->n] ? (s->n++, NULL) : err_static(ERR_NO_MEMORY);
 }
 
+static struct err *names_add_unless_file(void *arg, const char *name, unsigned char type)
+{
+        return type == DT_REG ? NULL : names_add(arg, name, type);
+}
+
 static struct err *walk_dir(struct walk *w, const char *dir, unsigned depth);
 
 static void leave_out(struct walk *w, const char *path, const char *why)
 {
-        cli__error("%s: %s, skipped", path, why);
+        if (!w->is_check)
+                cli__error("%s: %s, skipped", path, why);
         if (w->how.skipped)
                 w->how.skipped(w->how.arg, path + w->root_len);
 }
@@ -152,13 +160,31 @@ static bool is_inside(const struct walk *w, const struct stat *dir, unsigned dep
         return false;
 }
 
+static bool is_below_root(const struct walk *w, const char *real)
+{
+        AUTO_FREE char *folder = real ? cli__join(real, "") : NULL;
+        return folder && w->inside && str_starts(str_of(folder), str_of(w->inside));
+}
+
 static void warn_if_outside(struct walk *w, const char *link)
 {
-        AUTO_FREE char *real = w->inside ? realpath(link, NULL) : NULL;
-        if (!real || str_starts(str_of(real), str_of(w->inside)))
+        AUTO_FREE char *real = w->inside && !w->has_warned ? realpath(link, NULL) : NULL;
+        if (!real || w->how.links == CLI_LINKS_ALL || is_below_root(w, real))
                 return;
-        cli__error("warning: symbolic links are followed, and %s leads out of the directory to %s; --exclude leaves a link out", link, real);
-        w->inside = NULL;
+        cli__error("warning: symbolic links to files are followed, and %s leads out of the directory to %s; --exclude leaves a link out", link, real);
+        w->has_warned = true;
+}
+
+static struct err *walk_link(struct walk *w, const char *link, unsigned depth)
+{
+        AUTO_FREE char *real = realpath(link, NULL);
+        if (w->how.links == CLI_LINKS_ALL || is_below_root(w, real))
+                return walk_dir(w, link, depth + 1);
+        if (w->is_check)
+                return err_new(ERR_CONFLICT, "nothing was uploaded, because %s is a link to the directory %s outside of the source: "
+                                             "use --follow-links or --skip-links", link, real ? real : "");
+        (w->how.links == CLI_LINKS_SKIP ? leave_out : skip)(w, link, "a link to a directory outside of the source");
+        return NULL;
 }
 
 static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
@@ -180,7 +206,7 @@ static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
                 return NULL;
         }
         if (S_ISREG(st.st_mode)) {
-                if (!cli_filter_selects(w->how.filter, below))
+                if (w->is_check || !cli_filter_selects(w->how.filter, below))
                         return NULL;
                 if (link)
                         warn_if_outside(w, path);
@@ -189,14 +215,12 @@ static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
                 leave_out(w, path, "neither a file nor a directory");
         } else if (cli_filter_excludes(w->how.filter, below, true)) {
                 return NULL;
-        } else if (link && !w->how.follow) {
+        } else if (link && w->how.links == CLI_LINKS_NONE) {
                 skip(w, path, "a link to a directory");
         } else if (is_inside(w, &st, depth)) {
                 leave_out(w, path, "loop of symbolic links");
         } else {
-                if (link)
-                        warn_if_outside(w, path);
-                return walk_dir(w, path, depth + 1);
+                return link ? walk_link(w, path, depth) : walk_dir(w, path, depth + 1);
         }
         return NULL;
 }
@@ -213,7 +237,7 @@ static struct err *walk_dir(struct walk *w, const char *dir, unsigned depth)
                 w->in[depth].ino = st.st_ino;
         }
         __attribute__((cleanup(names_fini))) struct names names = { NULL, 0, 0 };
-        struct err *e = file_each(AT_FDCWD, dir, names_add, &names);
+        struct err *e = file_each(AT_FDCWD, dir, w->is_check ? names_add_unless_file : names_add, &names);
         if (e) {
                 if (depth == 0)
                         return err_wrap(e, "%s", dir);
@@ -233,12 +257,38 @@ static struct err *walk_dir(struct walk *w, const char *dir, unsigned depth)
         return NULL;
 }
 
-struct err *cli__tree_walk(const char *root, const struct cli_walk *how, unsigned *ret_skipped)
+static struct err *walk_root(struct walk *w, const char *root)
 {
         size_t n = strlen(root);
-        AUTO_FREE char *real = how->follow ? realpath(root, NULL) : NULL, *inside = real ? cli__join(real, "") : NULL;
-        struct walk w = { .how = *how, .inside = inside, .root_len = n && root[n - 1] == '/' ? n : n + 1 };
-        TRY(walk_dir(&w, root, 0));
+        AUTO_FREE char *real = w->how.links != CLI_LINKS_NONE ? realpath(root, NULL) : NULL, *inside = real ? cli__join(real, "") : NULL;
+        w->inside = inside;
+        w->root_len = n && root[n - 1] == '/' ? n : n + 1;
+        return walk_dir(w, root, 0);
+}
+
+struct err *cli__tree_walk(const char *root, const struct cli_walk *how, unsigned *ret_skipped)
+{
+        struct walk w = { .how = *how };
+        TRY(walk_root(&w, root));
         *ret_skipped = w.skipped;
         return NULL;
+}
+
+enum cli_links cli__links_of(const struct cli_args *a)
+{
+        return cli_has(a, "follow-links") ? CLI_LINKS_ALL : cli_has(a, "skip-links") ? CLI_LINKS_SKIP : CLI_LINKS_INSIDE;
+}
+
+int cli__check_links(const struct cli *c, const struct cli_args *a, const char *source)
+{
+        struct walk w = { .how = { .links = cli__links_of(a), .filter = &c->filter }, .is_check = true };
+        if (cli_has(a, "follow-links") && cli_has(a, "skip-links"))
+                return cli__usage(a, err_new(ERR_INVALID, "--follow-links cannot be combined with --skip-links"));
+        if (w.how.links != CLI_LINKS_INSIDE || !cli__is_dir(source))
+                return CLI_OK;
+        struct err *e = walk_root(&w, source);
+        if (err_code(e) == ERR_CONFLICT)
+                return cli__fail_err(e);
+        err_free(e); /* the upload reports a directory that cannot be read */
+        return CLI_OK;
 }

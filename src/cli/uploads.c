@@ -1,6 +1,7 @@
 /* cli/uploads.c: listing and aborting unfinished multipart uploads and appends. */
 #include <string.h>
 
+#include "cli/guard.h"
 #include "cli/s3_call.h"
 #include "cli/settings.h"
 #include "os/clock.h"
@@ -71,6 +72,8 @@ static int run(struct selection *s, const struct cli_args *a)
                 return cli__usage(a, e);
         s->until_ns = age_ns > 0 ? clock_wall_ns() - age_ns : INT64_MAX;
         int code = cli__uri(a->pos[0], &s->at);
+        if (!code && s->recursive)
+                cli__enter_own_folder(s->cli, &s->at);
         if (!code &&
             (cli_has(a, "appends") || (s->id && str_starts(str_of(s->id), STR("append-")))))
                 code = cli_s3_each_append(s->cli, &s->at, is_selected, take, s);

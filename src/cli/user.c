@@ -211,6 +211,11 @@ int cli__run_whoami(struct cli *c, const struct cli_args *a)
                 printf("%-9s %s: %s\n", bucket[0] ? "bucket" : "cluster", bucket[0] ? bucket : cluster[0] ? cluster : "any",
                        cli__field(rule, "access"));
         }
+        json_array_foreach(json_object_get(me, "folders"), i, rule) {
+                const char *prefix = cli__field(rule, "prefix");
+                printf("folder    %s/%s%s: %s\n", cli__field(rule, "bucket"), prefix, cli__basename(prefix)[0] ? "*" : "",
+                       cli__field(rule, "access"));
+        }
         json_array_foreach(json_object_get(me, "policies"), i, rule)
                 printf("policy    of %s\n", json_string_value(rule));
         if (json_is_true(json_object_get(me, "narrowed")))
@@ -486,12 +491,12 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
         return code ? code : unknown;
 }
 
-int cli__run_user_release(struct cli *c, const struct cli_args *a)
+static int release(struct cli *c, const struct cli_args *a, const char *member)
 {
         bool unreserved = false;
         for (unsigned i = 0; i < a->npos; i++) {
                 AUTO_BUF struct buf body = BUF_INIT;
-                buf_adds(&body, STR("{\"name\":"));
+                buf_printf(&body, "{\"%s\":", member);
                 json_quote(&body, str_of(a->pos[i]));
                 buf_addc(&body, '}');
                 int code = cli__authn_call(c, "POST", "/v1/authn/release", NULL, &body, NULL);
@@ -503,6 +508,16 @@ int cli__run_user_release(struct cli *c, const struct cli_args *a)
                         return code;
         }
         return unreserved ? CLI_NOT_FOUND : CLI_OK;
+}
+
+int cli__run_user_release(struct cli *c, const struct cli_args *a)
+{
+        return release(c, a, "name");
+}
+
+int cli__run_role_release(struct cli *c, const struct cli_args *a)
+{
+        return release(c, a, "role");
 }
 
 static int remove_all(struct cli *c, const struct cli_args *a, const char *place)

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/guard.h"
 #include "cli/restore_folder.h"
 #include "cli/settings.h"
 #include "os/file.h"
@@ -71,6 +72,8 @@ int cli__run_versions_ls(struct cli *c, const struct cli_args *a)
         struct cli_uri u;
         struct orlop_error e;
         int code = cli__uri(a->pos[0], &u);
+        if (!code)
+                cli__enter_own_folder(c, &u);
         return !code && cli__each_version(c, &u.bucket, u.object, list_one, c, &e) ? cli__fail(&e, "%s", c->command) : code;
 }
 

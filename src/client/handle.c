@@ -50,6 +50,20 @@ static struct err *use_login(struct orlop *h, const char *login, const json_t *s
         return client__login_use(h, login, saved);
 }
 
+/* The key with which a node is closed comes after all other credentials. */
+static struct err *use_key(struct orlop *h, const struct orlop_options *o, const char *endpoint)
+{
+        const char *access = profiles_variable("ORLOP_ACCESS_KEY"), *secret = profiles_variable("ORLOP_SECRET_KEY");
+        AUTO_BUF struct buf pair = BUF_INIT;
+        if (h->has_token || h->cert_file || o->token || o->token_file || !access || !secret || !profiles_key_applies(endpoint))
+                return NULL;
+        buf_printf(&pair, "%s:%s", access, secret);
+        TRY(buf_err(&pair));
+        h->token = str_dup(buf_str(&pair));
+        h->has_token = true;
+        return h->token ? NULL : err_static(ERR_NO_MEMORY);
+}
+
 static struct err *retry_from_environment(struct orlop *h)
 {
         const char *text = pick(NULL, "ORLOP_RETRY", NULL, NULL);
@@ -137,6 +151,8 @@ static enum orlop_code open_handle(const struct orlop_options *o, const char *lo
         struct err *e = h->user_agent ? open_http(h, o, saved) : err_static(ERR_NO_MEMORY);
         if (!e)
                 e = login ? use_login(h, login, saved) : find_token(h, o);
+        if (!e)
+                e = use_key(h, o, login ? login : o->endpoint);
         if (!e)
                 e = retry_from_environment(h);
         if (!e)

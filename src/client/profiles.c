@@ -37,6 +37,22 @@ const char *profiles_token_variable(void)
         return profiles_variable("AIS_AUTHN_TOKEN_FILE") ? "AIS_AUTHN_TOKEN_FILE" : NULL;
 }
 
+static struct str without_slash(const char *url)
+{
+        struct str s = str_of(url);
+        s.n -= str_ends(s, STR("/"));
+        return s;
+}
+
+bool profiles_key_applies(const char *endpoint)
+{
+        const char *own = profiles_endpoint_variable();
+        if (profiles_variable(PROFILES_KEY_IGNORED) || (!own && profiles_variable("ORLOP_PROFILE")))
+                return false;
+        return !endpoint || !endpoint[0] ||
+               str_eq(without_slash(endpoint), without_slash(own ? own : DEFAULT_ENDPOINT));
+}
+
 bool profiles_locate(struct profiles_place *ret)
 {
         const char *xdg = profiles_variable("XDG_CONFIG_HOME"),

@@ -24,6 +24,11 @@ const char *profiles_endpoint_variable(void);
 const char *profiles_ais_token(void);
 /* The name of the first variable that carries a token, or null. */
 const char *profiles_token_variable(void);
+/* The command has put the key of ORLOP_ACCESS_KEY into ORLOP_TOKEN if it applies. This variable keeps the library, also
+ * in the programs that the command starts, from sending the key to a profile's cluster. */
+#define PROFILES_KEY_IGNORED "ORLOP_IGNORE_KEY"
+/* Whether the key of ORLOP_ACCESS_KEY is meant for this endpoint: the environment's, or else the default. Null is that one. */
+bool profiles_key_applies(const char *endpoint);
 /* False: neither XDG_CONFIG_HOME nor HOME is set. */
 bool profiles_locate(struct profiles_place *ret);
 /* *ret is an empty object if there is no file. The caller json_decref()s, also after an error. */

@@ -101,7 +101,10 @@ enum orlop_code client_edit_probe(struct orlop *h, const struct orlop_bucket *b)
         client__path_add(&rq, b->name);
         client__query_bucket(&rq, b);
         client__header_add(&rq, "Orlop-Edit", "1");
-        enum orlop_code code = client__send(h, &rq, &r, NULL);
+        struct orlop_error error;
+        enum orlop_code code = client__send(h, &rq, &r, &error);
+        if (code && error.status == 403) /* every node that lets a user with one folder mount accepts edits */
+                return ORLOP_OK;
         return code || http_reply_header(r, STR("Orlop-Edit")).n > 0 ? code : ORLOP_UNSUPPORTED;
 }
 

@@ -1,28 +1,14 @@
 /* mount/bucket.c: learning what kind of bucket is mounted, at the start or at its first use. */
-#include <string.h>
-
-#include "base/json.h"
+#include "client/folder.h"
 #include "mount/priv.h"
-
-/* Whether the cluster has only cached copies of objects that others can write. */
-static bool is_cached(const struct orlop_bucket *b, const char *props)
-{
-        json_t *j = NULL;
-        if (strcmp(b->provider, "ais") != 0)
-                return strcmp(b->provider, "hf") != 0;
-        AUTO_ERR struct err *e = json_parse(str_of(props), SIZE_MAX, &j);
-        const json_t *backend = json_object_get(j, "backend_bck");
-        bool cached = e || json_str(json_object_get(backend, "name")).n > 0;
-        json_decref(j);
-        return cached || b->namespace_[0] == '@';
-}
 
 enum orlop_code mount__bucket_describe(struct mount *m, struct orlop_error *ret_error)
 {
-        AUTO_FREE char *props = NULL;
+        bool cached;
         struct orlop *latest = NULL;
-        enum orlop_code code = orlop_bucket_props(m->h, &m->o.bucket, &props, ret_error);
-        if (!code && is_cached(&m->o.bucket, props))
+        enum orlop_code code =
+                client_folder_is_cached(m->h, &m->o.bucket, m->o.prefix, &cached, ret_error);
+        if (!code && cached)
                 code = orlop_open(&m->o.server, &latest, ret_error);
         if (code)
                 return code;

@@ -30,7 +30,7 @@ static bool names_user(const struct s3__statement *s, struct str named, struct s
         return named.n == user.n || (!s->allow && !s->not_principal && named.p[named.n - user.n - 1] == '/');
 }
 
-static bool fits_principal(const struct s3__statement *s, const struct s3_ask *q)
+bool s3__fits_principal(const struct s3__statement *s, const struct s3_ask *q)
 {
         bool in = s->everybody;
         for (unsigned i = 0; i < s->users.n && !in; i++)
@@ -120,7 +120,7 @@ static bool holds(const struct s3__statement *s, const struct s3__condition *c, 
 
 static bool fits(const struct s3__statement *s, const struct s3_ask *q)
 {
-        if (!fits_principal(s, q) || !fits_action(s, q) || !fits_resource(s, q))
+        if (!s3__fits_principal(s, q) || !fits_action(s, q) || !fits_resource(s, q))
                 return false;
         for (unsigned i = 0; i < s->nconditions; i++)
                 if (!holds(s, &s->conditions[i], q))

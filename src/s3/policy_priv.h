@@ -64,6 +64,8 @@ bool s3__pattern_matches_all(const struct s3__pattern *p, struct str start);
 
 /* ---- policy.c, policy_keys.c, policy_condition.c ---- */
 
+/* Whether the statement's Principal or NotPrincipal applies to the user. */
+bool s3__fits_principal(const struct s3__statement *s, const struct s3_ask *q);
 /* Whether a pattern of actions matches; case does not matter. */
 bool s3__action_matches(struct str pattern, struct str action);
 /* Sets ret->key and ret->tag from the name of a condition key. False if unknown. */

@@ -169,10 +169,12 @@ def test_a_user_who_cannot_delete_writes_nothing(admin, bucket):
 
 def test_a_user_of_one_folder(admin, bucket):
     words = ("bench", f"ais://{bucket}/mine", "--yes", "--only=small", "--size=64KiB", "--time=100ms")
-    folder, advice = f"--prefix={bucket}/mine/=rw", f"--bucket {bucket}=HEAD-BUCKET"
-    assert advice in admin.add_user(folder).orlop(*words, status=1).stderr
-    admin.add_user(folder, *advice.split()).orlop(*words)
+    user = admin.add_folder_user(bucket, "mine/")
+    user.orlop(*words)
     assert_empty(admin, bucket)
+    for state in "on", "suspended":
+        admin.orlop("bucket", "settings", "set", f"ais://{bucket}", "versioning", state)
+        assert "has S3 versioning" in user.orlop(*words, status=1).stderr
 
 
 def test_a_read_only_run_reads_each_object_once(admin, bucket):

@@ -46,7 +46,7 @@ def orlop(tmp_path):
         done = subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", node.url, *map(str, words)], input=stdin,
                               env={"HOME": str(tmp_path), **env}, capture_output=True, text=True, check=False)
         assert (done.returncode == 0) == (status == 0), (words, done.stdout, done.stderr)
-        return done.stdout if status == 0 else done.stderr
+        return done.stdout if status == 0 else done.stderr + done.stdout
     return run
 
 
@@ -203,13 +203,13 @@ def sites(tmp_path, orlop):
     def s3(node, method, path, query=None, key=None, **more):
         return Request(node.url, method, f"/s3/{path}", query=query or {}, **more).sign(*(key or KEY.values())).send()[0]
 
-    def carry(way, bucket, *options):
+    def carry(way, bucket, *options, status=0):
         if way == "restore":
             run(source, "backup", f"ais://{bucket}", tmp_path / "backup")
-            run(here, "restore", tmp_path / "backup", f"ais://{bucket}", *options)
+            return run(here, "restore", tmp_path / "backup", f"ais://{bucket}", *options, status=status)
         elif way == "import":
-            run(here, "import", f"http://127.0.0.1:{ports[0]}", bucket, *options,
-                AWS_ACCESS_KEY_ID=KEY["ORLOP_ACCESS_KEY"], AWS_SECRET_ACCESS_KEY=KEY["ORLOP_SECRET_KEY"])
+            return run(here, "import", f"http://127.0.0.1:{ports[0]}", bucket, *options, status=status,
+                       AWS_ACCESS_KEY_ID=KEY["ORLOP_ACCESS_KEY"], AWS_SECRET_ACCESS_KEY=KEY["ORLOP_SECRET_KEY"])
         else:
             run(source, "replication", "set", f"ais://{bucket}", f"s3://{bucket}", "--aws-profile", "here", *options)
             run(source, "replication", "wait", f"ais://{bucket}")
@@ -250,7 +250,10 @@ def test_the_users_in_another_clusters_policy(sites, way):
     for name in "ann", "bob", "cy":  # a policy can be written before its users are added
         run(source, "user", "add", name)
     run(here, "user", "add", "cy")
-    sites.carry(way, "data")
+    same = [] if way == "replication" else ["--same-names"]
+    if same:
+        assert "this cluster's user cy:" in sites.carry(way, "data", status=1)
+    sites.carry(way, "data", *same)
     assert_reserved(sites, "ann", "bob")
     assert new_reader(sites, "denied", "data/o") == 403
     run(here, "s3", "key", "add", "cy")
@@ -259,6 +262,52 @@ def test_the_users_in_another_clusters_policy(sites, way):
     assert new_reader(sites, "ann", "data/o") == new_reader(sites, "bob", "data/o") == 200
     run(here, "user", "rm", "ann")
     assert_reserved(sites, "ann")
+
+
+@pytest.mark.parametrize("way", ["restore", "replication", "import"])
+def test_the_roles_in_another_clusters_policy(sites, way):
+    def member_reads(role):
+        run(here, "user", "add", f"in-{role}", "--role", role)
+        key = run(here, "s3", "key", "add", f"in-{role}", "--format=token").strip().split(":")
+        return sites.s3(here, "GET", "data/o", key=key) == 200
+
+    run, source, here, arn = sites.run, sites.source, sites.here, "arn:aws:iam::000000000000:role/"
+    statements = [allow("data", Principal={"AWS": [arn + "analysts", arn + "both"]}),
+                  allow("data", Condition={"ArnLike": {"aws:PrincipalArn": arn + "team-*"}}),
+                  allow("data", Effect="Deny", Principal={"AWS": arn + "denied"})]
+    for words in ["mb", "data"], ["put", "-", "ais://data/o"], ["bucket", "settings", "set", "data", "policy", json.dumps({"Statement": statements})]:
+        run(source, *words)
+    run(source, "role", "add", "team-here")  # a policy that is written here reserves nothing
+    for name in "both", "denied":
+        run(here, "role", "add", name)
+    same = [] if way == "replication" else ["--same-names"]
+    if same:
+        assert "this cluster's role both:" in sites.carry(way, "data", status=1)
+        assert way == "import" or "data" not in run(here, "ls")
+    sites.carry(way, "data", *same)
+    for name in "analysts", "team-a":
+        assert f"orlop role release '{name}'" in run(here, "role", "add", name, status=1)
+    assert "not reserved" in run(here, "role", "release", "other", "analysts", status=3)
+    sites.carry(way, "data")
+    for name in "analysts", "other":
+        run(here, "role", "add", name)
+    assert member_reads("analysts") and member_reads("both") and not member_reads("other")
+
+
+@pytest.mark.parametrize("where", ["owner", "bucket ACL", "object ACL", "home"])
+def test_a_restore_refuses_a_user_whom_both_clusters_have(sites, where, tmp_path):
+    run, source, here, grant = sites.run, sites.source, sites.here, {"x-amz-grant-read": "id=ann"}
+    for node in source, here:
+        run(node, "user", "add", "ann", "--admin")
+    key = run(source, "s3", "key", "add", "ann", "--format=token").strip().split(":")
+    assert sites.s3(source, "PUT", "data", key=key if where == "owner" else None, headers=grant if where == "bucket ACL" else {}) == 200
+    if where == "object ACL":
+        assert sites.s3(source, "PUT", "data/o", body=b"x", headers=grant) == 200
+    if where == "home":
+        run(source, "bucket", "settings", "set", "data", "policy", json.dumps({"Version": "2012-10-17", "Statement": [allow("data", "${aws:username}/")]}))
+    assert "this cluster's user ann:" in sites.carry("restore", "data", status=1)
+    run(source, "restore", tmp_path / "backup", "ais://data=ais://in-its-own-cluster")
+    sites.carry("restore", "data", "--same-names")
 
 
 @pytest.mark.parametrize("way", ["restore", "replication", "import"])

@@ -15,7 +15,7 @@ from .._client._names import shared_start
 from .._corpora._blocks import Blocks
 from .._corpora._manifests import Manifest
 from .._sets import _engines, _pins, _versions
-from .._sets._pins import TextName
+from .._sets._pins import TextName, object_of
 from .._sets._sample_list import SampleList
 from .._sets._skipping import is_of_the_sample
 from .._sets._source import Bad, read_ahead
@@ -118,9 +118,9 @@ def pin(table: SampleList, forms: Mapping[str, Form]) -> _pins.Encoded:
                 f"{table.uri} was not stored, because none of the objects that its rows name for {key!r} exists, such as {_examples(names)}. "
                 f'Names are relative to {table.bucket.uri}, not to the table\'s folder: use a template such as "images/{{file_name}}"'
             )
-    others = {located(_pins.decode_name(name))[0] for name, checksum in found.items() if b"://" in name and checksum is not None}
-    for uri in sorted(others - {"", table.bucket.uri}):
-        _versions.warn_if_not_kept(Bucket(uri, **table.bucket._options), table.uri)
+    others = dict(located(_pins.decode_name(name)) for name, checksum in found.items() if b"://" in name and checksum is not None)
+    for uri in sorted(others.keys() - {"", table.bucket.uri}):
+        _versions.warn_if_not_kept(Bucket(uri, **table.bucket._options), object_of(others[uri]), table.uri)
     if missing:
         _log.warning(
             "%s: %d of %d objects are missing, and their rows are bad samples: %s. To list all, run: python -m orlop show --missing %s",

@@ -49,40 +49,39 @@ def _setting(bucket: Bucket, name: str) -> ElementTree.Element:
     return ElementTree.fromstring(bytes(bucket._core.fetch(_path(bucket), f"{name}=")))
 
 
-def warn_if_not_kept(bucket: Bucket, frozen: str) -> None:
+def _folder(bucket: Bucket, prefix: str) -> dict[str, bool]:
+    """What becomes of versions below the prefix. Unlike S3's settings, it requires only the right to list that prefix."""
+    bucket, prefix = resolved(bucket, prefix)
+    path, query = "/v1/buckets/" + bucket.uri.partition("://")[2], urlencode({"provider": "ais", "prefix": _raw(prefix)})
+    shown: dict[str, bool] = json.loads(bucket._core.fetch(path, query, None, '{"action": "show-folder"}', "GET"))
+    return shown
+
+
+def warn_if_not_kept(bucket: Bucket, prefix: str, frozen: str) -> None:
     """A frozen data set has only names and checksums, so it depends on the versions of its objects."""
     remedy = f"Have the bucket's owner or an administrator run: orlop bucket settings set {bucket.uri} versioning on"
     if not re.match(r"ais://[^@#]", bucket.uri):
         why, remedy = f"earlier versions cannot be read from {bucket.uri}", "Store changed data under new names"
     else:
         try:
-            if _setting(bucket, "versioning").findtext("{*}Status") == "Enabled":
-                return
-            why = f"{bucket.uri} keeps no versions"
-        except (Error, ElementTree.ParseError) as e:  # The data set is valid whatever the response is.
-            why = f"{bucket.uri} may keep no versions (its setting cannot be read: {e})"
+            keeps, cause = _folder(bucket, prefix).get("keeps_versions"), "a policy denies s3:GetBucketVersioning"
+        except Error as e:  # The data set is valid whatever the response is.
+            keeps, cause = None, str(e)
+        if keeps:
+            return
+        why = f"{bucket.uri} " + (f"may keep no versions (its setting cannot be read: {cause})" if keeps is None else "keeps no versions")
     logging.getLogger("orlop").warning(
         "%s: %s, so replacing, moving or deleting an object makes its frozen samples unreadable. %s", frozen, why, remedy
     )
 
 
-def _versions_expire(bucket: Bucket, prefix: str) -> bool:
-    with suppress(Error, ElementTree.ParseError):  # The bucket has no rules, or the user may not read them.
-        for rule in _setting(bucket, "lifecycle").iterfind("{*}Rule"):
-            applies = prefix.startswith(rule.findtext(".//{*}Prefix", "")) and rule.find(".//{*}Tag") is None
-            if applies and rule.findtext("{*}Status") == "Enabled" and rule.find("{*}NoncurrentVersionExpiration") is not None:
-                return True
-    return False
-
-
 def warn_if_deletes_free_nothing(bucket: Bucket, prefix: str, deleter: str) -> None:
     """The proposed rule has a prefix, because frozen data sets in the same bucket depend on their versions."""
     try:
-        if not re.match(r"ais://[^@#]", bucket.uri) or _setting(bucket, "versioning").findtext("{*}Status") != "Enabled":
-            return
-    except (Error, ElementTree.ParseError):  # Advice must not stop a job.
+        folder = _folder(bucket, prefix) if re.match(r"ais://[^@#]", bucket.uri) else {}
+    except Error:  # Advice must not stop a job.
         return
-    if _versions_expire(bucket, prefix):
+    if not folder.get("keeps_versions") or folder.get("expires_versions"):
         return
     rule = {"Status": "Enabled", "Filter": {"Prefix": prefix}, "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
     logging.getLogger("orlop").warning(

@@ -6,6 +6,7 @@
 #include "api/users/external.h"
 #include "api/users/people.h"
 #include "auth/role.h"
+#include "flow/accounts/arrivals.h"
 #include "flow/accounts/names.h"
 #include "flow/own/limits.h"
 #include "flow/own/teams.h"
@@ -137,6 +138,7 @@ struct err *authn_role_add(struct api_req *r)
         TRY(users_get(r->node->cluster, USERS_ROLE, name, &known));
         if (known != NULL)
                 return err_new(ERR_EXISTS, "role " STR_FMT " already exists", STR_ARG(name));
+        TRY(flow_arrivals_check_role(r->node->cluster, name));
         TRY(read_role(r, NULL, &role));
         TRY(choose_listing(r, NULL, role));
         TRY(choose_etl(r, NULL, role));

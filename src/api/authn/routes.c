@@ -120,7 +120,9 @@ static struct err *run(struct api_req *r, const struct row *row)
                 TRY(authn_check_first_user(r));
         if (row->fn == authn_name_release) {
                 TRY(authn_body(r));
-                effects_note_name(r, "iam:ReleaseName", json_str(json_object_get(r->env.doc, "name")));
+                struct str role = json_str(json_object_get(r->env.doc, "role"));
+                effects_note_name(r, role.n > 0 ? "iam:ReleaseRoleName" : "iam:ReleaseName",
+                                  role.n > 0 ? role : json_str(json_object_get(r->env.doc, "name")));
         }
         if (row->fn == authn_user_set) /* what he may depends on what he wants */
                 TRY(authn_user_may_set(r));

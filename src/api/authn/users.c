@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "api/authn/authn.h"
+#include "api/authn/folders.h"
 #include "api/request/access.h"
 #include "api/request/effects.h"
 #include "api/request/policies.h"
@@ -13,6 +14,7 @@
 #include "api/users/people.h"
 #include "api/users/s3_keys.h"
 #include "etl/etl.h"
+#include "flow/accounts/arrivals.h"
 #include "flow/accounts/holders.h"
 #include "flow/accounts/mark.h"
 #include "flow/accounts/names.h"
@@ -233,6 +235,7 @@ struct err *authn_whoami(struct api_req *r)
         jw_uint(&w, "feature_level", r->snap->feature_level);
         jw_int(&w, "expires", g != NULL ? g->expires_s : 0);
         jw_bool(&w, "narrowed", g != NULL && g->limit != NULL);
+        TRY(authn_write_folders(r, &w));
         g = g != NULL && g->whole != NULL ? g->whole : g;
         jw_array(&w, "policies");
         for (unsigned i = 0; g != NULL && i < g->npolicies; i++)
@@ -523,7 +526,12 @@ static struct err *remove_person(struct api_req *r, struct str id)
 struct err *authn_name_release(struct api_req *r)
 {
         TRY(authn_body(r));
-        struct str name = json_str(json_object_get(r->env.doc, "name"));
+        struct str name = json_str(json_object_get(r->env.doc, "name")), role = json_str(json_object_get(r->env.doc, "role"));
+        if (role.n > 0) {
+                TRY(flow_arrivals_release_role(r->node->cluster, role));
+                api_reply_empty(r, 200);
+                return NULL;
+        }
         if (str_ends(name, STR(":")))
                 TRY(flow_names_check_release(r->node, (struct str){ name.p, name.n - 1 }));
         AUTO_JSON json_t *note = NULL;

@@ -116,6 +116,8 @@ static struct err *show(struct api_req *r)
         TRY(cluster_doc_get(r->node->cluster, str_of(quota_key), r->arena, &quota));
         AUTO_JSON json_t *names = NULL;
         TRY(flow_names_for_bucket(r->node->cluster, r->bucket->bid, &names));
+        if (json_object_set_new(names, "cluster", json_string(r->snap->uuid)) != 0)
+                return err_static(ERR_NO_MEMORY);
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_int(&w, "now", cluster_time_ns(r->node->cluster));

@@ -3,7 +3,9 @@
 #include "flow/site/settings.h"
 
 #include "api/backup/backup.h"
+#include "api/request/author.h"
 #include "api/request/reply.h"
+#include "flow/accounts/arrivals.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/names.h"
 #include "flow/crypt/data_key.h"
@@ -53,6 +55,28 @@ static struct err *check_acls(json_t *own, json_t *saved, const json_t *acls)
                         return err_recode(e, ERR_INVALID, "the ACL of a saved object");
         }
         return NULL;
+}
+
+/* Whether the backup's names may mean other people here. `same` is the administrator's word that
+ * they do not. An older backup may not tell its cluster, and then only the original bucket does. */
+static bool is_foreign(const struct api_req *r, const json_t *names, bool original)
+{
+        struct str cluster = json_str(json_object_get(names, "cluster"));
+        return !json_is_true(json_object_get(names, "same")) &&
+               (cluster.n > 0 ? !str_eq(cluster, str_of(r->snap->uuid)) : !original);
+}
+
+static struct err *check_arrivals(struct api_req *r, json_t *names, const json_t *acls,
+                                  json_t *settings)
+{
+        AUTO_JSON json_t *favored = json_object();
+        const char *name;
+        json_t *value;
+        for (size_t i = 0; i < json_array_size(acls); i++)
+                TRY(flow_arrivals_add_acl(favored, json_str(json_array_get(acls, i))));
+        json_object_foreach (settings, name, value)
+                TRY(flow_arrivals_add_setting(favored, value, json_object_get(names, "users")));
+        return flow_arrivals_check(r->node->cluster, favored, api__asker(r));
 }
 
 static struct err *hold_names(struct cluster *c, json_t *saved, const json_t *acls,
@@ -128,6 +152,9 @@ struct err *api__backup_settings(struct api_req *r)
                 else
                         json_array_append_new(now == NULL ? missing : different, json_string(name));
         }
+        bool original = b != NULL && b->created_ns == saved.created_ns;
+        if (is_foreign(r, names, original))
+                TRY(check_arrivals(r, names, in.acls, b != NULL ? changes : want));
         if (in.hold && json_is_object(names))
                 TRY(hold_names(r->node->cluster, names, in.acls, b != NULL ? changes : want));
         if (b != NULL)
@@ -136,7 +163,7 @@ struct err *api__backup_settings(struct api_req *r)
         jw_object(&w, NULL);
         jw_json(&w, "missing", missing);
         jw_json(&w, "different", different);
-        jw_bool(&w, "original", b != NULL && b->created_ns == saved.created_ns);
+        jw_bool(&w, "original", original);
         jw_bool(&w, "exact", exact);
         jw_object_end(&w);
         return api_reply_json(r, &out);

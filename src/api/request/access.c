@@ -473,6 +473,16 @@ bool api_may(struct api_req *r, const struct bck *b, struct str object, uint64_t
         return r->may == ACCESS_ALL || may(r, question(r, &a, b, object), bits);
 }
 
+bool api_is_denied(struct api_req *r, const struct bck *b, const char *action)
+{
+        struct asking a = { .r = r };
+        struct policies_question q = question(r, &a, b, STR_NONE);
+        struct auth_decision d;
+        q.action = (struct auth_action){ .rights = ACCESS_HEAD_BCK, .name = action };
+        AUTO_ERR struct err *e = policies_decide(r, &q, &d, NULL);
+        return e != NULL || auth_is_denied(d.reason);
+}
+
 bool api_has_business(struct api_req *r, const struct bck *b)
 {
         static const uint64_t rights[] = { ACCESS_LIST, ACCESS_GET, ACCESS_PUT, ACCESS_DELETE_OBJ, ACCESS_PATCH };
@@ -484,7 +494,7 @@ bool api_has_business(struct api_req *r, const struct bck *b)
 
 bool api_may_prefix(struct api_req *r, const struct bck *b, struct str prefix, uint64_t bits)
 {
-        struct asking a = { .r = r };
+        struct asking a = { .r = r, .prefix = (bits & ACCESS_LIST) != 0 && prefix.n > 0 ? prefix : STR_NONE };
         struct policies_question q = question(r, &a, b, prefix);
         q.prefix = true;
         return r->may == ACCESS_ALL || may(r, q, bits);

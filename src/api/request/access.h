@@ -54,6 +54,8 @@ MUST_CHECK struct err *api_permit_new_name(struct api_req *r, uint64_t bid, cons
 MUST_CHECK struct err *api_permit_purge(struct api_req *r, uint64_t bid, const struct bck *name);
 /* As api_permit_object(), but only tells: nothing is counted or noted. False also if it cannot be decided. */
 bool api_may(struct api_req *r, const struct bck *b, struct str object, uint64_t bits);
+/* Whether a Deny statement keeps the requester from this S3 action on the bucket. True also if that cannot be decided. */
+bool api_is_denied(struct api_req *r, const struct bck *b, const char *action);
 /* Whether the requester may read, list or change the bucket, and so may see its jobs. */
 bool api_has_business(struct api_req *r, const struct bck *b);
 /* Whether a requester who may not list all buckets, for this reason, gets a list of those that they can use. */

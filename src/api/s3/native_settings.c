@@ -5,13 +5,15 @@
  *   DELETE /v1/settings/BUCKET?name=NAME
  *
  * With ?object=NAME[&version=ID] they are about one version of an object. A bucket policy from another S3 service comes
- * with ?imported=true, which reserves the names of its users. */
+ * with ?imported=true, which reserves the names of its users and roles. Names that exist here also require
+ * ?same-names=true. */
 #include "api/request/access.h"
 #include "api/request/author.h"
 #include "api/request/reply.h"
 #include "api/route.h"
 #include "api/s3/kms.h"
 #include "api/s3/native.h"
+#include "flow/accounts/arrivals.h"
 #include "flow/accounts/names.h"
 #include "flow/crypt/data_key.h"
 #include "s3/setting.h"
@@ -117,6 +119,18 @@ static struct err *change(struct api_req *r, const struct s3_setting *s, enum s3
         return NULL;
 }
 
+static struct err *take_imported_names(struct api_req *r)
+{
+        AUTO_JSON json_t *favored = json_object();
+        bool same;
+        TRY(api_permit(r, NULL, ACCESS_ADMIN));
+        TRY(api_param_bool(r, "same-names", &same));
+        if (!same)
+                TRY(flow_arrivals_add_policy(favored, r->env.value, NULL));
+        TRY(flow_arrivals_check(r->node->cluster, favored, api__asker(r)));
+        return flow_names_hold_imported(r->node->cluster, r->env.value);
+}
+
 static struct err *set(struct api_req *r)
 {
         const struct s3_setting *s;
@@ -125,10 +139,8 @@ static struct err *set(struct api_req *r)
                 return err_new(ERR_INVALID, "%s: the message has no value", s->name);
         bool imported;
         TRY(api_param_bool(r, "imported", &imported));
-        if (imported && s->put == S3_OP_PUT_POLICY) {
-                TRY(api_permit(r, NULL, ACCESS_ADMIN));
-                TRY(flow_names_hold_imported(r->node->cluster, r->env.value));
-        }
+        if (imported && s->put == S3_OP_PUT_POLICY)
+                TRY(take_imported_names(r));
         return change(r, s, s->put, r->env.value);
 }
 

@@ -267,6 +267,7 @@ int cli__run_restore(struct cli *c, const struct cli_args *a)
                                     .overwrite = cli_has(a, "overwrite"),
                                     .dry_run = cli_has(a, "dry-run"),
                                     .settings = cli_has(a, "settings"),
+                                    .same_names = cli_has(a, "same-names"),
                                     .state = cli_has(a, "state") };
         struct restore_result r;
         struct vault *v;

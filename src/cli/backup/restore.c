@@ -340,6 +340,20 @@ static void add_issuers(const struct manifest *m)
                                             json_pack("{s:O}", "issuers", issuers));
 }
 
+/* Tells the cluster whose names the buckets have. Earlier releases saved that only with the state. */
+static void add_origin(const struct manifest *m, bool same)
+{
+        for (unsigned i = 0; i < m->n; i++) {
+                json_t *about = m->buckets[i].about;
+                if (json_object_get(about, "names") == NULL)
+                        json_object_set_new(about, "names", json_object());
+                json_t *names = json_object_get(about, "names");
+                if (json_object_get(names, "cluster") == NULL)
+                        json_object_set(names, "cluster", json_object_get(m->state, "cluster"));
+                json_object_set_new(names, "same", json_boolean(same));
+        }
+}
+
 static int check_level(struct cli *c)
 {
         AUTO_JSON json_t *status = NULL;
@@ -358,6 +372,7 @@ static int restore_backup(struct cli *c, struct restoring *r, const struct manif
         if (code)
                 return code;
         add_issuers(m);
+        add_origin(m, w->state || w->same_names);
         int failed = restore_all(r, m, pairs, w);
         if (failed == CLI_INTERRUPTED || failed == CLI_CONNECTION)
                 return failed;

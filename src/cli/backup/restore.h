@@ -47,7 +47,7 @@ struct restore_wanted {
         const char *id;             /* null: the newest one, */
         int64_t at_ns;              /* begun by then; 0: at any time */
         const char *prefix;         /* only names that begin so; null: all */
-        bool overwrite, dry_run, state, settings;
+        bool overwrite, dry_run, state, settings, same_names;
 };
 struct restore_result {
         char id[BACKUP_ID_MAX];

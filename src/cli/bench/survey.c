@@ -7,6 +7,7 @@
 #include "cli/bench/s3.h"
 #include "cli/hosts.h"
 #include "cli/settings.h"
+#include "client/folder.h"
 #include "os/sock.h"
 
 static const char LOCKED[] = "has Object Lock, which can prevent deleting the test data";
@@ -29,6 +30,31 @@ static int refuse(const struct bench *b, const char *reason)
         return CLI_FAILED;
 }
 
+/* Suspended versioning keeps no versions, but each delete leaves a marker. */
+static bool is_suspended(const struct bench *b)
+{
+        AUTO_JSON json_t *page = NULL;
+        struct orlop_error unused;
+        return !cli__next_versions(b->cli, &b->at.bucket, b->at.object, &page, &unused) &&
+               strcmp(cli__field(page, "versioning"), "suspended") == 0;
+}
+
+/* For a user who may not read the properties. Object Lock implies versioning. */
+static int check_folder(struct bench *b, const char *cloud, const struct orlop_error *refusal)
+{
+        struct client_folder folder;
+        struct orlop_error error;
+        if (client_folder_show(b->cli->h, &b->at.bucket, b->at.object, &folder, &error))
+                return cli__fail(error.code == ORLOP_INVALID ? refusal : &error,
+                                 "bench: read the bucket's properties");
+        if (folder.cached)
+                return refuse(b, cloud);
+        if (!b->read_only && (folder.keeps_versions || is_suspended(b)))
+                return refuse(b, VERSIONED);
+        str_copy(b->redundancy, sizeof(b->redundancy), STR("unknown"));
+        return CLI_OK;
+}
+
 static int check_properties(struct bench *b)
 {
         const char *cloud =
@@ -41,14 +67,10 @@ static int check_properties(struct bench *b)
         struct orlop_error error;
         if (strcmp(b->at.bucket.provider, "ais") != 0 || b->at.bucket.namespace_[0] == '@')
                 return refuse(b, cloud);
-        if (orlop_bucket_props(b->cli->h, &b->at.bucket, &text, &error)) {
-                int code = cli__fail(&error, "bench: read the bucket's properties");
-                if (error.status == 403)
-                        cli__error("hint: a role that allows only a folder also needs \"--bucket "
-                                   "%s=HEAD-BUCKET\"",
-                                   b->at.bucket.name);
-                return code;
-        }
+        if (orlop_bucket_props(b->cli->h, &b->at.bucket, &text, &error))
+                return error.status == 403
+                               ? check_folder(b, cloud, &error)
+                               : cli__fail(&error, "bench: read the bucket's properties");
         struct err *e = json_parse(str_of(text), SIZE_MAX, &props);
         if (e)
                 return cli__fail_err(err_wrap(e, "the bucket's properties"));

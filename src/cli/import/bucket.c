@@ -165,7 +165,8 @@ static struct err *write_setting(struct import_bucket *b, const char *name, cons
         if (shared)
                 return value != NULL ? shared_error(b) : NULL;
         if (strcmp(name, "policy") == 0 && !b->import->minio) /* MinIO's gives users no rights */
-                snprintf(query, sizeof(query), "provider=ais&name=policy&imported=true");
+                snprintf(query, sizeof(query), "provider=ais&name=policy&imported=true%s",
+                         cli_has(b->import->args, "same-names") ? "&same-names=true" : "");
         return import_call(b->import, (struct orlop_call){ .method = value != NULL ? "PUT" : "DELETE", .path = path, .query = query,
                                                            .action = value != NULL ? "set-setting" : NULL, .name = name }, value, NULL);
 }

@@ -6,6 +6,7 @@
 #include "cluster/document.h"
 #include "cluster/encryption.h"
 #include "cluster/replication.h"
+#include "flow/accounts/arrivals.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
 #include "flow/accounts/issuers.h"
@@ -487,6 +488,8 @@ static struct err *hold_policy(const struct holding *h, struct str text)
                         for (size_t k = 0; policy_item(list, k) != NULL; k++)
                                 TRY(hold_user(h, user_in(json_str(policy_item(list, k)))));
         }
+        if (h->theirs != NULL)
+                TRY(flow_arrivals_hold_roles(h->cluster, policy, h->from));
         if (!reads_names(text))
                 return NULL;
         if (h->theirs != NULL) {
@@ -509,6 +512,7 @@ struct err *flow_names_hold_imported(struct cluster *c, const json_t *policy)
         TRY(flow_policy_each_name(policy, add_favored, users));
         json_object_foreach (users, name, unused)
                 TRY(hold_user(&h, str_of(name)));
+        TRY(flow_arrivals_hold_roles(c, policy, STR_NONE));
         return hold_strangers(&h, users);
 }
 

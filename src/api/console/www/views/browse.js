@@ -15,6 +15,7 @@ import { open, toast, toastError } from '../parts/dialog.js';
 import { DownloadZip, NewFolder } from '../parts/folders.js';
 import { Icon } from '../parts/icon.js';
 import { crumbsOf, Delete, folderOf, Share, useCloud } from '../parts/objects.js';
+import { OwnFolders, ownFolders } from '../parts/own-folders.js';
 import { Empty, Loaded } from '../parts/states.js';
 import { Thumbnail } from '../previews/media.js';
 
@@ -177,6 +178,8 @@ function Listing(props) {
         ${plural(entries.length, 'item')}${(more || page > 0) && ` on page ${page + 1}`}
       <//>`;
   }
+  const folders = result.error?.forbidden && !deep ? ownFolders(bucket, prefix + search) : [];
+  if (folders.length) return html`<${OwnFolders} ...${{ bucket, folders }} />`;
   const hint = `You may not list this. If you have access to a prefix, ${deep ? 'turn off Search subfolders and ' : ''}type it into the search field, for example team-a/ or ${visible(session.value.me?.user || 'home')}/.`;
   return html`
     ${scanned > 0 && html`<p class="card-body muted" role="status">Reading the folder: ${count(scanned)} names…</p>`}
