@@ -44,7 +44,7 @@ class Invalid(Error, ValueError):
 
 
 # The codes of `enum orlop_code` in orlop.h.
-_BY_CODE: dict[int, type[Error]] = {
+_BY_CODE: dict[int, type[OSError]] = {
     1: Error,
     2: Invalid,
     3: NotFound,

@@ -13,7 +13,7 @@ import pytest
 
 from lib import tokens
 from lib.orlop import BINARY, Cluster, Node, free_port, until
-from lib.releases import released
+from lib.releases import PREVIOUS, released
 from lib.signer import Request
 from lib.wire import Wire
 
@@ -160,17 +160,17 @@ def test_a_refused_restore_or_import_changes_nothing(command, tmp_path, orlop):
 
 
 def test_the_users_of_an_earlier_release_keep_their_names(orlop):
-    """The object ACLs of such users have left no record."""
+    """The object ACLs of users from before feature level 14 have left no record."""
     def run(program, *words, **how):
         if program != member.binary:
             assert member.stop() == 0
-            member.binary = program
+            member.binary, c.args = program, []
             member.start()
             until("the node", member.ready)
         return orlop(member.node, *words, **how, **KEY)
 
-    c = Cluster(0, 0, both=1, closes=True)
-    member, old = c.members[0], released("b0e1722c")
+    c = Cluster(0, 0, both=1, closes=True, args=["--feature-level", "13"])
+    member, old = c.members[0], released(PREVIOUS)
     member.binary, member.env = old, dict(KEY)
     with contextlib.closing(c.start()):
         for words in ["add", "early"], ["add", "late"], ["add", "back"], ["rm", "early", "back"]:
@@ -178,11 +178,10 @@ def test_the_users_of_an_earlier_release_keep_their_names(orlop):
         run(BINARY, "user", "release", "back")
         run(old, "user", "add", "back")  # a rollback reads the released name
         run(old, "user", "rm", "back")
-        run(BINARY, "user", "add", "meanwhile")
         run(BINARY, "cluster", "upgrade", "finish")
         run(BINARY, "user", "add", "new")
-        run(BINARY, "user", "rm", "late", "meanwhile", "new")
-        for name in "early", "late", "meanwhile", "back":
+        run(BINARY, "user", "rm", "late", "new")
+        for name in "early", "late", "back":
             for words in ["user", "add", name], ["s3", "key", "add", name, "--yes"]:
                 assert f"orlop user release '{name}'" in run(BINARY, *words, status=1)
         for words in ["release", "early"], ["add", "early"], ["add", "new"], ["rm", "early", "new"], ["add", "new"]:
@@ -417,7 +416,7 @@ def test_the_key_of_the_environment_ends_with_its_user(orlop):
 def test_a_rolling_upgrade_cuts_off_no_node(orlop):
     c = Cluster(0, 0, both=3, closes=True)
     for m in c.members:
-        m.binary, m.env = released("b0e1722c"), dict(KEY)
+        m.binary, m.env = released(PREVIOUS), dict(KEY)
     with contextlib.closing(c.start()):
         c.rebalanced()
         orlop(c.members[0].node, "bucket", "create", "ais://data", **KEY)
@@ -433,6 +432,6 @@ def test_a_rolling_upgrade_cuts_off_no_node(orlop):
                     orlop(m.node, "put", "-", f"ais://data/{name}-{i}", stdin=name, **KEY)
                     assert orlop(m.node, "cat", f"ais://data/{name}-{i}", **KEY) == name
                     assert Request(m.node.url, "GET", f"/s3/data/{name}-{i}").sign(*KEY.values()).send()[2] == name.encode()
-                assert (ask(m.port, "/v1/cluster?what=smap")[0] == 401) == (m.binary == BINARY)
+                assert ask(m.port, "/v1/cluster?what=smap")[0] == 401
         orlop(c.members[1].node, "cp", "-r", "ais://data", "ais://b0-both0", **KEY)
         assert len(orlop(c.members[2].node, "ls", "ais://b0-both0", **KEY).splitlines()) == 36

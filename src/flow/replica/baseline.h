@@ -25,7 +25,7 @@ void flow__baseline_note_drop(struct node *n, const struct snapshot *s, const st
  * UNAVAILABLE: a target does not respond. */
 MUST_CHECK struct err *flow__baseline_begin(struct node *n, const struct snapshot *s,
                                             uint64_t *ret);
-/* Ends a pass that has left nothing. If it has used a baseline, this waits until all targets have ended
+/* Ends a pass that has left nothing. If it has used a baseline, this waits until all targets have finished
  * theirs, or until the thread's token is stopped; without `waits` it asks once. UNAVAILABLE: the pass must be repeated. */
 MUST_CHECK struct err *flow__baseline_end(struct node *n, const struct snapshot *s,
                                           uint64_t baseline, bool waits);

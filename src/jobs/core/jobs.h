@@ -13,7 +13,7 @@ enum job_scope { JOB_CLUSTER, JOB_BUCKET, JOB_BUCKET_OR_ALL, JOB_NODE };
 /* What may run beside it. */
 enum job_conflict {
         JOB_FREE,        /* everything */
-        JOB_WALKS,       /* it walks whole buckets, and does not start during a resilver */
+        JOB_WALKS,       /* the job walks whole buckets, and does not start during a resilver */
         JOB_MOVES,       /* everything, but it moves objects */
         JOB_MOVES_ALONE, /* it moves objects, and starts beside no walk and no other of its kind */
 };
