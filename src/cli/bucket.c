@@ -97,7 +97,7 @@ static bool counts_overwrites(const json_t *props)
         return json_is_true(json_object_get(json_object_get(props, "versioning"), "enabled"));
 }
 
-/* Somebody who turns on AIStore's property although it is on already means to keep versions. */
+/* A request for AIStore's property, although it is on already, is meant to keep versions. */
 static struct err *check_versioning(const json_t *change, const json_t *now)
 {
         if (!counts_overwrites(change) || !counts_overwrites(now) || str_eq(json_str(json_object_get(now, "versions")), STR("enabled")))

@@ -191,11 +191,11 @@ MUST_CHECK struct err *cli__jobs(const struct cli_args *a, unsigned *ret);
 
 /* ---- tree.c: local files ---- */
 
-/* What a walk does with symbolic links to directories. It always follows links to files. */
+/* The symbolic links to directories that a walk follows. Links to files are always followed. */
 enum cli_links {
-        CLI_LINKS_NONE,   /* it follows none, and counts each as a failure */
-        CLI_LINKS_INSIDE, /* it follows those that stay below the root, and counts the others as failures */
-        CLI_LINKS_SKIP,   /* the same, but leaving out the others is no failure */
+        CLI_LINKS_NONE,   /* each link counts as a failure */
+        CLI_LINKS_INSIDE, /* links that leave the root count as failures */
+        CLI_LINKS_SKIP,   /* links that leave the root are left out */
         CLI_LINKS_ALL,
 };
 struct cli_walk {

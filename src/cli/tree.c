@@ -88,7 +88,7 @@ struct walk {
         struct cli_walk how;
         size_t root_len; /* path bytes before what is below the root */
         const char *inside; /* the root without links, and a "/"; null if no link to a directory is followed */
-        bool is_check;      /* it only looks for a link to a directory outside of the root, and prints nothing */
+        bool is_check;      /* the walk only looks for a link to a directory outside of the root, and prints nothing */
         bool has_warned;    /* of a link to a file outside of the root */
         unsigned skipped;
         bool stop;

@@ -9,7 +9,7 @@ struct client_folder {
         bool cached;         /* the cluster has only copies of objects that others can write */
         bool keeps_versions; /* also if the user may not know */
 };
-/* It requires the right to list the prefix. INVALID: the node runs release 0.8.0. */
+/* Requires the right to list the prefix. INVALID: the node runs release 0.8.0. */
 enum orlop_code client_folder_show(struct orlop *h, const struct orlop_bucket *b,
                                    const char *prefix, struct client_folder *ret,
                                    struct orlop_error *ret_error);

@@ -305,6 +305,7 @@ def use_data_sets(orlop, team, tmp_path):
 def use_training(orlop, team, tmp_path):
     import torch
     import torch.distributed.checkpoint as dcp
+
     from orlop import checkpoints
     from orlop.torch import Objects, Samples, load, save, storage_reader, storage_writer
     from orlop.transformers import Checkpoints

@@ -1,4 +1,4 @@
-"""What a user with one folder is told about that folder, and about their own rights."""
+"""A user with one folder sees their own rights, and commands do what their names say."""
 
 import json
 

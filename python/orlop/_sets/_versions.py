@@ -50,7 +50,7 @@ def _setting(bucket: Bucket, name: str) -> ElementTree.Element:
 
 
 def _folder(bucket: Bucket, prefix: str) -> dict[str, bool]:
-    """What becomes of versions below the prefix. Unlike S3's settings, it requires only the right to list that prefix."""
+    """Says whether versions are kept and expire below the prefix. Unlike S3's settings, this request requires only the right to list that prefix."""
     bucket, prefix = resolved(bucket, prefix)
     path, query = "/v1/buckets/" + bucket.uri.partition("://")[2], urlencode({"provider": "ais", "prefix": _raw(prefix)})
     shown: dict[str, bool] = json.loads(bucket._core.fetch(path, query, None, '{"action": "show-folder"}', "GET"))

@@ -5,8 +5,6 @@
 #include "api/authn/folders.h"
 
 #include "api/request/access.h"
-#include "api/s3/rules.h"
-#include "cluster/buckets.h"
 #include "s3/policy_folders.h"
 
 #define FOLDERS_MAX 10000u
@@ -74,16 +72,13 @@ static void write_invitations(struct search *s, const struct s3_ask *ask)
 {
         const struct snapshot *snap = s->r->snap;
         for (size_t i = 0; i < snap->bucket_count; i++) {
-                struct s3_rules rules;
+                const struct s3_policy *policy;
                 s->host = snapshot_bucket_at(snap, i);
-                if (bck_is_removed(&s->host->bck) || !snapshot_may_have_policy(snap, s->host->bid))
+                if (bck_is_removed(&s->host->bck))
                         continue;
-                AUTO_ARENA struct arena a;
-                arena_init(&a, 4096, 0);
-                AUTO_ERR struct err *e =
-                        s3_rules_read(s->r->node->cluster, s->host->bid, &a, &rules);
+                AUTO_ERR struct err *e = policies_of_bucket(s->r, s->host, &policy);
                 if (e == NULL)
-                        s3_policy_invitations(rules.parsed_policy, ask, write_folder, s);
+                        s3_policy_invitations(policy, ask, write_folder, s);
         }
 }
 

@@ -1,7 +1,6 @@
 /* api/buckets/buckets.c: /v1/buckets: making, showing, changing and ending buckets. */
 #define LOG_FOLDER "api"
 #include "api/buckets/buckets.h"
-#include "api/buckets/folder.h"
 #include "api/buckets/quota.h"
 
 #include <limits.h>
@@ -288,8 +287,6 @@ const struct api_route api_routes_buckets[] = {
           api__inventory_show, DOES_LIST },
         { HTTP_GET, "buckets", "usable-space", NEED_ENVELOPE | NEED_BUCKET,
           ONLY_TOKEN(ACCESS_HEAD_BCK), usable_space, DOES_LIST },
-        { HTTP_GET, "buckets", "show-folder", NEED_ENVELOPE | NEED_BUCKET_NAME | NEED_TOKEN, 0,
-          api__folder_show, DOES_LIST },
         { HTTP_GET, "buckets", NULL, NEED_TOKEN, 0, api__bucket_list_any, DOES_LIST },
         /* Without its bit too: clients read the properties before they change them, the access bits
          * among them. */

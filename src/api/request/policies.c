@@ -61,6 +61,15 @@ static struct err *read_guards(struct api_req *r, const struct policies_question
         return NULL;
 }
 
+struct err *policies_of_bucket(struct api_req *r, const struct bucket *b, const struct s3_policy **ret)
+{
+        struct bucket_guards guards = { .parsed = NULL };
+        if (snapshot_may_have_policy(r->snap, b->bid))
+                TRY(read_guards(r, &(struct policies_question){ .bck = &b->bck, .bid = b->bid }, &guards));
+        *ret = guards.parsed;
+        return NULL;
+}
+
 /* Whether nothing that a bucket without a policy says can change the answer. */
 static bool has_right(const struct api_req *r, const struct policies_question *q)
 {

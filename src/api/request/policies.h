@@ -39,6 +39,8 @@ MUST_CHECK struct err *policies_decide(struct api_req *r, const struct policies_
                                        bool *ret_absent);
 /* Whether a bucket policy that was read for this request depends on roles or claims, which only a token tells. */
 bool policies_read_token(const struct api_req *r);
+/* *ret is the policy of a bucket, or null if it has none that can be read. Workers. */
+MUST_CHECK struct err *policies_of_bucket(struct api_req *r, const struct bucket *b, const struct s3_policy **ret);
 /* Checks the policy that a user, role, key or session is to get. INVALID. */
 MUST_CHECK struct err *policies_check_identity(struct api_req *r, const json_t *policy);
 

@@ -13,6 +13,7 @@
 #include "api/route.h"
 #include "api/s3/kms.h"
 #include "api/s3/native.h"
+#include "api/s3/native_folder.h"
 #include "flow/accounts/arrivals.h"
 #include "flow/accounts/names.h"
 #include "flow/crypt/data_key.h"
@@ -161,5 +162,7 @@ const struct api_route api_routes_settings[] = {
         { HTTP_GET, "settings", NULL, NEED_TOKEN, 0, show, DOES_CONFIGURE },
         { HTTP_PUT, "settings", "set-setting", NEED_TOKEN, 0, set, DOES_CONFIGURE },
         { HTTP_DELETE, "settings", NULL, NEED_TOKEN, 0, unset, DOES_CONFIGURE },
+        { HTTP_GET, "buckets", "show-folder", NEED_ENVELOPE | NEED_BUCKET_NAME | NEED_TOKEN, 0,
+          api__folder_show, DOES_LIST },
         { .fn = NULL },
 };

@@ -7,7 +7,7 @@ import { Icon } from './icon.js';
 
 const ACCESS = { ro: 'Read', rw: 'Read and write' };
 
-// Those below this prefix that the user may list.
+// The folders below this prefix that the user may list.
 export const ownFolders = (bucket, prefix) => (session.value.me?.folders ?? []).filter(folder => (
   folder.bucket === bucket.uri && folder.prefix !== prefix && folder.prefix.startsWith(prefix) && /^r[ow]$|LIST-OBJECTS/.test(folder.access)));
 

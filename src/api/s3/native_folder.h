@@ -1,7 +1,7 @@
-/* api/buckets/folder.h (inside api): what a client must know about a bucket to work in one folder.
+/* api/s3/native_folder.h (inside api): what a client must know about a bucket to work in one folder.
  * Unlike the bucket's HEAD, it requires no right beyond that folder. Workers. */
-#ifndef ORLOP_API_BUCKETS_FOLDER_H
-#define ORLOP_API_BUCKETS_FOLDER_H
+#ifndef ORLOP_API_S3_NATIVE_FOLDER_H
+#define ORLOP_API_S3_NATIVE_FOLDER_H
 
 #include "api/request/request.h"
 

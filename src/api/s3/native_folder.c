@@ -1,5 +1,5 @@
-/* api/buckets/folder.c: see folder.h. */
-#include "api/buckets/folder.h"
+/* api/s3/native_folder.c: see native_folder.h. */
+#include "api/s3/native_folder.h"
 
 #include "api/request/access.h"
 #include "api/request/bucket_find.h"
