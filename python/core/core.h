@@ -78,8 +78,10 @@ PyObject *core__upload_abort(PyObject *bucket, PyObject *upload);
 PyObject *core__order(PyObject *module, PyObject *args);
 /* buckets(endpoint, ...): the names of a server's own buckets. */
 PyObject *core__buckets(PyObject *module, PyObject *args, PyObject *keywords);
-/* members(view, refuse_hard_links=False): (name, content) of each file of the archive in a memoryview of bytes. */
+/* members(view, require_all=False, allow_missing_end=False): (name, content) of each file of the archive in a memoryview of bytes. */
 PyObject *core__members(PyObject *module, PyObject *args);
+/* check_names(names): orlop_shard_check_names() for a list of bytes. */
+PyObject *core__check_names(PyObject *module, PyObject *list);
 /* The epoch of a bucket: its method `epoch`. */
 PyObject *core__epoch(PyObject *bucket, PyObject *args, PyObject *keywords);
 

@@ -36,20 +36,39 @@ static PyObject *list_of(const struct orlop_shard *s, PyObject *view, const char
 PyObject *core__members(PyObject *module, PyObject *args)
 {
         PyObject *view;
-        int refuse_links = 0;
+        int require_all = 0, allow_missing_end = 0;
         struct orlop_shard *s = NULL;
         struct orlop_error e;
         enum orlop_code code;
         Py_buffer bytes;
         (void)module;
-        if (!PyArg_ParseTuple(args, "O|p", &view, &refuse_links) ||
+        if (!PyArg_ParseTuple(args, "O|pp", &view, &require_all, &allow_missing_end) ||
             PyObject_GetBuffer(view, &bytes, PyBUF_SIMPLE) != 0)
                 return NULL;
         WAITING(code = orlop_shard_open(bytes.buf, (size_t)bytes.len, &s, &e));
-        if (!code && refuse_links)
+        if (!code && require_all)
                 code = orlop_shard_check_links(s, &e);
+        if (!code && require_all)
+                code = orlop_shard_check_end(s, allow_missing_end, &e);
         PyObject *list = code ? core__raise(&e) : list_of(s, view, bytes.buf);
         orlop_shard_free(s);
         PyBuffer_Release(&bytes);
         return list;
+}
+
+PyObject *core__check_names(PyObject *module, PyObject *list)
+{
+        struct orlop_error e;
+        Py_ssize_t n = PyList_Size(list), i = 0;
+        (void)module;
+        if (n < 0)
+                return NULL;
+        const char **names = PyMem_Calloc((size_t)n + 1, sizeof(*names));
+        if (!names)
+                return PyErr_NoMemory();
+        while (i < n && (names[i] = PyBytes_AsString(PyList_GetItem(list, i))))
+                i++;
+        enum orlop_code code = i < n ? ORLOP_OK : orlop_shard_check_names(names, (size_t)n, &e);
+        PyMem_Free((void *)names);
+        return i < n ? NULL : code ? core__raise(&e) : Py_NewRef(Py_None);
 }

@@ -15,6 +15,7 @@ from ._sets._templates import Form
 from ._tables._csv import DECIMALS, QUOTINGS, TYPES
 from .errors import Invalid, NotFound, TimedOut, Unreachable
 from .frozen import UNITS, Frozen, freeze
+from .shards import DOTS
 
 # As for the command `orlop`; any other error is 1.
 _EXIT_CODES: dict[type, int] = {Invalid: 2, NotFound: 3, Unreachable: 5, TimedOut: 5}
@@ -37,6 +38,9 @@ def _add_freeze_arguments(command: argparse.ArgumentParser) -> None:
         help="what a sample is: an object (default), a member of a shard, a WebDataset sample, "
         "a row of Parquet, CSV or TSV, a line of JSON Lines, a line of text, or tokens in .npy, Megatron or raw files",
     )
+    add("--all-files", action="store_true", help="accept a source that has both training and evaluation data, or a file beside its compressed copy")
+    add("--dot", choices=DOTS, help="the dot of a member's name at which the key of a sample ends; required for names such as cat.7.jpg")
+    add("--allow-missing-end", action="store_true", help="accept a TAR without an end marker, which some writers omit")
     add("--dtype", metavar="TYPE", help="the type of the tokens in raw files, such as uint16")
     add(
         "--header",
@@ -163,6 +167,9 @@ def _freeze(args: argparse.Namespace) -> int:
         decimal=args.decimal,
         encoding=args.encoding,
         objects=False if args.no_objects else args.objects and dict(args.objects),
+        dot=args.dot,
+        allow_missing_end=args.allow_missing_end,
+        all_files=args.all_files,
         previous=args.previous,
         engine=args.workers,
         replace=args.replace,

@@ -19,7 +19,7 @@ _MODULES = {
     "_sets": "_builders _engines _frozen_file _indexing _inventory _listing _pins _renames _reuse _sample_list _sides _skipping _source _templates _versions",
     "_corpora": "_access _blocks _keys _layouts _manifests _orders _shares _splitting",
     "_changes": "_differences _edited_columns _edits _pinning _reports _succession",
-    "_tokens": "_functions _packing _tokenizing",
+    "_tokens": "_packing _tokenizing",
     "_saving": "_dcp _dcp_storage _saves",
     "_loader": "_accelerate _audit _collation _cursors _frameworks _lightning _passes _position _ranks _reading",
 }

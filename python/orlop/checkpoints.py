@@ -57,8 +57,8 @@ def newest(where: str, *archives: str, **options: Any) -> str | None:
     address, unordered = _search(where, archives, options)
     if address is None and unordered:
         raise Invalid(
-            f"newest() finds no checkpoint with a step, but {unordered[0]} may be a checkpoint, and a job that starts again could "
-            "overwrite it. To resume from that file, load it by its address, or name it after its step, as in step-100.pt. "
+            f"newest() finds no checkpoint with a step and a known extension, but {unordered[0]} may be a checkpoint, and a job that "
+            f"starts again could overwrite it. To resume from that file, load it by its address, or {_saves.renaming(unordered[0])}. "
             "If it is no checkpoint, such as initial weights, move it to another folder"
         )
     return address
@@ -244,7 +244,7 @@ def _warn_of_others(folder: str, chosen: Save | None, others: list[Save]) -> Non
     names = ", ".join(save.name for save in latest[:_NAMES_IN_WARNING])
     if len(latest) > _NAMES_IN_WARNING:
         names += f" and {len(latest) - _NAMES_IN_WARNING} more"
-    advice = "To resume from one of those, pass its address yourself. Name each checkpoint after its step, as in step-100.pt"
+    advice = "To resume from one of those, pass its address yourself. Give each checkpoint a step and a known extension, as in step-100.pt or step-100.ckpt"
     if chosen:
         _log.warning("chose the checkpoint %s, but %s has possible checkpoints that were written later: %s. %s", chosen.name, folder, names, advice)
     else:

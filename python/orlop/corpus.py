@@ -218,6 +218,7 @@ class Corpus:
         *,
         eos: int | None = None,
         dtype: str = "uint32",
+        version: str | int | None = None,
         replace: bool = False,
         previous: str | Frozen | None = None,
         engine: Any = None,
@@ -226,14 +227,17 @@ class Corpus:
         """Stores the documents' tokens as .npy files, and freezes them as `to`. Read that with `load(to, window=...)`.
 
         For "ais://text/a.frozen", the files are below "ais://text/a.tokens/". `tokenize`, `eos` and `progress` are those of
-        `pack()`. `engine` is that of `orlop.freeze()`, and defaults to all cores. A call that was interrupted resumes.
+        `pack()`. `engine` is that of `orlop.freeze()`, and defaults to all cores. Windows span the files.
 
-        `previous` is the result of an earlier call, and defaults to the one that `replace` overwrites. Its files are reused
-        where their documents are unchanged, so keep them. If an object that `tokenize` refers to, such as a library's tokenizer,
-        has changed or cannot be pickled, all documents are tokenized again, and equal files are kept. Windows span the files."""
+        `version`, such as "v1", is your name for the function with its vocabulary and filters. Change it whenever they change.
+        Only a call with the same `version` resumes an interrupted call, or reuses the tokens of `previous`. Otherwise, or if
+        a few probed documents give other tokens, all documents are tokenized again. If the tokens are equal, saved positions stay valid.
+
+        `previous` is the result of an earlier call, and defaults to the one that `replace` overwrites. The new data set refers
+        to its files where their documents and tokens are unchanged, so keep them."""
         _engines.check(engine)
         progress = progress or _engines.log_progress(f"tokenize: %d of {len(self)} documents")
-        return Tokenizer(self._documents("tokenize"), tokenize, eos).write(to, dtype, replace, previous, engine, progress)
+        return Tokenizer(self._documents("tokenize"), tokenize, eos).write(to, dtype, version, replace, previous, engine, progress)
 
 
 def load(

@@ -14,6 +14,7 @@ from functools import partial
 from itertools import chain, islice
 from typing import Any
 
+from . import shards
 from ._changes import _copying, _succession
 from ._client import _etags, _streams
 from ._client._limits import Pool
@@ -202,6 +203,9 @@ def freeze(
     decimal: str | None = None,
     encoding: str | None = None,
     objects: ObjectsArgument = None,
+    dot: str | None = None,
+    allow_missing_end: bool = False,
+    all_files: bool = False,
     replace: bool = False,
     previous: str | Frozen | None = None,
     engine: Any = None,
@@ -215,10 +219,14 @@ def freeze(
     files; the "lines" of JSON Lines files; the lines of plain "text";
     or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
     `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jpg".
-    A folder of shards, tables or tokens is refused if it has both training and test files, or a file beside its compressed copy.
-    A folder of objects is refused if it has subfolders such as train/ and val/. A pattern such as "ais://data/qa/*" overrides that.
+    It is refused if it has both training and evaluation data, such as train/ beside val/, or a table or shard beside its compressed
+    copy. The error names a pattern for the training data, and `all_files` overrides the refusal.
     Of Parquet and tokens, only footers and headers are read, except for Parquet files that replace those of `previous`.
     The data is not copied (see `Frozen.copy()`), so a warning says if its bucket keeps no versions.
+
+    `dot` says whether the key of one of the "samples" ends at the "first" or the "last" dot of a member's name. The default is
+    the first, but names such as cat.7.jpg and cat.8.jpg are then refused. A TAR that is unfinished, or has members behind its end
+    marker, is refused. `allow_missing_end` accepts a TAR whose writer has omitted the end marker.
 
     Four arguments describe CSV, and are detected if they are not given. `header` says whether the first row has the column
     names, or it is the names for files without such a row. With a `delimiter`, files may have any name. `quoting` is "double",
@@ -232,7 +240,7 @@ def freeze(
     it by default. The checksums of these objects are stored. A warning and `Frozen.missing()` name those that do not exist.
 
     Files that are unchanged since the data set `previous` are not read again, and its method of shuffling and splitting is
-    kept. So are its `objects`, `encoding` and arguments for CSV, unless they are given; `objects=False` freezes only the table.
+    kept. So are its `objects`, `dot`, `encoding` and arguments for CSV, unless they are given; `objects=False` freezes only the table.
     An object that has moved since then keeps its side in a split, if no other object has the same data. So does an edited row of
     JSON Lines or CSV, if a column is unique and the earlier file is still readable.
     With `replace`, `previous` defaults to the data set that is replaced.
@@ -252,6 +260,11 @@ def freeze(
         raise Invalid(f"unit must be one of {', '.join(UNITS)}, not {unit!r}")
     if objects not in (None, False) and unit not in TABLE_UNITS:
         raise Invalid('`objects` requires a table: pass the unit "rows" for CSV, TSV and Parquet, or "lines" for JSON Lines')
+    shards._check_dot(dot)
+    if dot is not None and unit != "samples":
+        raise Invalid('dot requires the unit "samples"')
+    if allow_missing_end and unit not in ("members", "samples"):
+        raise Invalid('allow_missing_end requires the unit "members" or "samples"')
     _engines.check(engine)
     told = _csv.told(header, delimiter, quoting, types, decimal, encoding)
     if encoding is not None and unit not in TABLE_UNITS:
@@ -268,7 +281,7 @@ def freeze(
     forms = _templates.forms_of(objects, earlier)
     builder: Builder | BlockBuilder
     if unit == "objects":
-        prefix, entries = _listing.objects(bucket, prefix)
+        prefix, entries = _listing.objects(bucket, prefix, all_files)
         builder, samples = Builder(bucket, unit, prefix, method), _reuse.objects(earlier, entries)
         pages = iter(lambda: list(islice(samples, 1000)), [])
         for page in _engines.run(partial(_indexing.checksums, bucket), pages, engine or 1):
@@ -281,7 +294,8 @@ def freeze(
     listed = {file["name"] for file in earlier._files} if earlier is not None and unit in BLOCK_UNITS else set()
     if earlier is not None:
         told = _reuse.told_again(earlier, bucket, prefix, told, keeps_types=types is None)
-    names = _listing.files(bucket, prefix, unit, listed, told.delimiter is not None)
+        dot = dot or earlier._dot
+    names = _listing.files(bucket, prefix, unit, listed, told.delimiter is not None, all_files)
     if arrow := [file for file in names if file.lower().endswith(".arrow")]:
         raise Invalid(
             f"{bucket.uri}/{arrow[0]} is an Arrow IPC file, as save_to_disk() of Hugging Face datasets writes them, and cannot be read as "
@@ -295,10 +309,11 @@ def freeze(
     with Pool(4) as pool:
         infos = dict(zip(names, pool.map(bucket.info, names)))
     files = [{"name": name, **_formats.identity(infos[name])} for name in names]
-    known = _reuse.Index(earlier, bucket, told, dtype)
+    shard_signature = partial(_formats.shard_signature, bucket, dot=dot, allow_missing_end=allow_missing_end)
+    known = _reuse.Index(earlier, bucket, told, dtype, shard_signature)
     tasks = [_indexing.task_of(file["name"], infos[file["name"]]) for file in files if not known.has(file)]
     engine, target = engine or _engine_for(tasks, unit), _formats.block_bytes(sum(file["size"] for file in files))
-    journal = _engines.Journal(bucket.uri, to, unit, method, target, str(dtype), told)
+    journal = _engines.Journal(bucket.uri, to, unit, method, target, str(dtype), told, dot, allow_missing_end)
     if unit in BLOCK_UNITS:
         builder = BlockBuilder(bucket, unit, method, table=told.given() if method > 2 else None)
         found = _indexing.Reporter(lambda samples: report(len(builder) + samples))
@@ -314,10 +329,13 @@ def freeze(
 
             builder.pins = pin(SampleList._unstored(home, name, *builder.encode()), forms)
     else:
-        builder, results = Builder(bucket, unit, "", method), journal.run(partial(_indexing.shard, bucket, unit), tasks, engine)
+        builder, checked = Builder(bucket, unit, "", method, dot), shards._Names()
+        results = journal.run(partial(_indexing.shard, bucket, unit, dot, allow_missing_end), tasks, engine)
         for i, groups in enumerate(known.merged(files, results)):
+            if unit == "samples" and dot is None:
+                checked.check(f"{bucket.uri}/{names[i]}", [path for group in groups for path, _ in group])
             builder.add_shard(names[i], groups)
-            builder.signatures.append(_formats.shard_signature(bucket, files[i]))
+            builder.signatures.append(shard_signature(files[i]))
             report(len(builder))
         if duplicates := builder.duplicates():
             logging.getLogger("orlop").warning("%s: %s. All of them are read, and split() keeps equal keys together", where, duplicates)

@@ -25,7 +25,7 @@ from torch.utils.data import (
 from ._client import _streams
 from ._corpora._orders import LANES, Order
 from ._corpora._shares import Share, Turns
-from ._loader import _accelerate, _audit, _frameworks, _gaps, _lightning, _passes
+from ._loader import _accelerate, _audit, _frameworks, _gaps, _handed, _lightning, _passes
 from ._loader._cursors import Cursor, position_of, without_progress
 from ._loader._position import Position
 from ._loader._ranks import Peers
@@ -116,6 +116,7 @@ class Samples(_Data, IterableDataset[Any]):
     # Data sets that were pickled by earlier releases lack these attributes.
     _corpus: Order | None = None
     _peers: Peers | None = None
+    _carrier = _handed.Carrier()
     _has_seed, split_workers, max_bad, exactly_once = True, None, None, False
 
     def __init__(
@@ -180,7 +181,7 @@ class Samples(_Data, IterableDataset[Any]):
         self.skip_bad, self.max_bad = skip_bad, max_bad
         self._ranks = None if rank is None or world is None else (rank, world)
         self._position, self._has_seed = Position(seed or 0), seed is not None
-        self._parent = _frameworks.Parent()
+        self._parent, self._carrier = _frameworks.Parent(), _handed.Carrier()
         self._peers = None if self._ranks else Peers(self._description)
 
     def _open(self, where: Any, names: Any, how: dict[str, Any], options: dict[str, Any]) -> None:
@@ -328,21 +329,25 @@ class Samples(_Data, IterableDataset[Any]):
         """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks, except with
         both `exactly_once` and `skip_bad`.
 
-        Without `advance()`, the state after a whole pass is the start of the next epoch. Within a pass, this call then only
+        Without `advance()`, the state after the last batch is the start of the next epoch. Before that batch, this call then only
         warns, so that the checkpoint is saved, but `load_state_dict()` refuses the state.
 
         If a StatefulDataLoader asks, also through a wrapper, it is the position of the calling worker."""
         if _frameworks.in_stateful_loader():
             return {**self._identity(), **_passes.worker_state(self)}
         now, state = self._position.read(), self._state()
-        if _audit.lacks_progress(now, sum(self._position.delivered)):
+        if now["counted"]:
+            return state
+        if _passes.is_finished(now, delivered := sum(self._position.delivered)):
+            return {**state, "epoch": state["epoch"] + 1, "done": 0}
+        if now["ended"] or _audit.lacks_progress(now, delivered):
             warnings.warn(
                 "Samples.state_dict() lacks the progress within this epoch, so load_state_dict() will refuse it: "
                 "call advance() after each step, or use torchdata's StatefulDataLoader",
                 stacklevel=2,
             )
             return without_progress(state)
-        return {**state, "epoch": state["epoch"] + 1, "done": 0} if now["ended"] and not now["counted"] else state
+        return state
 
     def _identity(self) -> dict[str, int]:
         return {"samples": self._size, "digest": self._digest, "shuffle": int(self.shuffle)}

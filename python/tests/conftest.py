@@ -98,11 +98,19 @@ def small_tasks(monkeypatch):
 
 @pytest.fixture(scope="session")
 def in_release_0_6(node, tmp_path_factory):
-    """Runs a program with the Python files of release 0.6.0 and today's C extension, and returns its output."""
-    folder = tmp_path_factory.mktemp("released")
-    archive = subprocess.run(["git", "-C", ROOT, "archive", "d874a0df:python", "orlop"], capture_output=True)
+    return _in_release("d874a0df", node, tmp_path_factory.mktemp("released"))
+
+
+@pytest.fixture(scope="session")
+def in_release_0_8(node, tmp_path_factory):
+    return _in_release("7f305760", node, tmp_path_factory.mktemp("released"))
+
+
+def _in_release(commit, node, folder):
+    """Runs a program with the Python files of a release and today's C extension, and returns its output."""
+    archive = subprocess.run(["git", "-C", ROOT, "archive", f"{commit}:python", "orlop"], capture_output=True)
     if archive.returncode:
-        pytest.skip("this clone has no history with release 0.6.0")
+        pytest.skip(f"this clone has no history with the commit {commit}")
     subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
     shutil.copy(orlop._core.__file__, folder / "orlop")
 

@@ -50,7 +50,7 @@ def check_engine(bucket, engine, log):
     for each in 1, engine:
         shown = []
         corpus.pack(8, tokenize, counts=f"{bucket.uri}/a.counts", engine=each)
-        tokens = corpus.tokenize(f"{bucket.uri}/a.frozen", tokenize, eos=0, engine=each, progress=shown.append)
+        tokens = corpus.tokenize(f"{bucket.uri}/a.frozen", tokenize, eos=0, version="v1", engine=each, progress=shown.append)
         assert stored_tokens(tokens) == TOKENS
         assert shown == sorted(shown) and shown[0] < shown[-1] == 1600
         assert {process == os.getpid() for process, _ in calls(log)} == {each == 1}
@@ -64,9 +64,9 @@ def check_engine(bucket, engine, log):
             raise Interrupt
 
     with pytest.raises(Interrupt):
-        corpus.tokenize(tokens.uri, tokenize, eos=0, engine=engine, progress=interrupt)
+        corpus.tokenize(tokens.uri, tokenize, eos=0, version="v1", engine=engine, progress=interrupt)
     calls(log)
-    assert corpus.tokenize(tokens.uri, tokenize, eos=0, engine=engine).digest == tokens.digest
+    assert corpus.tokenize(tokens.uri, tokenize, eos=0, version="v1", engine=engine).digest == tokens.digest
     assert sorted(n for _, n in calls(log)) == [100, 1100, 1300, 1500]  # The first task is done again as a check.
     with pytest.raises(orlop.Invalid, match="lines/3, line 1"):
         frozen(bucket, "lines", {3: b"{"}, "lines", engine=engine)

@@ -1,15 +1,12 @@
 """Data sets that grow and change: their splits, what a new day reads, and earlier versions. These tests do not import PyTorch."""
 
-import argparse
 import datetime
-import functools
 import json
 import os
 import pickle
 import random
 import subprocess
 import time
-import types
 from collections import Counter
 
 import numpy
@@ -24,7 +21,6 @@ from orlop._sets import _engines
 from orlop._tables import _formats
 from orlop._tables._identity import data_of
 from orlop._tokens import _tokenizing
-from orlop._tokens._functions import settings_of
 from orlop.corpus import load, mix
 
 WEIGHTS = [0.7, 0.2, 0.1]
@@ -254,11 +250,11 @@ def test_tokenizing_reuses_unchanged_files(node, bucket, with_versions, monkeypa
     def sent():
         return bytes_sent(node) + metric(node, "ais_target_getbatch_obj_bytes")
 
-    def day(files):
+    def day(files, version="v1"):
         corpus = load(frozen(bucket, unit, files))
         corpus = corpus.split([9, 1])[0] if unit == "lines" else corpus
         before = sent()
-        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", tokenize, replace=True, engine=1)
+        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", tokenize, version=version, replace=True, engine=1)
         read, found = sent() - before, [int(n) for (n,) in load(tokens, window=1)]
         assert sorted(found) == sorted(n for sample in corpus for n in tokenize(sample) or ())
         return found, read / len(jsonl(documents(0)))
@@ -270,7 +266,7 @@ def test_tokenizing_reuses_unchanged_files(node, bucket, with_versions, monkeypa
     assert day({33: jsonl(documents(101))})[1] < 12
     assert "tokenized again" not in caplog.text
     left_out = second[len(second) // 2]
-    assert day({})[1] > 90 and "tokenized again" in caplog.text
+    assert day({}, "v2")[1] > 90 and "tokenized again" in caplog.text
 
 
 def test_a_full_quota_is_reported_and_the_next_call_succeeds(node, bucket, small_tasks):
@@ -294,7 +290,7 @@ def test_a_changed_vocabulary_is_not_reused(bucket):
     corpus, vocabulary = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 9))})), numpy.array([1])
     for token in 1, 2:
         vocabulary[0] = token
-        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: vocabulary, replace=True)
+        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: vocabulary, version="forgotten", replace=True)
         assert next(iter(load(tokens, window=9))).tolist() == [token] * 9
 
 
@@ -313,7 +309,7 @@ def test_a_token_that_was_added_to_a_library_s_tokenizer_appears(bucket, small_t
     def tokenize(names=""):
         caplog.clear()
         corpus = load(frozen(bucket, unit, {name: jsonl([{"text": texts[name]}]) for name in names}))
-        return corpus.tokenize(f"{bucket.uri}/t.frozen", encode, replace=True, engine=1)
+        return corpus.tokenize(f"{bucket.uri}/t.frozen", encode, version=tokenizer.get_vocab_size(), replace=True, engine=1)
 
     tokenize("bcdefg")
     grown = tokenize("a")
@@ -328,48 +324,31 @@ def test_a_token_that_was_added_to_a_library_s_tokenizer_appears(bucket, small_t
     assert tokenize().digest == changed.digest and "tokenized again" not in caplog.text
 
 
-def test_an_unknown_state_is_never_reused(bucket, small_tasks):
-    corpus = load(frozen(bucket, "lines", {n: jsonl(rows(n, n + 1)) for n in range(3)}))
-    vocabulary = memoryview(bytearray(b"abc"))  # which cannot be pickled
-    for last in b"cd":
-        vocabulary[2] = last
-        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: [vocabulary[row["n"]]], replace=True, engine=2)
-        assert load(tokens, window=3)[0].tolist() == list(vocabulary)
+@pytest.mark.parametrize("versions", [(None, None), ("v1", None), (None, "v1"), ("v1", "v2")])
+def test_a_filter_that_no_probe_meets_applies_unless_the_version_is_the_same(bucket, small_tasks, versions):
+    corpus, banned = load(frozen(bucket, "lines", {n: jsonl(rows(n, n + 1)) for n in range(3)})), set()
+    for version in versions:
+        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: None if row["n"] in banned else [row["n"]], version=version, replace=True, engine=2)
+        assert {int(n) for (n,) in load(tokens, window=1)} == {0, 1, 2} - banned
+        banned.add(2)
 
 
-def test_the_settings_of_a_tokenizer_are_found_wherever_they_are(monkeypatch):
-    def functions(least, day):
-        args = argparse.Namespace(least=least, day=day, data=types.SimpleNamespace(shortest=least))
-        filters = types.ModuleType("filters")
-        exec(f"LEAST = {least}\ndef keep(n): return n > LEAST\ndef passes(n, given): return n > given.least", vars(filters))
-        cached = functools.cache(filters.keep)
-        monkeypatch.setenv("LEAST", str(least))
-        monkeypatch.setenv("DAY", str(day))
-
-        class Filter:
-            __slots__ = ("own",)
-
-            def keep(self, n):
-                return n > self.own
-
-            @property
-            def model(self):
-                pytest.fail("a property was called")
-
-        (instance := Filter()).own = least
-        return map(settings_of, [
-            lambda n: n > args.least,
-            lambda n: n > args.data.shortest,
-            lambda n: n > filters.LEAST,
-            lambda n: filters.keep(n),
-            lambda n: filters.passes(n, args),
-            lambda n: cached(n),
-            lambda n: instance.keep(n) and instance.model,
-            lambda n: n > int(os.environ["LEAST"]),
-        ])
-
-    for first, next_day, stricter in zip(*(list(functions(*how)) for how in [(5, 1), (5, 2), (6, 1)])):
-        assert first == next_day != stricter
+def test_tokens_of_an_earlier_release_keep_their_order_and_positions(bucket, small_tasks, in_release_0_8):
+    program = """
+import orlop.corpus
+for name in "ba":
+    orlop.Bucket(sys.argv[1]).put(f"f/{name}", b'{"n": %d}' % ord(name))
+    documents = orlop.freeze(sys.argv[1] + "/f", sys.argv[1] + "/f.frozen", unit="lines", replace=True)
+    orlop.corpus.load(documents).tokenize(sys.argv[1] + "/t.frozen", lambda row: [row["n"]], replace=True)
+"""
+    in_release_0_8(program, bucket.uri)
+    documents, earlier = (orlop.Frozen(f"{bucket.uri}/{name}.frozen", **bucket._options) for name in "ft")
+    for version in None, "v1", "v1", 2:
+        tokens = load(documents).tokenize(earlier.uri, lambda row: (row["n"],), version=version, replace=True)
+        assert load(tokens, window=2)[0].tolist() == list(b"ba") and tokens._tokenizer == earlier._tokenizer
+        assert load(tokens, window=1)._order.digest == load(earlier, window=1)._order.digest
+    signed = load(documents).tokenize(earlier.uri, lambda row: (row["n"],), version=2, dtype="int32", replace=True)
+    assert {file["dtype"] for file in signed._files} == {"<i4"} and signed._tokenizer != earlier._tokenizer
 
 
 def test_a_data_set_of_another_unit_is_not_replaced_by_mistake(bucket):

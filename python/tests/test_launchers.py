@@ -66,6 +66,19 @@ def test_a_world_without_a_rank_is_refused_as_by_pytorch(read, monkeypatch, env)
         torch.distributed.init_process_group("gloo")
 
 
+@pytest.mark.parametrize("workers", [0, 2])
+def test_a_process_without_its_rank_may_look_at_one_batch(filled, monkeypatch, workers):
+    monkeypatch.setenv("WORLD_SIZE", "2")
+    data = Samples(filled, decode=attrgetter("name"))
+    assert next(iter(data)) in filled.names()
+    batches = iter(DataLoader(data, batch_size=8, num_workers=workers, multiprocessing_context="fork" if workers else None))
+    assert len(next(batches)) == 8
+    with pytest.raises(ValueError, match="RANK is not set"):
+        next(batches)
+    monkeypatch.setenv("RANK", "1")
+    assert list(data) == list(Samples(filled, decode=attrgetter("name"), rank=1, world=2))
+
+
 @pytest.mark.parametrize("method", ["fork", "forkserver"])
 def test_workers_follow_the_variables_of_their_rank(filled, monkeypatch, method):
     """A fork server keeps the environment with which it has started."""

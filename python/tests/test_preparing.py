@@ -50,7 +50,7 @@ def test_work_resumes_after_a_kill(bucket, tmp_path, caplog):
     tokenize = tokenizer(log := tmp_path / "log")
     for call in (
         lambda **how: corpus.pack(8, tokenize, **how),
-        lambda **how: corpus.tokenize(f"{bucket.uri}/a.frozen", tokenize, eos=0, **how),
+        lambda **how: corpus.tokenize(f"{bucket.uri}/a.frozen", tokenize, eos=0, version="v1", **how),
     ):
         killed(call)
         calls(log)
@@ -59,20 +59,30 @@ def test_work_resumes_after_a_kill(bucket, tmp_path, caplog):
     assert stored_tokens(result) == TOKENS
 
 
-@pytest.mark.parametrize("change", ["tokenizer", "array"])
+@pytest.mark.parametrize("change", ["tokenizer", "array", "no version"])
 def test_outdated_work_is_not_resumed(bucket, change):
     corpus, to, limit = load(frozen(bucket, "lines", FILES)), f"{bucket.uri}/a.frozen", 150
+    version, banned = None if change == "no version" else "v1", None
 
     def tokenize(row):
-        return [row["n"]] if row["n"] % 200 < limit else None
+        return [row["n"]] if row["n"] % 200 < limit and row["n"] != banned else None
 
     with pytest.raises(ZeroDivisionError):
-        corpus.tokenize(to, tokenize, engine=1, progress=lambda done: 1 / (done - 1000))
+        corpus.tokenize(to, tokenize, version=version, engine=1, progress=lambda done: 1 / (done - 1000))
     if change == "tokenizer":
         limit = 50
+    elif change == "no version":
+        banned = 400
     else:
         bucket.delete(bucket.names("a.tokens/")[2])
-    assert stored_tokens(corpus.tokenize(to, tokenize)) == [n for n in range(1600) if n % 200 < limit]
+    assert stored_tokens(corpus.tokenize(to, tokenize, version=version)) == [n for n in range(1600) if n % 200 < limit and n != banned]
+
+
+def test_the_count_of_another_function_is_not_resumed(bucket):
+    corpus = load(frozen(bucket, "lines", FILES))
+    with pytest.raises(ZeroDivisionError):
+        corpus.pack(1, lambda row: [1], engine=1, progress=lambda done: 1 / (done - 1000))
+    assert len(corpus.pack(1, lambda row: None if row["n"] == 400 else [1], engine=1)) == 1599
 
 
 def test_mistakes(bucket):

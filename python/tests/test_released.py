@@ -81,4 +81,4 @@ def test_pickled_data_sets_load(node, bucket, in_release_0_6, monkeypatch):
     pickled, expected, modules = pickle.loads(in_release_0_6(PICKLING, bucket.uri))
     assert b"orlop._blocks" in pickled
     assert [list(data) for data in pickle.loads(pickled)] == expected
-    assert [name for name in modules if not importlib.util.find_spec(f"orlop.{name}")] == []
+    assert [name for name in modules if not importlib.util.find_spec(f"orlop.{name}")] == ["_functions"]  # which no pickle names

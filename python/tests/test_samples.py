@@ -15,6 +15,7 @@ from torchdata.stateful_dataloader import StatefulDataLoader
 from training import number
 
 import orlop
+from lib.orlop import until
 from orlop._corpora._shares import Share
 from orlop.corpus import load
 from orlop.torch import Objects, Samples
@@ -133,6 +134,35 @@ def test_a_state_without_progress_is_saved_but_not_loaded(filled, workers):
     list(batches)
     resumed.load_state_dict(data.state_dict())
     assert flat(resumed) == flat(loader) and resumed.epoch == data.epoch == 1
+
+
+@pytest.mark.parametrize(("own", "batches", "options"), [
+    (20, 25, {"batch_size": None, "num_workers": 2, "multiprocessing_context": "fork"}),
+    (None, 32, {"batch_size": 16, "num_workers": 2, "persistent_workers": True}),
+    (None, 31, {"batch_size": 16, "drop_last": True}),
+])
+def test_without_advance_only_the_last_batch_ends_the_epoch(filled, own, batches, options):
+    data = Samples(filled, batch_size=own, decode=number)
+    loader = iter(DataLoader(data, **options))
+    for _ in range(batches - 1):
+        next(loader)
+    until("the workers have read the epoch", lambda: "num_workers" not in options or data._position.read()["ended"])
+    with pytest.warns(UserWarning, match="advance"):
+        assert data.state_dict()["done"] < 0
+    next(loader)
+    state = data.state_dict()
+    del loader
+    assert (state["epoch"], state["done"]) == (1, 0) and data.state_dict() == state
+
+
+def test_a_loop_that_was_left_near_its_end_has_no_progress(filled):
+    data = Samples(filled, batch_size=20, decode=number)
+    for step, _ in enumerate(DataLoader(data, batch_size=None, num_workers=2, multiprocessing_context="fork")):
+        if step == 22:
+            until("the workers have read the epoch", lambda: data._position.read()["ended"])
+            break
+    with pytest.warns(UserWarning, match="advance"):
+        assert data.state_dict()["done"] < 0
 
 
 @pytest.mark.parametrize("workers", [0, 2])

@@ -233,6 +233,52 @@ def test_corrected_rows_of_parquet_are_refused_unlike_deleted_and_added_ones(buc
     assert held_out_ids(later, by=["id", "label", "text"]) & set(range(100)) | {50} == expected - set(range(10)) | {50}
 
 
+def sides_of_texts(version, **how):
+    return [set(part.column("text")) for part in load(version).split([1, 1], **how)]
+
+
+def reviews(numbers, corrected=(), text="review {}"):
+    return [{"text": text.format(n), "label": 9 if n in corrected else n % 2} for n in numbers]
+
+
+LONG_TEXT = "a review that no other customer has written: {}"
+
+
+@pytest.mark.parametrize("kind", ["jsonl", "csv"])
+def test_duplicate_rows_do_not_keep_edits_from_being_followed(bucket, with_versions, caplog, kind):
+    unit, write = TABLES[kind]
+    numbers = [*range(200), 0, 1]
+    before, after = (frozen(bucket, unit, {f"a.{kind}": write(reviews(numbers, wrong))}) for wrong in ((), range(1, 200, 5)))
+    assert sides_of_texts(before) == sides_of_texts(after) and "sides" not in caplog.text
+
+
+@pytest.mark.parametrize("kind", ["jsonl", "parquet"])
+@pytest.mark.parametrize("edit", ["one of two copies", "a text with two labels", "a unique text"])
+def test_edits_that_cannot_be_followed_are_refused_with_a_by_that_works(bucket, with_versions, kind, edit):
+    unit, write = TABLES[kind]
+    table = reviews(range(100), text=LONG_TEXT)
+    table += {"one of two copies": table[:1], "a text with two labels": [table[0] | {"label": 5}], "a unique text": []}[edit]
+    before = frozen(bucket, unit, {"a": write(table)})
+    after = frozen(bucket, unit, {"a": write([table[0] | {"label": 9}, *table[1:]])})
+    if (kind, edit) == ("jsonl", "a unique text"):
+        assert sides_of_texts(before) == sides_of_texts(after)
+        return
+    with pytest.raises(orlop.Invalid, match="edited") as refusal:
+        sides_of_texts(frozen(bucket, unit, {}))
+    by = re.search(r'by="(\w+)"', str(refusal.value))[1]
+    assert sides_of_texts(before, by=by) == sides_of_texts(after, by=by)
+
+
+@pytest.mark.parametrize("kind", ["jsonl", "parquet"])
+def test_deleted_and_added_rows_may_share_boilerplate_and_short_values(bucket, with_versions, kind):
+    def table(numbers):
+        return write([row | {"system": "You are a helpful assistant.", "words": n % 150} for n, row in zip(numbers, reviews(numbers, text=LONG_TEXT))])
+
+    unit, write = TABLES[kind]
+    frozen(bucket, unit, {"a": table(range(200))})
+    assert sides_of_texts(frozen(bucket, unit, {"a": table(range(60, 260))})) == sides_of_texts(frozen(bucket, unit, {"a": table(range(60, 260))}, "new"))
+
+
 def test_a_column_that_numbers_the_rows_does_not_identify_them(bucket, with_versions):
     texts = [f"t{n}" for n in range(100)] + ["twice"] * 2
     for first in 0, 1:

@@ -275,31 +275,21 @@ def test_plain_text(bucket, monkeypatch):
 
 
 @pytest.mark.parametrize("unit,write", [("rows", parquet), ("lines", jsonl)])
-def test_a_folder_of_spark(bucket, unit, write, caplog):
+def test_a_folder_of_spark(bucket, unit, write):
     files = {
         "_committed_7": b'{"added": []}',
         "year=2023/_started_7": b"",
         "year=2023/lang=a%2Fb/train-0": write([{"n": 1, "title": "t"}]),
         "year=2024/lang=__HIVE_DEFAULT_PARTITION__/test-0": write([{"n": 2}]),
     }
-    with pytest.raises(orlop.Invalid, match=f"evaluation data would be trained on.*freeze {bucket.uri}/f/\\*$"):
+    with pytest.raises(orlop.Invalid, match="evaluation data would be trained on.*all_files=True"):
         frozen(bucket, unit, files)
-    table = orlop.freeze(f"{bucket.uri}/f/*", f"{bucket.uri}/f.frozen", unit=unit, **bucket._options)
-    assert "evaluation data would be trained on" in caplog.text
+    table = frozen(bucket, unit, {}, all_files=True)
     assert list(load(table, columns=["title", "year"])) == [{"title": "t", "year": 2023}, {"title": None, "year": 2024}]
     assert [(row["n"], row["lang"]) for row in load(table, partitions=True)] == [(1, "a/b"), (2, None)]
     assert next(iter(load(table))) == {"n": 1, "title": "t"}
     with pytest.raises(orlop.Invalid, match="no column 'titel'"):
         load(table, columns=["titel"])
-
-
-def test_objects_for_evaluation_beside_those_for_training_are_refused(bucket):
-    classes = {f"train2017/{label}/0.jpg": b"" for label in ("test_tube", "train", "valley")}
-    assert len(frozen(bucket, "objects", classes)) == 3
-    with pytest.raises(orlop.Invalid, match=f"'f/train2017/' and 'f/val2017/'.*freeze {bucket.uri}/f/\\*$"):
-        frozen(bucket, "objects", {"val2017/train/0.jpg": b""})
-    for where, count in ("f/*", 4), ("f/train2017", 3), ("f/val2017", 1):
-        assert len(orlop.freeze(f"{bucket.uri}/{where}", f"{bucket.uri}/{count}.frozen", **bucket._options)) == count
 
 
 def test_a_file_beside_its_compressed_copy_is_refused(bucket):

@@ -177,7 +177,7 @@ static void test_links(void **state)
         buf_fini(&d.b);
 }
 
-/* Releases up to 0.7.0 left the flags at 0, and did not verify the checksum of a compressed TAR. */
+/* Releases up to 0.7.0 left the flags at 0, and verified neither the end of a TAR nor its checksum. */
 static void test_unverified_index(void **state)
 {
         (void)state;
@@ -195,7 +195,7 @@ static void test_unverified_index(void **state)
                 uint64_t sum = hash_xxh64(p, n - 8, 0);
                 memcpy(p + n - 8, &sum, 8);
                 assert_ok(archive_index_load(p, n, &old));
-                assert_int_equal(archive_index_is_current(old), f == ARCHIVE_TAR || f == ARCHIVE_ZIP);
+                assert_int_equal(archive_index_is_current(old), f == ARCHIVE_ZIP);
                 buf_fini(&d.b);
         }
 }

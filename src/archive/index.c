@@ -25,7 +25,12 @@ bool archive_index_peek(const char *p, uint32_t *ret)
 
 bool archive_index_is_unverified(const char *p)
 {
-        return (p[8] == ARCHIVE_TGZ || p[8] == ARCHIVE_TLZ4) && !(p[INDEX_FLAGS_AT] & INDEX_VERIFIED);
+        return p[8] != ARCHIVE_ZIP && p[INDEX_ENDING_AT] == ARCHIVE_END_UNKNOWN;
+}
+
+enum archive_ending archive_index_ending(const struct archive_index *ix)
+{
+        return (enum archive_ending)ix->p[INDEX_ENDING_AT];
 }
 
 static struct err *check(struct archive_index *ix)

@@ -28,7 +28,7 @@ MUST_CHECK struct err *archive_index_load(char *p, size_t n, struct archive_inde
 bool archive_index_is_current(const struct archive_index *ix);
 /* How many members an index has, by its first ARCHIVE_INDEX_HEAD bytes alone. False: it is none, or of another version. */
 bool archive_index_peek(const char *p, uint32_t *ret);
-/* Whether the index with these first bytes is of a compressed TAR whose checksum an earlier release did not verify. */
+/* Whether the index with these first bytes is of a TAR whose end or checksum an earlier release did not verify. */
 bool archive_index_is_unverified(const char *p);
 /* One more reference; returns ix. */
 struct archive_index *archive_index_ref(struct archive_index *ix);

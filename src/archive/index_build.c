@@ -15,6 +15,7 @@ enum {
 };
 
 struct builder {
+        enum archive_ending ending;
         bool is_local;
         struct buf members, names;
         struct archive__point *points; /* windows on the heap */
@@ -164,7 +165,7 @@ static struct err *put_together(struct builder *b, enum archive_format f, struct
         buf_add_u32(&out, b->npoints);
         buf_add_u32(&out, (uint32_t)b->names.n);
         buf_add_u32(&out, (uint32_t)b->windows_n);
-        buf_add_u32(&out, f == ARCHIVE_TGZ || f == ARCHIVE_TLZ4 ? INDEX_VERIFIED : 0);
+        buf_add_u32(&out, (f == ARCHIVE_TGZ || f == ARCHIVE_TLZ4 ? INDEX_VERIFIED : 0u) | (uint32_t)b->ending << 8);
         buf_adds(&out, buf_str(&b->members));
         TRY(add_order(b, n, &out));
         add_points(b, &out);
@@ -257,6 +258,7 @@ static struct err *build(struct builder *b, enum archive_format f, const struct 
         TRY(archive_reader_new(f, src, &r));
         archive__reader_tell_points(r, take_point, b);
         TRY(gather(b, f, r));
+        TRY(archive_reader_ending(r, &b->ending));
         return put_together(b, f, ret);
 }
 

@@ -11,8 +11,8 @@
 enum {
         /* head: magic, format u8, 3 zeros, members u32, points u32, names u32 (bytes), windows u32 (bytes), flags u32; then the tables in this order */
         INDEX_HEAD = ARCHIVE_INDEX_HEAD,
-        INDEX_FLAGS_AT = 28,
         INDEX_VERIFIED = 1, /* a flag: the checksums of a compressed TAR were verified */
+        INDEX_ENDING_AT = 29, /* the second byte of the flags is an enum archive_ending */
         INDEX_MEMBER = 48, /* offset, size, packed u64; mtime i64; name u32 (its place), crc u32; name_n, mode u16; how u8, has_crc u8, has_crc32c u8, a zero */
         INDEX_ORDER = 4,   /* member u32, by name, then by place */
         INDEX_POINT = 28,  /* in, out u64; window u32 (its place), window_n u32; bits, raw, lz4_flags, lz4_block u8 */

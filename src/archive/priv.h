@@ -2,7 +2,7 @@
 #ifndef ORLOP_ARCHIVE_PRIV_H
 #define ORLOP_ARCHIVE_PRIV_H
 
-#include "archive/archive.h"
+#include "archive/ending.h"
 #include "base/stream.h"
 
 enum { TAR_BLOCK = 512 };
@@ -96,6 +96,8 @@ struct err *archive__tar_read(struct archive__tar *t, void *p, size_t n, size_t 
 void archive__tar_free(struct archive__tar *t);
 /* Where the next member's header would stand: after the last member's padding. Only after archive__tar_next() said the end. */
 uint64_t archive__tar_end(const struct archive__tar *t);
+/* As archive_reader_ending(). */
+struct err *archive__tar_ending(struct archive__tar *t, enum archive_ending *ret) MUST_CHECK;
 /* The name of the first hard link that was skipped, or STR_NONE. */
 struct str archive__tar_hard_link(const struct archive__tar *t);
 

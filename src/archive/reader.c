@@ -113,6 +113,12 @@ struct err *archive_reader_check_links(const struct archive_reader *r)
                        (int)MIN(name.n, 200), name.p);
 }
 
+struct err *archive_reader_ending(struct archive_reader *r, enum archive_ending *ret)
+{
+        *ret = ARCHIVE_END_WHOLE;
+        return r->tar ? archive__tar_ending(r->tar, ret) : NULL;
+}
+
 static struct err *unknown_packing(void)
 {
         return err_new(ERR_UNSUPPORTED,

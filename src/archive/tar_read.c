@@ -15,6 +15,7 @@ struct archive__tar {
         struct buf hard_link;        /* the name of the first hard link */
         bool has_name, has_size, has_mtime;
         bool name_is_real;           /* of a sparse file, whose other name is made up */
+        enum archive_ending ending;  /* unknown until all that follows the members was read */
         uint64_t size;
         int64_t mtime_s;
         struct tar_sparse sparse;
@@ -54,13 +55,15 @@ struct str archive__tar_hard_link(const struct archive__tar *t)
         return t->hard_link.n > 0 ? buf_str(&t->hard_link) : STR_NONE;
 }
 
-/* Goes past the rest of a member. Some writers leave out the padding of the last one. */
+/* Goes past the rest of a member. A cut in its padding is only noted, because its data is whole. */
 static struct err *skip_rest(struct archive__tar *t)
 {
         size_t n;
 
         TRY(archive__stream_skip(t->s, t->left));
         TRY(archive__stream_read(t->s, t->block, (size_t)t->padding, &n));
+        if (n < t->padding)
+                t->ending = ARCHIVE_END_CUT;
         t->left = t->padding = 0;
         return NULL;
 }
@@ -196,6 +199,38 @@ static void forget_member(struct archive__tar *t)
         archive__sparse_clear(&t->sparse);
 }
 
+/* Looks for a header behind the end marker. Other bytes there are ignored, as tar ignores them. */
+static struct err *read_past_marker(struct archive__tar *t)
+{
+        while (t->ending == ARCHIVE_END_UNKNOWN) {
+                size_t n;
+
+                TRY(archive__stream_read(t->s, t->block, TAR_BLOCK, &n));
+                if (n < TAR_BLOCK)
+                        t->ending = ARCHIVE_END_WHOLE;
+                else if (!is_zero(t->block, n) && sum_is_right(t->block))
+                        t->ending = ARCHIVE_END_JOINED;
+        }
+        return NULL;
+}
+
+struct err *archive__tar_ending(struct archive__tar *t, enum archive_ending *ret)
+{
+        TRY(read_past_marker(t));
+        *ret = t->ending;
+        return NULL;
+}
+
+/* The rest of a compressed TAR is read now, for its checksum. That of a plain TAR is read only on request. */
+static struct err *reach_end(struct archive__tar *t, size_t zeros)
+{
+        if (zeros < TAR_BLOCK && t->ending == ARCHIVE_END_UNKNOWN)
+                t->ending = ARCHIVE_END_MISSING;
+        if (t->s->fill)
+                TRY(read_past_marker(t));
+        return archive__stream_verify(t->s);
+}
+
 /* Reads the headers of the next entry, whatever it is. */
 static struct err *next_entry(struct archive__tar *t, unsigned char *h, char *ret_type, uint64_t *ret_size, bool *ret_end)
 {
@@ -212,7 +247,7 @@ static struct err *next_entry(struct archive__tar *t, unsigned char *h, char *re
                         return err_new(ERR_CORRUPT, "compressed data is damaged before the end of the TAR");
                 if (end && extended == 0) {
                         *ret_end = true;
-                        return archive__stream_verify(t->s);
+                        return reach_end(t, n);
                 }
                 if (end || n < TAR_BLOCK)
                         return err_new(ERR_CORRUPT, "archive is cut off");

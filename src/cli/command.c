@@ -412,13 +412,14 @@ static const struct cli_command commands[] = {
         { .name = "shard create", .synopsis = "DIR|URI SHARD", .summary = "pack files or objects into shards",
           .details = "SHARD ends in .tar, .tgz, .tar.lz4 or .zip. With %06d in its name, a series is written, numbered from 0.\n"
                      "Files are packed in order of names unless you give --shuffle. Those of one sample (a.jpg, a.json) stay in one shard.\n"
-                     "Nothing is written if names differ only as cat.0.jpg and cat.1.jpg do, or if an earlier series is longer.\n"
+                     "Names such as cat.0.jpg and cat.1.jpg require --dot. Nothing is written if an earlier series is longer.\n"
                      "TMPDIR (default /var/tmp) needs space for one shard.",
           .examples = "  orlop shard create ./train ais://data/train-%06d.tar --size 1GiB\n"
                       "  orlop shard create ais://data/labels/ ais://data/labels.zip",
           .options = shard_create_options, .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_shard_create },
         { .name = "shard ls", .synopsis = "SHARD", .summary = "list the members of a shard",
-          .details = "\"orlop cat SHARD --archpath NAME\" reads a member.",
+          .details = "\"orlop cat SHARD --archpath NAME\" reads a member.\n"
+                     "If a TAR is unfinished or has members behind its end marker, the command says so and exits with 4.",
           .examples = "  orlop shard ls -l ais://data/train-000000.tar",
           .options = shard_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_shard_ls },
         { .name = "shard sort", .synopsis = "SOURCE DESTINATION", .summary = "sort or shuffle the samples of shards into new shards",

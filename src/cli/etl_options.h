@@ -25,6 +25,8 @@ static const struct cli_option etl_run_options[] = {
           CLI_NOTHING },
         { 0, "samples", NULL,
           "in shards, give each sample to the ETL as a TAR, and take a TAR back", CLI_NOTHING },
+        { 0, "allow-missing-end", NULL,
+          "with --members or --samples, accept a TAR without an end marker", CLI_NOTHING },
         { 0, "all", NULL, "transform every object, and replace whatever has the name of a result",
           CLI_NOTHING },
         { 'n', "dry-run", NULL, "run the ETL, but only print what would be stored and deleted",

@@ -261,6 +261,7 @@ static struct err *write_message(const struct cli *c, const struct cli_args *a,
         jw_cstr(&w, "args", cli_opt(a, "args"));
         write_list(&w, "members", str_of(cli_opt(a, "members")));
         jw_bool(&w, "samples", cli_has(a, "samples"));
+        jw_bool(&w, "allow_missing_end", cli_has(a, "allow-missing-end"));
         jw_bool(&w, "incremental", !cli_has(a, "all"));
         jw_bool(&w, "compare", c->dry);
         jw_bool(&w, "delete", cli_has(a, "delete"));

@@ -100,6 +100,7 @@ static const struct cli_option share_options[] = {
 static const struct cli_option shard_create_options[] = {
         { 0, "size", "SIZE", "start a new shard after this much data (default 256MiB)", CLI_NOTHING },
         { 0, "overwrite", NULL, "replace existing shards", CLI_NOTHING },
+        { 0, "dot", "first|last", "the dot of a file name at which a sample's name ends; with last, cat.7.jpg is stored as cat_7.jpg", CLI_NOTHING },
         { 0, "shuffle", NULL, "pack the samples in a random order, so that each shard has a mix of all folders", CLI_NOTHING },
         { 0, "seed", "N", "choose another order for --shuffle (default 0)", CLI_NOTHING },
         OPT_FILTER, OPT_LINKS, OPT_DRY_RUN, OPT_PROGRESS,
@@ -112,6 +113,7 @@ static const struct cli_option shard_sort_options[] = {
         { 0, "seed", "N", "make a shuffle repeatable", CLI_NOTHING },
         { 0, "size", "SIZE", "size of each new shard (default 256MiB)", CLI_NOTHING },
         { 0, "missing-ok", NULL, "continue if some input shards do not exist", CLI_NOTHING },
+        { 0, "allow-missing-end", NULL, "accept a TAR without an end marker, which some writers omit", CLI_NOTHING },
         { 'n', "dry-run", NULL, "read and order the samples, but store nothing", CLI_NOTHING },
         OPT_PROGRESS,
         { 0 },

@@ -15,11 +15,11 @@
 
 #define LIST_ARCHIVES "8" /* flags of the AIStore API */
 #define ENTRY_ARCHIVE 512u
-#define TWIN_DISTANCE 16u /* more than the kinds of file in a sample */
 
 struct member {
         struct member *next;
-        const char *source, *name; /* the path or object; its end, which is the name in the shard */
+        const char *source; /* the path or object */
+        const char *name;   /* in the shard: the end of the source, with any dots replaced */
         uint64_t size;
         uint64_t rank; /* of its sample, in a shuffle */
         unsigned shard;
@@ -28,6 +28,7 @@ struct packing {
         struct cli_work work; /* without workers */
         struct arena arena;
         bool local;
+        enum { DOT_UNCHOSEN, DOT_FIRST, DOT_LAST } dot; /* at which a sample's name ends */
         struct cli_uri from, to;
         const char *number,
                 *suffix; /* the "%06d" in to.object, and what follows it; null: there is one shard */
@@ -48,18 +49,34 @@ static struct str sample_of(const char *name)
         return (struct str){ name, (size_t)(base - name) + strcspn(base, ".") };
 }
 
+/* With underscores for all dots but the last, every reader finds the same samples. */
+static const char *with_one_dot(struct arena *a, const char *name)
+{
+        size_t n = strlen(name) + 1;
+        char *copy = arena_alloc(a, n);
+        if (!copy)
+                return NULL;
+        memcpy(copy, name, n);
+        char *base = copy + (cli__basename(name) - name), *last = strrchr(base, '.');
+        for (char *c = base; last && base[0] != '.' && c < last; c++)
+                if (*c == '.')
+                        *c = '_';
+        return copy;
+}
+
 static bool add_member(void *arg, const char *source, const char *name, uint64_t size)
 {
         struct packing *p = arg;
         struct member *m = arena_zalloc(&p->arena, sizeof(*m));
         const char *copy = str_arena(&p->arena, str_of(source)).p;
-        if (!m || !copy) {
+        const char *stored = !copy                ? NULL
+                             : p->dot == DOT_LAST ? with_one_dot(&p->arena, name)
+                                                  : copy + (name - source);
+        if (!m || !stored) {
                 p->failed = err_static(ERR_NO_MEMORY);
                 return false;
         }
-        *m = (struct member){ .source = copy, .name = copy + (name - source), .size = size };
-        struct str sample = sample_of(m->name);
-        m->rank = hash_xxh64(sample.p, sample.n, p->seed);
+        *m = (struct member){ .source = copy, .name = stored, .size = size };
         p->count++;
         p->work.progress.bytes_total += size;
         *(p->last ? &p->last->next : &p->first) = m;
@@ -115,14 +132,18 @@ static int by_rank(const void *a, const void *b)
                                   : strcmp(x->name, y->name);
 }
 
-static struct err *shuffle(struct packing *p)
+/* Orders the members by their names, or their samples at random. */
+static struct err *order(struct packing *p, bool shuffle)
 {
         struct member **all = arena_alloc(&p->arena, (p->count + 1) * sizeof(*all));
         size_t n = 0;
         if (!all)
                 return err_static(ERR_NO_MEMORY);
-        for (struct member *m = p->first; m; m = m->next)
+        for (struct member *m = p->first; m; m = m->next) {
+                struct str sample = sample_of(m->name);
+                m->rank = shuffle ? hash_xxh64(sample.p, sample.n, p->seed) : 0;
                 all[n++] = m;
+        }
         qsort(all, n, sizeof(*all), by_rank);
         all[n] = NULL;
         p->first = all[0];
@@ -151,79 +172,44 @@ static void divide(struct packing *p)
         }
 }
 
-/* One of the next files of the same sample that has the same last extension, or null. */
-static const struct member *twin_of(const struct member *m)
+static struct err *check_names(const struct packing *p)
 {
-        const char *extension = strrchr(cli__basename(m->name), '.');
-        const struct member *other = m->next;
-        for (unsigned i = 0; extension && i < TWIN_DISTANCE && other && same_sample(m, other);
-             i++, other = other->next)
-                if (str_ends(str_of(other->name), str_of(extension)))
-                        return other;
-        return NULL;
+        AUTO_FREE const char **names = calloc(p->count, sizeof(*names));
+        struct orlop_error e;
+        size_t n = 0;
+        if (!names)
+                return err_static(ERR_NO_MEMORY);
+        for (const struct member *m = p->first; m; m = m->next)
+                names[n++] = m->name;
+        enum orlop_code code = orlop_shard_check_names(names, n, &e);
+        if (code == ORLOP_INVALID)
+                return err_new(ERR_INVALID,
+                               "%s. If they are separate samples, pass --dot last, which stores "
+                               "cat.7.jpg as cat_7.jpg. If they are parts of one sample, such as "
+                               "the frames of a clip, pass --dot first",
+                               e.message);
+        return code ? err_static(ERR_NO_MEMORY) : NULL;
 }
 
-/* Appends the name with a slash in place of each number between or after the dots of its file name.
- * Returns whether it has such a number. */
-static bool mask_numbers(const char *name, struct buf *ret)
+/* The sample's name before its dots were replaced. That kept the length of the member's name. */
+static struct str original_sample(const struct member *m)
 {
-        struct str sample = sample_of(name);
-        bool any = false;
-        buf_adds(ret, sample);
-        for (const char *dot = name + sample.n, *end; *dot; dot = end) {
-                end = dot + 1 + strcspn(dot + 1, ".");
-                bool number = end > dot + 1 && dot + 1 + strspn(dot + 1, "0123456789") == end;
-                buf_adds(ret, number ? STR("./") : (struct str){ dot, (size_t)(end - dot) });
-                any = any || number;
-        }
-        return any;
+        return (struct str){ m->source + strlen(m->source) - strlen(m->name),
+                             sample_of(m->name).n };
 }
 
-/* Readers would take cat.0.jpg and cat.1.jpg for one sample. */
-static struct err *check_numbered(const struct packing *p)
+/* Sorts the new names, so that the files of a sample are neighbours. cat.7.jpg must not join cat_7.txt. */
+static struct err *check_collisions(struct packing *p)
 {
-        AUTO_JSON json_t *seen = json_object();
-        AUTO_BUF struct buf masked = BUF_INIT;
-        for (const struct member *m = p->first; m; m = m->next) {
-                buf_clear(&masked);
-                if (!mask_numbers(m->name, &masked))
-                        continue;
-                TRY(buf_err(&masked));
-                const char *twin = json_string_value(json_object_get(seen, buf_cstr(&masked)));
-                if (twin)
+        TRY(order(p, false));
+        for (const struct member *m = p->first; m && m->next; m = m->next)
+                if (same_sample(m, m->next) &&
+                    !str_eq(original_sample(m), original_sample(m->next)))
                         return err_new(ERR_INVALID,
-                                       "%s and %s would become one sample, because a sample's name "
-                                       "ends at the first dot. "
-                                       "Rename separate samples as in cat_7.jpg, and parts of one "
-                                       "sample as in clip.frame7.jpg",
-                                       twin, m->name);
-                if (json_object_set_new_nocheck(seen, buf_cstr(&masked),
-                                                json_string_nocheck(m->name)) != 0)
-                        return err_static(ERR_NO_MEMORY);
-        }
+                                       "with --dot last, %s and %s would both become the "
+                                       "sample " STR_FMT ": rename one of them",
+                                       m->source, m->next->source, STR_ARG(sample_of(m->name)));
         return NULL;
-}
-
-/* It is no error, because a.left.jpg and a.right.jpg are meant to be one sample. */
-static void warn_of_merged_samples(const struct packing *p)
-{
-        const struct member *example = NULL, *twin = NULL;
-        uint64_t samples = 0;
-        char text[2][32];
-        for (const struct member *m = p->first; m; m = m->next) {
-                samples += !m->next || !same_sample(m, m->next);
-                if (!twin) {
-                        example = m;
-                        twin = twin_of(m);
-                }
-        }
-        if (twin)
-                cli__error("warning: %s and %s become one sample, because a sample's name ends at "
-                           "the first dot (files: %s, samples: %s); "
-                           "if they are separate samples, rename them so that only the extension "
-                           "has a dot",
-                           example->name, twin->name, cli__count(p->count, text[0]),
-                           cli__count(samples, text[1]));
 }
 
 static struct err *read_options(struct packing *p, const struct cli_args *a)
@@ -244,6 +230,12 @@ static struct err *read_options(struct packing *p, const struct cli_args *a)
         if (cli_has(a, "seed") &&
             (!cli_has(a, "shuffle") || !str_u64(str_of(cli_opt(a, "seed")), &p->seed)))
                 return err_new(ERR_INVALID, "--seed takes a number from 0, and requires --shuffle");
+        if (cli_has(a, "dot")) {
+                const char *dot = cli_opt(a, "dot");
+                if (strcmp(dot, "first") != 0 && strcmp(dot, "last") != 0)
+                        return err_new(ERR_INVALID, "--dot takes first or last");
+                p->dot = strcmp(dot, "last") == 0 ? DOT_LAST : DOT_FIRST;
+        }
         return cli_opt_size(a, "size", (uint64_t)256 << 20, &p->limit);
 }
 
@@ -410,11 +402,11 @@ static int create(struct packing *p, const struct cli_args *a)
                 cli__error("%s: there is nothing to pack", a->pos[0]);
                 return CLI_NOT_FOUND;
         }
-        struct err *e = check_numbered(p);
-        if (e)
-                return cli__fail_err(e);
-        warn_of_merged_samples(p);
-        e = cli_has(a, "shuffle") ? shuffle(p) : NULL;
+        struct err *e = p->dot == DOT_UNCHOSEN ? check_names(p)
+                        : p->dot == DOT_LAST   ? check_collisions(p)
+                                               : NULL;
+        if (!e && cli_has(a, "shuffle"))
+                e = order(p, true);
         if (e)
                 return cli__fail_err(e);
         divide(p);
@@ -546,5 +538,10 @@ int cli__run_shard_ls(struct cli *c, const struct cli_args *a)
                         printf("%s\n", name);
                 }
         }
-        return CLI_OK;
+        const char *fault = json_string_value(json_object_get(shard, "archive_fault"));
+        if (!fault)
+                return CLI_OK;
+        (void)fflush(stdout);
+        cli__error("%s: %s", a->pos[0], fault);
+        return CLI_PARTIAL;
 }

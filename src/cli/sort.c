@@ -51,6 +51,7 @@ static struct err *write_request(const struct cli_args *a, const struct cli_uri 
         jw_object(&w, "Config");
         jw_cstr(&w, "missing_shards", cli_has(a, "missing-ok") ? "warn" : "abort");
         jw_object_end(&w);
+        jw_bool(&w, "allow_missing_end", cli_has(a, "allow-missing-end"));
         jw_bool(&w, "dry_run", cli_has(a, "dry-run"));
         jw_object_end(&w);
         return buf_err(out);

@@ -370,6 +370,12 @@ enum orlop_code orlop_shard_open(const void *archive, size_t size, struct orlop_
                                  struct orlop_error *ret_error);
 /* INVALID: the shard has a hard link, which was skipped although `tar x` would restore it as a file. */
 enum orlop_code orlop_shard_check_links(const struct orlop_shard *s, struct orlop_error *ret_error);
+/* INVALID: the TAR has no end marker, stops within a member's padding, or has further members behind its end marker.
+ * `allow_missing` accepts the first case, because some writers omit the marker. */
+enum orlop_code orlop_shard_check_end(const struct orlop_shard *s, bool allow_missing, struct orlop_error *ret_error);
+/* INVALID: these files may be separate samples, but would be merged if a sample's name ends at the first dot, as
+ * cat.7.jpg and cat.8.jpg would. The caller adds to the message how its user chooses a dot. */
+enum orlop_code orlop_shard_check_names(const char *const *names, size_t n, struct orlop_error *ret_error);
 size_t orlop_shard_count(const struct orlop_shard *s);
 struct orlop_member {
         const char *name; /* the bytes in the archive, followed by a NUL */

@@ -1,6 +1,6 @@
 /* client/shard.c: the files of an archive that lies in memory. What is stored as it is stays where
  * it is; the rest is unpacked. */
-#include "archive/archive.h"
+#include "archive/ending.h"
 #include "client/priv.h"
 
 #define UNPACK_STEP ((size_t)1 << 20) /* memory follows the bytes, not the size that is claimed */
@@ -14,6 +14,7 @@ struct orlop_shard {
         const char *archive;
         struct buf files, names, unpacked;
         struct err *links; /* why the files are incomplete, or null */
+        enum archive_ending ending;
 };
 
 static struct err *read_archive(void *arg, uint64_t offset, void *p, size_t n)
@@ -60,6 +61,7 @@ static struct err *list(struct orlop_shard *s, size_t size)
                 bool end;
                 TRY(archive_reader_next(r, &m, &end));
                 if (end) {
+                        TRY(archive_reader_ending(r, &s->ending));
                         s->links = archive_reader_check_links(r);
                         return err_first(buf_err(&s->files), buf_err(&s->names));
                 }
@@ -99,6 +101,13 @@ enum orlop_code orlop_shard_open(const void *archive, size_t size, struct orlop_
 enum orlop_code orlop_shard_check_links(const struct orlop_shard *s, struct orlop_error *ret_error)
 {
         return s->links ? client__error(ret_error, ORLOP_INVALID, "%s", s->links->msg) : ORLOP_OK;
+}
+
+enum orlop_code orlop_shard_check_end(const struct orlop_shard *s, bool allow_missing,
+                                      struct orlop_error *ret_error)
+{
+        struct err *e = archive_ending_check(s->ending, allow_missing);
+        return e ? client__error_of(ret_error, e) : ORLOP_OK;
 }
 
 size_t orlop_shard_count(const struct orlop_shard *s)

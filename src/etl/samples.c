@@ -1,6 +1,7 @@
 /* etl/samples.c: see samples.h. One sample at a time is read, transformed and written. */
 #include "etl/samples.h"
 
+#include "archive/ending.h"
 #include "etl/transformer.h"
 
 #define PIECE ((size_t)16 * 1024)
@@ -251,6 +252,8 @@ static struct err *each_sample(struct pass *p, struct sample *s, struct flow_spo
                 size_t n;
                 TRY(archive_reader_next(r, &head, &end));
                 TRY(archive_reader_check_links(r));
+                if (end)
+                        TRY(archive_reader_check_end(r, p->how->allow_missing_end));
                 const struct member *first = members_of(s, &n);
                 if (n > 0 && (end || !str_eq(key_of(head.name), key_of(first->head.name)))) {
                         TRY(finish_sample(p, s));

@@ -16,6 +16,7 @@ struct etl_samples {
          * transformer gets each sample as a TAR, and returns a TAR. */
         struct str members;
         enum archive_format from, to;
+        bool allow_missing_end; /* the shard may lack its end marker */
         /* The name of a transformed member, in the arena. */
         struct str (*rename)(void *arg, struct str member, struct arena *a);
         /* Takes the error of a sample. It returns null to continue without the sample, or an error. */

@@ -94,3 +94,19 @@ def test_a_sort_refuses_hard_links(user, bucket, tmp_path):
     assert w.request("GET", f"/v1/objects/{bucket}/linked.tar?archpath=0.cls")[2] == b"7"
     sort(user, bucket, "whole.tar", 0)
     assert user.orlop("shard", "ls", f"ais://{bucket}/out-0.tar").stdout.split() == ["0.cls", "1.cls"]
+
+
+@pytest.mark.parametrize("extension", [".tar", ".tgz"])
+@pytest.mark.parametrize("fault", ["no end marker", "cut off in the padding", "follow the end marker"])
+def test_the_end_of_a_tar_is_reported_and_stops_only_a_sort(user, bucket, extension, fault):
+    whole, pack = tar_of({"0.cls": b"0", "1.cls": b"1"}), gzip.compress if extension == ".tgz" else bytes
+    data = {"no": pack(whole[:2048]), "cut": pack(whole[:2000]), "follow": pack(whole) + pack(tar_of({"2.cls": b"2"}))}[fault.split()[0]]
+    uri, out = f"ais://{bucket}/a{extension}", f"ais://{bucket}/out-{{0..9}}.tar"
+    user.orlop("put", "-", uri, stdin=data)
+    listed = user.orlop("shard", "ls", uri, status=4)
+    assert listed.stdout.split() == ["0.cls", "1.cls"] and fault in listed.stderr
+    assert user.orlop("cat", uri, "--archpath", "1.cls").stdout == "1"
+    assert fault in user.orlop("shard", "sort", uri, out, status=1).stderr
+    user.orlop("shard", "sort", "--allow-missing-end", uri, out, status=0 if fault == "no end marker" else 1)
+    user.orlop("put", "-", uri, stdin=pack(whole + b"other bytes" * 100))
+    user.orlop("shard", "ls", uri)

@@ -106,14 +106,16 @@ def test_shard_create_leaves_no_rest_of_a_longer_series(user, bucket, tmp_path):
 
 
 def test_shard_create_refuses_numbered_files_of_one_sample(user, bucket, tmp_path):
-    def create(*names, status):
+    def create(*names, status, options=()):
         for name in names:
             (tmp_path / name).write_text(name)
-        return user.orlop("shard", "create", "--overwrite", tmp_path, f"ais://{bucket}/s.tar", status=status).stderr
+        return user.orlop("shard", "create", "--overwrite", *options, tmp_path, f"ais://{bucket}/s.tar", status=status).stderr
 
     create("a.mp3", "a.mp4", "cat.7.jpg", "cat.7.txt", "clip.frame0.jpg", "clip.frame1.jpg", "dog.8.jpg", status=0)
     before = read(user, bucket)
     assert "cat.10.jpg and cat.7.jpg would become one sample" in create("cat.10.jpg", status=2)
+    assert "would both become the sample dog_8" in create("dog_8.txt", status=2, options=["--dot=last"])
+    assert "first or last" in create(status=2, options=["--dot=middle"])
     assert read(user, bucket) == before
 
 

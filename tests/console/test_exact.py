@@ -96,6 +96,7 @@ def preview(root, root_tab):
 
 def test_a_shard_does_not_look_more_complete_than_it_is(tab, preview):
     preview("cut.tar", samples.tar({f"{n}.txt": bytes(700) for n in range(90)})[:20_000]).sees("could not be loaded", "cut off")
+    preview("open.tar", samples.tar({"a.txt": b"whole"})[:1024]).sees("no end marker", "1 sample")
     with tarfile.open(fileobj=(file := io.BytesIO()), mode="w") as archive:
         for text in b"first", b"later":
             member = tarfile.TarInfo("a.txt")

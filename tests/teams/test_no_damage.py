@@ -57,16 +57,6 @@ def test_image_agrees_with_pillow(user, bucket, define, words):
     assert {name: error for name, error in errors.items() if error > 7} == {}
 
 
-def test_shard_create_warns_of_merged_samples(user, bucket, tmp_path):
-    def warnings(*names):
-        for name in names:
-            (tmp_path / name).write_text(name)
-        return user.orlop("shard", "create", "--overwrite", tmp_path, f"ais://{bucket}/s.tar").stderr
-
-    assert warnings("a.jpg", "a.json", "a.seg.png", "b.jpg") == ""
-    assert "cat.a.jpg and cat.b.jpg become one sample" in warnings("cat.a.jpg", "cat.a.txt", "cat.b.jpg")
-
-
 def test_shard_create_shuffles_whole_samples(user, bucket, tmp_path):
     names = sorted(f"{label}-{i}.{extension}" for label in ("cat", "dog") for i in range(30) for extension in ("cls", "jpg"))
     for name in names:

@@ -257,7 +257,7 @@ def _encoded(frozen: SampleList, to: Rooted, files: dict[str, File]) -> tuple[by
     if frozen._has_blocks:
         header["files"] = [{**file, **files[file["name"]]} for file in header["files"]]
         header["s3_etag"] = [file.pop("s3_etag") for file in header["files"]]
-    return encode(COPY_FORMAT, header, memoryview(frozen._map)[end:])
+    return encode(max(COPY_FORMAT, START.unpack_from(frozen._map)[1]), header, memoryview(frozen._map)[end:])
 
 
 def _earlier_copy(frozen: SampleList, home: Bucket, name: str) -> int | None:

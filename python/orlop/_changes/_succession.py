@@ -36,7 +36,7 @@ def _named(frozen: SampleList) -> Iterator[tuple[str, int]]:
     """The checksum of each object or member, with the name by which split() knows its sample."""
     data, at = frozen._map, frozen._names_at
     names = (frozen._prefix + data[at + a : at + b].decode("utf-8", "surrogateescape") for a, b in pairwise(frozen._starts))
-    return zip((shards.split(name)[0] for name in names) if frozen.unit == "samples" else names, frozen.checksums)
+    return zip((shards.split(name, frozen._dot)[0] for name in names) if frozen.unit == "samples" else names, frozen.checksums)
 
 
 def _has_only_grown(bucket: Bucket, before: File, now: File | None) -> bool:
@@ -144,19 +144,21 @@ def _compared(earlier: SampleList, table: SampleList, old: frozenset[str], new: 
     return Compared(earlier, table, old, new)
 
 
-def _follow_edits(earlier: SampleList, table: SampleList, compare: Compare) -> int | None:
-    """Gives edited rows their earlier keys if `table` stores keys. Returns the number of these rows, or None if it is unknown."""
+def _follow_edits(earlier: SampleList, table: SampleList, compare: Compare) -> tuple[int | None, Any]:
+    """Gives edited rows their earlier keys if `table` stores keys.
+
+    Returns the number of these rows, or None if it is unknown, and the comparison if there was one."""
     if not (is_split_by_values(earlier) and is_split_by_values(table) and columns_of(earlier._files) == columns_of(table._files)):
-        return 0
+        return 0, None
     try:
         from . import _edits  # which requires NumPy
 
         old, new = _differing(earlier, table), _differing(table, earlier)
-        return _edits.follow(earlier, table, old, new, compare(old, new).origins())
+        return _edits.follow(earlier, table, old, new, compare(old, new).origins), compare(old, new)
     except ImportError:  # Not even the keys were compared, so the files may only have grown.
-        return None if of_files(earlier, table) else 0
+        return None if of_files(earlier, table) else 0, None
     except _NOT_COMPARABLE:
-        return None
+        return None, None
 
 
 def _rewritten(earlier: SampleList, table: SampleList) -> str | None:
@@ -173,15 +175,20 @@ def _rewritten(earlier: SampleList, table: SampleList) -> str | None:
     return min((name for name in old if dirname(name) in replaced), default=None)
 
 
-def _of_default_split(earlier: SampleList, table: SampleList, edits: str | None, followed: int | None) -> dict[str, str]:
-    """The reasons that concern a split by all columns, after _follow_edits()."""
+def _of_default_split(earlier: SampleList, table: SampleList, edits: str | None, compare: Compare) -> dict[str, str]:
+    """Follows the edited rows, and returns the reasons that then concern a split by all columns."""
+    followed, compared = _follow_edits(earlier, table, compare) if edits else (0, None)
     if followed is None and len(columns_of(table._files)) > 1 and (name := _rewritten(earlier, table)):
         return {
             "refused": f"{name!r} was replaced since {earlier.uri}, and freeze() could not compare its versions to follow edited rows. "
             "That requires NumPy, at most 10 million values, and the earlier file: turn on versioning before you overwrite a table"
         }
-    if followed and not table._keys:
-        return {"refused": f"{followed} rows were edited since {earlier.uri}, and a table without stored keys, such as Parquet, cannot follow them"}
+    if compared and (column := compared.shared_column()) is not None:
+        why = f"rows that are gone since {earlier.uri} share long values of the column {column!r} with new rows, so they were probably edited"
+        return {"refused": f"{why}, but no value that occurs once identifies them", "by": column}
+    if compared and followed and not table._keys:
+        why = f"{followed} rows were edited since {earlier.uri}, and a table without stored keys, such as Parquet, cannot follow them"
+        return {"refused": why, "by": compared.stable_column()}
     if not (followed or "rows" in earlier._moved):
         return {}
     if not table._keys and earlier._keys:
@@ -226,7 +233,7 @@ def since(earlier: SampleList, new: SampleList, forms: Mapping[str, Form]) -> tu
         found = {**of_size(earlier, new), **of_files(earlier, new)}
     else:
         edits, compare = _of_rows(earlier, new), cache(partial(_compared, earlier, new))
-        sides = _of_default_split(earlier, new, edits, _follow_edits(earlier, new, compare) if edits else 0)
+        sides = _of_default_split(earlier, new, edits, compare)
         found = {**of_size(earlier, new), **of_files(earlier, new)}
         columns = _of_columns(earlier, new, edits, "place" in found, compare)
         found |= _remedy(earlier, new) if "identity" in found and "identity" not in earlier._moved else {}

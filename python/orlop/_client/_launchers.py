@@ -51,12 +51,13 @@ def doubt() -> str | None:
     return None
 
 
-def require_rank() -> None:
+def missing_rank() -> str | None:
     if "RANK" not in os.environ and (world := ranks()[1]) not in (1, _task()[1]):
-        raise ValueError(
+        return (
             f"WORLD_SIZE is {world}, but RANK is not set, so this process would read only the samples of rank 0: "
             f"set RANK, {_REMEDY}"
         )
+    return None
 
 
 def warn_if_guessed() -> None:

@@ -441,13 +441,13 @@ class Blocks(Selection):
                 frozen.uri, self._format.run, _sides.REDRAWS,
             )
             return self.split_by_place(weights, seed, self._format.run)
-        _sides.refuse_moved(frozen, 'by="text"' if frozen.unit == "text" else 'a column of IDs, as in by="id"')
+        _sides.refuse_moved(frozen, _sides.by_column(frozen))
         if _sides.is_split_by_values(frozen):
             _sides.check_edits(frozen)
             if not frozen._keys:
                 return self.split_by(None, weights, seed)
             return self._by_sides(_splitting.sides_by_key(frozen, self._table, weights, digest_of(seed, self.splits)), weights)
-        _sides.refuse_moved(frozen, 'by="id" or run=1', "place")
+        _sides.refuse_moved(frozen, f"{_sides.by_column(frozen)}, or run=1", "place")
         logging.getLogger("orlop").warning(
             "%s is too large to be split by the values of its rows, so they change sides if its files are rewritten or "
             'renamed: accept that with run=1, or split by a column, as in by="id". The latter %s', frozen.uri, _sides.REDRAWS

@@ -49,7 +49,7 @@ def begin(state: State, cursor: Cursor, loader: Loader, workers: int, delivered:
 
 def lacks_progress(state: State, delivered: int) -> bool:
     """Whether a pass has gone beyond a look at its first batches without a call of advance()."""
-    if not state["running"] or state["counted"]:
+    if not state["running"]:
         return False
     if audit := state["audit"]:
         return bool(delivered - audit["expected"] > audit["ahead"] + audit["doubt"])

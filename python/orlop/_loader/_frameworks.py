@@ -134,10 +134,14 @@ def prepared_stateful_loader() -> Any:
     return next((c for c in _callers(_ACCELERATE) if getattr(c, "use_stateful_dataloader", False)), None)
 
 
+def calling_iterator() -> Any:
+    return next((c for c in _callers(_TORCH, _TORCHDATA) if isinstance(c, _BaseDataLoaderIter)), None)
+
+
 def iteration() -> Any:
     """An object that lives as long as the calling DataLoader's `for` loop in this process, or None."""
     if get_worker_info() is None:
-        return next((c for c in _callers(_TORCH, _TORCHDATA) if isinstance(c, _BaseDataLoaderIter)), None)
+        return calling_iterator()
     fetchers = (f.f_locals.get("self") or f.f_locals.get("fetcher") for f in _frames(_FETCHER, _TORCHDATA_WORKER))
     return next(filter(None, fetchers), None)
 
@@ -219,16 +223,17 @@ class Parent:
     def ranks(self) -> tuple[int, int]:
         return self._group_ranks() or _launchers.ranks()
 
-    def check_rank(self, position: Position) -> None:
-        """Call it when reading begins, because a program may ask for the length before it has a process group."""
+    def check_rank(self, position: Position) -> str | None:
+        """Why the rank is unknown. Call it when reading begins, because a program may ask for the length before it has a process group."""
         worker = get_worker_info()
-        if not self._group_ranks():
-            _launchers.require_rank()
-            if (worker is None or worker.id == 0) and _launchers.doubt():
-                with position.change() as state:  # Spawned workers of two epochs share only the position.
-                    has_warned, state["warned"] = state.get("warned"), True
-                if not has_warned:
-                    _launchers.warn_if_guessed()
+        if self._group_ranks():
+            return None
+        if (worker is None or worker.id == 0) and _launchers.doubt():
+            with position.change() as state:  # Spawned workers of two epochs share only the position.
+                has_warned, state["warned"] = state.get("warned"), True
+            if not has_warned:
+                _launchers.warn_if_guessed()
+        return _launchers.missing_rank()
 
     def loader(self) -> Loader:
         return _under_datasets((self._loader if get_worker_info() else None) or calling_loader())

@@ -13,12 +13,13 @@ from __future__ import annotations
 import os
 import warnings
 from collections.abc import Iterator
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from torch.utils.data import get_worker_info
 
 from .._corpora._shares import Share, Turns
-from . import _audit, _frameworks, _gaps, _lightning
+from . import _audit, _frameworks, _gaps, _handed, _lightning
 from ._cursors import Cursor, furthest, position_of
 from ._frameworks import Loader
 from ._position import Loop, State, move
@@ -82,6 +83,20 @@ def advance(state: State, share: Share, steps: int) -> None:
     state.update(done=share.after(state["done"], steps), counted=True)
 
 
+def is_finished(state: State, delivered: int) -> bool:
+    """Whether the training loop has received the last batch of the latest pass. The workers get there earlier."""
+    loop = state["loop"]
+    if not loop or (count := _handed.count_of(loop["iterator"])) is None:
+        return bool(state["ended"])
+    if state["ended"] and count.is_drained:
+        return True
+    steps = loop["steps"]
+    if state["ended"] and state["omitted"] != []:  # Steps that have only bad samples were left out.
+        steps = (delivered - loop["start"]) // loop["step"]
+    batches = steps // loop["turn"] if count.drops_last else -(-steps // loop["turn"])
+    return count.batches >= max(batches, 1) and bool(state["ended"] or not loop["is_wrapped"])
+
+
 def worker_state(data: Samples) -> State:
     loop = _loop(data)
     return loop.loaded or (loop.cursor or _Start(data).foresee()).save()
@@ -140,8 +155,7 @@ class _Start:
     def __init__(self, data: Samples) -> None:
         self._data, self.loader, self.loop = data, data._parent.loader(), _loop(data)
         share, info = data._share(self.loader), get_worker_info()
-        if not data._ranks and not self.loader.divides_among:
-            data._parent.check_rank(data._position)
+        self._missing_rank = None if data._ranks or self.loader.divides_among else data._parent.check_rank(data._position)
         if share.n and share.is_over(0):
             raise ValueError(
                 f"drop_last=True leaves nothing: the data set has {share.n} samples, "
@@ -219,6 +233,14 @@ class _Start:
             if state["preview"] is None:
                 state["preview"] = delivered + _audit.preview(self.blank, self.loader, workers, _frameworks.is_wrapped())
             state.update(begun=state["begun"] + 1, deals=deals)
+            state["loop"] = {
+                "iterator": self._data._carrier.number(),
+                "start": delivered,
+                "step": self.blank.share.world * self.blank.share.batch,
+                "steps": self.blank.share.steps(state["done"]),
+                "turn": self.loader.batch_size,
+                "is_wrapped": _frameworks.is_wrapped(),
+            }
             start = {"joined": [], **{key: state[key] for key in ("seed", "epoch", "done", "deals", "gaps")}}
             start["process"] = _frameworks.first_worker_process()
         start["joined"].append(self._worker)
@@ -264,6 +286,16 @@ class _Start:
                 )
 
     def items(self, cursor: Cursor) -> Iterator[Any]:
+        return self._look(cursor) if self._missing_rank else self._items(cursor)
+
+    def _look(self, cursor: Cursor) -> Iterator[Any]:
+        """A script may look at one batch before it has a rank, as before Lightning's fit().
+
+        A DataLoader raises a worker's error only when the loop reaches that batch, so its prefetching does no harm."""
+        yield from islice(self._items(cursor), self.loader.batch_size if self._worker == 0 else 0)
+        raise ValueError(self._missing_rank)
+
+    def _items(self, cursor: Cursor) -> Iterator[Any]:
         data = self._data
         if self.loader.evaluates:
             if cursor.worker == self._worker or data._corpus is None:

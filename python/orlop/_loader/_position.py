@@ -20,6 +20,7 @@ a small JSON document in an anonymous file, under a POSIX lock, which a worker t
     passes              for the latest passes with workers: where they began, and which workers have joined
     markers             the loaded position counts the folder markers in `names` as samples
     audit               how many samples the workers should have delivered (_audit.py)
+    loop                the DataLoader's iterator of the latest pass, and the steps of that pass (_handed.py)
     skipped             for each worker, the bad samples and all samples of the latest pass (_skipping.py)
     gaps, omitted       the steps that were left out because all of their samples were bad (_gaps.py)
 
@@ -44,7 +45,7 @@ from torch.utils.data import get_worker_info
 
 State = dict[str, Any]
 
-_UNREAD = {"running": False, "reached": 0, **dict.fromkeys(["ended", "spent", "restored", "audit", "preview", "gaps"])}
+_UNREAD = {"running": False, "reached": 0, **dict.fromkeys(["ended", "spent", "restored", "audit", "preview", "gaps", "loop"])}
 _COUNTER_BYTES = 4096
 
 _all: weakref.WeakSet[Position] = weakref.WeakSet()
@@ -92,7 +93,7 @@ class Position:
         with tempfile.TemporaryFile(dir=memory) as file:
             file.truncate(_COUNTER_BYTES)
             self._attach(os.dup(file.fileno()), os.getpid())
-        state = {**state, "audit": None, "preview": None}  # the counters begin at 0
+        state = {**state, "audit": None, "preview": None, "loop": None}  # the counters begin at 0
         self._store({**_UNREAD, "deals": [], "begun": 0, "offset": 0, "loaded": None, **state})
 
     def _attach(self, fd: int, owner: int) -> None:

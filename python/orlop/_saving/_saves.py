@@ -68,6 +68,14 @@ def is_named_like_checkpoint(name: str) -> bool:
     return has_checkpoint_suffix(lower := name.lower()) or (_may_be_checkpoint(lower) and bool(_CHECKPOINT_WORD.search(lower)))
 
 
+def renaming(address: str) -> str:
+    """The advice that makes newest() choose this file."""
+    name = address.rpartition("/")[2]
+    if not name.endswith(_WEIGHTS) and re.search(_STEP, name):
+        return f"give it an extension that newest() chooses, as in {name}.ckpt"
+    return f"name it after its step, as in step-100{next((suffix for suffix in _WEIGHTS if name.endswith(suffix)), '.ckpt')}"
+
+
 @dataclass
 class Save:
     """A file or a folder directly below a job's folder. A folder's name ends with a slash."""

@@ -16,6 +16,7 @@ from ._frozen_file import (
     FILE_KEYS_OUTSIDE_IDENTITY,
     FORMAT,
     HISTORY_FORMAT,
+    LAST_DOT_FORMAT,
     PINS_FORMAT,
     RANGES_FORMAT,
     START,
@@ -33,8 +34,8 @@ def _encoded(history: History) -> bytes:
 
 
 class Builder:
-    def __init__(self, bucket: Bucket, unit: str, prefix: str, method: int) -> None:
-        self.bucket, self.unit, self.prefix, self._method = bucket, unit, prefix, method
+    def __init__(self, bucket: Bucket, unit: str, prefix: str, method: int, dot: str | None = None) -> None:
+        self.bucket, self.unit, self.prefix, self._method, self._dot = bucket, unit, prefix, method, dot
         self.signatures, self.moved = array("Q"), dict[str, str]()
         self.names, self.starts, self.checksums = bytearray(), array("Q", [0]), array("Q")
         self.first_files, self.shard_of = array("I"), array("I")
@@ -66,7 +67,7 @@ class Builder:
     def _sample_keys(self) -> Iterator[str]:
         for number in self.first_files:
             name = self.names[self.starts[number] : self.starts[number + 1]].decode("utf-8", "surrogateescape")
-            yield shards.split(name)[0] if self.unit == "samples" else name
+            yield shards.split(name, self._dot)[0] if self.unit == "samples" else name
 
     def duplicates(self) -> str | None:
         """Describes the samples of shards whose key an earlier sample has."""
@@ -91,15 +92,20 @@ class Builder:
         }
         ends = array("I", [len(self.checksums)] if self.unit != "objects" else [])
         tables = self.starts, self.checksums, self.first_files, ends, self.shard_of
-        start, rest = encode(FORMAT, header, *tables, self.names)
+        least = FORMAT
+        if self._dot == "last":
+            least, header["dot"] = LAST_DOT_FORMAT, self._dot
+        start, rest = encode(least, header, *tables, self.names)
+        if self._dot == "first":  # This choice is outside the identity, because earlier releases gave the same samples without it.
+            header.update(dot=self._dot, identity=START.unpack(start)[3])
         if self._method < 3:
-            return start, rest
+            return encode(least, header, *tables, self.names) if self._dot == "first" else (start, rest)
         header.update(method=self._method, identity=START.unpack(start)[3], signatures=len(self.signatures))
         header.update({"moved": self.moved} if self.moved else {})
         number = BLOCK_FORMATS[self._method]
         if history := _encoded(self.history):
             number, header["history"] = HISTORY_FORMAT, len(history)
-        return encode(number, header, self.signatures, history, *tables, self.names)
+        return encode(max(number, least), header, self.signatures, history, *tables, self.names)
 
 
 class BlockBuilder:
@@ -109,7 +115,7 @@ class BlockBuilder:
         self._files: list[_formats.File] = []
         self._blocks, self._memory, self._samples = array("q"), array("q"), 0
         self.pins: _pins.Encoded | None = None
-        self.tokenizer_state: str | None = None
+        self.tokenizer_version: str | None = None
         self.floats, self._floats_of_files = _floats.Found(), list[str]()
         self.history: History = {}
 
@@ -139,8 +145,8 @@ class BlockBuilder:
         outside: dict[str, object] = {key: values for key, values in lists.items() if any(values)}
         if _floats.are_recorded(self._unit, self._files):
             outside["floats"] = {"fields": list(self.floats.fields), "files": self._floats_of_files}
-        if self.tokenizer_state:
-            outside["tokenizer_state"] = self.tokenizer_state
+        if self.tokenizer_version:
+            outside["tokenizer_version"] = self.tokenizer_version
         if not outside:
             return start, rest
         del rest  # The keys can take 400 MB.

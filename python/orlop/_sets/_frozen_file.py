@@ -30,6 +30,7 @@ BLOCK_FORMATS = {1: 2, 2: 3, 3: 4, 4: 5, 5: 6}  # by method; with method 3, obje
 PINS_FORMAT = 5  # of a table with pinned objects, whatever its method
 HISTORY_FORMAT = 6  # of a data set with moved samples, whatever its method
 RANGES_FORMAT = COPY_FORMAT = 7  # of a table with pinned ranges, and of a copy with a root
+LAST_DOT_FORMAT = 8  # of samples whose keys end at the last dot, whatever their method
 # The header has a list for each of these keys of a file, so that adding them keeps saved positions valid.
 FILE_KEYS_OUTSIDE_IDENTITY = "s3_etag", "int96"
 START = struct.Struct("<8sIIQ")  # magic, format, length of the header, XXH64 of all that follows
@@ -63,7 +64,7 @@ def cached(bucket: Bucket, name: str, digest: int | None) -> Path:
         if len(start) < START.size or not start.startswith(MAGIC):
             raise Invalid(f"{uri} is not a frozen data set")
         _, number, _, digest = START.unpack(start)
-        if number not in (FORMAT, *BLOCK_FORMATS.values(), COPY_FORMAT):
+        if number not in (FORMAT, *BLOCK_FORMATS.values(), COPY_FORMAT, LAST_DOT_FORMAT):
             raise Invalid(f"{uri} has format {number}, which requires a newer version of orlop")
     folder = _engines.cache_folder()
     path = folder / f"{digest:016x}{SUFFIX}"

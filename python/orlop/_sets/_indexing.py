@@ -28,13 +28,13 @@ def task_of(name: str, info: Info) -> list[Any]:
     return [name, info.size, info.etag or info.checksum, info.version, info.last_modified]
 
 
-def shard(bucket: Bucket, unit: str, task: list[Any]) -> list[list[tuple[str, int]]]:
+def shard(bucket: Bucket, unit: str, dot: str | None, allow_missing_end: bool, task: list[Any]) -> list[list[tuple[str, int]]]:
     """The members of each sample, with their checksums."""
     uri, data = f"{bucket.uri}/{task[0]}", bucket.get(task[0])
     if packer := shards._packer(memoryview(data)):
         raise Invalid(f"{uri}: nodes cannot read members of {packer} archives; convert it to TAR")
     try:
-        files = list(shards._members(data, refuse_hard_links=True))
+        files = list(shards._members(data, True, allow_missing_end))
     except tarfile.ReadError as e:
         raise Invalid(f"{uri} is not a readable archive: {e}") from None
     if len(dict(files)) != len(files):
@@ -44,7 +44,7 @@ def shard(bucket: Bucket, unit: str, task: list[Any]) -> list[list[tuple[str, in
         groups = [[f] for f in files if not f[0].rpartition("/")[2].startswith("._")]  # macOS stores attributes in such files.
     else:
         named: Iterator[Any] = ((file[0], file) for file in files)
-        groups = [[f for f in sample.values() if isinstance(f, tuple)] for sample in shards._group(uri, named)]
+        groups = [[f for f in sample.values() if isinstance(f, tuple)] for sample in shards._group(uri, named, dot)]
     return [[(path, _core.xxh64(content)) for path, content in group] for group in groups]
 
 

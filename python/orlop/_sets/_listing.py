@@ -9,6 +9,7 @@ from .. import shards
 from .._tables import _folders
 from ..bucket import Bucket, Entry
 from ..errors import NotFound
+from . import _mixtures
 from ._frozen_file import BLOCK_UNITS, is_frozen
 
 
@@ -52,26 +53,47 @@ def _matching(bucket: Bucket, pattern: str) -> Iterator[Entry]:
         raise NotFound(f"no object matches {bucket.uri}/{pattern}{_unsupported(pattern) or hint}")
 
 
-def objects(bucket: Bucket, where: str) -> tuple[str, Iterator[Entry]]:
-    """The objects to freeze, and a prefix of all their names. A prefix that exists is not taken for a pattern."""
+def _objects(bucket: Bucket, where: str) -> tuple[str, Iterator[Entry]]:
     patterns = shards.expand(where)
     if not where.endswith("*") and (("*" not in where and patterns == [where]) or bucket._has_prefix(where)):
-        return where, _folders.of_one_split(bucket.uri, where, listing(bucket, where))
+        return where, listing(bucket, where)
     prefix = re.split(r"[*{]", where)[0]
     if len(patterns) == 1:
         return prefix, _matching(bucket, patterns[0])
     return prefix, iter(sorted({e.name: e for pattern in patterns for e in _matching(bucket, pattern)}.values()))
 
 
-def files(bucket: Bucket, prefix: str, unit: str, earlier: set[str], is_delimited: bool) -> list[str]:
+def objects(bucket: Bucket, where: str, all_files: bool) -> tuple[str, Iterator[Entry]]:
+    """The objects to freeze, and a prefix of all their names. A prefix that exists is not taken for a pattern."""
+    prefix, entries = _objects(bucket, where)
+
+    def checked() -> Iterator[Entry]:
+        levels = _mixtures.Levels()
+        for entry in entries:
+            levels.add(entry.name)
+            yield entry
+        _mixtures.check_splits(bucket.uri, where, levels, lambda pattern: (e.name for e in _objects(bucket, pattern)[1]))
+
+    return prefix, entries if all_files else checked()
+
+
+def files(bucket: Bucket, where: str, unit: str, earlier: set[str], is_delimited: bool, all_files: bool) -> list[str]:
     """The shards, tables or token arrays to freeze."""
-    names = shards.expand(prefix)
-    if prefix.endswith("*") or ("*" in prefix and not bucket._has_prefix(names[0])):
-        names = sorted({e.name for pattern in names for e in _matching(bucket, pattern)})
-    elif names != [prefix]:
-        return names
-    else:
-        names = [e.name for e in listing(bucket, prefix)]
-    if unit in BLOCK_UNITS and prefix in names:
-        return [prefix]
-    return _folders.data_files(bucket.uri, prefix, names, unit, earlier, is_delimited)
+
+    def select(prefix: str, warns: bool = False) -> list[str]:
+        names = shards.expand(prefix)
+        if prefix.endswith("*") or ("*" in prefix and not bucket._has_prefix(names[0])):
+            names = sorted({e.name for pattern in names for e in _matching(bucket, pattern)})
+        elif names != [prefix]:
+            return names
+        else:
+            names = [e.name for e in listing(bucket, prefix)]
+        if unit in BLOCK_UNITS and prefix in names:
+            return [prefix]
+        return _folders.data_files(bucket.uri, prefix, names, unit, earlier, is_delimited, warns)
+
+    names = select(where, warns=True)
+    if not all_files:
+        _mixtures.check_splits(bucket.uri, where, _mixtures.Levels(names), select)
+        _mixtures.check_copies(bucket.uri, where, names, select)
+    return names

@@ -6,7 +6,7 @@ import logging
 import re
 from base64 import b64encode
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, suppress
 from functools import cached_property, partial
 from itertools import accumulate
@@ -46,8 +46,8 @@ def told_again(earlier: SampleList, bucket: Bucket, prefix: str, told: _csv.Told
 class Index:
     """The files or shards of the previous data set that would be indexed in the same way again."""
 
-    def __init__(self, earlier: SampleList | None, bucket: Bucket, told: _csv.Told, dtype: str | None) -> None:
-        self._signature = partial(_formats.signature if earlier is None or earlier._has_blocks else _formats.shard_signature, bucket)
+    def __init__(self, earlier: SampleList | None, bucket: Bucket, told: _csv.Told, dtype: str | None, of_shard: Callable[[File], int]) -> None:
+        self._signature = partial(_formats.signature, bucket) if earlier is None or earlier._has_blocks else of_shard
         self._numbers: dict[int, int] = {}  # by signature
         self._lacks_floats = bool(
             earlier is not None and earlier._has_blocks and earlier._floats is None and _floats.are_recorded(earlier.unit, earlier._files)

@@ -141,7 +141,8 @@ class SampleList(Sequence[Name]):
             raise ValueError(f"its method {self._method} requires a newer version of orlop")
         self._told: dict[str, Any] = header.get("table", {})
         self._tokenizer: int | None = header.get("tokenizer")
-        self._tokenizer_state: str = header.get("tokenizer_state", "")
+        self._tokenizer_version: str | None = header.get("tokenizer_version")
+        self._dot: str | None = header.get("dot")
         self._moved: dict[str, str] = header.get("moved", {})
         self._identity: int = header.get("identity", self.digest)  # of the samples, whatever their signatures and floats
         self._signatures = memoryview(self._map)[at : at + 8 * header.get("signatures", 0)].cast("Q")
@@ -205,7 +206,7 @@ class SampleList(Sequence[Name]):
             return [self[k] for k in range(len(self))[i]]
         i = range(len(self))[i]
         name = self.file(i, self.files(i)[0])
-        return (name[0], shards.split(name[1])[0]) if self.unit == "samples" else name
+        return (name[0], shards.split(name[1], self._dot)[0]) if self.unit == "samples" else name
 
     def files(self, i: int) -> range:
         """The numbers of sample i's files, which also index `checksums`."""

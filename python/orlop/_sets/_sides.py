@@ -22,6 +22,14 @@ def is_split_by_values(table: SampleList) -> bool:
     return bool(table._keys) or (all("columns" in file for file in table._files) and sum(table._memory) <= _KEYED_BYTES)
 
 
+def by_column(table: SampleList) -> str:
+    """The advice to split by a column that this table has: the one that freeze() has found, or else its ID or its first column."""
+    known = columns_of(file for file in table._files if "columns" in file)
+    stored = (column for file in table._files for column in file.get("columns", ()))
+    column = next((each for each in (table._moved.get("by"), "id", *stored) if each in known), "id")
+    return f"a column that edits leave alone, as in by={json.dumps(column, ensure_ascii=False)}"
+
+
 def refuse_moved(frozen: SampleList, redrawing: str = "", basis: str = "identity") -> None:
     """`redrawing` is an argument with which the split of rows or windows succeeds."""
     if not (why := frozen._moved.get(basis)):
@@ -59,9 +67,9 @@ def check_edits(frozen: SampleList) -> None:
         raise Invalid(
             f"split() would give rows of {frozen.uri} other sides than in an earlier data set, because {why}. To keep the sides of "
             f"the unedited rows, and accept that edited rows can move between the parts, pass by={columns_of(frozen._files)!r}. "
-            f'For a new model only, pass a column of IDs, as in by="id", which survives edits: that {REDRAWS}'
+            f"For a new model only, pass {by_column(frozen)}: that {REDRAWS}"
         )
-    advice = f'A split by an ID, as in by="id", survives edits, but changing to it {REDRAWS}'
+    advice = f"For a new model, split by {by_column(frozen)}. Changing to it {REDRAWS}"
     warn(frozen, unfollowed_edits(frozen), "" if frozen.unit == "text" else advice)
 
 

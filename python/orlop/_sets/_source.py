@@ -304,7 +304,7 @@ class Source:
         if frozen.unit != "samples":
             return files[0]
         shard, key = frozen[i]
-        members = {shards.split(f.name[1])[1].lower(): f for f in files}
+        members = {shards.split(f.name[1], frozen._dot)[1].lower(): f for f in files}
         return {"__key__": key, "__url__": f"{self.bucket.uri}/{shard}", **members}
 
 

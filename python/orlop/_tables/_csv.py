@@ -22,6 +22,7 @@ Found = Callable[[int], object]  # is called with the number of rows so far
 
 _NAME = re.compile(r"\.([ct]sv)(\.(gz|zst|zstd|bz2|xz))?$", re.IGNORECASE)
 _NUMBER = re.compile(r"\s*[-+]?\d*[.,]?\d+([eE][-+]?\d+)?\s*|\d{4}-\d\d-\d\d.*")
+_WORD = re.compile(r"[^\W_]|[%°$€£¥]")  # A name or a unit has one of these, unlike a mark for a missing value, such as ? or -.
 _NO_FLOAT = r"^\s*[-+]?\d{16,}\s*$"
 _IDENTIFIER = r"^\s*(0\d+|\+\d{7,})\s*$|[xX]"  # such as postal codes, phone numbers and hashes
 _ADVICE = "pass header=True if it has the names, else header=False or a list of names (--header yes, no or NAME,NAME)"
@@ -415,7 +416,7 @@ def _has_rows_above_header(columns: list[list[str]], declared: Container[str]) -
     """Whether the second row looks like a part of the heading. `columns` has the first values of each, beginning with its name."""
 
     def is_word(text: str) -> bool:
-        return not (_NUMBER.fullmatch(text) or re.search(_NUMBER_OR_NULL, text.strip()))
+        return bool(_WORD.search(text)) and not (_NUMBER.fullmatch(text) or re.search(_NUMBER_OR_NULL, text.strip()))
 
     if len(columns[0]) < 3:
         return False

@@ -3,27 +3,24 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterable, Iterator
-from posixpath import commonprefix, splitext
+from collections.abc import Container
+from posixpath import splitext
 from typing import Any
 from urllib.parse import unquote
 
 from .._client._printable import log as _log
-from ..bucket import Entry
 from ..errors import Invalid
 
 _NOT_SHARDS = (".md", ".txt", ".json", ".csv", ".parquet", ".idx", ".yaml", ".gitattributes")
-_NOT_DATA = (".md", ".idx", ".index", ".metadata", ".yaml", ".yml", ".crc", ".py", "_success", "license")
+NOT_DATA = (".md", ".idx", ".index", ".metadata", ".yaml", ".yml", ".crc", ".py", "_success", "license")
 _LEFT_OUT = {
-    "rows": (*_NOT_DATA, ".txt", ".json", "_metadata"),
-    "lines": (*_NOT_DATA, "readme.txt", "dataset_info.json", "dataset_infos.json"),
-    "text": (*_NOT_DATA, "readme.txt", "license.txt", ".json"),
-    "tokens": (*_NOT_DATA, ".txt", ".json", ".csv", ".csv.gz", ".pkl", ".model"),
+    "rows": (*NOT_DATA, ".txt", ".json", "_metadata"),
+    "lines": (*NOT_DATA, "readme.txt", "dataset_info.json", "dataset_infos.json"),
+    "text": (*NOT_DATA, "readme.txt", "license.txt", ".json"),
+    "tokens": (*NOT_DATA, ".txt", ".json", ".csv", ".csv.gz", ".pkl", ".model"),
 }
 _ARRAYS = {".npy", ".bin", ".raw"}
 _SPARK_MARKER = re.compile(r"(^|/)_(SUCCESS|started|committed|metadata|common_metadata)([_.][^/]*)?$|_\$folder\$$")
-_SPLIT = re.compile(r"(?<![a-z])(train|test|validation|valid|val|dev|eval)(?:ing)?(?![a-z])")
-_SPLIT_FOLDER = re.compile(r"(train|test|validation|valid|val|dev|eval)(?:ing)?[-_]?(?:\d+|set|data|images)?")
 _TOKENIZED = re.compile(r"\.tokens/[0-9a-f]{16}/\d+(-[0-9a-f]{16})?\.npy$")
 _NULL_PARTITION = "__HIVE_DEFAULT_PARTITION__"
 
@@ -48,45 +45,7 @@ def partitions(names: list[str]) -> list[dict[str, Any]]:
     return result
 
 
-def _check_mixture(bucket: str, prefix: str, names: list[str]) -> None:
-    """Refuses evaluation data beside training data, and a file beside its compressed copy. A pattern gets only a warning."""
-    where, problems = f"{bucket}/{prefix}", []
-    shared = commonprefix(names).rfind("/") + 1
-    examples = {words[-1]: name for name in reversed(names) if (words := _SPLIT.findall(name[shared:].lower()))}
-    if (train := examples.pop("train", None)) and examples:
-        why = f"has both {train!r} and {min(examples.values())!r}, so evaluation data would be trained on"
-        problems.append(f"{where} {why}: choose one split with a pattern such as train*")
-    if twice := {stem for stem, kind in map(splitext, names) if kind in (".gz", ".zst", ".zstd")} & set(names):
-        problems.append(f"{where} has {min(twice)!r} also in compressed form, so its samples would be read twice: choose one form with a pattern")
-    for problem in problems:
-        if "*" not in prefix:
-            slash = "/" if names[0].startswith(f"{prefix}/") else ""
-            raise Invalid(f"{problem}. To take all files, freeze {where}{slash}*")
-        _log.warning("%s", problem)
-
-
-def of_one_split(bucket: str, prefix: str, entries: Iterable[Entry]) -> Iterator[Entry]:
-    """Passes on the objects of a folder, and refuses it if it has a subfolder such as train/ beside one such as val/.
-
-    Only whole names of folders count, because classes have names such as "train" and "test_tube"."""
-    folder, found = "", dict[str, dict[bool, str]]()  # the folders, by parent and by use for training
-    for entry in entries:
-        if folder != (folder := entry.name.rpartition("/")[0]):
-            parts = folder.split("/")
-            for i, part in enumerate(parts):
-                if split := _SPLIT_FOLDER.fullmatch(part.lower()):
-                    siblings = found.setdefault("/".join(parts[:i]), {})
-                    siblings[split[1] == "train"] = "/".join(parts[: i + 1]) + "/"
-                    if len(siblings) == 2:
-                        slash = "/" if entry.name.startswith(f"{prefix}/") else ""
-                        raise Invalid(
-                            f"{bucket}/{prefix} has both {siblings[True]!r} and {siblings[False]!r}, so evaluation data would be trained on: "
-                            f"freeze one of these folders. To take all objects, freeze {bucket}/{prefix}{slash}*"
-                        )
-        yield entry
-
-
-def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: Container[str], is_delimited: bool) -> list[str]:
+def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: Container[str], is_delimited: bool, warns: bool) -> list[str]:
     """`earlier` has the files of the data set that is replaced. Leaving out one of them would change its splits."""
     where = f"{bucket}/{prefix}"
     if unit == "rows" and any("/_delta_log/" in f"/{name}" for name in names):
@@ -100,10 +59,9 @@ def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: C
     others = {n for n in names if n.lower().endswith(endings) or (unit in _LEFT_OUT and _is_hidden(n, prefix))}
     others |= {n for n in names if _SPARK_MARKER.search(n) and n not in earlier}
     others |= {n for n in names if unit != "tokens" and _TOKENIZED.search(n)}
-    if others:
+    if others and warns:
         _log.warning("%s: left out %d objects that are not shards, such as %r", where, len(others), min(others))
     names = [name for name in names if name not in others]
-    _check_mixture(bucket, prefix, names)
     if unit == "tokens":  # any file would pass for a raw array
         kinds = {kind for _, kind in map(splitext, names) if kind[1:2].isalpha()}
         if len(kinds) > 1 and kinds - _ARRAYS and "*" not in prefix.rstrip("*"):

@@ -133,9 +133,9 @@ def signature(bucket: Bucket, file: File) -> int:
     return _core.xxh64(json.dumps([file["name"], file["size"], tag]).encode()) if tag else 0
 
 
-def shard_signature(bucket: Bucket, file: File) -> int:
-    """Releases up to 0.7.0 overlooked hard links and damage. A different signature makes freeze() read their shards again."""
-    return (plain := signature(bucket, file)) and _core.xxh64(b"checked %d" % plain)
+def shard_signature(bucket: Bucket, file: File, dot: str | None, allow_missing_end: bool) -> int:
+    """The signature covers how the shard is read. Releases up to 0.8.0 overlooked faults, so freeze() reads their shards again."""
+    return (plain := signature(bucket, file)) and _core.xxh64(b"ended %d %d %d" % (plain, dot == "last", bool(allow_missing_end)))
 
 
 def present(columns: Sequence[str] | None, file: File) -> list[str] | None:

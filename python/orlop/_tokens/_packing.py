@@ -14,6 +14,7 @@ import json
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, islice, starmap
+from types import CodeType
 from typing import Any
 
 import numpy
@@ -21,7 +22,7 @@ import numpy
 from .._corpora._blocks import Chunk, Draw, Objects
 from .._corpora._layouts import Layout, permutation
 from .._corpora._orders import Reader, Sequential, digest_of
-from .._sets._engines import NoJournal
+from .._sets._engines import Journal, NoJournal
 from ..bucket import locate_object
 from ..errors import Invalid, NotFound
 from ._tokenizing import Tokenizer, strands_of
@@ -33,6 +34,13 @@ _DOCUMENTS_PER_STRAND = 512  # at least
 _DOCUMENTS_PER_RUN = 512  # of the sequences that are shuffled together
 _BUDGET_PER_TOKEN = 64  # two runs of int64 take a quarter of the budget
 _CHUNKS_PER_LANE = 10  # a lane's last sequence reaches into one more chunk
+
+
+def _code_of(value: Any) -> Any:
+    """An interrupted count of other code is not resumed. Reading verifies each count, so a change that this misses raises there."""
+    if isinstance(value, CodeType):
+        return value.co_code.hex(), value.co_names, list(map(_code_of, value.co_consts))
+    return sorted(map(repr, value)) if isinstance(value, frozenset) else repr(value)
 
 
 class Packed(Sequential):
@@ -95,7 +103,8 @@ class Packed(Sequential):
         self, tokenizer: Tokenizer, key: int, where: str | None, engine: Any, progress: Callable[[int], object]
     ) -> dict[str, Any]:
         # A plain call shows every document to the tokenizer, which may build its vocabulary from them.
-        documents, journal = self._documents, tokenizer.journal("count", key, where) if where or engine else NoJournal()
+        documents, code = self._documents, _code_of(getattr(tokenizer.function, "__code__", None))
+        journal = Journal("count", key, where, code) if where or engine else NoJournal()
         strands = min(_MOST_STRANDS, _MOST_COUNTS // len(documents.sizes), documents.size // _DOCUMENTS_PER_STRAND)
         counts = tokenizer.count(max(strands, 1) if documents.method > 1 and not isinstance(documents, Objects) else 1, journal, engine or 1, progress)
         if where:

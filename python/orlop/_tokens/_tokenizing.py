@@ -24,7 +24,6 @@ from .._sets._source import Bad, name_of
 from .._tables import _formats
 from ..bucket import Bucket
 from ..errors import Invalid, NotFound
-from ._functions import code_of, settings_of, state_of
 
 TASK_BYTES = 4 << 20
 _LARGEST_TASK_BYTES = 256 << 20
@@ -45,6 +44,14 @@ def strands_of(chunk: Chunk, strands: int) -> Any:
 
 def _digest(documents: Iterable[Any]) -> int:
     return digest_of([_core.xxh64(tokens.astype("int64").tobytes()) for tokens in documents])
+
+
+def _remove_if_outdated(journal: _engines.Journal, work: Callable[[Any], Any], tasks: Sequence[Any], engine: Any) -> None:
+    """The function can have another vocabulary or threshold than in the interrupted call, so one finished task is done again."""
+    if tasks and (earlier := journal.get(tasks[0])) is not None:
+        (again,) = _engines.run(work, tasks[:1], engine, 1)
+        if again.get("digest") != earlier.get("digest"):
+            journal.remove()
 
 
 @dataclass
@@ -92,18 +99,11 @@ class Tokenizer:
                 yield chunk, map(self.tokens, samples)
                 found(done := done + len(chunk.rows))
 
-    def journal(self, *job: Any) -> _engines.Journal:
-        return _engines.Journal(self.documents.identity, code_of(getattr(self.function, "__code__", None)), self.eos, job)
-
     def _run(
         self, work: Callable[..., Any], journal: _engines.Journal, engine: Any, progress: Callable[[int], object], **how: Any
     ) -> Iterator[Any]:
         tasks, done = self._tasks(), 0
-        # The same code can have another vocabulary or threshold now, so one finished task is done again.
-        if (earlier := journal.get(tasks[0])) is not None:
-            (again,) = _engines.run(partial(work, Reporter()), tasks[:1], engine, 1)
-            if again["digest"] != earlier["digest"]:
-                journal.remove()
+        _remove_if_outdated(journal, partial(work, Reporter()), tasks, engine)
         for i, result in enumerate(journal.run(partial(work, Reporter(progress)), tasks, engine, **how)):
             progress(done := done + int(self.documents.sizes[slice(*tasks[i])].sum()))
             yield result
@@ -177,54 +177,50 @@ class Tokenizer:
         with Pool(1) as pool:
             return _digest(map(self.tokens, next(documents.fetch(iter([first]), Reader(0, None, pool, {}, {})))))
 
-    def _reusable(self, earlier: frozen.Frozen, key: int, signatures: Any, bucket: Bucket, is_stale: bool) -> list[tuple[int, Any]]:
-        """The arrays whose documents are all still there, each with the numbers of its signatures."""
-        kept, order, at = [], signatures.argsort(), 0
-        for i, file in enumerate(earlier._files if earlier._tokenizer == key else ()):
-            own, at = numpy.array(earlier._signatures[at : at + file["signatures"]], "uint64"), at + file["signatures"]
-            units = order[signatures.searchsorted(own, sorter=order) % len(signatures)]
-            if own.all() and (signatures[units] == own).all() and _is_stored(bucket, file):
-                kept.append((i, units))
-        probes = [] if is_stale else kept[:: max(_ARRAYS_PER_PROBE, -(-len(kept) // _MOST_PROBES))]
-        if earlier._tokenizer != key or any(self._probe(numpy.sort(u)) != earlier._files[i]["probe"] for i, u in probes):
-            why = "has another tokenizer, eos or dtype, or was not written by this release's tokenize()"
-        elif not signatures.any():
-            why = "can be reused only for a frozen data set of documents"
+    def _is_stale(self, earlier: frozen.Frozen, version: str | None, kept: list[tuple[int, Any]]) -> bool:
+        """Whether the earlier arrays may have other tokens than the function gives now."""
+        probes = kept[:: max(_ARRAYS_PER_PROBE, -(-len(kept) // _MOST_PROBES))]
+        if version is None:
+            why = "this call has no `version`"
+        elif version != earlier._tokenizer_version:
+            why = f"{earlier.uri} has another `version` or `eos`, or none"
+        elif any(self._probe(numpy.sort(units)) != earlier._files[i]["probe"] for i, units in probes):
+            why = f"the function gives other tokens than for {earlier.uri}, although `version` is the same"
         else:
-            if is_stale and kept:
-                _log.warning(
-                    "an object that the function refers to has changed since %s, or its state is unknown, so all documents are "
-                    "tokenized again. Arrays with the same tokens are kept", earlier.uri
-                )
-            return kept
-        _log.warning("%s %s, so all documents are tokenized again", earlier.uri, why)
-        return []
+            return False
+        _log.warning("all documents are tokenized again, because %s. Arrays with the same tokens are kept", why)
+        return True
 
     def write(
-        self, to: str, dtype: str, overwrite: bool, previous: Any, engine: Any, progress: Callable[[int], object]
+        self, to: str, dtype: str, version: str | int | None, overwrite: bool, previous: Any, engine: Any, progress: Callable[[int], object]
     ) -> frozen.Frozen:
         """Arrays that are reused come first, so that the windows of a corpus that only grows stay the same."""
         if str(dtype) not in (names := ("uint8", "uint16", "int16", "uint32", "int32", "int64")):
             raise Invalid(f"dtype must be one of {', '.join(names)}, not {dtype!r}")
+        if not isinstance(version, str | int | None):
+            raise Invalid(f'version must be a string or an integer, such as "v1", not {version!r:.80}')
         bucket, name = frozen._destination(to, overwrite, self.documents.options)
-        key, signatures = digest_of(settings_of(self.function), self.eos, str(dtype)), self.documents.signatures()
-        builder = _builders.BlockBuilder(bucket, "tokens", frozen._new_method("tokens"), tokenizer=key)
-        state = builder.tokenizer_state = state_of(self.function)
+        signatures = self.documents.signatures()
+        builder = _builders.BlockBuilder(bucket, "tokens", frozen._new_method("tokens"), tokenizer=digest_of(self.eos, str(dtype)))
+        given = builder.tokenizer_version = None if version is None else f"{digest_of(str(version), self.eos):016x}"
         is_new, journals = numpy.ones(len(signatures), bool), list[_engines.Journal]()
 
-        def journal_of(tokenizer: Tokenizer, *job: Any) -> _engines.Journal:
-            """An interrupted call may have had another vocabulary, so its results require the same state."""
-            journals.append(_engines.NoJournal() if state is None else tokenizer.journal(bucket.uri, key, state, *job))
+        def journal_of(tokenizer: Tokenizer, job: str) -> _engines.Journal:
+            """Without a version, an interrupted call may have had another function."""
+            journals.append(_engines.Journal(tokenizer.documents.identity, bucket.uri, job, given, str(dtype)) if given else _engines.NoJournal())
             return journals[-1]
 
         def is_valid(result: dict[str, Any]) -> bool:
             return not result or _is_stored(bucket, result["file"])
 
-        if (earlier := frozen._previous(previous, bucket, name, "tokens", "choose another name")) is not None:
-            is_stale = state != earlier._tokenizer_state
-            kept, again = self._reusable(earlier, key, signatures, bucket, is_stale), partial(self._write_again, bucket, name, numpy.dtype(dtype))
-            arrays = [(earlier._files[i]["name"], sorted(units.tolist())) for i, units in kept if is_stale]
-            results = journal_of(self, name).run(again, arrays, engine, is_valid) if is_stale else iter([{}] * len(kept))
+        earlier = frozen._previous(previous, bucket, name, "tokens", "choose another name")
+        if earlier is not None and (kept := _kept(earlier, signatures, bucket, numpy.dtype(dtype))):
+            results = iter(list[Any]([{}] * len(kept)))
+            if is_stale := self._is_stale(earlier, given, kept):
+                again, journal = partial(self._write_again, bucket, name, numpy.dtype(dtype)), journal_of(self, name)
+                arrays = [(earlier._files[i]["name"], sorted(units.tolist())) for i, units in kept]
+                _remove_if_outdated(journal, again, arrays, engine)
+                results = journal.run(again, arrays, engine, is_valid)
             done, sizes = 0, self.documents.units()
             for (i, units), result in zip(kept, results, strict=True):
                 if result:
@@ -243,6 +239,8 @@ class Tokenizer:
             for result, own in zip(results, rest._by_task(signatures[is_new]), strict=True):
                 builder.add({**result["file"], "signatures": len(own)}, result["blocks"])
                 builder.signatures.frombytes(own.tobytes())
+        if earlier is not None and earlier._tokenizer and _names(builder._files) == _names(earlier._files):
+            builder._more["tokenizer"] = earlier._tokenizer  # Saved positions refer to it, and releases up to 0.8.0 computed another.
         stored = frozen._store(builder, bucket, name, earlier) if len(builder) else None
         for journal in journals:
             journal.remove()
@@ -253,6 +251,27 @@ class Tokenizer:
     def _by_task(self, signatures: Any) -> list[Any]:
         before = numpy.cumsum(self.documents.sizes)[[stop - 1 for _, stop in self._tasks()[:-1]]]
         return numpy.split(signatures, numpy.cumsum(self.documents.units()).searchsorted(before, "right"))
+
+
+def _names(files: list[_formats.File]) -> list[tuple[str, str]]:
+    """An array's name has the digest of its tokens."""
+    return [(file["name"], file["dtype"]) for file in files]
+
+
+def _kept(earlier: frozen.Frozen, signatures: Any, bucket: Bucket, dtype: Any) -> list[tuple[int, Any]]:
+    """The arrays whose documents are all still there, each with the numbers of its signatures."""
+    kept, order, at = [], signatures.argsort(), 0
+    if earlier._tokenizer is None or earlier._files[0]["dtype"] != dtype.str:
+        _log.warning("%s has another dtype, or was not written by tokenize(), so all documents are tokenized again", earlier.uri)
+        return []
+    if not signatures.any():
+        _log.warning("%s can be reused only for a frozen data set of documents, so all documents are tokenized again", earlier.uri)
+    for i, file in enumerate(earlier._files):
+        own, at = numpy.array(earlier._signatures[at : at + file["signatures"]], "uint64"), at + file["signatures"]
+        units = order[signatures.searchsorted(own, sorter=order) % len(signatures)]
+        if own.all() and (signatures[units] == own).all() and _is_stored(bucket, file):
+            kept.append((i, units))
+    return kept
 
 
 def _is_stored(bucket: Bucket, file: _formats.File) -> bool:

@@ -17,6 +17,7 @@
 #include "api/request/rate.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "archive/ending.h"
 #include "base/log_limit.h"
 #include "base/msgpack.h"
 #include "flow/crypt/plaintext.h"
@@ -475,6 +476,17 @@ static void add_entry(struct page *p, const struct flow_list_entry *e, unsigned 
         p->count++;
 }
 
+/* Extends the JSON entry that was added last. Only AIStore's clients ask for MessagePack. */
+static void add_fault(struct page *p, const char *fault)
+{
+        if (!fault || p->msgpack || p->b.bad)
+                return;
+        p->b.n--; /* the entry's closing brace */
+        buf_adds(&p->b, STR(",\"archive_fault\":"));
+        json_quote(&p->b, str_of(fault));
+        buf_addc(&p->b, '}');
+}
+
 /* "shard.tar/inner" for each member, as if it were an object. */
 static void add_members(struct page *p, struct str shard, const struct archive_index *ix)
 {
@@ -559,6 +571,8 @@ static void visit(void *arg, const struct flow_list_entry *stored)
                 p->failed = open_archive(p, e->name, &ix);
         if (!p->members_only)
                 add_entry(p, e, flags | (ix ? ENTRY_ARCHIVE : 0));
+        if (ix && !p->members_only)
+                add_fault(p, archive_ending_fault(archive_index_ending(ix)));
         if (ix)
                 add_members(p, e->name, ix);
 }

@@ -39,6 +39,7 @@ struct dsort_spec {
         uint64_t shard_size;            /* bytes of content for each output shard; 0: as many shards as the template has names */
         enum dsort_order order;
         bool decreasing, dry_run;
+        bool allow_missing_end;         /* an input TAR may lack its end marker */
         uint64_t seed;
         bool has_seed;
         struct str key_ext;             /* DSORT_CONTENT: the member of a record that holds its key */

@@ -6,6 +6,7 @@
  *
  * One sorter groups the members of the shard by stem and name. Another puts those of one record back into the shard's
  * order. So neither a large shard nor a large record, such as all `._*` files of a folder, has to fit in memory. */
+#include "archive/ending.h"
 #include "flow/object/input.h"
 #include "jobs/dsort/dsort.h"
 
@@ -274,7 +275,7 @@ static struct err *read_members(struct reading *r, enum archive_format f)
                 TRY(take_member(r, &m));
                 TRY(archive_reader_verify(r->reader));
         }
-        return NULL;
+        return archive_reader_check_end(r->reader, r->d->spec.allow_missing_end);
 }
 
 static struct err *append(struct dsort_output *to, struct dsort_cursor *records)

@@ -13,7 +13,7 @@ struct raw {
         json_t *in, *out, *in_format, *algorithm, *config;
         struct str out_format, size, in_ext, out_ext, description, ekm, ekm_separator, memory, type;
         int64_t read_workers, write_workers;
-        bool dry_run;
+        bool dry_run, allow_missing_end;
 };
 static const struct json_field fields[] = {
         JSON_FIELD(struct raw, "input_bck", JSON_F_OBJECT, in),
@@ -32,6 +32,7 @@ static const struct json_field fields[] = {
         JSON_FIELD(struct raw, "create_concurrency_max_limit", JSON_F_INT, write_workers),
         JSON_FIELD(struct raw, "dsorter_type", JSON_F_STR, type),
         JSON_FIELD(struct raw, "dry_run", JSON_F_BOOL, dry_run),
+        JSON_FIELD(struct raw, "allow_missing_end", JSON_F_BOOL, allow_missing_end),
         JSON_FIELD(struct raw, "Config", JSON_F_OBJECT, config),
 };
 
@@ -238,6 +239,7 @@ struct err *dsort_spec_read(const json_t *doc, struct dsort_spec *ret)
         s.write_workers = r.write_workers;
         s.description = r.description;
         s.dry_run = r.dry_run;
+        s.allow_missing_end = r.allow_missing_end;
         *ret = s;
         return NULL;
 }

@@ -278,6 +278,8 @@ static struct err *copy(struct job *j, void *plan)
                 JSON_FIELD(struct job_copy_options, "args", JSON_F_STR, transform.args),
                 JSON_FIELD(struct job_copy_options, "members", JSON_F_STR, transform.members),
                 JSON_FIELD(struct job_copy_options, "samples", JSON_F_BOOL, transform.samples),
+                JSON_FIELD(struct job_copy_options, "allow_missing_end", JSON_F_BOOL,
+                           transform.allow_missing_end),
                 JSON_FIELD(struct job_copy_options, "incremental", JSON_F_BOOL,
                            transform.incremental),
                 JSON_FIELD(struct job_copy_options, "may_delete", JSON_F_BOOL,
@@ -336,6 +338,8 @@ static struct err *keep_etl(struct job_plan *p, const struct job_copy_options *o
         jw_str(&w, "args", o->transform.args);
         jw_str(&w, "members", o->transform.members);
         jw_bool(&w, "samples", o->transform.samples);
+        if (o->transform.allow_missing_end)
+                jw_bool(&w, "allow_missing_end", true);
         jw_bool(&w, "incremental", o->transform.incremental);
         jw_bool(&w, "may_delete", o->transform.may_delete);
         jw_int(&w, "strip", o->transform.strip);

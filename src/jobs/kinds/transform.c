@@ -319,6 +319,7 @@ static struct err *compute(struct item *it, struct etl_input *in, struct etl_res
                                  .members = it->o->transform.members,
                                  .from = archive_format_of_name(it->name),
                                  .to = archive_format_of_name(it->to_name),
+                                 .allow_missing_end = it->o->transform.allow_missing_end,
                                  .rename = rename_member,
                                  .failed = sample_failed,
                                  .arg = it };

@@ -108,11 +108,13 @@ export async function checksumOf(bucket, key, signal) {
   return entries.find(entry => entry.name === key)?.checksum;
 }
 
-// The cache comes first, because it responds while the cloud is down.
+// The cache comes first, because it responds while the cloud is down. `fault` says what is wrong with the end of a TAR.
 export async function listMembers(bucket, key, signal) {
   const read = async flags => (await list(bucket, flags, { prefix: key, pagesize: 1, props: 'name,size' }, signal)).entries;
   const cached = await read(LIST_ARCHIVES | LIST_CACHED);
-  return (cached[0]?.name === key ? cached : await read(LIST_ARCHIVES))
+  const entries = cached[0]?.name === key ? cached : await read(LIST_ARCHIVES);
+  const members = entries
     .filter(entry => entry.flags & IN_ARCHIVE && entry.name.startsWith(`${key}/`))
     .map(entry => ({ name: entry.name.slice(key.length + 1), size: Number(entry.size ?? 0) }));
+  return { members, fault: entries[0]?.archive_fault };
 }

@@ -14,7 +14,7 @@ import { Rows } from './rows.js';
 import { Text } from './text.js';
 
 const START = 24;
-const LAST_FORMAT = 7;
+const LAST_FORMAT = 8;
 const LISTED = 20;
 const RANGE = /\0\0(\d+)\0(\d+)$/;
 const DAMAGED = 'This frozen data set is damaged or truncated.';

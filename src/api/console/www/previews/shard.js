@@ -64,16 +64,17 @@ export function Shard({ source }) {
   const page = usePlace()[`page of ${source.id}`] ?? 0;
   const setPage = number => setPlace({ [`page of ${source.id}`]: number });
   const result = useLoad(async signal => {
-    const members = await listMembers(source.bucket, source.key, signal);
+    const { members, fault } = await listMembers(source.bucket, source.key, signal);
     // The listing has no members of an archive that is damaged or truncated. Only a read says why.
     if (!members.length) await memberSource(source, { name: 'any' }).read(0, 0, signal).catch(unlessMissing);
     const distinct = new Map(members.map(member => [member.name, member]));
     const repeated = members.find(member => distinct.get(member.name) !== member)?.name;
-    return { count: members.length, samples: samplesOf([...distinct.values()]), repeated };
+    return { count: members.length, samples: samplesOf([...distinct.values()]), repeated, fault };
   }, [source.id], { once: true });
-  const show = ({ count, samples, repeated }) => (count === 0
-    ? html`<${Empty} icon="shard" title="No members found">The archive has no regular files, or too many to be listed.<//>`
+  const show = ({ count, samples, repeated, fault }) => (count === 0
+    ? html`<${Empty} icon="shard" title="No members found">${fault ? `In this shard, ${fault}.` : 'The archive has no regular files, or too many to be listed.'}<//>`
     : html`
+      ${fault && html`<${Notice} tone="warn">In this shard, ${fault}.<//>`}
       ${repeated && html`<${Notice} tone="warn">Several members have the same name, such as ${visible(repeated)}. Only the last of each name can be read.<//>`}
       <ul class="grid samples">
         ${samples.slice(page * PAGE, (page + 1) * PAGE).map(([name, members]) => html`<${Sample} key=${name} shard=${source} name=${name} members=${members} />`)}

@@ -1,0 +1,183 @@
+"""The check that a listing does not have evaluation data beside training data, or a file beside its compressed copy.
+
+A level is the entries of one folder, or all entries of one depth. It counts as splits only if most of its folders, or most of
+its files, have the name of a split. The classes bullet_train/ and test_tube/ among a thousand others are thus no splits.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from posixpath import splitext
+from typing import NamedTuple
+
+from .._tables._folders import NOT_DATA
+from ..errors import Invalid, NotFound
+
+Select = Callable[[str], Iterable[str]]  # the sorted names of the data that a prefix or pattern means
+
+_SPLIT = re.compile(r"(?<![a-z])(?:(train)|test|validation|valid|val|dev|eval|evaluation)(?:ing)?(?:set|data|images)?(?![a-z])", re.IGNORECASE)
+_COMPRESSED = ".gz", ".zst", ".zstd"
+_OVERRIDE = "To take all of them, pass all_files=True (--all-files)"
+
+
+def _word(entry: str) -> re.Match[str] | None:
+    """The split's name within a file's or folder's name. web-dev-train.jsonl is for training."""
+    if (first := _SPLIT.search(entry)) is None:
+        return None
+    return next((word for word in _SPLIT.finditer(entry) if word[1]), first)
+
+
+class _Mixture(NamedTuple):
+    """Two paths of one level. That of a folder ends with a slash."""
+
+    training: str
+    evaluation: str
+
+
+@dataclass
+class _Entries:
+    """The folders of a level, or its files."""
+
+    count: int = 0
+    named: int = 0
+    examples: dict[bool, str] = field(default_factory=dict)  # by whether they are for training
+
+
+class _Level:
+    def __init__(self) -> None:
+        self.folders, self.files = _Entries(), _Entries()
+
+    def add(self, path: str, word: re.Match[str] | None) -> None:
+        entries = self.folders if path.endswith("/") else self.files
+        entries.count += 1
+        if word:
+            entries.named += 1
+            entries.examples.setdefault(bool(word[1]), path)
+
+    def mixture(self) -> _Mixture | None:
+        found = {key: path for kind in (self.files, self.folders) if 2 * kind.named > kind.count for key, path in kind.examples.items()}
+        return _Mixture(found[True], found[False]) if len(found) == 2 else None
+
+
+class Levels:
+    """Takes sorted names one by one. Its memory does not grow with their number."""
+
+    def __init__(self, names: Iterable[str] = ()) -> None:
+        self._folder, self._path, self._open = "", list[str](), [_Level()]
+        self._depths, self._found = defaultdict[int, _Level](_Level), list[_Mixture]()
+        for name in names:
+            self.add(name)
+
+    def _count(self, entry: str, path: str) -> None:
+        is_hidden = entry.startswith((".", "_")) and "=" not in entry
+        if not (is_hidden or path.lower().endswith(NOT_DATA)):
+            word = _word(entry)
+            self._open[-1].add(path, word)
+            self._depths[len(self._path)].add(path, word)
+
+    def _leave(self) -> None:
+        self._path.pop()
+        if found := self._open.pop().mixture():
+            self._found = [_outermost([*self._found, found])]
+
+    def add(self, name: str) -> None:
+        folder, _, file = name.rpartition("/")
+        if folder != self._folder:
+            self._folder, parts = folder, name.split("/")[:-1]
+            while self._path != parts[: len(self._path)]:
+                self._leave()
+            for part in parts[len(self._path) :]:
+                self._count(part, "/".join([*self._path, part, ""]))
+                self._path.append(part)
+                self._open.append(_Level())
+        self._count(file, name)
+
+    def mixture(self) -> _Mixture | None:
+        found = [*self._found, *filter(None, (level.mixture() for level in (*self._open, *self._depths.values())))]
+        return _outermost(found) if found else None
+
+
+def _depth(path: str) -> int:
+    return path.count("/", 0, -1)
+
+
+def _outermost(found: list[_Mixture]) -> _Mixture:
+    return min(found, key=lambda each: _depth(each.training))
+
+
+def _ending(where: str) -> str:
+    """The ending that a pattern requires of a name, such as ".jsonl"."""
+    return where.rpartition("/")[2].partition("*")[2].lstrip("*")
+
+
+def _training_patterns(where: str, example: str, wanted: set[str]) -> Iterator[str]:
+    """Beginning with the plainest."""
+    *parents, entry = example.removesuffix("/").split("/")
+    others = {tuple(name.split("/")[: len(parents)]) for name in wanted}
+    parent = "".join(f"{part}/" if all(other[i] == part for other in others) else "*/" for i, part in enumerate(parents))
+    word, ending = _word(entry), _ending(where)
+    assert word is not None, "the example has the name of a split"
+    stems = f"{entry[: word.end()]}*", f"*{word[0]}*"
+    if not example.endswith("/"):
+        yield from (parent + stem + end for end in dict.fromkeys([ending, splitext(entry)[1]]) for stem in stems)
+        yield example
+        return
+    for folder in *(parent + stem for stem in (entry, *stems)), example[:-1]:
+        yield f"{folder}/**/*{ending}" if ending else f"{folder}/*" if "*" in folder else f"{folder}/"
+
+
+def _best(patterns: Iterable[str], wanted: set[str], select: Select) -> str | None:
+    """The pattern that selects the most of the wanted names, selects no others, and passes this check."""
+    best, most = None, 0
+    for pattern in dict.fromkeys(patterns):
+        with suppress(Invalid, NotFound):
+            names = list(select(pattern))
+            if len(names) > most and wanted.issuperset(names):
+                if (inner := Levels(names).mixture()) is None:
+                    best, most = pattern, len(names)
+                elif len(names) == len(wanted):  # Such as train/ with the subfolders train/ and val/.
+                    return _for_training(pattern, inner, select)
+        if most == len(wanted):
+            break
+    return best
+
+
+def _for_training(where: str, found: _Mixture, select: Select) -> str | None:
+    depth, is_folder = _depth(found.training), found.training.endswith("/")
+
+    def is_wanted(name: str) -> bool:
+        parts = name.split("/")[depth:]
+        return bool(parts and (len(parts) > 1) == is_folder and (word := _word(parts[0])) and word[1])
+
+    wanted = set(filter(is_wanted, select(where)))
+    return _best(_training_patterns(where, found.training, wanted), wanted, select)
+
+
+def _advice(bucket: str, pattern: str | None) -> str:
+    return "choose the files with a pattern" if pattern is None else f"freeze {f'{bucket}/{pattern}'!r}"
+
+
+def check_splits(bucket: str, where: str, levels: Levels, select: Select) -> None:
+    if found := levels.mixture():
+        raise Invalid(
+            f"{bucket}/{where} has both {found.training!r} and {found.evaluation!r}, so evaluation data would be trained on. "
+            f"For the training data, {_advice(bucket, _for_training(where, found, select))}. {_OVERRIDE}"
+        )
+
+
+def check_copies(bucket: str, where: str, names: list[str], select: Select) -> None:
+    compressed = {stem: kind for stem, kind in map(splitext, names) if kind in _COMPRESSED}
+    if twice := compressed.keys() & names:
+        first = min(twice)
+        start = where.partition("*")[0] if "*" in where or not first.startswith(f"{where}/") else f"{where}/"
+        patterns = [f"{start}{stars}{kind}" for kind in (splitext(first)[1], compressed[first]) for stars in ("*", "**/*") if kind]
+        forms = set(names) - {stem + compressed[stem] for stem in twice}, set(names) - twice
+        whole = (pattern for form in forms if (pattern := _best(patterns, form, select)) and len(list(select(pattern))) == len(form))
+        raise Invalid(
+            f"{bucket}/{where} has {first!r} also in compressed form, so its samples would be read twice. "
+            f"For one form, {_advice(bucket, next(whole, None))}. {_OVERRIDE}"
+        )
