@@ -120,7 +120,8 @@ static const char *advice(const struct orlop_error *e)
                 if (strstr(e->message, "is encrypted"))
                         return "read it with an S3 client, and give that client the key";
                 if (strstr(e->message, "protected by object lock"))
-                        return "\"orlop versions ls\" shows the locks; \"orlop hold rm\" removes a hold, and --bypass-governance overrides governance retention";
+                        return "\"orlop versions ls\" shows the locks; \"orlop hold rm\" removes a hold, and "
+                               "--bypass-governance of \"orlop versions rm\" or \"orlop retention\" overrides governance retention";
                 if (strstr(e->message, " access denied (allowed: "))
                         return "the bucket's \"access\" property excludes this for everybody; an "
                                "administrator "

@@ -219,6 +219,28 @@ static bool note_version(void *history, const json_t *version)
                json_array_append(h->ids, json_object_get(version, "version")) == 0;
 }
 
+static bool note_any(void *found, const json_t *version)
+{
+        (void)version;
+        *(bool *)found = true;
+        return false;
+}
+
+/* As in a plain rm, --force ignores a name without a final slash, because it can also mean a missing object. */
+static int report_no_versions(struct cli *c, const struct cli_args *a, const char *object, const struct cli_uri *u)
+{
+        struct orlop_error e;
+        bool is_directory = false, force = cli_has(a, "force");
+        if (str_ends(str_of(u->object), STR("/")) &&
+            cli__each_version(c, &u->bucket, u->object, note_any, &is_directory, &e) && !is_directory)
+                return cli__fail(&e, "list the versions of %s", object);
+        if (is_directory)
+                cli__error("%s is a directory: --all-versions takes the names of objects", object);
+        else if (!force)
+                cli__error("%s has no versions", object);
+        return is_directory ? CLI_FAILED : force ? CLI_OK : CLI_NOT_FOUND;
+}
+
 /* The oldest version goes first, so that no older one becomes current if the command fails. */
 static int rm_history(struct cli *c, const struct cli_args *a, const char *object, unsigned *deleted)
 {
@@ -231,10 +253,8 @@ static int rm_history(struct cli *c, const struct cli_args *a, const char *objec
         if (cli__each_version(c, &u.bucket, u.object, note_version, &(struct history){ u.object, ids }, &e) &&
             (e.code != ORLOP_CANCELLED || cli__interrupted()))
                 return cli__fail(&e, "list the versions of %s", object);
-        if (json_array_size(ids) == 0 && !cli_has(a, "force")) {
-                cli__error("%s has no versions", object);
-                return CLI_NOT_FOUND;
-        }
+        if (json_array_size(ids) == 0)
+                return report_no_versions(c, a, object, &u);
         for (size_t i = json_array_size(ids); !code && i-- > 0;) {
                 const char *id = json_string_value(json_array_get(ids, i));
                 if (c->dry)

@@ -199,3 +199,9 @@ def test_rm_deletes_all_versions_of_a_name(admin, user, bucket):
     assert names() == ["ab"]
     admin.orlop("rm", "--all-versions", uri, status=3)
     admin.orlop("rm", "--all-versions", "--force", uri)
+
+    s3.put_object(Bucket=bucket, Key="a/deleted", Body=b"x")
+    s3.delete_object(Bucket=bucket, Key="a/deleted")
+    assert "is a directory" in admin.orlop("rm", "--all-versions", "--force", f"{uri}/", status=1).stderr
+    admin.orlop("rm", "--all-versions", f"{uri}/deleted")
+    admin.orlop("rm", "--all-versions", "--force", f"{uri}/")
