@@ -488,9 +488,11 @@ static struct err *open_store(struct service *v)
         struct err *e = store_open(&o, &v->node.store);
         for (size_t i = 0; e == NULL && i < snap->mountpath_count; i++) {
                 bool changed;
-                if (!snap->mountpaths[i].enabled)
-                        log_err(LOG_WARN, LOG_FOLDER, store_mountpath_disable(v->node.store, snap->mountpaths[i].path, true, &changed), "mountpath %s",
-                                snap->mountpaths[i].path);
+                if (snap->mountpaths[i].enabled)
+                        continue;
+                store_keep_attached(v->node.store, snap->mountpaths[i].path);
+                log_err(LOG_WARN, LOG_FOLDER, store_mountpath_disable(v->node.store, snap->mountpaths[i].path, true, &changed), "mountpath %s",
+                        snap->mountpaths[i].path);
         }
         for (unsigned i = 0; i < given; i++)
                 free((void *)(uintptr_t)paths[i]);

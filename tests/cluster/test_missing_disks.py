@@ -75,6 +75,26 @@ def test_an_enable_refuses_an_empty_mount_point(cluster, admin):
 
 
 @pytest.mark.own_cluster(both=1, mountpaths=3)
+def test_a_disabled_disk_stays_disabled_while_it_is_not_mounted(cluster, admin):
+    fill(admin, "single")
+    member = cluster.members[0]
+    disk = member.dirs[2]
+    mountpath(admin, member, "disable", disk)
+    cluster.idle()
+    restart(cluster, member, lambda: unmount(disk))
+    restart(cluster, member, lambda: None)
+    assert list(disk.iterdir()) == []
+    assert "mount the disk" in mountpath(admin, member, "enable", disk, status=1).stderr
+    assert f"may remain on {disk}" in admin.orlop("job", "start", "cleanup-store", "--erase", "--wait", status=1).stderr
+    with admin.wire() as w:
+        assert w.get("single", "never-written")[0] == 404
+    mount(disk)
+    mountpath(admin, member, "enable", disk)
+    cluster.idle()
+    assert statuses(admin, "single") == {200: len(NAMES)}
+
+
+@pytest.mark.own_cluster(both=1, mountpaths=3)
 def test_another_disk_of_the_node_is_not_taken_for_the_missing_one(cluster, admin):
     """Two disks claim one path after a disk was created below its mount point."""
     fill(admin, "single")

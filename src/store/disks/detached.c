@@ -21,6 +21,13 @@ bool store_was_detached(const char *path, const char *dir)
         return access(note_path(dir, path, note), F_OK) == 0;
 }
 
+void store_keep_attached(struct store *s, const char *path)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
+                if (strcmp(s->mp[i]->path, path) == 0)
+                        atomic_store(&s->mp[i]->detached, false);
+}
+
 void store__note_detached(struct store *s, const struct mountpath *detached)
 {
         char note[PATH_MAX];
