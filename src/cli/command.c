@@ -447,7 +447,7 @@ static const struct cli_command commands[] = {
                      "or to a network allowed by orlopd --download-from. If the URI names a bucket or ends in \"/\", the\n"
                      "last part of each link is appended. Objects that are already up to date are skipped.\n"
                      "An object that was written in another way is kept, and is an error of the job.\n"
-                     "A dry run does not contact the links, so it lists all those objects too.",
+                     "A dry run does not contact the links, so it lists up-to-date downloads as overwritten.",
           .examples = "  orlop fetch https://example.org/model.bin ais://models/\n"
                       "  orlop fetch --wait 'https://example.org/train-{000..146}.tar' ais://train/shards/",
           .options = fetch_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_fetch,

@@ -13,6 +13,7 @@
 struct destination {
         char uri[URI_MAX];
         bool exists;
+        bool was_downloaded;
 };
 
 /* Looks up the object whose name is that of `to`, followed by `suffix`. */
@@ -20,6 +21,7 @@ static int find_destination(struct cli *c, const struct cli_uri *to, struct str 
                             struct destination *ret)
 {
         AUTO_BUF struct buf name = BUF_INIT;
+        AUTO_FREE char *custom = NULL;
         struct orlop_info info;
         struct orlop_error error;
         if (cli__interrupted())
@@ -30,8 +32,11 @@ static int find_destination(struct cli *c, const struct cli_uri *to, struct str 
         if (e)
                 return cli__fail_err(e);
         orlop_uri_text(&to->bucket, buf_cstr(&name), ret->uri, sizeof(ret->uri));
-        enum orlop_code code = orlop_head(c->h, &to->bucket, buf_cstr(&name), &info, &error);
+        enum orlop_code code =
+                orlop_head_custom(c->h, &to->bucket, buf_cstr(&name), &info, &custom, &error);
         ret->exists = code == ORLOP_OK;
+        for (const char *pair = custom; ret->exists && pair[0]; pair += strlen(pair) + 1)
+                ret->was_downloaded |= strcmp(pair, "source=web") == 0;
         if (code && (code != ORLOP_NOT_FOUND || strstr(error.tcode, "Bck")))
                 return cli__fail(&error, "head %s", ret->uri);
         return CLI_OK;
@@ -128,7 +133,8 @@ int cli__preview_promote(struct cli *c, const struct cli_args *a)
 /* ---- fetch ---- */
 
 /* `taken` is the set of the destinations so far. */
-static int fetch_link(struct cli *c, const char *link, const struct cli_uri *to, json_t *taken)
+static int fetch_link(struct cli *c, const struct cli_args *a, const char *link,
+                      const struct cli_uri *to, json_t *taken)
 {
         AUTO_ARENA struct arena arena;
         struct destination d = { .exists = false };
@@ -142,6 +148,10 @@ static int fetch_link(struct cli *c, const char *link, const struct cli_uri *to,
                 return cli__fail_err(err_new(ERR_INVALID, "two links for the object %s", d.uri));
         if (json_object_set_nocheck(taken, d.uri, json_true()))
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
+        if (d.exists && !d.was_downloaded && !cli_has(a, "overwrite")) {
+                cli__would(c, "skip", NULL, link);
+                return CLI_OK;
+        }
         cli__would(c, "copy", link, d.uri);
         if (d.exists)
                 cli__would(c, "overwrite", NULL, d.uri);
@@ -161,11 +171,11 @@ int cli__preview_fetch(struct cli *c, const struct cli_args *a)
         if (e)
                 return cli__fail_err(e);
         if (links.kind != SELECT_TEMPLATE)
-                return fetch_link(c, a->pos[0], &to, taken);
+                return fetch_link(c, a, a->pos[0], &to, taken);
         for (uint64_t i = 0; i < links.count && !code; i++) {
                 AUTO_BUF struct buf link = BUF_INIT;
                 selection_name(&links, i, &link);
-                code = buf_cstr(&link) ? fetch_link(c, buf_cstr(&link), &to, taken)
+                code = buf_cstr(&link) ? fetch_link(c, a, buf_cstr(&link), &to, taken)
                                        : cli__fail_err(buf_err(&link));
         }
         return code;

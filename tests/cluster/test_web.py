@@ -8,7 +8,9 @@ import gzip
 import hashlib
 import http.server
 import json
+import pathlib
 import random
+import subprocess
 import tarfile
 import threading
 import time
@@ -16,7 +18,8 @@ import time
 import pytest
 
 from lib.cluster import Cluster
-from lib.node import free_port, until
+from lib.namespaces import etl_rules
+from lib.node import BINARY, Node, free_port, until
 from lib.wire import JSON
 
 PIECE = 100_000
@@ -264,14 +267,64 @@ def test_a_corrected_object_is_kept(site, admin, bucket, headers):
     fetch = "fetch", "--wait", f"{site.url}/labels", f"ais://{bucket}/o"
     admin.orlop(*fetch)
     admin.orlop(*fetch)
+    dry_run = "fetch", "--dry-run", *fetch[2:]
+    assert f"overwrite ais://{bucket}/o" in admin.orlop(*dry_run).stdout
     with admin.wire() as w:
         w.expect(w.put(bucket, "o", b"right", {"Ais-Custom-Md": "content-type=a/b"}))
+        assert admin.orlop(*dry_run).stdout == f"skip {site.url}/labels\n"
         assert "--overwrite" in admin.orlop(*fetch, status=1).stderr
         assert w.get(bucket, "o")[2] == b"right"
         admin.orlop(*fetch, "--overwrite")
         _, stored, body = w.get(bucket, "o")
         assert (body, stored["Content-Type"]) == (b"wrong", "application/octet-stream")
     admin.orlop(*fetch)
+
+
+def test_a_repeated_download_into_a_cloud(site, tmp_path):
+    """The cloud is another node. Like any cloud, it does not record that a download wrote an object."""
+    port, rules = free_port(), tmp_path / "etl.json"
+    rules.write_text(json.dumps(etl_rules("tr")))
+    env = {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": "me", "AWS_SECRET_ACCESS_KEY": "secret", "AWS_REGION": "us-east-1"}
+    with (Node(args=["--s3-listen", f"127.0.0.1:{port}"]) as cloud, cloud.wire() as there,
+          Node(args=["--download-from", "127.0.0.1", "--etl", rules], env=env) as node, node.wire(120) as w):
+        def run(*steps, **options):
+            """Returns the numbers of skipped objects and of errors."""
+            site.steps["/cloud"] = list(steps)
+            request = {"type": "single", "bucket": {"name": "far", "provider": "aws"}, "object_name": "o", "link": site.url + "/cloud", **options}
+            job = w.expect(w.request("POST", "/v1/download", json.dumps(request), JSON))[2]
+
+            def ended():
+                report = json.loads(w.expect(w.request("GET", "/v1/download", job, JSON))[2])
+                return report["finished_cnt"] + report["error_cnt"] > 0 and report
+
+            report = until("the download", ended)
+            assert all("is kept" in error["error"] for error in report.get("download_errors") or ()), report
+            return report["skipped_cnt"], report["error_cnt"]
+
+        def without_length(data):
+            def step(request):
+                request.start(200, {"Transfer-Encoding": "chunked"})
+                request.wfile.write(b"%x\r\n%s\r\n0\r\n\r\n" % (len(data), data))
+
+            return step
+
+        there.expect(there.create_bucket("far"))
+        w.expect(w.action("PUT", "/v1/cluster", "set-config", {"backend": {"aws": {}}}))
+        w.expect(w.request("HEAD", "/v1/buckets/far?provider=aws"))
+        assert [run(file()), run(file()), run(file(pieces=3), file()), run(without_length(OLD))] == [(0, 0), (1, 0), (1, 0), (1, 0)]
+        w.expect(w.action("DELETE", "/v1/buckets/far?provider=aws&keep_bck_md=true", "evict-remote-bck"))
+        assert run(file()) == (1, 0)
+        for other in file(OLD[:-1] + b"x"), file(b"short"), without_length(OLD[:-1]), without_length(OLD + b"x"):
+            assert run(other) == (0, 1)
+        assert there.get("far", "o")[2] == OLD
+        there.expect(there.put("far", "o", b"corrected"))
+        assert run(file()) == (0, 1), "the cached copy is outdated"
+        there.expect(there.request("DELETE", "/v1/objects/far/o"))
+        subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", node.url, "etl", "add", "upper", "--", "tr", "a-z", "A-Z"], check=True)
+        assert [run(file(data), etl_name="upper") for data in (OLD, OLD, NEW)] == [(0, 0), (1, 0), (0, 1)]
+        assert there.get("far", "o")[2] == OLD.upper()
+        assert run(file(NEW), overwrite=True) == (0, 0)
+        assert there.get("far", "o")[2] == NEW
 
 
 def test_a_write_during_the_transfer_is_kept(site, admin, bucket):

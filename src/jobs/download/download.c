@@ -131,7 +131,8 @@ static struct str link_hash(struct fetch *f)
 /* The object that a download would replace. */
 struct existing {
         struct str custom;         /* empty if there is none */
-        bool is_foreign;           /* no download has written it */
+        bool is_foreign;           /* no download is known to have written it */
+        uint64_t size;
         struct obj_cond unchanged; /* none in a cloud bucket, whose cached copy may be outdated */
 };
 
@@ -144,11 +145,14 @@ static bool was_downloaded(struct str custom)
 
 static struct err *find_existing(struct fetch *f, const struct bucket *b, struct existing *ret)
 {
-        struct obj_meta m;
+        struct obj_meta m = { .size = 0 };
+        if (!flow_is_authoritative(b) && !f->d->spec.overwrite)
+                TRY(flow_refresh(job_node(f->d->job), b, f->link->name));
         struct err *e = flow_head(job_node(f->d->job), b, f->link->name, &f->arena, &m);
         if (e != NULL && e->code != ERR_NOT_FOUND)
                 return e;
-        *ret = (struct existing){ .custom = e == NULL ? m.custom : STR(""), .is_foreign = e == NULL && !was_downloaded(m.custom) };
+        *ret = (struct existing){ .custom = e == NULL ? m.custom : STR(""), .is_foreign = e == NULL && !was_downloaded(m.custom),
+                                  .size = m.size };
         if (flow_is_authoritative(b) && !f->d->spec.overwrite)
                 ret->unchanged = e == NULL ? flow_unchanged(b, &m) : (struct obj_cond){ .kind = COND_ABSENT };
         err_free(e);
@@ -204,27 +208,96 @@ static struct err *into_spool(void *spool, const void *p, size_t n)
         return flow_spool_write(spool, p, n);
 }
 
-/* What comes is put aside first: a transformer is told how much it is. */
-static struct err *store_transformed(struct fetch *f, struct body *r, const struct bucket *b, struct str custom, bool replaces)
+/* The caller frees *ret. The data is spooled first, because a transformer is told its size. */
+static struct err *transform(struct fetch *f, struct body *r, const struct bucket *b, struct flow_spool **ret, uint64_t *ret_size)
 {
         struct node *n = job_node(f->d->job);
         const struct download_spec *s = &f->d->spec;
-        struct flow_spool *raw, *result = NULL;
+        struct flow_spool *raw;
         struct etl_input in = { .bck = &b->bck, .object = f->link->name, .read = etl_spool_read };
-        uint64_t size;
         TRY(flow_spool_new(n, r->version.length, &raw));
         struct err *e = copy(f, r, into_spool, raw);
         if (!e)
                 e = flow_spool_done(raw, &in.size);
         in.arg = raw;
         if (!e)
-                e = etl_transform(n->etl, s->etl, s->etl_args, &in, job__id(f->d->job), &result, &size);
+                e = etl_transform(n->etl, s->etl, s->etl_args, &in, job__id(f->d->job), ret, ret_size);
+        flow_spool_free(raw);
+        return e;
+}
+
+static struct err *store_transformed(struct fetch *f, struct body *r, const struct bucket *b, struct str custom, bool replaces)
+{
+        struct flow_spool *result = NULL;
+        uint64_t size;
+        struct err *e = transform(f, r, b, &result, &size);
         if (!e)
-                e = (replaces ? flow_spool_replace : flow_spool_store)(n, result, b, f->link->name, custom, &size);
+                e = (replaces ? flow_spool_replace : flow_spool_store)(job_node(f->d->job), result, b, f->link->name, custom, &size);
         if (!e)
                 job__stored(f->d->job, b->bid, size);
         flow_spool_free(result);
-        flow_spool_free(raw);
+        return e;
+}
+
+static struct err *kept(const struct fetch *f, const char *reason)
+{
+        return err_new(ERR_CONFLICT, "the object " STR_FMT " is kept, because %s: delete it, or use orlop fetch --overwrite",
+                       STR_ARG(f->link->name), reason);
+}
+
+static struct err *differs(const struct fetch *f)
+{
+        return kept(f, "it has other data, and a cloud does not record whether a download wrote it");
+}
+
+/* Compares the data of a download with an existing object. */
+struct comparison {
+        const struct fetch *of;
+        struct flow_object object;
+        uint64_t at;
+        char *piece; /* PIECE bytes */
+};
+
+static struct err *into_comparison(void *arg, const void *p, size_t n)
+{
+        struct comparison *c = arg;
+        if (n > c->object.meta.size - c->at)
+                return differs(c->of);
+        TRY(flow_object_read(&c->object, c->at, c->piece, n));
+        c->at += n;
+        return memcmp(c->piece, p, n) == 0 ? NULL : differs(c->of);
+}
+
+static struct err *compare_transformed(struct fetch *f, struct body *r, const struct bucket *b, struct comparison *c)
+{
+        struct flow_spool *result = NULL;
+        uint64_t size;
+        struct err *e = transform(f, r, b, &result, &size);
+        while (!e && c->at < size) {
+                size_t n = (size_t)MIN((uint64_t)PIECE, size - c->at);
+                e = etl_spool_read(result, c->at, f->piece, n);
+                if (!e)
+                        e = into_comparison(c, f->piece, n);
+        }
+        flow_spool_free(result);
+        return e;
+}
+
+/* A cloud does not store the keys of was_downloaded(), so only the data shows that its object is up to date. CONFLICT: it is not. */
+static struct err *check_same_data(struct fetch *f, struct body *r, const struct bucket *b, uint64_t size)
+{
+        bool transforms = f->d->spec.etl.n > 0;
+        if (!transforms && r->version.length >= 0 && (uint64_t)r->version.length != size)
+                return differs(f);
+        AUTO_FREE char *piece = malloc(PIECE);
+        if (piece == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct comparison c = { .of = f, .piece = piece };
+        TRY(flow_open(job_node(f->d->job), b, f->link->name, NULL, &f->arena, &c.object));
+        struct err *e = transforms ? compare_transformed(f, r, b, &c) : copy(f, r, into_comparison, &c);
+        if (!e && c.at < c.object.meta.size)
+                e = differs(f);
+        flow_object_close(&c.object);
         return e;
 }
 
@@ -241,9 +314,10 @@ static struct err *store(struct fetch *f, struct body *r, enum download_outcome 
                 return err_static(ERR_NO_MEMORY);
         TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
         TRY(find_existing(f, b, &old));
-        if (old.is_foreign && !f->d->spec.overwrite)
-                return err_new(ERR_CONFLICT, "the object " STR_FMT " is kept, because it is not known to come from a download: delete it, or use orlop fetch --overwrite",
-                               STR_ARG(f->link->name));
+        if (old.is_foreign && !f->d->spec.overwrite) {
+                *ret = DOWNLOAD_SKIPPED;
+                return flow_is_authoritative(b) ? kept(f, "it is not known to come from a download") : check_same_data(f, r, b, old.size);
+        }
         TRY(describe(f, &r->version, snap->feature_level >= FEATURE_LEVEL_15 ? link : STR(""), old.custom, &seen, &custom));
         bool same = is_current(old.custom, link, buf_str(&seen));
         *ret = same ? DOWNLOAD_SKIPPED : DOWNLOAD_STORED;
