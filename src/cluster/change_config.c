@@ -7,6 +7,7 @@
 #include "cluster/state/state.h"
 #include "meta/config_auth.h"
 #include "meta/hub.h"
+#include "meta/unused.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -21,6 +22,8 @@ static struct err *config_edited(const struct state *s, const struct shared_conf
         struct err *e = fn(arg, config);
         if (!e)
                 e = config_check(config);
+        if (!e)
+                e = unused_refuse(from->c, config);
         if (!e)
                 e = cluster__redundancy_check_config(s, from->c, config);
         if (e) {

@@ -50,6 +50,7 @@
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/withdraw.h"
 #include "jobs/table.h"
+#include "meta/unused.h"
 #include "os/clock.h"
 #include "os/crash.h"
 #include "os/inherited.h"
@@ -255,7 +256,9 @@ static struct err *config_base(void *arg, struct config *c)
 {
         const struct settings *s = arg;
         bool restart;
-        return s->cluster == NULL ? NULL : config_apply(c, s->cluster, CONFIG_SCOPE_CLUSTER, &restart);
+        if (s->cluster != NULL)
+                TRY(config_apply(c, s->cluster, CONFIG_SCOPE_CLUSTER, &restart));
+        return unused_refuse(NULL, c);
 }
 
 static unsigned max_connections(const struct service *v)

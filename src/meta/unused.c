@@ -7,6 +7,7 @@
 #include "meta/describe.h"
 
 #define KNOWN_FLAGS 32
+#define TENSORFLOW_QUERY 29
 
 /* By bit. Orlop implements the other known flags, or always behaves as if they were set. */
 static const char *const unused_flags[KNOWN_FLAGS] = {
@@ -19,7 +20,7 @@ static const char *const unused_flags[KNOWN_FLAGS] = {
         [25] = "Enable-Go-Runtime-Metrics",
         [26] = "Dload-Allow-Private-Egress",
         [28] = "Disable-KTLS",
-        [29] = "S3-TensorFlow-Query",
+        [TENSORFLOW_QUERY] = "S3-TensorFlow-Query",
         [30] = "Disable-GET-Deadline",
         [31] = "Count-Client-Disconnect-Stats",
 };
@@ -75,6 +76,18 @@ void unused_config(const struct config *before, const struct config *now, struct
                         add_if_unused(DESCRIBE_CONFIG, o, list);
         uint64_t old = before != NULL ? (uint64_t)config_int_at(before, CONFIG_O_FEATURES) : 0;
         unused_features((uint64_t)config_int_at(now, CONFIG_O_FEATURES) & ~old, list);
+}
+
+struct err *unused_refuse(const struct config *before, const struct config *now)
+{
+        uint64_t old = before != NULL ? (uint64_t)config_int_at(before, CONFIG_O_FEATURES) : 0;
+        uint64_t added = (uint64_t)config_int_at(now, CONFIG_O_FEATURES) & ~old;
+        if (!(added >> TENSORFLOW_QUERY & 1))
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "features: %s is not supported, because an encoded \"?\" is always part of "
+                       "the object's name: remove this flag (%u)",
+                       unused_flags[TENSORFLOW_QUERY], 1u << TENSORFLOW_QUERY);
 }
 
 struct err *unused_initial(const struct config *c, const json_t *file, struct buf *list)

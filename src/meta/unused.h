@@ -10,7 +10,9 @@
 void unused_features(uint64_t features, struct buf *list);
 /* The same for keys and flags that differ from their defaults, and from `before` unless it is null. */
 void unused_config(const struct config *before, const struct config *now, struct buf *list);
-/* The same for the properties of a bucket. */
+/* Refuses a flag without effect that would change results in AIStore, unless `before` has it too. `before` may be null. */
+MUST_CHECK struct err *unused_refuse(const struct config *before, const struct config *now);
+/* As unused_config(), for the properties of a bucket. */
 void unused_props(const struct bucket_props *before, const struct bucket_props *now,
                   struct buf *list);
 /* The same for the keys to which a file gives other values than `c` has. Errors of config_apply(). */
