@@ -9,7 +9,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import os
 import re
 import shutil
@@ -20,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from ._client import _login, _streams
+from ._client._printable import log
 from ._saving import _published, _saves
 from ._saving._saves import Save
 from ._sets._frozen_file import SUFFIX
@@ -34,7 +34,6 @@ _BRIEF_WAITS = {"_own_patience": 15, "timeout": 15}  # seconds; a failover takes
 _COPY_BYTES = 64 << 20
 _NAMES_IN_WARNING = 5
 
-_log = logging.getLogger("orlop")
 
 
 def newest(where: str, *archives: str, **options: Any) -> str | None:
@@ -77,7 +76,7 @@ def _search(where: str, archives: Sequence[str], options: dict[str, Any]) -> tup
         except Error as error:
             if best is None or isinstance(error, (Denied, Invalid, NotFound)):
                 raise
-            _log.warning("cannot look for a newer checkpoint than %s in %s: %s", address, place, error)
+            log.warning("cannot look for a newer checkpoint than %s in %s: %s", address, place, error)
             continue
         if found:
             best, address = found, f"{place.rstrip('/')}/{found.name.rstrip('/')}"
@@ -121,7 +120,7 @@ def download(where: str | SampleList, to: str | os.PathLike[str], **options: Any
 
 
 def _download_file(bucket: Bucket, name: str, path: Path) -> None:
-    _log.info("downloading %s/%s", bucket.uri, name)
+    log.info("downloading %s/%s", bucket.uri, name)
     path.parent.mkdir(parents=True, exist_ok=True)
     partial = path.with_name(f".{uuid.uuid4().hex}.tmp")
     try:
@@ -181,7 +180,7 @@ def _listed(bucket: Bucket, prefix: str) -> list[Save]:
         if "*" in name or _is_file(bucket, name):
             raise Invalid(f"{bucket.uri}/{name} is a file or a pattern: pass its folder to newest(), or load the file by its address")
         if _saves.has_checkpoint_suffix(name):
-            _log.warning("chose no checkpoint in %s/%s, which is named like a file: pass its folder to newest()", bucket.uri, name)
+            log.warning("chose no checkpoint in %s/%s, which is named like a file: pass its folder to newest()", bucket.uri, name)
     return saves
 
 
@@ -206,7 +205,7 @@ def _choose(bucket: Bucket, prefix: str, saves: list[Save], to_beat: Save | None
         if (flaw := _flaw(bucket, prefix, save, names)) is None:
             chosen = save
             break
-        _log.warning("skipped %s/%s%s, %s", bucket.uri, prefix, save.name, flaw)
+        log.warning("skipped %s/%s%s, %s", bucket.uri, prefix, save.name, flaw)
         skipped.add(save.name)
     if to_beat and not chosen:  # An archive's times are those of the uploads, so they cannot be compared with another folder's.
         return None
@@ -218,7 +217,7 @@ def _choose(bucket: Bucket, prefix: str, saves: list[Save], to_beat: Save | None
     if others := [save for save in others if not chosen or (save.written > chosen.written and not save.is_copy_of(chosen))]:
         _warn_of_others(f"{bucket.uri}/{prefix}", chosen, others)
     if chosen and (rivals := [save.name for save in candidates if save.rivals(chosen) and save.name not in skipped and save not in others]):
-        _log.warning(
+        log.warning(
             "chose the checkpoint %s, but %s/%s has other files of that step: %s. Save each step as one file, or as a folder with mark()",
             chosen.name, bucket.uri, prefix, ", ".join(rivals[:_NAMES_IN_WARNING]))
     return chosen
@@ -246,9 +245,9 @@ def _warn_of_others(folder: str, chosen: Save | None, others: list[Save]) -> Non
         names += f" and {len(latest) - _NAMES_IN_WARNING} more"
     advice = "To resume from one of those, pass its address yourself. Give each checkpoint a step and a known extension, as in step-100.pt or step-100.ckpt"
     if chosen:
-        _log.warning("chose the checkpoint %s, but %s has possible checkpoints that were written later: %s. %s", chosen.name, folder, names, advice)
+        log.warning("chose the checkpoint %s, but %s has possible checkpoints that were written later: %s. %s", chosen.name, folder, names, advice)
     else:
-        _log.warning("chose no checkpoint in %s, although it has possible ones: %s. %s", folder, names, advice)
+        log.warning("chose no checkpoint in %s, although it has possible ones: %s. %s", folder, names, advice)
 
 
 def _is_whole(bucket: Bucket, prefix: str, folder: str, siblings: set[str]) -> bool:

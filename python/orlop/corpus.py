@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import operator
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -17,6 +16,7 @@ from typing import Any
 
 import numpy
 
+from ._client._printable import log
 from ._corpora import _orders
 from ._corpora._blocks import Blocks, Objects, Selection
 from ._corpora._manifests import Joined, Manifest
@@ -169,7 +169,7 @@ class Corpus:
             parts = whole.split_by_identity(weights, seed)
         else:
             if isinstance(whole, Objects) and not isinstance(whole._source.names, Frozen):
-                logging.getLogger("orlop").warning(
+                log.warning(
                     "split() moves these objects between the parts when others are added: for a new model, freeze them or pass by=str. "
                     "Either %s", _sides.REDRAWS
                 )
@@ -345,7 +345,7 @@ def _continued(mixed: _orders.Mixed, after: tuple[Corpus, dict[str, Any]]) -> _o
     mixed = mixed.continued(unread)
     mixed.paused = unread
     if unread and (new := len(mixed.corpora()) - known + len(unread)):
-        logging.getLogger("orlop").warning(
+        log.warning(
             "mix: %d earlier corpora are left out, and %d begin at their start. A corpus keeps its position only with "
             "the same samples, packing, columns and shuffle_bytes", len(unread), new
         )

@@ -6,7 +6,6 @@ orlop.torch.Samples("ais://data/train-v1.frozen")
 
 from __future__ import annotations
 
-import logging
 from base64 import b64decode
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -18,6 +17,7 @@ from . import shards
 from ._changes import _copying, _succession
 from ._client import _etags, _streams
 from ._client._limits import Pool
+from ._client._printable import log
 from ._sets import _engines, _indexing, _listing, _reuse, _templates, _versions
 from ._sets._builders import BlockBuilder, Builder
 from ._sets._frozen_file import BLOCK_UNITS as BLOCK_UNITS
@@ -162,11 +162,11 @@ def _add_files(builder: BlockBuilder, results: Iterator[Any], report: Callable[[
         builder.add(result["file"], result["blocks"], b64decode(result.get("keys", "")), result["floats"])
         for note in result["notes"]:
             if note not in reported:
-                logging.getLogger("orlop").warning("%s, %r: %s", builder.bucket.uri, result["file"]["name"], note)
+                log.warning("%s, %r: %s", builder.bucket.uri, result["file"]["name"], note)
                 reported.add(note)
         report(len(builder))
     if builder.floats.is_incomplete and _floats.TOO_MANY not in reported:
-        logging.getLogger("orlop").warning("%s: %s", builder.bucket.uri, _floats.TOO_MANY)
+        log.warning("%s: %s", builder.bucket.uri, _floats.TOO_MANY)
 
 
 def _record_s3_etags(builder: BlockBuilder, infos: Mapping[str, Info]) -> None:
@@ -338,7 +338,7 @@ def freeze(
             builder.signatures.append(shard_signature(files[i]))
             report(len(builder))
         if duplicates := builder.duplicates():
-            logging.getLogger("orlop").warning("%s: %s. All of them are read, and split() keeps equal keys together", where, duplicates)
+            log.warning("%s: %s. All of them are read, and split() keeps equal keys together", where, duplicates)
     if len(builder) == 0:
         hint = ": a table must be Parquet, be named *.csv or *.tsv, or have a `delimiter`" if unit == "rows" and not names else ""
         raise NotFound(f"the shards of {where} have no {unit}{hint}")

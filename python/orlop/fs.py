@@ -7,7 +7,6 @@ pandas.read_parquet("ais://train/t.parquet", storage_options={"endpoint": "http:
 from __future__ import annotations
 
 import atexit
-import logging
 import os
 import shutil
 import sys
@@ -34,6 +33,7 @@ from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 from . import _core
 from ._client import _fs_bulk, _presign, _streams
 from ._client._fs_bulk import AWAY, Plan, Uploads, chunks, each, literal_start, transfer
+from ._client._printable import log
 from .bucket import _PAGE, Bucket, Entry, _raw, join_endpoints
 from .errors import Changed, Denied, Error, Invalid, NotFound
 
@@ -913,7 +913,7 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
         if self.closed:
             return
         if (error := self._interruption()) is not None:
-            logging.getLogger("orlop").warning(
+            log.warning(
                 "%s/%s was not stored: %s interrupted its writer",
                 self._bucket.uri,
                 self._name,

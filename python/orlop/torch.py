@@ -8,7 +8,6 @@ orlop.torch.save(model.state_dict(), "ais://runs/1/model.pt")
 from __future__ import annotations
 
 import json
-import logging
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, islice
@@ -23,6 +22,7 @@ from torch.utils.data import (
 )
 
 from ._client import _streams
+from ._client._printable import log
 from ._corpora._orders import LANES, Order
 from ._corpora._shares import Share, Turns
 from ._loader import _accelerate, _audit, _frameworks, _gaps, _handed, _lightning, _passes
@@ -41,7 +41,6 @@ if TYPE_CHECKING:
 
 _CORPUS_HINT = "; a corpus requires the same columns and shuffle_bytes, and other weights require mix(after=...)"
 
-_log = logging.getLogger("orlop")
 _dcp.accept_earlier_states()
 
 
@@ -171,7 +170,7 @@ class Samples(_Data, IterableDataset[Any]):
         if self._corpus is not None and shuffle:
             self._corpus.warn()
             if shuffle_blocks != LANES and all(corpus.groups for corpus in self._corpus.corpora()):
-                _log.warning("shuffle_blocks has no effect on a corpus that is not streamed: use shuffle_bytes")
+                log.warning("shuffle_blocks has no effect on a corpus that is not streamed: use shuffle_bytes")
         self.shuffle_blocks, self.split_workers = shuffle_blocks, split_workers
         self.batch_size, self.decode, self.collate = batch_size, decode, collate
         self.request, self.ahead, self.ahead_bytes = request, ahead, ahead_bytes
@@ -210,7 +209,7 @@ class Samples(_Data, IterableDataset[Any]):
             with self._position.change() as now:
                 now["markers"] = state["samples"] == len(self.names)
             if now["markers"]:
-                _log.warning("the loaded position counts folder markers as samples, so this run still reads them")
+                log.warning("the loaded position counts folder markers as samples, so this run still reads them")
 
     @property
     def _size(self) -> int:

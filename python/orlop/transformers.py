@@ -8,7 +8,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import re
 import shutil
 import socket
@@ -24,6 +23,7 @@ from transformers import TrainerCallback
 
 from . import checkpoints
 from ._client import _streams
+from ._client._printable import log
 from ._saving import _saves
 from ._sets import _versions
 from .checkpoints import _MARKER
@@ -38,7 +38,6 @@ _LOADED_IF_PRESENT = re.compile(
 )
 _Listing = dict[str, tuple[int, int]]  # each file's time of last change, and its size
 
-_log = logging.getLogger("orlop")
 
 
 class Checkpoints(TrainerCallback):
@@ -93,7 +92,7 @@ class Checkpoints(TrainerCallback):
         if _STATE not in files:
             raise NotFound(f"{folder} has no {_STATE} of this run, so it is not stored as a checkpoint")
         if is_first and (left := sorted(self._earlier.get(folder.name, {}).keys() - files.keys())):
-            _log.warning("%s has files of an earlier run, which are not stored: %s", folder, ", ".join(left))
+            log.warning("%s has files of an earlier run, which are not stored: %s", folder, ", ".join(left))
         _on_ranks(args, lambda: self._upload(folder, prefix, shares[args.process_index]))
         _on_ranks(args, lambda: self._commit(prefix, files), is_first)
         self._last_step = state.global_step
@@ -101,7 +100,7 @@ class Checkpoints(TrainerCallback):
             try:
                 self._prune(state.global_step, _best_step(state))
             except Error as error:
-                _log.warning("old checkpoints remain in %s until the next save: %s", self._places[0], error)
+                log.warning("old checkpoints remain in %s until the next save: %s", self._places[0], error)
 
     def _newest(self, with_archive: bool = True) -> str | None:
         """The callback writes only folders, so a file beside them, such as the final model, does not stop a run."""
@@ -141,7 +140,7 @@ class Checkpoints(TrainerCallback):
             )
 
     def _download(self, args: Any, found: str) -> None:
-        _log.warning("resuming from %s", found)
+        log.warning("resuming from %s", found)
         folder = self._copy_into(args.output_dir, found)
         best = Path(json.loads((folder / _STATE).read_bytes()).get("best_model_checkpoint") or folder).name
         if best == folder.name:
@@ -150,7 +149,7 @@ class Checkpoints(TrainerCallback):
             if checkpoints._is_whole(*checkpoints._locate_folder(place, self._options), f"{best}/", set()):
                 self._copy_into(args.output_dir, f"{place.rstrip('/')}/{best}")
                 return
-        _log.warning("the best checkpoint, %s, is no longer in %s", best, " or ".join(self._places))
+        log.warning("the best checkpoint, %s, is no longer in %s", best, " or ".join(self._places))
 
     def _copy_into(self, output_dir: str, found: str) -> Path:
         """The Trainer would prefer an earlier run's model.safetensors in the local folder to this run's adapter."""
@@ -160,7 +159,7 @@ class Checkpoints(TrainerCallback):
             if path.name not in own and _LOADED_IF_PRESENT.fullmatch(path.name):
                 with suppress(FileNotFoundError):  # Another machine shares the folder.
                     path.replace(f"{path}.earlier")
-                    _log.warning("renamed %s to %s.earlier, because it is not a part of %s", path, path.name, found)
+                    log.warning("renamed %s to %s.earlier, because it is not a part of %s", path, path.name, found)
         return folder
 
     def _list_saved(self, folder: Path) -> _Listing:
@@ -183,7 +182,7 @@ class Checkpoints(TrainerCallback):
 
     def _upload(self, folder: Path, prefix: str, names: dict[str, int]) -> None:
         for name in names:
-            _log.info("uploading %s", folder / name)
+            log.info("uploading %s", folder / name)
             _streams.upload(self._bucket, prefix + name, partial(self._write, folder / name))
 
     def _write(self, path: Path, to: Any) -> None:

@@ -6,7 +6,6 @@ the lists need not be sorted or fit into memory.
 
 from __future__ import annotations
 
-import logging
 import marshal
 import os
 import tempfile
@@ -19,6 +18,7 @@ from typing import IO, Literal, NamedTuple
 from zlib import crc32
 
 from .. import _core
+from .._client._printable import log
 from .._sets import _engines, _inventory, _pins, _sides
 from .._sets._frozen_file import TABLE_UNITS
 from .._sets._sample_list import SampleList
@@ -179,7 +179,7 @@ class Comparison:
 
     def _leave_out(self, kind: str, why: str) -> None:
         self.not_compared.append(kind)
-        logging.getLogger("orlop").warning("diff: %ss are not compared, because %s", kind, why)
+        log.warning("diff: %ss are not compared, because %s", kind, why)
 
     def _of_tables(self) -> Iterator[Change]:
         old, new = self._old, self._new

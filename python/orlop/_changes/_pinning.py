@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import shlex
 from collections import defaultdict
 from collections.abc import Mapping
@@ -12,6 +11,7 @@ from itertools import chain, islice
 
 from .. import _core
 from .._client._names import shared_start
+from .._client._printable import log
 from .._corpora._blocks import Blocks
 from .._corpora._manifests import Manifest
 from .._sets import _engines, _pins, _versions
@@ -27,7 +27,6 @@ Found = dict[bytes, int | None]  # the checksum for each encoded name
 
 _NAMED = 10  # missing objects in a message
 _LISTED_PER_NAME = 100  # Beyond that, reading the objects is cheaper than listing the rest of their folder.
-_log = logging.getLogger("orlop")
 
 
 def _names(table: SampleList, forms: Mapping[str, Form], has_function: bool) -> tuple[Found, dict[str, list[bytes]], int]:
@@ -59,9 +58,9 @@ def _names(table: SampleList, forms: Mapping[str, Form], has_function: bool) -> 
     if not found or unnamed == len(table):
         raise Invalid(f"{table.uri} was not stored, because no row names its objects: check `objects` ({problem or 'all lists are empty'})")
     if unnamed:
-        _log.warning("%s: %d rows have no valid object name, and are bad samples; the first is %s", table.uri, unnamed, problem)
+        log.warning("%s: %d rows have no valid object name, and are bad samples; the first is %s", table.uri, unnamed, problem)
     if duplicates:
-        _log.warning(
+        log.warning(
             "%s: %d rows have a duplicate key: earlier rows name the same objects, such as %r. All of them are read",
             table.uri, duplicates, _pins.decode_name(duplicate),
         )
@@ -122,7 +121,7 @@ def pin(table: SampleList, forms: Mapping[str, Form]) -> _pins.Encoded:
     for uri in sorted(others.keys() - {"", table.bucket.uri}):
         _versions.warn_if_not_kept(Bucket(uri, **table.bucket._options), object_of(others[uri]), table.uri)
     if missing:
-        _log.warning(
+        log.warning(
             "%s: %d of %d objects are missing, and their rows are bad samples: %s. To list all, run: python -m orlop show --missing %s",
             table.uri, len(missing), len(found), _examples(missing), shlex.quote(table.uri),
         )

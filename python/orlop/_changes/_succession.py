@@ -6,7 +6,6 @@ The new data set stores the reasons under the keys of docs/format/frozen-set.md,
 from __future__ import annotations
 
 import json
-import logging
 from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import suppress
 from functools import cache, partial
@@ -15,6 +14,7 @@ from posixpath import dirname
 from typing import Any
 
 from .. import shards
+from .._client._printable import log
 from .._client._streams import Version
 from .._sets import _renames, _sides
 from .._sets._sample_list import SampleList
@@ -259,7 +259,7 @@ def warn_of_method(earlier: SampleList | None, frozen: SampleList) -> None:
     if earlier is None or frozen._method > 2 or earlier._identity == frozen._identity:
         return
     if len(earlier) != len(frozen) or not frozen._has_blocks or of_files(earlier, frozen):
-        logging.getLogger("orlop").warning(
+        log.warning(
             "%s keeps the method of an earlier release, whose split() moves samples between the parts when the data changes: "
             "for a new model, freeze under a new name without `previous`, or split with by=. Either %s", frozen.uri, _sides.REDRAWS
         )

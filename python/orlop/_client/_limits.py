@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
-from . import _printable, _waiting  # noqa: F401 (the modules that log import this one, and the first adds the logger's filter)
+from . import _waiting
 
 
 def _is_exiting() -> bool:

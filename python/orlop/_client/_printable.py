@@ -17,5 +17,6 @@ def escape_record(record: logging.LogRecord) -> bool:
     return True
 
 
+# Every module logs through this name, so that the filter is in place even with lazy imports.
 log = logging.getLogger("orlop")
 log.addFilter(escape_record)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import os
 import threading
 from collections import OrderedDict
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy
 
+from .._client._printable import log
 from .._tables._formats import Windows
 
 if TYPE_CHECKING:
@@ -72,7 +72,7 @@ class Access:
             self._used -= self._cache.popitem(last=False)[1][1]
             if not self._has_warned:
                 self._has_warned = True
-                logging.getLogger("orlop").warning(
+                log.warning(
                     "%s does not fit %d MiB, so random access reads its blocks again and again: pass shuffle_bytes=%d << 20 "
                     "(the memory of each worker), choose fewer columns, or read it with Samples",
                     self._table._frozen.uri, self._budget >> 20, (int(self._memory.sum()) >> 20) + 1,

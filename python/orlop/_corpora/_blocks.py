@@ -7,7 +7,6 @@ the epoch then shuffles the blocks, and the rows within each chunk of a block (_
 from __future__ import annotations
 
 import copy
-import logging
 from abc import abstractmethod
 from bisect import bisect_left
 from collections import deque
@@ -20,6 +19,7 @@ import numpy
 
 from .. import _core
 from .._client._limits import Pool
+from .._client._printable import log
 from .._sets import _renames, _sides, _versions
 from .._sets._sample_list import SampleList
 from .._sets._source import Source
@@ -296,7 +296,7 @@ class Blocks(Selection):
             if len(table := self._format.divide(table)) == 0:
                 raise Invalid(f"no file of {frozen.uri} has the {window} tokens of one window")
             if tails >= max(window, len(frozen) * _UNREAD_SHARE):
-                logging.getLogger("orlop").warning(
+                log.warning(
                     "%s: %.1f %% of the tokens are never read, because a window of %d does not span these files: store "
                     "larger files, or write them again with tokenize()", frozen.uri, 100 * tails / len(frozen), window
                 )
@@ -404,7 +404,7 @@ class Blocks(Selection):
     def split(self, sizes: list[int], seed: int) -> list[Selection]:
         """Each stratum, which is a run of neighbouring blocks, gives each part its share."""
         if self.method == 1:
-            logging.getLogger("orlop").warning(
+            log.warning(
                 "%s keeps the splits of the release that froze it, in which a small part comes from few files: "
                 "for a new run, freeze the files under a new name. That %s", self._frozen.uri, _sides.REDRAWS
             )
@@ -435,7 +435,7 @@ class Blocks(Selection):
         frozen = self._frozen
         if isinstance(self._format, _formats.Windows):
             _sides.refuse_moved(frozen, f"run={self._format.run}")
-            logging.getLogger("orlop").warning(
+            log.warning(
                 "the windows of %s change sides if its files are rewritten or renamed, and a document can lie on both sides: "
                 "accept that with run=%d, or split the documents before they are tokenized. The latter %s",
                 frozen.uri, self._format.run, _sides.REDRAWS,
@@ -448,7 +448,7 @@ class Blocks(Selection):
                 return self.split_by(None, weights, seed)
             return self._by_sides(_splitting.sides_by_key(frozen, self._table, weights, digest_of(seed, self.splits)), weights)
         _sides.refuse_moved(frozen, f"{_sides.by_column(frozen)}, or run=1", "place")
-        logging.getLogger("orlop").warning(
+        log.warning(
             "%s is too large to be split by the values of its rows, so they change sides if its files are rewritten or "
             'renamed: accept that with run=1, or split by a column, as in by="id". The latter %s', frozen.uri, _sides.REDRAWS
         )
@@ -477,7 +477,7 @@ class Blocks(Selection):
             self._require_samples([int(sizes.sum())], weights)
             parts.append(self._with(sizes, rows, side.salt, side.points.start, side.points.stop, *key))
             if (read := int(stored[sizes > 0].sum())) > max(_STRATA_BYTES, 10 * (stored / self._table[:, 3] * sizes).sum()):
-                logging.getLogger("orlop").warning(
+                log.warning(
                     "a part of %s has %d samples in blocks of %d GiB, which each pass reads: tokenize() it once, or, for a "
                     "new model and files that are never rewritten, pass run=%d to split(). The latter %s",
                     self._frozen.uri, sizes.sum(), read >> 30, self._table[:, 3].mean(), _sides.REDRAWS

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -12,6 +11,7 @@ from numbers import Real
 from typing import Any
 
 from .. import _core
+from .._client._printable import log
 from .._client._rooted import Rooted, frozen_uri, named_from
 from .._sets import _pins, _renames, _sides
 from .._sets._pins import TextName
@@ -33,7 +33,6 @@ from ._repeats import Read, read_once
 from ._shares import Progress
 
 _FIRST_WINDOW, _WINDOW = 1024, 8192  # rows whose objects are requested together
-_log = logging.getLogger("orlop")
 
 
 class Manifest:
@@ -88,7 +87,7 @@ class Manifest:
                 if not is_of_the_sample(e):
                     raise
                 if not has_warned:
-                    _log.warning("split: rows without a valid name are kept in one part; the first: %r", e)
+                    log.warning("split: rows without a valid name are kept in one part; the first: %r", e)
                     has_warned = True
                 return None
 
@@ -99,7 +98,7 @@ class Manifest:
         if self._table is None:
             return
         if self._table._method < 4 and any(not isinstance(form, str) or "{" in form for form in parts_of(self._first)):
-            _log.warning(
+            log.warning(
                 "%s keeps the splits of the release that froze it, in which rows change sides if `objects` names another folder: "
                 "keep the first entry of `objects` as it is, or, for a new model, freeze under a new name without `previous`. That %s",
                 self._table.uri, _sides.REDRAWS,

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import copy
 import json
-import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -18,6 +17,7 @@ from typing import Any, NamedTuple
 
 from .. import _core
 from .._client._limits import Pool
+from .._client._printable import log
 from .._sets._source import Bad, name_of
 from .._tables import _floats
 from ..errors import Invalid
@@ -94,7 +94,7 @@ class Order(ABC):
 
     def warn(self) -> None:
         for text in dict.fromkeys(self.advice()):
-            logging.getLogger("orlop").warning("%s", text)
+            log.warning("%s", text)
 
     def float_fields(self) -> frozenset[_floats.Field]:
         """The fields whose numbers are known to arrive as floats."""
@@ -378,12 +378,12 @@ class Mixed(Order):
     def warn(self) -> None:
         super().warn()
         if len({corpus.digest for corpus in self.corpora()}) < len(self.corpora()):
-            logging.getLogger("orlop").warning(
+            log.warning(
                 "this mix has the same corpus twice in the same order, so its samples come twice in a batch: "
                 "name it once with the sum of its weights"
             )
         if not self._by_epoch and self._crosses_epochs():
-            logging.getLogger("orlop").warning(
+            log.warning(
                 "this mix keeps the order of earlier releases, in which samples can repeat while others are unseen: "
                 "for a new run, pass shuffle_bytes=256 << 20 to load()"
             )

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import fcntl
-import logging
 import uuid
 from collections.abc import Iterator
 from contextlib import suppress
@@ -11,6 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from .. import _core
+from .._client._printable import log
 from .._client._streams import PART
 from .._sets import _objects
 from .._sets._sample_list import SampleList
@@ -19,7 +19,6 @@ from ..errors import Changed, Damaged, Invalid
 
 _OPENINGS = 10
 
-_log = logging.getLogger("orlop")
 
 
 def opened(bucket: Bucket, name: str) -> SampleList:
@@ -77,7 +76,7 @@ def download(frozen: SampleList, to: Path) -> Path:
                 fcntl.flock(lock, fcntl.LOCK_EX)
             if _has(path, checksum):
                 continue
-            _log.info("downloading %s/%s", frozen.bucket.uri, name)
+            log.info("downloading %s/%s", frozen.bucket.uri, name)
             try:
                 _objects.find(frozen.bucket, name, partial(_fetch, checksum, temporary), frozen.uri)
                 path.parent.mkdir(parents=True, exist_ok=True)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import hashlib
 import io
 import json
-import logging
 import mmap
 import multiprocessing
 import os
@@ -27,6 +26,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from .._client._printable import log
 from .._client._waiting import stop_waiting_if
 from .._tables._formats import require
 from ..bucket import Bucket, _open
@@ -36,7 +36,6 @@ Function = Callable[[Any], Any]
 
 _QUEUED_PER_WORKER = 3
 _IDLE_SECONDS = 60
-_log = logging.getLogger("orlop")
 _worker = threading.local()
 
 
@@ -68,7 +67,7 @@ def log_progress(message: str) -> Callable[[int], None]:
         nonlocal shown
         if time.monotonic() > shown + 10:
             shown = time.monotonic()
-            _log.warning(message, done)
+            log.warning(message, done)
 
     return progress
 
@@ -105,7 +104,7 @@ def _watched(future: Future[Any]) -> Any:
     while not wait([future], _IDLE_SECONDS / 2).done:
         before, used = used, _children_seconds()
         if before is not None and used - before < 0.01 * _IDLE_SECONDS:
-            _log.warning(
+            log.warning(
                 "the worker processes are idle. A library that has started threads in this process can hang after a "
                 "fork: interrupt the call and repeat it with engine=1, which resumes"
             )
@@ -245,7 +244,7 @@ class Journal:
             pass  # Another process has finished the same job.
         except OSError as e:
             if not self._has_warned:
-                _log.warning("this work cannot be resumed (%s): set ORLOP_CACHE to a writable directory", e)
+                log.warning("this work cannot be resumed (%s): set ORLOP_CACHE to a writable directory", e)
             self._has_warned = True
 
     def remove(self) -> None:
@@ -257,7 +256,7 @@ class Journal:
         """Like run(), but a valid result of an earlier call is used again."""
         finished = [(result := self.get(task)) is not None and is_valid(result) for task in tasks]
         if any(finished):
-            _log.warning("resuming: %d of %d tasks are finished (%s)", sum(finished), len(tasks), self._folder)
+            log.warning("resuming: %d of %d tasks are finished (%s)", sum(finished), len(tasks), self._folder)
         rest = [task for task, is_finished in zip(tasks, finished) if not is_finished]
         with closing(run(function, rest, engine, len(rest))) as results:
             for task, is_finished in zip(tasks, finished):

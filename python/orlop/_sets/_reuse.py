@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import re
 from base64 import b64encode
 from bisect import bisect_left
@@ -13,13 +12,13 @@ from itertools import accumulate
 from typing import Any
 
 from .. import _core
+from .._client._printable import log
 from .._tables import _csv, _floats, _formats
 from .._tables._formats import Block, File
 from ..bucket import Bucket, Entry, _raw
 from ._sample_list import SampleList
 
 _WIDTH = len(Block._fields)
-_log = logging.getLogger("orlop")
 
 
 def objects(earlier: SampleList | None, entries: Iterable[Entry]) -> Iterator[tuple[str, int | None, int]]:
@@ -39,7 +38,7 @@ def told_again(earlier: SampleList, bucket: Bucket, prefix: str, told: _csv.Told
     start = re.split(r"[*{]", prefix)[0]
     if not kept or not any(file["name"].startswith(start) and file["name"] in bucket for file in earlier._files):
         return told
-    _log.warning("freeze: using %s, as recorded in %s", ", ".join(f"{key}={value!r}" for key, value in kept.items()), earlier.uri)
+    log.warning("freeze: using %s, as recorded in %s", ", ".join(f"{key}={value!r}" for key, value in kept.items()), earlier.uri)
     return told._replace(**kept)
 
 

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import json
-import logging
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from .._client._printable import log
 from .._tables._identity import columns_of
 from ..errors import Invalid
 from ._sample_list import SampleList
 
 REDRAWS = "draws all sides again, so earlier models were trained on samples of the new held-out part and must not be evaluated on it"
 _KEYED_BYTES = 4 << 30  # the most that split() reads unasked
-_log = logging.getLogger("orlop")
 
 
 def is_split_by_values(table: SampleList) -> bool:
@@ -45,7 +44,7 @@ def refuse_moved(frozen: SampleList, redrawing: str = "", basis: str = "identity
 
 def warn(frozen: SampleList, why: str | None, advice: str = "") -> None:
     if why:
-        _log.warning(
+        log.warning(
             "split(): samples of %s may have changed sides: %s. An earlier model may have been trained on those that are "
             "now held out%s", frozen.uri, why, advice and f". {advice}",
         )
@@ -98,9 +97,9 @@ def warn_of_by(frozen: SampleList, by: object) -> None:
     if not (why := frozen._moved.get("identity")):
         return
     if frozen._moved.get("remedy") == f"by={sorted(by) if isinstance(by, list) else None}":
-        _log.warning("split(): rows of %s keep their sides, except those that were edited in the columns %s", frozen.uri, by)
+        log.warning("split(): rows of %s keep their sides, except those that were edited in the columns %s", frozen.uri, by)
     else:
-        _log.warning(
+        log.warning(
             "split(): %s has lost its default split, because %s. Unless earlier data sets were split with the same `by`, "
             "this call %s", frozen.uri, why, REDRAWS,
         )

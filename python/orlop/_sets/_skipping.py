@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import errno
-import logging
 import socket
 import ssl
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from .._client._printable import log
 from ..errors import Changed, Error, Invalid, NotFound
 from ._source import Bad
 
@@ -70,7 +70,7 @@ class Tally:
 
     @staticmethod
     def _log(name: Any, error: Exception) -> None:
-        logging.getLogger("orlop").warning("skipped the sample %r: %s", name, error)
+        log.warning("skipped the sample %r: %s", name, error)
 
     def _publish(self) -> tuple[int, int]:
         with self._position.change() as state:
@@ -93,7 +93,7 @@ class Tally:
         self._publish()
         if self._bad:
             repeats = f", and has repeated {self.repeated} good samples to keep its number of steps: to evaluate, pass exactly_once=True"
-            logging.getLogger("orlop").warning(
+            log.warning(
                 "skip_bad: worker %s has skipped %d of %d samples in this pass%s",
                 self._worker, self._bad, self.read, repeats if self.repeated else "",
             )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import mmap
 import re
 import tarfile
@@ -17,6 +16,7 @@ from typing import Any, NamedTuple
 from .. import _core, shards
 from .._client import _markers
 from .._client._login import warn_of_expiry
+from .._client._printable import log
 from .._tables import _aliases
 from ..bucket import AHEAD_BYTES, Bucket, Name, _by_position, _raw, locate
 from ..errors import Changed, Error, Invalid, NotFound
@@ -160,7 +160,7 @@ class Source:
     def warn_of_markers(self) -> None:
         """For data sets whose indexes are those of `names`. Dropping a name would shift labels and splits."""
         if self.unmarked:
-            logging.getLogger("orlop").warning(
+            log.warning(
                 "`names` has %d folder markers, which are read as empty samples so that indexes keep their meaning: "
                 'remove the names that end in "/", or give the folder instead of `names`',
                 len(self.names) - len(self.unmarked),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import mmap
 import re
 import tempfile
@@ -15,6 +14,7 @@ from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
 
 from .. import _core
+from .._client._printable import log
 from .._client._rooted import resolved
 from .._client._streams import PART, Version
 from .._tables import _formats
@@ -70,7 +70,7 @@ def warn_if_not_kept(bucket: Bucket, prefix: str, frozen: str) -> None:
         if keeps:
             return
         why = f"{bucket.uri} " + (f"may keep no versions (its setting cannot be read: {cause})" if keeps is None else "keeps no versions")
-    logging.getLogger("orlop").warning(
+    log.warning(
         "%s: %s, so replacing, moving or deleting an object makes its frozen samples unreadable. %s", frozen, why, remedy
     )
 
@@ -84,7 +84,7 @@ def warn_if_deletes_free_nothing(bucket: Bucket, prefix: str, deleter: str) -> N
     if not folder.get("keeps_versions") or folder.get("expires_versions"):
         return
     rule = {"Status": "Enabled", "Filter": {"Prefix": prefix}, "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
-    logging.getLogger("orlop").warning(
+    log.warning(
         "%s frees no space, because %s retains deleted objects as versions. Have the bucket's owner or an administrator add this "
         "rule to those that `orlop bucket settings show %s lifecycle` shows: %s", deleter, bucket.uri, bucket.uri, json.dumps(rule)
     )

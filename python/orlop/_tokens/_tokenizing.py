@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -14,6 +13,7 @@ import numpy
 
 from .. import _core, frozen
 from .._client._limits import Pool
+from .._client._printable import log
 from .._client._streams import Version
 from .._corpora._blocks import Chunk, Selection
 from .._corpora._layouts import permutation
@@ -33,7 +33,6 @@ _MOST_PROBES, _ARRAYS_PER_PROBE = 8, 64
 
 Task = tuple[int, int]  # a range of blocks
 
-_log = logging.getLogger("orlop")
 
 
 def strands_of(chunk: Chunk, strands: int) -> Any:
@@ -188,7 +187,7 @@ class Tokenizer:
             why = f"the function gives other tokens than for {earlier.uri}, although `version` is the same"
         else:
             return False
-        _log.warning("all documents are tokenized again, because %s. Arrays with the same tokens are kept", why)
+        log.warning("all documents are tokenized again, because %s. Arrays with the same tokens are kept", why)
         return True
 
     def write(
@@ -262,10 +261,10 @@ def _kept(earlier: frozen.Frozen, signatures: Any, bucket: Bucket, dtype: Any) -
     """The arrays whose documents are all still there, each with the numbers of its signatures."""
     kept, order, at = [], signatures.argsort(), 0
     if earlier._tokenizer is None or earlier._files[0]["dtype"] != dtype.str:
-        _log.warning("%s has another dtype, or was not written by tokenize(), so all documents are tokenized again", earlier.uri)
+        log.warning("%s has another dtype, or was not written by tokenize(), so all documents are tokenized again", earlier.uri)
         return []
     if not signatures.any():
-        _log.warning("%s can be reused only for a frozen data set of documents, so all documents are tokenized again", earlier.uri)
+        log.warning("%s can be reused only for a frozen data set of documents, so all documents are tokenized again", earlier.uri)
     for i, file in enumerate(earlier._files):
         own, at = numpy.array(earlier._signatures[at : at + file["signatures"]], "uint64"), at + file["signatures"]
         units = order[signatures.searchsorted(own, sorter=order) % len(signatures)]
