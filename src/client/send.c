@@ -81,6 +81,7 @@ struct hop {
         struct str target;
         char *location; /* heap */
         const struct endpoint *endpoint; /* where the first hop went, or would have gone without a known place */
+        bool relays; /* always_relays() when the attempt began */
 };
 
 /* "http://host:port/path?query" or "/path?query" relative to the current hop. Takes `location` over. */
@@ -111,7 +112,7 @@ static struct err *hop_follow(struct hop *hop, char *location)
                 return err_wrap(e, "redirect");
         }
         free(hop->location);
-        *hop = (struct hop){ at, target, location, hop->endpoint };
+        *hop = (struct hop){ at, target, location, hop->endpoint, hop->relays };
         return NULL;
 }
 
@@ -209,7 +210,7 @@ static struct err *send_once(struct orlop *h, struct client_request *rq, const s
         }
         struct hedge hedge;
         client__watch(h, watch_kind_of(rq), &out);
-        if (is_read(rq) && !rq->source && !rq->asks_relay && !always_relays(h))
+        if (is_read(rq) && !rq->source && !rq->asks_relay && !hop->relays)
                 client__hedge(&out, &hedge, rq->is_batch, &rq->was_silent);
         if (rq->was_silent)
                 return err_new(ERR_TIMEOUT, STR_FMT ":%u does not respond", STR_ARG(hop->at.host), hop->at.port);
@@ -344,7 +345,7 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, char *
         buf_adds(&target, at.base);
         buf_adds(&target, buf_str(&rq->target));
         struct err *e = buf_err(&target);
-        struct hop hop = { at, buf_str(&target), NULL, x };
+        struct hop hop = { at, buf_str(&target), NULL, x, always_relays(h) };
         struct http_reply *r = NULL;
         if (shortcut)
                 e = err_first(e, hop_follow(&hop, shortcut));
@@ -403,8 +404,6 @@ static enum orlop_code discover(struct orlop *h, const struct endpoint *x)
 /* After an attempt. True: the next one is the first that asks the endpoint to relay. */
 static bool begins_relay(struct orlop *h, struct client_request *rq, bool was_served_by_endpoint)
 {
-        if (always_relays(h))
-                return false;
         if (rq->asks_relay && was_served_by_endpoint && !h->has_reached_others)
                 h->relay_until_ns = clock_mono_ns() + RELAY_NS;
         bool begins = (rq->was_unreached || rq->was_silent) && !rq->asks_relay;
@@ -437,12 +436,13 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
         for (unsigned failovers = 0;;) {
                 client__renew(h);
                 const struct endpoint *x = client__endpoint(h->endpoints);
-                bool elsewhere;
+                /* Another thread can turn relaying on during this attempt, which must then be repeated too. */
+                bool elsewhere, relays = always_relays(h);
                 enum orlop_code code = send_to(h, x, NULL, rq, &feed, &elsewhere, ret, error);
                 bool lost = code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT;
                 bool can_resend = !feed.started || rq->source->rewind;
 
-                if (can_resend && code != ORLOP_CANCELLED && begins_relay(h, rq, !elsewhere && !lost && error->status != 503))
+                if (can_resend && code != ORLOP_CANCELLED && !relays && begins_relay(h, rq, !elsewhere && !lost && error->status != 503))
                         continue;
                 if ((!code || error->status != 0 || elsewhere) && code != ORLOP_CANCELLED && discover(h, x)) {
                         http_reply_close(code ? NULL : *ret);

@@ -7,6 +7,7 @@ import http.server
 import io
 import json
 import selectors
+import socket
 import tarfile
 import threading
 import time
@@ -182,6 +183,28 @@ def test_an_omitted_sample_whose_get_fails_comes_in_a_batch(status, body, header
             assert dict(mock.client.epoch(names, len(names))) == {name: name.encode() for name in names}
             batches = collections.Counter(name for _, part in mock.asked for name in part)
             assert batches["small"] == 1 and max(batches.values()) == 1 + len(failing) and batches["large7"] == 2 * len(failing)
+
+
+def test_a_request_is_relayed_after_another_thread_has_turned_relaying_on():
+    arrived, relaying = threading.Event(), threading.Event()
+
+    def on_object(handler):
+        if handler.headers["Orlop-Relay"]:
+            handler.reply(200, b"data")
+            return
+        target = silent if "/slow" in handler.path else closed
+        if target is silent:
+            arrived.set()
+            relaying.wait(PATIENCE)
+        handler.reply(307, Location=f"http://127.0.0.1:{target.getsockname()[1]}{handler.path}")
+
+    with socket.socket() as closed, socket.create_server(("127.0.0.1", 0)) as silent, Mock(1) as mock, ThreadPoolExecutor(1) as pool:
+        closed.bind(("127.0.0.1", 0))
+        mock.on_object = on_object
+        slow = pool.submit(mock.client.get, "slow")
+        assert arrived.wait(PATIENCE) and mock.client.get("fast") == b"data"
+        relaying.set()
+        assert slow.result() == b"data"
 
 
 def varint(n):
