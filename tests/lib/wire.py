@@ -28,7 +28,7 @@ def host_of(port: int) -> str:
 class Access(NamedTuple):
     """What a client of a cluster with TLS and tokens needs."""
 
-    tls: ssl.SSLContext
+    tls: ssl.SSLContext | None  # None: plain HTTP
     token: str
 
 
@@ -51,7 +51,7 @@ class Wire:
 
     def __init__(self, port: int, timeout: float = 20, host: str = "", access: Access | None = None):
         self.access, host = access, host or host_of(port)
-        self.conn = (http.client.HTTPSConnection(host, port, timeout=timeout, context=access.tls) if access
+        self.conn = (http.client.HTTPSConnection(host, port, timeout=timeout, context=access.tls) if access and access.tls
                      else http.client.HTTPConnection(host, port, timeout=timeout))
 
     def __enter__(self) -> Wire:

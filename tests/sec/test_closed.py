@@ -15,7 +15,7 @@ from lib import tokens
 from lib.orlop import BINARY, Cluster, Node, free_port, until
 from lib.releases import PREVIOUS, released
 from lib.signer import Request
-from lib.wire import Wire
+from lib.wire import Access, Wire
 
 KEY = {"ORLOP_ACCESS_KEY": "root-key", "ORLOP_SECRET_KEY": "its long secret"}
 MINIO = {"MINIO_ROOT_USER": "root-key", "MINIO_ROOT_PASSWORD": "its long secret"}
@@ -171,7 +171,7 @@ def test_the_users_of_an_earlier_release_keep_their_names(orlop):
 
     c = Cluster(0, 0, both=1, closes=True, args=["--feature-level", "13"])
     member, old = c.members[0], released(PREVIOUS)
-    member.binary, member.env = old, dict(KEY)
+    member.binary, member.env, c.access = old, dict(KEY), Access(None, PAIR)
     with contextlib.closing(c.start()):
         for words in ["add", "early"], ["add", "late"], ["add", "back"], ["rm", "early", "back"]:
             run(old, "user", *words)
@@ -415,6 +415,7 @@ def test_the_key_of_the_environment_ends_with_its_user(orlop):
 
 def test_a_rolling_upgrade_cuts_off_no_node(orlop):
     c = Cluster(0, 0, both=3, closes=True)
+    c.access = Access(None, PAIR)
     for m in c.members:
         m.binary, m.env = released(PREVIOUS), dict(KEY)
     with contextlib.closing(c.start()):
