@@ -71,6 +71,15 @@ def _logins_version() -> tuple[int, ...]:
     return file.st_ino, file.st_ctime_ns, file.st_size
 
 
+def _is_own_folder(bucket: Bucket, name: str) -> bool:
+    """For a user who may list `name/`: whether their rights begin there. Such a folder exists even while it is empty."""
+    try:
+        bucket._has_prefix(name)
+    except Denied:
+        return True
+    return False
+
+
 class OrlopFileSystem(AbstractFileSystem):
     """Buckets and objects as directories and files. A file that is written appears as a whole when it is closed.
 
@@ -169,8 +178,9 @@ class OrlopFileSystem(AbstractFileSystem):
             except NotFound:
                 pass
             except Denied:  # rights on "team/" do not include an object named "team"
-                if not b._has_prefix(name + "/"):
-                    raise
+                if b._has_prefix(name + "/") or _is_own_folder(b, name):
+                    return _directory(f"{bucket}/{name}")
+                raise
             else:
                 with suppress(Denied):  # Some copying tools leave an empty object for each folder.
                     if i.size == 0 and not _object_first and b._has_prefix(name + "/"):
@@ -259,7 +269,8 @@ class OrlopFileSystem(AbstractFileSystem):
                     if withdirs:
                         found.setdefault(folder, _directory(folder))
             if empty and name and not _begins:
-                found[top] = self.info(top)
+                if (entry := self.info(top))["type"] == "file" or withdirs:
+                    found[top] = entry
             elif withdirs and not _begins:
                 found[top] = _directory(top)
         except FileNotFoundError:

@@ -3,6 +3,7 @@
  * One pass reads every object that is not wholly cached. A second pass counts what is cached, because
  * later objects may have evicted earlier ones. A hub's files are read through /hf, as their users will. */
 #include "cli/gateway.h"
+#include "cli/guard.h"
 #include "meta/hub.h"
 #include "os/clock.h"
 
@@ -114,8 +115,8 @@ static bool add_object(void *warming, const struct orlop_entry *e)
 static int add_all(struct warming *x)
 {
         struct orlop_error error;
-        if (!x->tree && orlop_list(x->cli.h, &x->at.bucket, x->at.object, NULL,
-                                   ORLOP_LIST_RECURSIVE, add_object, x, &error))
+        if (!x->tree &&
+            cli__list_folder(&x->cli, &x->at, ORLOP_LIST_RECURSIVE, add_object, x, &error))
                 return cli__fail(&error, "list %s", x->uri);
         for (size_t i = 0; i < json_array_size(x->tree); i++) {
                 const json_t *file = json_array_get(x->tree, i);

@@ -392,6 +392,7 @@ int cli_restore_folder(struct cli *c, const struct cli_args *a)
         int code = cli__uri(uri, &r.folder);
         if (code != CLI_OK)
                 return code;
+        cli__enter_own_folder(c, &r.folder);
         /* One worker prints a dry run in the order of the names. */
         e = cli__work_start(&r.work, c, a, c->dry ? 1 : jobs, perform, &r);
         if (e != NULL)

@@ -112,8 +112,8 @@ static int list_source(struct packing *p, const struct cli_args *a, const char *
                         return cli__fail_err(e);
         } else if (cli__uri(source, &p->from)) {
                 return CLI_USAGE;
-        } else if (orlop_list(p->work.cli->h, &p->from.bucket, p->from.object, NULL,
-                              ORLOP_LIST_RECURSIVE, add_object, p, &error) &&
+        } else if (cli__list_folder(p->work.cli, &p->from, ORLOP_LIST_RECURSIVE, add_object, p,
+                                    &error) &&
                    !p->failed) {
                 return cli__fail(&error, "list %s", source);
         }

@@ -54,6 +54,8 @@ uploads ls {H} > team/unfinished
 uploads rm -r {H}
 share {D}/a.txt > X-Amz-Signature
 shard create {D}/ {H}/packed.tar
+shard create {H} {H}/whole.tar
+shard ls {H}/whole.tar > data/a.txt
 shard ls {D}/all-0.tar > a.txt
 shard sort {D}/all-{{0..0}}.tar {H}/sorted-{{0..0}}.tar
 gateway ls
@@ -61,6 +63,7 @@ versions ls {H} > {V}
 versions cat {D}/a.txt {V} > first
 versions restore {D}/a.txt {V}
 versions restore -r --at 0s {D}
+versions restore -r --at 0s {H}
 tags set {D}/a.txt split=train
 tags show {D}/a.txt > train
 tags rm {D}/a.txt
@@ -177,7 +180,7 @@ def test_a_colleagues_folder_tells_nothing(team, subtests):
 
 
 def test_a_gateway_and_a_mount(team, gateway, tmp_path):
-    assert "100" in team.run("gateway warm {D}/", at=gateway)[1]
+    assert "100" in team.run("gateway warm {H}", at=gateway)[1]
     require_fuse()
     (tmp_path / "work").write_text("set -e; cd $1; mkdir out; for n in 1 2 3 4 5 6; do echo $n > out/$n.tmp; mv out/$n.tmp out/$n; done\n"
                                    "mv out final; rm final/1; echo 7 >> final/6; cat data/a.txt; ls final\n")
@@ -233,6 +236,24 @@ def recording(package):
     finally:
         sys.monitoring.set_events(tool, 0)
         sys.monitoring.free_tool_id(tool)
+
+
+def test_the_top_of_a_new_users_folder(package, admin, folder_user, bucket, monkeypatch, caplog):
+    import orlop
+    from orlop.fs import OrlopFileSystem
+
+    for name, value in folder_user.env().items():
+        monkeypatch.setenv(name, value)
+    admin.orlop("bucket", "settings", "set", bucket, "versioning", "on")
+    fs, home = OrlopFileSystem(skip_instance_cache=True), f"{bucket}/team"
+    assert fs.isdir(home) and fs.ls(home) == fs.find(home) == fs.glob(f"{home}/*") == [] and fs.du(home) == 0
+    assert not fs.exists(f"{home}/absent")
+    fs.pipe(f"{home}/a.txt", b"a")
+    assert len(orlop.freeze(f"ais://{home}", f"ais://{home}/all.frozen")) == 1 and "versions" not in caplog.text
+
+    lister = admin.add_user(f"--bucket={bucket}=LIST-OBJECTS")
+    with pytest.raises(PermissionError):
+        OrlopFileSystem(token=lister.token).info(f"{home}/a.txt")
 
 
 def use_bucket(orlop, team, _):

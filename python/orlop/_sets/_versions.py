@@ -57,6 +57,15 @@ def _folder(bucket: Bucket, prefix: str) -> dict[str, bool]:
     return shown
 
 
+def _keeps_versions(bucket: Bucket, prefix: str) -> bool | None:
+    try:
+        return _folder(bucket, prefix).get("keeps_versions")
+    except Denied:  # Rights to "team/" do not include the prefix "team".
+        if not prefix or prefix.endswith("/"):
+            raise
+        return _folder(bucket, prefix + "/").get("keeps_versions")
+
+
 def warn_if_not_kept(bucket: Bucket, prefix: str, frozen: str) -> None:
     """A frozen data set has only names and checksums, so it depends on the versions of its objects."""
     remedy = f"Have the bucket's owner or an administrator run: orlop bucket settings set {bucket.uri} versioning on"
@@ -64,7 +73,7 @@ def warn_if_not_kept(bucket: Bucket, prefix: str, frozen: str) -> None:
         why, remedy = f"earlier versions cannot be read from {bucket.uri}", "Store changed data under new names"
     else:
         try:
-            keeps, cause = _folder(bucket, prefix).get("keeps_versions"), "a policy denies s3:GetBucketVersioning"
+            keeps, cause = _keeps_versions(bucket, prefix), "a policy denies s3:GetBucketVersioning"
         except Error as e:  # The data set is valid whatever the response is.
             keeps, cause = None, str(e)
         if keeps:
