@@ -1,6 +1,7 @@
 """A missing disk is handled from its row, on a cluster of three with TLS."""
 
 import shlex
+import tempfile
 
 from playwright.sync_api import expect
 
@@ -11,7 +12,7 @@ def unmount(root, member):
     """Restarts the node with an empty mount point in place of its second disk. Returns where that disk is now."""
     disk = member.dirs[1]
     assert member.stop() == 0
-    away = disk.rename(disk.with_suffix(".away"))
+    away = disk.rename(tempfile.mkdtemp(dir=disk.parent))
     disk.mkdir()
     member.start()
     root.cluster.settle()
@@ -46,6 +47,40 @@ def test_a_rebuilt_disk_is_replaced_by_its_command(tab, root):
     expect(row.locator(".badge")).to_have_text("Up")
     root.cluster.rebalanced()
     assert readable(root, "three")
+
+
+def test_a_rebuilt_disk_stays_missing_when_another_disk_changes(tab, root):
+    fill(root, "changed")
+    member = root.cluster.members[1]
+    disk, node = str(member.dirs[1]), ("--node", member.ids()["target"])
+    other = member.dirs[0].with_name("added")
+    assert member.stop() == 0
+    member.dirs.append(other)
+    member.start()
+    root.cluster.settle()
+
+    def check_missing():
+        until("the disk to be rebuilt", lambda: not root.json("health", status=None)["disks_down"])
+        warnings = [text for text in root.json("health", status=None)["warnings"] if disk in text]
+        assert len(warnings) == 1 and "is missing" in warnings[0]
+        tab.open("jobs")
+        expect(tab.open("nodes").row(disk).locator(".badge")).to_have_text("Missing")
+
+    unmount(root, member)
+    check_missing()
+    root.orlop("mountpath", "disable", str(other), *node)
+    check_missing()
+    expect(tab.row(str(other)).locator(".badge")).to_have_text("Disabled")
+    assert member.stop() == 0
+    member.start()
+    root.cluster.settle()
+    check_missing()
+    expect(tab.row(str(other)).locator(".badge")).to_have_text("Disabled")
+    root.orlop("mountpath", "enable", str(other), *node)
+    check_missing()
+    root.orlop("mountpath", "attach", disk, "--anew", *node)
+    root.cluster.rebalanced()
+    assert readable(root, "changed")
 
 
 def test_an_unmounted_disk_returns_with_its_objects(tab, root):

@@ -8,6 +8,7 @@
 
 #include "api/admin/admin.h"
 #include "api/admin/backend_stats.h"
+#include "api/admin/rebuilt_disk.h"
 #include "api/admin/state_flags.h"
 #include "api/admin/wire_json.h"
 #include "api/request/access.h"
@@ -286,8 +287,8 @@ struct err *api__daemon_get(struct api_req *r)
 
 /* ---- changing ---- */
 
-/* The list in the cluster's state follows the store's. */
-static struct err *save_mountpaths(struct api_req *r)
+/* The list in the cluster's state follows the store's. A rebuilt disk keeps its entry, unless it is the changed one. */
+static struct err *save_mountpaths(struct api_req *r, const char *changed)
 {
         struct mountpath_info *have = arena_alloc(r->arena, CLUSTER_MOUNTPATHS_MAX * sizeof(*have));
         struct cluster_mountpath *list = arena_alloc(r->arena, CLUSTER_MOUNTPATHS_MAX * sizeof(*list));
@@ -296,9 +297,12 @@ static struct err *save_mountpaths(struct api_req *r)
         if (!have || !list)
                 return err_static(ERR_NO_MEMORY);
         TRY(store_mountpaths(r->node->store, have, CLUSTER_MOUNTPATHS_MAX, &n));
-        for (unsigned i = 0; i < n; i++)
+        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(r->node->cluster); /* the change may have taken hours */
+        for (unsigned i = 0; i < n; i++) {
+                bool rebuilt = strcmp(have[i].path, changed) != 0 && disk_is_rebuilt(r->node->store, now, &have[i]);
                 list[i] = (struct cluster_mountpath){ have[i].path, have[i].label,
-                                                      have[i].state != MOUNTPATH_DISABLED || have[i].unopened };
+                                                      have[i].state != MOUNTPATH_DISABLED || have[i].unopened || rebuilt };
+        }
         return cluster_mountpaths_set(r->node->cluster, list, n);
 }
 
@@ -334,10 +338,10 @@ static struct err *mountpath_path(struct api_req *r, const char **ret)
 }
 
 /* A job moves the existing objects. The change is made whether that job starts now or later. */
-static struct err *after_mountpath(struct api_req *r, bool changed, bool resilver)
+static struct err *after_mountpath(struct api_req *r, const char *path, bool changed, bool resilver)
 {
         if (changed)
-                TRY(save_mountpaths(r));
+                TRY(save_mountpaths(r, path));
         if (changed && resilver) {
                 struct str why = str_printf(r->arena, STR_FMT, STR_ARG(r->env.action));
 
@@ -387,7 +391,7 @@ static struct err *put_mountpath(struct api_req *r)
                 TRY(explain_denial(store_mountpath_anew(r->node->store, path), path));
         TRY(trust_if_forced(r, path));
         TRY(explain_denial(store_mountpath_attach(r->node->store, path, label.p ? label.p : ""), path));
-        return after_mountpath(r, true, !no_resilver);
+        return after_mountpath(r, path, true, !no_resilver);
 }
 
 /* Without a disk for each copy, a mirrored bucket loses its protection and refuses writes. */
@@ -445,7 +449,7 @@ static struct err *post_mountpath(struct api_req *r)
         }
         else
                 return err_new(ERR_INVALID, "invalid action \"" STR_FMT "\"", STR_ARG(r->env.action));
-        return after_mountpath(r, changed, !no_resilver);
+        return after_mountpath(r, path, changed, !no_resilver);
 }
 
 static struct err *delete_mountpath(struct api_req *r)
@@ -467,7 +471,7 @@ static struct err *delete_mountpath(struct api_req *r)
                         path);
         TRY(check_mirrors(r, path, no_resilver));
         TRY(store_mountpath_detach(r->node->store, path, no_resilver, &changed));
-        return after_mountpath(r, changed, !no_resilver);
+        return after_mountpath(r, path, changed, !no_resilver);
 }
 
 static bool sub_path(const struct api_req *r, const char *name)

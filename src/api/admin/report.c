@@ -127,6 +127,14 @@ static void add_disk_blocker(struct report *r, const struct cluster_member *m, c
                     path, m->id, uri);
 }
 
+static bool is_listed(const json_t *list, const json_t *value)
+{
+        for (size_t i = 0; i < json_array_size(list); i++)
+                if (json_equal(json_array_get(list, i), value))
+                        return true;
+        return false;
+}
+
 static void add_disks(struct report *r, const struct cluster_member *m, const json_t *share)
 {
         const json_t *disks = json_object_get(share, "disks"), *disabled = json_object_get(share, "disabled");
@@ -139,12 +147,14 @@ static void add_disks(struct report *r, const struct cluster_member *m, const js
         }
         for (size_t i = 0; i < json_array_size(disabled); i++) {
                 struct str path = json_str(json_array_get(disabled, i));
+                bool rebuilt = is_listed(json_object_get(share, "rebuilt"), json_array_get(disabled, i));
                 say(r->warnings,
-                    "mountpath " STR_FMT " of node %s is disabled and is not used: enable or "
+                    "mountpath " STR_FMT " of node %s %s: enable or "
                     "detach it, or if its disk was "
                     "replaced, run \"orlop mountpath attach --anew " STR_FMT
                     " --node %s\". A disk that was taken out for a hang returns by itself",
-                    STR_ARG(path), m->id, STR_ARG(path), m->target);
+                    STR_ARG(path), m->id, rebuilt ? "is missing, and its objects have been rebuilt" : "is disabled and is not used",
+                    STR_ARG(path), m->target);
         }
 }
 

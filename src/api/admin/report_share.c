@@ -3,6 +3,7 @@
 
 #include "api/admin/gateway_list.h"
 #include "api/admin/leave.h"
+#include "api/admin/rebuilt_disk.h"
 #include "api/admin/report.h"
 #include "api/admin/report_certificate.h"
 #include "api/admin/report_crash.h"
@@ -44,15 +45,6 @@ const char *const report_class_names[CENSUS_CLASSES] = {
         [CENSUS_UNAVAILABLE] = "unavailable", [CENSUS_UNPROTECTED] = "unprotected", [CENSUS_UNCHECKED] = "unchecked",
 };
 
-/* Whether a disk is out of service although nobody has disabled it. The node has then retired it after a repair. */
-static bool is_rebuilt(struct store *store, const struct snapshot *s, const struct mountpath_info *d)
-{
-        for (size_t i = 0; i < s->mountpath_count; i++)
-                if (strcmp(s->mountpaths[i].path, d->path) == 0)
-                        return s->mountpaths[i].enabled && !d->unopened && store_mountpath_is_released(store, d->index);
-        return false;
-}
-
 static struct err *add_disks(struct store *store, const struct snapshot *s, json_t *share)
 {
         AUTO_FREE struct mountpath_info *disks = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*disks));
@@ -75,7 +67,7 @@ static struct err *add_disks(struct store *store, const struct snapshot *s, json
                         unrepaired += d->unrepaired;
                 else
                         json_array_append_new(disabled, json_string(d->path));
-                if (is_rebuilt(store, s, d))
+                if (disk_is_rebuilt(store, s, d))
                         json_array_append_new(rebuilt, json_string(d->path));
         }
         json_object_set_new(share, "rebuilt", rebuilt);
