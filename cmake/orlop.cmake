@@ -99,6 +99,8 @@ if(ORLOP_SANITIZE)
   if(san MATCHES "undefined|fuzzer")
     add_compile_definitions(ORLOP_CHECK_BOUNDS)
     add_compile_options($<$<C_COMPILER_ID:Clang>:-fexperimental-late-parse-attributes>) # a count may follow its pointer
+    # GCC 16 overlooks reads through a counted pointer.
+    add_compile_options("$<$<C_COMPILER_ID:GNU>:-Wno-unused-but-set-parameter;-Wno-unused-but-set-variable>")
   endif()
   if(san STREQUAL fuzzer)
     add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined)
