@@ -329,10 +329,10 @@ def freeze(
 
             builder.pins = pin(SampleList._unstored(home, name, *builder.encode()), forms)
     else:
-        builder, checked = Builder(bucket, unit, "", method, dot), shards._Names()
+        builder, checked = Builder(bucket, unit, "", method, dot), shards._Names(dot)
         results = journal.run(partial(_indexing.shard, bucket, unit, dot, allow_missing_end), tasks, engine)
         for i, groups in enumerate(known.merged(files, results)):
-            if unit == "samples" and dot is None:
+            if unit == "samples":
                 checked.check(f"{bucket.uri}/{names[i]}", [path for group in groups for path, _ in group])
             builder.add_shard(names[i], groups)
             builder.signatures.append(shard_signature(files[i]))

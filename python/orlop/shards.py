@@ -53,10 +53,17 @@ def _check_dot(dot: str | None) -> None:
 class _Names:
     """Refuses names that do not tell where a key ends. It takes one shard after another, and retains a name for each ending."""
 
-    def __init__(self) -> None:
+    def __init__(self, dot: str | None) -> None:
+        self._dot = dot
         self._examples: dict[str, bytes] = {}
 
     def check(self, uri: str, paths: list[str]) -> None:
+        if self._dot is None:
+            self._check_unchosen(uri, paths)
+        elif self._dot == "last":
+            _check_extensions(uri, paths)
+
+    def _check_unchosen(self, uri: str, paths: list[str]) -> None:
         try:
             _core.check_names([*self._examples.values(), *map(_raw, paths)])
         except Invalid as e:
@@ -67,6 +74,18 @@ class _Names:
         for path in paths:
             if "." in (ending := split(path)[1]) and ending not in self._examples and not _is_hidden(path):
                 self._examples[ending] = _raw(path)
+
+
+def _check_extensions(uri: str, paths: list[str]) -> None:
+    """The last dot cannot separate 1.2.840.7 from 1.2.840.8, which is how DICOM files without an extension are named."""
+    first: dict[str, str] = {}
+    for path in paths:
+        key, ending = split(path, "last")
+        if ending.isdecimal() and not _is_hidden(path) and first.setdefault(key, path) != path:
+            raise Invalid(
+                f"{uri}: {first[key]} and {path} would become one sample, because they end in a number instead of an extension. "
+                'Add an extension to the files, or freeze them with unit="members". If they are parts of one sample, pass dot="first" (--dot first)'
+            )
 
 
 def _is_hidden(path: str) -> bool:
@@ -122,7 +141,7 @@ def samples(
     A TAR raises tarfile.ReadError if it has hard links, is unfinished, or has members behind its end marker.
     `allow_missing_end` accepts a TAR whose writer has omitted the end marker."""
     _check_dot(dot)
-    checked = _Names()
+    checked = _Names(dot)
     shards = filterfalse(is_folder, expand(names) if isinstance(names, str) else names)
     with Pool(max(ahead, 1), thread_name_prefix="orlop-shards") as pool:
         waiting: list[tuple[str, Future[list[tuple[str, memoryview]]]]] = []
@@ -133,8 +152,7 @@ def samples(
                 if not waiting:
                     return
                 name, files = waiting.pop(0)
-                if dot is None:
-                    checked.check(f"{bucket.uri}/{name}", [path for path, _ in files.result()])
+                checked.check(f"{bucket.uri}/{name}", [path for path, _ in files.result()])
                 yield from _group(f"{bucket.uri}/{name}", files.result(), dot)
         finally:
             for _, f in waiting:

@@ -64,6 +64,12 @@ FOLDERS = {
     "SlimPajama": Layout("lines", names("train/chunk{}/example_train_0.jsonl", 2), names("{}/chunk1/example_holdout_0.jsonl", "validation test"), True),
     "WikiText": Layout("text", ["wiki.train.tokens"], ["wiki.valid.tokens", "wiki.test.tokens"], True),
     "Titanic": Layout("rows", ["train.csv"], ["test.csv", "gender_submission.csv"], True),
+    "Store Sales": Layout("rows", ["train.csv"], names("{}.csv", "holidays_events oil sample_submission stores test transactions"), True),
+    "splits beside other folders": Layout("objects", ["train/0.jpg"], names("{}/0.jpg", "annotations masks test unlabeled"), True),
+    "WLASL's words": Layout("objects", names("{}/0.mp4", "test train") + names("word{}/0.mp4", 31)),
+    "CycleGAN": Layout("objects", names("train{}/0.jpg", "A B"), names("test{}/0.jpg", "A B"), True),
+    "NSL-KDD": Layout("text", ["KDDTrain+.txt"], ["KDDTest+.txt"], True),
+    "words with a split's letters": Layout("objects", names("{}/0.jpg", "Contest Trainer VALLEY train")),
     "nanoGPT": Layout("tokens", ["train.npy"], ["val.npy", "meta.pkl"], True),
     "FineWeb": Layout("rows", names("data/CC-MAIN-2024-{}/000_{:05}.parquet", "10 18", 2), ["README.md"]),
     "Spark's partitions": Layout("rows", names("split=train/part-{:05}.parquet", 2), ["split=test/part-00000.parquet", "_SUCCESS"], True, "*"),
@@ -126,6 +132,29 @@ def test_folders(home, layout):
         assert set(freeze(source, "all", all_files=True)) > set(layout.wanted)
         source = re.search(r"freeze '(.*?)'", str(refusal.value))[1]
     assert freeze(source, "v1") == sorted(layout.wanted)
+
+
+def test_splits_that_list_files_are_frozen_as_a_manifest(home):
+    lists = {f"voc/ImageSets/Main/{name}.txt": data for name, data in (("train", b"0\n1\n"), ("val", b"2\n"))}
+    store(home, lists | {f"voc/JPEGImages/{n}.jpg": b"%d" % n for n in range(3)})
+    with pytest.raises(orlop.Invalid, match="JPEGImages/2.jpg', are in no split.*manifest") as refusal:
+        orlop.freeze(f"{home}/voc/", f"{home}/voc.frozen")
+    source = re.search(r"freeze '(.*?)'", str(refusal.value))[1]
+    table = orlop.freeze(source, f"{home}/voc.frozen", unit="text", objects={"image": "team/voc/JPEGImages/{text}.jpg"})
+    assert sorted(row["image"] for row in load(table)) == [b"0", b"1"]
+
+
+def test_the_last_dot_does_not_merge_files_without_an_extension(home, folder_user, tmp_path):
+    files = dict.fromkeys(names("1.2.840.113619.{}", 3), b"x")
+    stored = store(home, {"s/a.tar": tar(files)})
+    for name, data in files.items():
+        (tmp_path / name).write_bytes(data)
+    assert "instead of an extension" in folder_user.orlop("shard", "create", "--dot=last", tmp_path, f"{home}/b.tar", status=2).stderr
+    with pytest.raises(orlop.Invalid, match="instead of an extension"):
+        next(orlop.shards.samples(stored, "team/s/a.tar", dot="last"))
+    with pytest.raises(orlop.Invalid, match='instead of an extension.*unit="members"'):
+        orlop.freeze(f"{home}/s/", f"{home}/s.frozen", unit="samples", dot="last")
+    assert len(orlop.freeze(f"{home}/s/", f"{home}/s.frozen", unit="members")) == 3
 
 
 def members_of(samples):

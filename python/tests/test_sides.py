@@ -253,6 +253,14 @@ def test_duplicate_rows_do_not_keep_edits_from_being_followed(bucket, with_versi
 
 
 @pytest.mark.parametrize("kind", ["jsonl", "parquet"])
+def test_the_warning_of_replaced_rows_does_not_recommend_a_label(bucket, with_versions, caplog, kind):
+    unit, write = TABLES[kind]
+    frozen(bucket, unit, {"a": write([{"label": n % 2, "text": f"review {n}"} for n in range(100)])})
+    sides_of_texts(frozen(bucket, unit, {"a": write([{"label": n % 2, "text": f"review {n}"} for n in range(5, 105)])}))
+    assert 'by="text"' in caplog.text
+
+
+@pytest.mark.parametrize("kind", ["jsonl", "parquet"])
 @pytest.mark.parametrize("edit", ["one of two copies", "a text with two labels", "a unique text"])
 def test_edits_that_cannot_be_followed_are_refused_with_a_by_that_works(bucket, with_versions, kind, edit):
     unit, write = TABLES[kind]

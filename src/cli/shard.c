@@ -198,17 +198,32 @@ static struct str original_sample(const struct member *m)
                              sample_of(m->name).n };
 }
 
+/* As the name of a DICOM file without an extension does. */
+static bool ends_in_number(const struct member *m)
+{
+        const char *base = cli__basename(m->name), *dot = strrchr(base, '.');
+        return base[0] != '.' && dot && dot[1] && !dot[1 + strspn(dot + 1, "0123456789")];
+}
+
 /* Sorts the new names, so that the files of a sample are neighbours. cat.7.jpg must not join cat_7.txt. */
 static struct err *check_collisions(struct packing *p)
 {
         TRY(order(p, false));
-        for (const struct member *m = p->first; m && m->next; m = m->next)
-                if (same_sample(m, m->next) &&
-                    !str_eq(original_sample(m), original_sample(m->next)))
+        for (const struct member *m = p->first; m && m->next; m = m->next) {
+                if (!same_sample(m, m->next))
+                        continue;
+                if (!str_eq(original_sample(m), original_sample(m->next)))
                         return err_new(ERR_INVALID,
                                        "with --dot last, %s and %s would both become the "
                                        "sample " STR_FMT ": rename one of them",
                                        m->source, m->next->source, STR_ARG(sample_of(m->name)));
+                if (ends_in_number(m) && ends_in_number(m->next))
+                        return err_new(ERR_INVALID,
+                                       "%s and %s would become one sample, because they end in a "
+                                       "number instead of an extension. Add an extension to the "
+                                       "files. If they are parts of one sample, pass --dot first",
+                                       m->source, m->next->source);
+        }
         return NULL;
 }
 

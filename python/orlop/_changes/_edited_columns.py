@@ -88,7 +88,7 @@ def _distinct(rows: Any) -> tuple[Any, Any, Any]:
 
 def _variety(*versions: Any) -> Any:
     """For each column, the share of its values that differ, in the version where that is lowest."""
-    return numpy.min([[len(numpy.unique(column)) / len(column) for column in rows.T] for rows in versions], axis=0)
+    return numpy.min([[len(numpy.unique(column)) / max(len(column), 1) for column in rows.T] for rows in versions], axis=0)
 
 
 def _origins(before: Any, after: Any) -> Any:

@@ -189,12 +189,14 @@ def _of_default_split(earlier: SampleList, table: SampleList, edits: str | None,
     if compared and followed and not table._keys:
         why = f"{followed} rows were edited since {earlier.uri}, and a table without stored keys, such as Parquet, cannot follow them"
         return {"refused": why, "by": compared.stable_column()}
+    # The warning recommends this column. A table's first column can be a label, which would put whole classes on one side.
+    advice = {"by": compared.stable_column()} if compared and "id" not in columns_of(table._files) else {}
     if not (followed or "rows" in earlier._moved):
-        return {}
+        return advice
     if not table._keys and earlier._keys:
         return {"refused": f"edited rows have kept their sides in {earlier.uri} by stored keys, which this table lacks"}
     rest = _of_rows(earlier, table) if followed else edits
-    return {"rows": f"since {earlier.uri}, {rest}" if rest else _sides.unfollowed_edits(earlier) or ""}
+    return {"rows": f"since {earlier.uri}, {rest}" if rest else _sides.unfollowed_edits(earlier) or ""} | advice
 
 
 def _of_columns(earlier: SampleList, table: SampleList, edits: str | None, is_rewritten: bool, compare: Compare) -> set[str] | None:

@@ -1,7 +1,8 @@
 """The check that a listing does not have evaluation data beside training data, or a file beside its compressed copy.
 
-A level is the entries of one folder, or all entries of one depth. It counts as splits only if most of its folders, or most of
+A level is the entries of one folder, or all entries of one depth. It counts as splits if most of its folders, or most of
 its files, have the name of a split. The classes bullet_train/ and test_tube/ among a thousand others are thus no splits.
+In a folder with few entries, whole names such as train.csv and test.csv count without a majority.
 """
 
 from __future__ import annotations
@@ -19,7 +20,12 @@ from ..errors import Invalid, NotFound
 
 Select = Callable[[str], Iterable[str]]  # the sorted names of the data that a prefix or pattern means
 
-_SPLIT = re.compile(r"(?<![a-z])(?:(train)|test|validation|valid|val|dev|eval|evaluation)(?:ing)?(?:set|data|images)?(?![a-z])", re.IGNORECASE)
+_SPLIT = re.compile(
+    r"(?:(?<![A-Za-z])|(?=[A-Z][a-z]))"  # A capital letter also divides words, as in KDDTrain and trainA.
+    r"(?i:(?:(train)|test|validation|valid|val|dev|eval|evaluation)(?:ing)?(?:set|data|images)?)"
+    r"(?:(?![A-Za-z])|(?<=[a-z])(?=[A-Z]))"
+)
+_FEW = 32  # More entries can be the classes of a vocabulary, which has the words train and test.
 _COMPRESSED = ".gz", ".zst", ".zstd"
 _OVERRIDE = "To take all of them, pass all_files=True (--all-files)"
 
@@ -45,6 +51,7 @@ class _Entries:
     count: int = 0
     named: int = 0
     examples: dict[bool, str] = field(default_factory=dict)  # by whether they are for training
+    whole: dict[bool, str] = field(default_factory=dict)  # the same, of those that have only a split's name and an extension
 
 
 class _Level:
@@ -57,9 +64,16 @@ class _Level:
         if word:
             entries.named += 1
             entries.examples.setdefault(bool(word[1]), path)
+            if word[0] == word.string.partition(".")[0]:
+                entries.whole.setdefault(bool(word[1]), path)
 
-    def mixture(self) -> _Mixture | None:
-        found = {key: path for kind in (self.files, self.folders) if 2 * kind.named > kind.count for key, path in kind.examples.items()}
+    def mixture(self, is_one_folder: bool = True) -> _Mixture | None:
+        found: dict[bool, str] = {}
+        for kind in self.files, self.folders:
+            if 2 * kind.named > kind.count:
+                found |= kind.examples
+            elif is_one_folder and kind.count <= _FEW and len(kind.whole) == 2:
+                found |= kind.whole
         return _Mixture(found[True], found[False]) if len(found) == 2 else None
 
 
@@ -97,7 +111,8 @@ class Levels:
         self._count(file, name)
 
     def mixture(self) -> _Mixture | None:
-        found = [*self._found, *filter(None, (level.mixture() for level in (*self._open, *self._depths.values())))]
+        others = [level.mixture() for level in self._open] + [level.mixture(is_one_folder=False) for level in self._depths.values()]
+        found = [*self._found, *filter(None, others)]
         return _outermost(found) if found else None
 
 
@@ -161,11 +176,30 @@ def _advice(bucket: str, pattern: str | None) -> str:
     return "choose the files with a pattern" if pattern is None else f"freeze {f'{bucket}/{pattern}'!r}"
 
 
+def _unassigned(names: Iterable[str], found: _Mixture) -> str:
+    """Advice for a source such as Pascal VOC, whose splits are only lists of the files that are stored beside them."""
+    if found.training.endswith("/"):
+        return ""
+    depth, count, others, example = _depth(found.training), 0, 0, None
+    folder = found.training.split("/")[:depth]
+    for name in names:
+        parts = name.split("/")
+        count += 1
+        if parts[:-1] != folder and not any(_word(part) for i, part in enumerate(parts) if [part] != folder[i : i + 1]):
+            others, example = others + 1, name
+    if 2 * others <= count:
+        return ""
+    return (
+        f" Most files, such as {example!r}, are in no split and would then be left out. "
+        "If the training data lists their names, freeze it as a manifest, with `objects` (--objects)."
+    )
+
+
 def check_splits(bucket: str, where: str, levels: Levels, select: Select) -> None:
     if found := levels.mixture():
         raise Invalid(
             f"{bucket}/{where} has both {found.training!r} and {found.evaluation!r}, so evaluation data would be trained on. "
-            f"For the training data, {_advice(bucket, _for_training(where, found, select))}. {_OVERRIDE}"
+            f"For the training data, {_advice(bucket, _for_training(where, found, select))}.{_unassigned(select(where), found)} {_OVERRIDE}"
         )
 
 
