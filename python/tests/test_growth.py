@@ -384,7 +384,7 @@ def test_a_forked_tokenizer_does_not_hang_in_silence(bucket, with_versions, smal
 
     monkeypatch.setenv("TOKENIZERS_PARALLELISM", "true")
     monkeypatch.setattr(_engines, "_IDLE_SECONDS", 0.1)
-    monkeypatch.setattr(_engines._log, "warning", lambda text: "engine=1" in text and bucket.put("idle", b""))
+    monkeypatch.setattr(_engines.log, "warning", lambda text: "engine=1" in text and bucket.put("idle", b""))
     corpus = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 1)), "b": jsonl(rows(1, 2))}))
     assert len(corpus.tokenize(f"{bucket.uri}/t.frozen", tokenize, engine=2)) == 2
 
