@@ -62,10 +62,9 @@ def test_open_node(tabs):
         tab.open().sees("some data has only one copy")
 
         visitor = tab.page.context.browser.new_page()
-        with visitor.expect_download():
-            visitor.evaluate("url => { location = url; }", f"{tab.url}/v1/objects/site/a.html")
-        visitor.goto(f"{tab.url}/s3/site/a.html")
-        assert (visitor.title(), visitor.evaluate("origin")) == ("inert", "null")
+        for api in "v1/objects", "s3":
+            visitor.goto(f"{tab.url}/{api}/site/a.html")
+            assert (visitor.title(), visitor.evaluate("origin")) == ("inert", "null")
         visitor.close()
         for sink in ("document.body.innerHTML = '<b>'", "document.createElement('script').src = '/s3/site/a.html'"):
             assert tab.page.evaluate(f"() => {{ try {{ {sink}; }} catch (error) {{ return error.name; }} }}") == "TypeError"
