@@ -60,7 +60,8 @@ def test_arguments_exist():
 
 def test_each_module_that_logs_brings_the_filter_for_control_characters():
     root = Path(orlop.__file__).parent
-    paths = [path for path in root.rglob("*.py") if 'getLogger("orlop")' in path.read_text() and path.stem != "transformers"]
+    assert [path.stem for path in root.rglob("*.py") if "getLogger" in path.read_text()] == ["_printable"]
+    paths = [path for path in root.rglob("*.py") if re.search(r"^from .* import .*\blog\b", path.read_text(), re.M) and path.stem != "transformers"]
     program = """
 import importlib, logging, sys
 for module in sys.argv[1:]:
