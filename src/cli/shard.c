@@ -97,9 +97,10 @@ static bool add_object(void *arg, const struct orlop_entry *e)
 
 static int list_source(struct packing *p, const struct cli_args *a, const char *source)
 {
-        const struct cli_walk walk = {
-                .links = cli__links_of(a), .filter = &p->work.cli->filter, .file = add_member, .arg = p
-        };
+        const struct cli_walk walk = { .links = cli__links_of(a),
+                                       .filter = &p->work.cli->filter,
+                                       .file = add_member,
+                                       .arg = p };
         struct orlop_error error;
         unsigned skipped = 0;
         orlop_set_latest(p->work.cli->h, true);
