@@ -173,6 +173,13 @@ struct obj_cond flow_unchanged(const struct bucket *b, const struct obj_meta *m)
         return (struct obj_cond){ .kind = COND_STAMP, .stamp = m->stamp };
 }
 
+struct obj_cond flow_unchanged_unless_cloud(const struct bucket *b, const struct obj_meta *m)
+{
+        if (bck_is_remote(&b->bck))
+                return (struct obj_cond){ .kind = COND_NONE };
+        return m != NULL ? flow_unchanged(b, m) : (struct obj_cond){ .kind = COND_ABSENT };
+}
+
 static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
 {
         return store_put_read(put, offset, p, n);

@@ -133,7 +133,7 @@ struct existing {
         struct str custom;         /* empty if there is none */
         bool is_foreign;           /* no download is known to have written it */
         uint64_t size;
-        struct obj_cond unchanged; /* none in a cloud bucket, whose cached copy may be outdated */
+        struct obj_cond unchanged; /* the condition for replacing it */
 };
 
 /* Every other write of the data removes these keys. Up to 0.8.0, a file without a date and an ETag got only the last. */
@@ -146,15 +146,15 @@ static bool was_downloaded(struct str custom)
 static struct err *find_existing(struct fetch *f, const struct bucket *b, struct existing *ret)
 {
         struct obj_meta m = { .size = 0 };
-        if (!flow_is_authoritative(b) && !f->d->spec.overwrite)
+        if (!f->d->spec.overwrite)
                 TRY(flow_refresh(job_node(f->d->job), b, f->link->name));
         struct err *e = flow_head(job_node(f->d->job), b, f->link->name, &f->arena, &m);
         if (e != NULL && e->code != ERR_NOT_FOUND)
                 return e;
         *ret = (struct existing){ .custom = e == NULL ? m.custom : STR(""), .is_foreign = e == NULL && !was_downloaded(m.custom),
                                   .size = m.size };
-        if (flow_is_authoritative(b) && !f->d->spec.overwrite)
-                ret->unchanged = e == NULL ? flow_unchanged(b, &m) : (struct obj_cond){ .kind = COND_ABSENT };
+        if (!f->d->spec.overwrite)
+                ret->unchanged = flow_unchanged_unless_cloud(b, e == NULL ? &m : NULL);
         err_free(e);
         return NULL;
 }
@@ -239,15 +239,10 @@ static struct err *store_transformed(struct fetch *f, struct body *r, const stru
         return e;
 }
 
-static struct err *kept(const struct fetch *f, const char *reason)
-{
-        return err_new(ERR_CONFLICT, "the object " STR_FMT " is kept, because %s: delete it, or use orlop fetch --overwrite",
-                       STR_ARG(f->link->name), reason);
-}
-
 static struct err *differs(const struct fetch *f)
 {
-        return kept(f, "it has other data, and a cloud does not record whether a download wrote it");
+        return err_new(ERR_CONFLICT, "the object " STR_FMT " is kept, because it has other data and is not known to come from a "
+                       "download: delete it, or use orlop fetch --overwrite", STR_ARG(f->link->name));
 }
 
 /* Compares the data of a download with an existing object. */
@@ -283,7 +278,8 @@ static struct err *compare_transformed(struct fetch *f, struct body *r, const st
         return e;
 }
 
-/* A cloud does not store the keys of was_downloaded(), so only the data shows that its object is up to date. CONFLICT: it is not. */
+/* Without the keys of was_downloaded(), which no cloud stores, only the data shows that an object is up to date.
+ * CONFLICT: it is not. */
 static struct err *check_same_data(struct fetch *f, struct body *r, const struct bucket *b, uint64_t size)
 {
         bool transforms = f->d->spec.etl.n > 0;
@@ -316,7 +312,7 @@ static struct err *store(struct fetch *f, struct body *r, enum download_outcome 
         TRY(find_existing(f, b, &old));
         if (old.is_foreign && !f->d->spec.overwrite) {
                 *ret = DOWNLOAD_SKIPPED;
-                return flow_is_authoritative(b) ? kept(f, "it is not known to come from a download") : check_same_data(f, r, b, old.size);
+                return check_same_data(f, r, b, old.size);
         }
         TRY(describe(f, &r->version, snap->feature_level >= FEATURE_LEVEL_15 ? link : STR(""), old.custom, &seen, &custom));
         bool same = is_current(old.custom, link, buf_str(&seen));
