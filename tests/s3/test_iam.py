@@ -8,13 +8,14 @@ import pytest
 from botocore.config import Config
 
 from conftest import refusal
+from lib.orlop import host_of
 from test_teams import DENIED, policy, says, site  # noqa: F401
 
 MISSING = ("NoSuchEntity", 404)
 
 
 def iam_client(port, key):
-    return boto3.client("iam", endpoint_url=f"http://127.0.0.1:{port}/s3", region_name="us-east-1", aws_access_key_id=key[0], aws_secret_access_key=key[1],
+    return boto3.client("iam", endpoint_url=f"http://{host_of(port)}:{port}/s3", region_name="us-east-1", aws_access_key_id=key[0], aws_secret_access_key=key[1],
                         aws_session_token=key[2] if len(key) > 2 else None, config=Config(retries={"total_max_attempts": 1}))
 
 
