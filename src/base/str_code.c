@@ -116,8 +116,7 @@ struct str str_base64url(struct arena *a, const void *data, size_t n)
         if (!p)
                 return STR_NONE;
         while (s.n && p[s.n - 1] == '=')
-                s.n--;
-        p[s.n] = '\0';
+                p[--s.n] = '\0';
         for (size_t i = 0; i < s.n; i++) {
                 if (p[i] == '+')
                         p[i] = '-';
