@@ -109,6 +109,9 @@ if(ORLOP_SANITIZE)
     add_compile_options(-fsanitize=${san} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${san})
   endif()
+  # This check would take the count of a struct str for the size of its buffer, and report the NUL that follows
+  # many of them. AddressSanitizer checks the real size.
+  add_compile_options(-fno-sanitize=object-size)
 else()
   add_compile_options($<$<CONFIG:Release>:-D_FORTIFY_SOURCE=3>)
 endif()
