@@ -96,12 +96,6 @@ if(ORLOP_SANITIZE)
   if(CMAKE_C_COMPILER_ID STREQUAL GNU)
     add_compile_options(${flow_warnings_off})
   endif()
-  if(san MATCHES "undefined|fuzzer")
-    add_compile_definitions(ORLOP_CHECK_BOUNDS)
-    add_compile_options($<$<C_COMPILER_ID:Clang>:-fexperimental-late-parse-attributes>) # a count may follow its pointer
-    # GCC 16 overlooks reads through a counted pointer.
-    add_compile_options("$<$<C_COMPILER_ID:GNU>:-Wno-unused-but-set-parameter;-Wno-unused-but-set-variable>")
-  endif()
   if(san STREQUAL fuzzer)
     add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined)
     add_link_options(-fsanitize=address,undefined)
@@ -109,9 +103,12 @@ if(ORLOP_SANITIZE)
     add_compile_options(-fsanitize=${san} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${san})
   endif()
-  # This check would take the count of a struct str for the size of its buffer, and report the NUL that follows
-  # many of them. AddressSanitizer checks the real size.
-  add_compile_options(-fno-sanitize=object-size)
+  # GCC 16 is left out, because it evaluates `a[n++].p` twice if `p` has the attribute counted_by. The object-size check
+  # would report the NUL that follows many a struct str, and AddressSanitizer checks the real size of its buffer.
+  if(CMAKE_C_COMPILER_ID STREQUAL Clang AND san MATCHES "undefined|fuzzer")
+    add_compile_definitions(ORLOP_CHECK_BOUNDS)
+    add_compile_options(-fexperimental-late-parse-attributes -fno-sanitize=object-size)
+  endif()
 else()
   add_compile_options($<$<CONFIG:Release>:-D_FORTIFY_SOURCE=3>)
 endif()
