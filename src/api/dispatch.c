@@ -21,6 +21,7 @@
 #include "api/request/count.h"
 #include "api/request/current.h"
 #include "api/request/gateway.h"
+#include "api/request/placement.h"
 #include "api/request/rate.h"
 #include "api/request/redirect.h"
 #include "api/request/relay.h"
@@ -222,13 +223,24 @@ static struct err *run(struct api_req *r, const struct api_route *row)
         return e;
 }
 
-struct err *api__dispatch(struct api_req *r)
+/* Whether a PUT that arrives here would be redirected. */
+static bool is_redirected(struct api_req *r)
+{
+        const struct cluster_node *target = NULL;
+        AUTO_ERR struct err *e = api__target_of(r, &target);
+        return e == NULL && r->relay == RELAY_NEVER && target != NULL && !api__is_own(r, target);
+}
+
+/* With `locates`, the request stands for a PUT of an object, and never reaches a handler. */
+static struct err *dispatch(struct api_req *r, bool locates)
 {
         r->relay = r->internal ? RELAY_NEVER : api__relay_wanted(r->snap, r->rq);
         TRY(api__parse_target(r));
         struct str resource = r->nitems ? r->items[0] : STR("/");
         bool known = false, method = false, envelope = false;
         unsigned needs = 0;
+        if (locates && !str_eq(resource, STR("objects")))
+                return err_new(ERR_INVALID, "only the PUT of an object can be located");
         FOREACH_ROUTE(r, row) {
                 if (!is_about(row, resource))
                         continue;
@@ -300,6 +312,8 @@ struct err *api__dispatch(struct api_req *r)
                         r->itself = row->needs & NEED_ITSELF;
                         TRY(api__find_bucket(r));
                         TRY(api__bucket_allows(r, r->bucket, (uint32_t)row->access));
+                        if (locates && !is_redirected(r)) /* the PUT follows, and is counted */
+                                return NULL;
                         TRY(api__limit_check(r));
                 }
         }
@@ -310,12 +324,42 @@ struct err *api__dispatch(struct api_req *r)
                         TRY(api__route_object(r, &done));
                 api__count_asked(r);
         }
-        if (done)
+        if (done || locates)
                 return NULL;
         struct err *e = run(r, row);
         if (err_code(e) == ERR_NOT_PRIMARY && (row->needs & NEED_PRIMARY))
                 return api__relay_again(r, e);
         return e;
+}
+
+struct err *api__dispatch(struct api_req *r)
+{
+        return dispatch(r, false);
+}
+
+/* Answers a request that asks where a PUT would be redirected (docs/format/redirect.md). False: it
+ * is another request. A gateway never redirects a PUT, and would pass this one on. */
+static bool locate_put(struct api_req *r)
+{
+        struct http_req *rq = r->rq;
+        struct http_resp *rs = r->rs;
+        int64_t length;
+        if (rq->method != HTTP_OPTIONS || rq->body_length != 0 || r->api->is_gateway ||
+            api__is_forwarded(rq) || !str_starts(rq->path, STR("/v1/objects/")) ||
+            !str_i64(http_req_header(rq, STR("Orlop-Put-Length")), &length) || length <= 0)
+                return false;
+        rq->method = HTTP_PUT;
+        rq->body_length = length;
+        struct err *e = dispatch(r, true);
+        if (e == NULL && rs->status != 307)
+                api_reply_empty(r, 204);
+        else
+                rq->about.op = STR("PUT");
+        api__core_finish(r, e);
+        http_resp_header(rs, "Orlop-Located", STR("1"));
+        rq->method = HTTP_OPTIONS;
+        rq->body_length = 0;
+        return true;
 }
 
 /* Browsers cannot send a body with GET. They send such a query as a POST with this header. */
@@ -373,6 +417,8 @@ void api__core_handle(void *ctx, struct http_req *rq, struct http_resp *rs)
                 cluster_unpin(snap);
                 return;
         }
+        if (!hub && !console && locate_put(r))
+                return;
         e = hub ? hub_serve(r) : console ? console_serve(r) : api__dispatch(r);
         if (e != NULL || r->take == NULL) /* else the rest is done when the body is here */
                 api__core_finish(r, e);

@@ -43,6 +43,8 @@ struct orlop {
         bool (*interrupted)(void *arg); /* of the options; may be null */
         void *interrupted_arg;
         atomic_bool redirects; /* a body was redirected or refused: ask before sending the next ones */
+        atomic_bool locates;   /* send.c: a body was redirected to another node */
+        _Atomic int64_t no_locating_until_ns; /* send.c: the endpoint cannot locate a PUT */
         _Atomic int64_t unsplit_until_ns;  /* batch_get.c: a rate limit has refused a part */
         _Atomic int64_t no_plans_until_ns; /* get.c: a target with a slice could not be reached */
         atomic_bool has_reached_others;  /* send.c: a request has reached another node than its endpoint */

@@ -2,6 +2,7 @@
  *
  * A body that can be sent once only is announced with "Expect: 100-continue", so that a redirect comes before its first byte; after the
  * first redirected body every later one is announced too, unless it is short. The token goes to the endpoint's host alone.
+ * A redirect of an announced body closes the connection, so such a PUT first asks for its redirect without a body.
  *
  * When the endpoint fails, the next one is tried at once; after that the request is repeated as long as the handle's patience lasts. A request
  * that is not idempotent is repeated only after 429, 503 and a target that refuses the connection,
@@ -26,6 +27,7 @@
 #define SPREAD_SILENCE_NS (10 * NS_PER_SEC)
 #define FIRST_CONNECT_NS (3 * NS_PER_SEC) /* to another node, while relaying is still to be tried */
 #define RELAY_NS (300 * NS_PER_SEC)       /* then redirects are tried again */
+#define NO_LOCATING_NS (60 * NS_PER_SEC)
 /* A node closes the connection after it has redirected or refused an announced body, but keeps it
  * after a short body that was sent. Sending this much twice costs less than a TLS handshake. */
 #define SHORT_BODY_MAX (INT64_C(64) << 10)
@@ -162,6 +164,12 @@ static bool is_elsewhere(const struct hop *hop)
         return hop->at.port != hop->endpoint->at.port || !str_eq(hop->at.host, hop->endpoint->at.host);
 }
 
+static bool has_short_body(const struct client_request *rq)
+{
+        return rq->source && rq->source->rewind && rq->source->length > 0 &&
+               rq->source->length <= SHORT_BODY_MAX;
+}
+
 static struct err *send_once(struct orlop *h, struct client_request *rq, const struct hop *hop, struct feed *feed, struct http_reply **ret)
 {
         AUTO_BUF struct buf head = BUF_INIT;
@@ -187,8 +195,7 @@ static struct err *send_once(struct orlop *h, struct client_request *rq, const s
         };
         AUTO_FREE char *copy = NULL;
         bool repeatable = rq->source && rq->source->rewind != NULL;
-        bool is_short =
-                repeatable && rq->source->length > 0 && rq->source->length <= SHORT_BODY_MAX;
+        bool is_short = has_short_body(rq);
         feed->is_copied = false;
         if (is_short && !is_elsewhere(hop) && atomic_load(&h->redirects)) {
                 TRY(feed_copy(feed, &copy));
@@ -223,6 +230,40 @@ static struct err *send_once(struct orlop *h, struct client_request *rq, const s
         if (!rq->was_unreached && !h->has_reached_others)
                 h->has_reached_others = true;
         return e;
+}
+
+static bool should_locate(const struct orlop *h, const struct client_request *rq,
+                          const struct hop *hop)
+{
+        return h->locates && rq->source && rq->source->length > 0 && !has_short_body(rq) &&
+               !hop->location && !is_elsewhere(hop) && !always_relays(h) && !rq->asks_relay &&
+               strcmp(rq->method, "PUT") == 0 &&
+               str_starts(buf_str(&rq->target), STR("/v1/objects/")) &&
+               clock_mono_ns() >= h->no_locating_until_ns;
+}
+
+/* Gets the endpoint's redirect or refusal of a PUT (docs/format/redirect.md). Leaves *ret null if the
+ * PUT itself must go there. No server stores anything for OPTIONS, whatever it knows of the header. */
+static struct err *locate(struct orlop *h, const struct client_request *rq, const struct hop *hop,
+                          struct feed *feed, struct http_reply **ret)
+{
+        AUTO_REQUEST struct client_request question = { .method = "OPTIONS" };
+        struct http_reply *r = NULL;
+        buf_adds(&question.head, buf_str(&rq->head));
+        buf_printf(&question.head, "Orlop-Put-Length: %lld\r\n", (long long)rq->source->length);
+        TRY(buf_err(&question.head));
+        struct err *e = send_once(h, &question, hop, feed, &r);
+        if (e && e->code != ERR_CLOSED) /* a reverse proxy may drop an unwanted method */
+                return e;
+        err_free(e);
+        bool is_located = r && http_reply_header(r, STR("Orlop-Located")).n > 0;
+        if (!is_located)
+                h->no_locating_until_ns = clock_mono_ns() + NO_LOCATING_NS;
+        if (is_located && http_reply_status(r) >= 300)
+                *ret = r;
+        else
+                http_reply_close(r);
+        return NULL;
 }
 
 /* Seconds to wait before another try, 0 not to try: only what the server answered before doing anything. */
@@ -263,7 +304,9 @@ static struct err *send_all(struct orlop *h, struct client_request *rq, struct h
         unsigned redirects = 0, busy = 0;
         for (;;) {
                 struct http_reply *r = NULL;
-                struct err *e = send_once(h, rq, hop, feed, &r);
+                struct err *e = should_locate(h, rq, hop) ? locate(h, rq, hop, feed, &r) : NULL;
+                if (!e && !r)
+                        e = send_once(h, rq, hop, feed, &r);
                 int status = e ? 0 : http_reply_status(r);
                 if (!client__nested && (e || status == 429 || status >= 500))
                         failed_attempts++;
@@ -288,6 +331,8 @@ static struct err *send_all(struct orlop *h, struct client_request *rq, struct h
                         if (rq->source)
                                 atomic_store(&h->redirects, true);
                         TRY(hop_follow(hop, location));
+                        if (rq->source && is_elsewhere(hop))
+                                h->locates = true;
                 } else {
                         busy++;
                         TRY(pause_for(h, wait_ms));

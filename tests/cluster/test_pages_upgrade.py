@@ -1,11 +1,17 @@
 """Pages of changes (docs/design/pages.md) in a cluster that still has nodes of the previous release."""
 
+import pathlib
+import subprocess
+
 import pytest
 
 from lib import pages
 from lib.orlop import BINARY, Cluster
 from lib.releases import PREVIOUS, released
 from test_pages import SMALL, contents, files, fill, start_promote
+from test_samples import samples
+
+PICTURES = samples(60, 70_000)
 
 
 @pytest.mark.parametrize("upgraded", [1, 2])
@@ -21,8 +27,11 @@ def test_jobs_beside_the_previous_release(upgraded: int) -> None:
             member.start()
             c.settle()
             c.rebalanced()
-        for bucket in "promoted", "copied", "deleted":
+        for bucket in "promoted", "copied", "deleted", "pictures":
             fill(c, bucket, {})
+        with files(PICTURES) as folder:  # The endpoint has the previous release.
+            subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", c.members[2].node.url, "put", "-r", folder, "ais://pictures/"], check=True)
+        assert pages.wait(c, pages.start_copy(c, "pictures", "copied-pictures")) == ""
         with files(SMALL) as folder:
             assert pages.wait(c, start_promote(c, "promoted", folder)) == ""
         for bucket in "copied", "deleted":
@@ -36,4 +45,5 @@ def test_jobs_beside_the_previous_release(upgraded: int) -> None:
         c.settle()
         assert contents(c, "promoted") == dict(list(SMALL.items())[1000:])
         assert contents(c, "copied") == SMALL
+        assert contents(c, "copied-pictures") == PICTURES
         assert contents(c, "deleted") == {}

@@ -1,0 +1,66 @@
+"""Objects of the size of a picture: the connections, calls and flushes that each costs (docs/design/pages.md)."""
+
+import pathlib
+import random
+import re
+
+
+SIZE = 110 << 10
+
+
+def samples(count: int, size: int = SIZE) -> dict[str, bytes]:
+    return {f"{i:04}.jpg": random.Random(i).randbytes(size) for i in range(count)}
+
+
+def write(folder: pathlib.Path, objects: dict[str, bytes]) -> pathlib.Path:
+    for name, data in objects.items():
+        (folder / name).write_bytes(data)
+    return folder
+
+
+def total(admin, name: str) -> int:
+    """The sum of a metric over all nodes. It opens one connection to each."""
+    found = 0
+    for member in admin.cluster.members:
+        with admin.wire(member) as w:
+            found += sum(int(float(value)) for value in re.findall(rf"^{name}(?:{{.*}})? (\S+)", w.expect(w.request("GET", "/metrics"))[2].decode(), re.M))
+    return found
+
+
+def locate(w, bucket: str, name: str, length: int = 5) -> tuple[int, str]:
+    """Returns the status and the location, and follows no redirect."""
+    w.conn.request("OPTIONS", w.path(bucket, name), headers={"Orlop-Put-Length": str(length), "Authorization": f"Bearer {w.access.token}"})
+    response = w.conn.getresponse()
+    response.read()
+    assert response.headers["Orlop-Located"] == "1" and not response.will_close
+    return response.status, response.headers["Location"]
+
+
+def test_uploads_keep_their_connections(admin, folder_user, bucket, tmp_path):
+    """Each worker needs a connection to each node, and loses one before it has seen a redirect."""
+    objects, workers, nodes = samples(90), 4, len(admin.cluster.members)
+    before = [total(admin, name) for name in ("ais_proxy_put_count", "orlop_http_connections_accepted_total")]
+    folder_user.orlop("put", "-r", "-j", workers, write(tmp_path, objects), f"ais://{bucket}/team/")
+    assert total(admin, "orlop_http_connections_accepted_total") - before[1] - nodes <= workers * (nodes + 1) + 2
+    assert total(admin, "ais_proxy_put_count") - before[0] == len(objects)
+    with admin.wire() as w:
+        assert {name: w.expect(w.get(bucket, f"team/{name}"))[2] for name in objects} == objects
+
+
+def test_locating_a_put_stores_nothing_and_is_authorized(admin, folder_user, bucket):
+    with folder_user.wire() as w:
+        found = {f"team/{i}": locate(w, bucket, f"team/{i}") for i in range(40)}
+        assert {status for status, _ in found.values()} == {204, 307}
+        assert {locate(w, bucket, f"other/{i}")[0] for i in range(40)} == {403}
+    with admin.wire() as w:
+        assert w.names(bucket) == []
+
+
+def test_a_located_put_counts_against_a_rate_limit_once(admin, folder_user, bucket):
+    """The proxy's share is one request in an hour. A node that owns the name leaves that to the PUT."""
+    with folder_user.wire() as w:
+        names = {locate(w, bucket, f"team/{i}")[0]: f"team/{i}" for i in range(40)}
+        admin.orlop("bucket", "props", "set", f"ais://{bucket}", "rate_limit.frontend.enabled=true", "rate_limit.frontend.max_tokens=3",
+                    "rate_limit.frontend.interval=60m", "rate_limit.frontend.burst_size=1")
+        assert [locate(w, bucket, names[status])[0] for status in (204, 204, 307)] == [204, 204, 307]
+        assert 429 in [locate(w, bucket, names[307])[0] for _ in range(3)]
