@@ -5,16 +5,22 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
+import shlex
 import sys
+import threading
 import time
 from functools import partial
+from pathlib import Path
 
 from ._changes import _reports
 from ._changes._copying import Totals
+from ._saving import _published, _publishing
 from ._sets._templates import Form
 from ._tables._csv import DECIMALS, QUOTINGS, TYPES
+from .bucket import locate_object
 from .errors import Invalid, NotFound, TimedOut, Unreachable
-from .frozen import UNITS, Frozen, freeze
+from .frozen import SUFFIX, UNITS, Frozen, freeze
 from .shards import DOTS
 
 # As for the command `orlop`; any other error is 1.
@@ -80,7 +86,7 @@ def _add_freeze_arguments(command: argparse.ArgumentParser) -> None:
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m orlop", description="Creates, copies and inspects frozen data sets.")
+    parser = argparse.ArgumentParser(prog="python -m orlop", description="Creates, copies and inspects frozen data sets, and publishes models.")
     commands = parser.add_subparsers(dest="command", required=True)
 
     def command(name: str, summary: str, description: str, example: str) -> argparse.ArgumentParser:
@@ -133,10 +139,29 @@ def _parser() -> argparse.ArgumentParser:
     diff.add_argument("old", help="the earlier data set")
     diff.add_argument("new", help="the later data set")
     diff.add_argument("--summary", action="store_true", help="print only the totals")
+    publish = command(
+        "publish",
+        "store a model as a new version, and switch its name to it",
+        "Stores a model in a new folder beside NAME, freezes and verifies it, and then switches NAME to it. No stored file is replaced.",
+        "./output ais://models/chat/prod.frozen",
+    )
+    publish.add_argument("folder", metavar="FOLDER", help="a local or stored folder, or a frozen data set such as an earlier version")
+    publish.add_argument("name", metavar="NAME", help="the object that servers read; its name must end in .frozen")
+    download = command(
+        "download",
+        "fetch the model that a name has now",
+        "Fetches and verifies a published model in a folder below DIR, points the link DIR/current at that folder, and prints the folder.",
+        "ais://models/chat/prod.frozen /var/cache/chat --keep 2",
+    )
+    download.add_argument("name", metavar="NAME", help="the published model, or another frozen data set of objects")
+    download.add_argument("directory", metavar="DIR", help="a local directory for the versions of this model")
+    download.add_argument(
+        "--keep", type=int, metavar="N", help="remove all but the N versions that were used last, but never the current one or its predecessor (default: remove none)"
+    )
     for each in show, check:
         each.add_argument("name", help="the frozen data set")
         each.add_argument("--bucket", metavar="URI", help="where the samples are, such as a copy (default: where training finds them)")
-    for each in freezing, show, check, diff, copy:
+    for each in freezing, show, check, diff, copy, publish, download:
         each.add_argument("--endpoint", metavar="URL", help="address of the cluster (default: ORLOP_ENDPOINT)")
         each.add_argument("--token-file", metavar="FILE", help="file with a bearer token (default: ORLOP_TOKEN)")
         each.add_argument("--ca-file", metavar="FILE", help="CA certificates to trust (default: ORLOP_CA_FILE)")
@@ -209,8 +234,56 @@ def _copy(frozen: Frozen, args: argparse.Namespace) -> int:
     return 0
 
 
+def _say(text: str) -> None:
+    print(_reports.visible(text), file=sys.stderr, flush=True)
+
+
+def _byte_progress() -> _published.Progress:
+    shown, total, lock = time.monotonic(), 0, threading.Lock()
+
+    def progress(size: int) -> None:
+        nonlocal shown, total
+        with lock:
+            total += size
+            if time.monotonic() > shown + 5:
+                shown = time.monotonic()
+                _say(f"{total:,} bytes verified or transferred so far")
+
+    return progress
+
+
+def _publish(args: argparse.Namespace, options: dict[str, str | None]) -> int:
+    result = _publishing.publish(args.folder, args.name, _say, _byte_progress(), options)
+    if args.json:
+        print(json.dumps(result._asdict()))
+        return 0
+    print(_reports.visible(f"{result.name} is now {result.version}: {result.files:,} files, {result.bytes:,} bytes, {result.added_bytes:,} bytes added"))
+    if result.previous:
+        print(_reports.visible(f"To switch back: python -m orlop publish {shlex.join([result.previous, result.name])}"))
+    return 0
+
+
+def _download(args: argparse.Namespace, options: dict[str, str | None]) -> int:
+    if args.keep is not None and args.keep < 1:
+        _parser().error("--keep must be at least 1")
+    if re.match(r"\w+:/", args.directory) or not args.directory:
+        raise Invalid(f"DIR must be a local directory, such as /var/cache/chat, not {args.directory!r}")
+    if "://" not in args.name or not args.name.endswith(SUFFIX):
+        raise Invalid(f"NAME must be a published model, such as ais://models/chat/prod{SUFFIX}, not {args.name}: publish it with `python -m orlop publish`")
+    to = Path(args.directory).absolute()
+    folder, has_changed, removed = _published.follow(*locate_object(args.name, options), to, args.keep, _byte_progress())
+    result = {"name": args.name, "folder": str(folder), "digest": folder.name, "changed": has_changed, "removed": list(map(str, removed))}
+    print(json.dumps(result) if args.json else folder)
+    return 0
+
+
 def _run(args: argparse.Namespace) -> int:
+    options = {"endpoint": args.endpoint, "token_file": args.token_file, "ca_file": args.ca_file}
     opened = partial(Frozen, endpoint=args.endpoint, token_file=args.token_file, ca_file=args.ca_file)
+    if args.command == "publish":
+        return _publish(args, options)
+    if args.command == "download":
+        return _download(args, options)
     if args.command == "show":
         return _reports.show(opened(args.name, bucket=args.bucket), args.listed, args.json)
     if args.command == "check":

@@ -12,15 +12,14 @@ import json
 import os
 import re
 import shutil
-import uuid
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 from ._client import _login, _streams
 from ._client._printable import log
-from ._saving import _published, _saves
+from ._saving import _published, _replacing, _saves
 from ._saving._saves import Save
 from ._sets._frozen_file import SUFFIX
 from ._sets._sample_list import SampleList
@@ -112,23 +111,27 @@ def download(where: str | SampleList, to: str | os.PathLike[str], **options: Any
         return str(_published.download(_published.opened(bucket, name), Path(to)))
     recorded = _recorded_files(bucket, f"{name}/")
     base = name.rpartition("/")[2]
+    cleaned = set[Path]()
     for rest in [f"/{file}" for file in recorded] or [""]:
         if {"", ".", ".."} & set((base + rest).split("/")):
             raise Invalid(f"{bucket.uri}/{name}{rest} cannot be downloaded, because its name is not a path below {to}")
-        _download_file(bucket, name + rest, Path(to, base + rest))
+        if (path := Path(to, base + rest)).parent not in cleaned:
+            _replacing.remove_abandoned(path.parent)
+            cleaned.add(path.parent)
+        _download_file(bucket, name + rest, path)
     return str(Path(to, base))
 
 
 def _download_file(bucket: Bucket, name: str, path: Path) -> None:
     log.info("downloading %s/%s", bucket.uri, name)
     path.parent.mkdir(parents=True, exist_ok=True)
-    partial = path.with_name(f".{uuid.uuid4().hex}.tmp")
-    try:
-        with _streams.reader(bucket, name) as source, partial.open("wb") as file:
+
+    def write(file: BinaryIO) -> bool:
+        with _streams.reader(bucket, name) as source:
             shutil.copyfileobj(source, file, _COPY_BYTES)
-        partial.replace(path)
-    finally:
-        partial.unlink(missing_ok=True)
+        return True
+
+    _replacing.replace(path, path.parent, write)
 
 
 def _locate_folder(where: str, options: dict[str, Any]) -> tuple[Bucket, str]:

@@ -319,7 +319,8 @@ def use_data_sets(orlop, team, tmp_path):
     rows = corpus.load(f"{home}/rows.frozen", objects=False)
     assert list(rows.pack(4, lambda _: [1, 2]).read()) and len(rows.tokenize(f"{home}/tokens.frozen", lambda _: [1, 2]))
     for words in (["freeze", f"{home}/text/", f"{home}/again.frozen"], ["show", f"{home}/files.frozen"], ["check", f"{home}/files.frozen"],
-                  ["diff", f"{home}/again.frozen", f"{home}/again.frozen"], ["copy", f"{home}/again.frozen", f"{home}/again/"]):
+                  ["diff", f"{home}/again.frozen", f"{home}/again.frozen"], ["copy", f"{home}/again.frozen", f"{home}/again/"],
+                  ["publish", f"{home}/files.frozen", f"{home}/prod.frozen"], ["download", f"{home}/prod.frozen", str(tmp_path / "model")]):
         assert not main(words), words
 
 

@@ -239,6 +239,15 @@ class _Copier:
             yield (partial(self._object, *place, partial(_objects.has_parts, parts)) for place, parts in self._with_parts())
 
 
+def copy_object(frozen: SampleList, name: str, checksum: int, to: Rooted, new_name: str) -> None:
+    """Copies the frozen version of one object within its cluster, and verifies it."""
+
+    def check(version: Readable) -> bool:
+        return _objects.checksum(version) == checksum
+
+    _Copier(frozen, to, True)._copy(to, new_name, partial(_objects.find, frozen.bucket, name, check, frozen.uri), check)
+
+
 def _results(tasks: Iterator[Callable[[], Totals]]) -> Iterator[Totals]:
     with Pool(_THREADS, thread_name_prefix="orlop-copy") as pool:
         running = deque[Future[Totals]]()

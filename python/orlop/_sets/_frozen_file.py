@@ -53,6 +53,23 @@ def encode(number: int, header: Mapping[str, object], *tables: ReadableBuffer) -
     return START.pack(MAGIC, number, len(text), _core.xxh64(rest)), rest
 
 
+def _stated_digest(uri: str, start: bytes | bytearray) -> int:
+    if len(start) < START.size or not start.startswith(MAGIC):
+        raise Invalid(f"{uri} is not a frozen data set")
+    _, number, _, digest = START.unpack_from(start)
+    if number not in (FORMAT, *BLOCK_FORMATS.values(), COPY_FORMAT, LAST_DOT_FORMAT):
+        raise Invalid(f"{uri} has format {number}, which requires a newer version of orlop")
+    return int(digest)
+
+
+def read_whole(bucket: Bucket, name: str) -> bytes:
+    """The verified file, from one request."""
+    uri, data = f"{bucket.uri}/{name}", bucket.get(name)
+    if _stated_digest(uri, data) != _core.xxh64(memoryview(data)[START.size :]):
+        raise Damaged(f"{uri} is damaged")
+    return bytes(data)
+
+
 def cached(bucket: Bucket, name: str, digest: int | None) -> Path:
     """The local copy of a frozen data set. One process downloads it while the others wait."""
     uri = f"{bucket.uri}/{name}"
@@ -61,11 +78,7 @@ def cached(bucket: Bucket, name: str, digest: int | None) -> Path:
     is_checked = digest is not None  # by the process that pickled it
     if digest is None:
         start = bucket.get(name, length=START.size) if bucket.info(name).size else b""
-        if len(start) < START.size or not start.startswith(MAGIC):
-            raise Invalid(f"{uri} is not a frozen data set")
-        _, number, _, digest = START.unpack(start)
-        if number not in (FORMAT, *BLOCK_FORMATS.values(), COPY_FORMAT, LAST_DOT_FORMAT):
-            raise Invalid(f"{uri} has format {number}, which requires a newer version of orlop")
+        digest = _stated_digest(uri, start)
     folder = _engines.cache_folder()
     path = folder / f"{digest:016x}{SUFFIX}"
     try:

@@ -21,6 +21,7 @@ from ._frozen_file import (
     START,
     UNITS,
     cached,
+    read_whole,
 )
 from ._pins import Pins
 from ._renames import History
@@ -45,8 +46,19 @@ class SampleList(Sequence[Name]):
         self._map = mmap.mmap(-1, len(start) + len(rest))
         self._map.write(start)
         self._map.write(rest)
-        _, _, length, self.digest = START.unpack(start)
+        _, _, length, self.digest = START.unpack_from(start)
         self._parse(length)
+        return self
+
+    @classmethod
+    def _uncached(cls, home: Bucket, name: str) -> SampleList:
+        """A list that is held in memory only. It cannot be pickled."""
+        data = read_whole(home, name)
+        try:
+            self = cls._unstored(home, name, data, b"")
+        except (KeyError, TypeError, ValueError) as e:
+            raise Damaged(f"{home.uri}/{name} is not a valid frozen data set: {e}") from None
+        self._find_samples(None)
         return self
 
     def _open(self, home: Bucket, name: str, digest: int | None, bucket: str | Rooted | None = None, accept_fingerprints: bool = False) -> None:
@@ -59,6 +71,10 @@ class SampleList(Sequence[Name]):
             self._parse(length)
         except (KeyError, TypeError, ValueError) as e:
             raise Damaged(f"{self.uri} is not a valid frozen data set: {e}") from None
+        self._find_samples(bucket)
+
+    def _find_samples(self, bucket: str | Rooted | None) -> None:
+        home = self._home
         if isinstance(bucket, Rooted):
             self.bucket = bucket
         elif isinstance(self._frozen_in, Rooted):
