@@ -1,6 +1,6 @@
 """Downloads the objects of a frozen data set, such as a published model, into a local folder (docs/train/models.md).
 
-Beside each folder DIGEST, the record .DIGEST.json has the checksums of its files. The record shows that a download has made
+For each folder DIGEST, the record .orlop/DIGEST.json has the checksums of its files. The record shows that a download has made
 the folder, and its time of modification is the folder's last use."""
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ from ..errors import Exists, Invalid
 from . import _replacing
 
 Progress = Callable[[int], object]  # gets the size of each piece that was read or sent
-CURRENT, _PREVIOUS = "current", ".previous"
-_RECORD = re.compile(r"\.([0-9a-f]{16})\.json")
+CURRENT, _PREVIOUS, _RECORDS = "current", ".previous", ".orlop"
+_RECORD = re.compile(r"([0-9a-f]{16})\.json")
 _PIECE = 1 << 20
 
 
@@ -76,7 +76,7 @@ def local_checksum(path: Path, progress: Progress) -> int:
 
 
 def _record(folder: Path) -> Path:
-    return folder.with_name(f".{folder.name}.json")
+    return folder.parent / _RECORDS / f"{folder.name}.json"
 
 
 def _lock_file(folder: Path) -> Path:
@@ -85,7 +85,7 @@ def _lock_file(folder: Path) -> Path:
 
 def _made(to: Path) -> list[Path]:
     """The folders that downloads have made, beginning with the one that was used last."""
-    folders = [to / found[1] for name in os.listdir(to) if (found := _RECORD.fullmatch(name))]
+    folders = [to / found[1] for path in (to / _RECORDS).glob("*") if (found := _RECORD.fullmatch(path.name))]
     return sorted(folders, key=lambda folder: _record(folder).stat().st_mtime_ns, reverse=True)
 
 
