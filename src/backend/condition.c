@@ -81,7 +81,8 @@ struct err *backend__read_guard(struct backends *be, const struct bucket *b, str
 {
         struct backend_object now = { .size = 0 };
         struct err *e = backend_head(be, b, name, a, &now);
-        if (err_code(e) == ERR_UNAVAILABLE && !cloud_failed_internally(e))
+        if (err_code(e) == ERR_CANCELLED ||
+            (err_code(e) == ERR_UNAVAILABLE && !cloud_failed_internally(e)))
                 return e;
         *ret = (struct backend_condition){ .kind = BACKEND_IF_ANY };
         if (e == NULL || e->code == ERR_NOT_FOUND)

@@ -16,6 +16,7 @@
 #include "api/api.h"
 #include "api/expired.h"
 #include "backend/helper.h"
+#include "backend/pause.h"
 #include "base/log.h"
 #include "cluster/date.h"
 #include "cluster/handover.h"
@@ -222,6 +223,14 @@ static void count_throttled(void *stats, uint64_t bid, bool read, int64_t paused
         stat_add_of(stats, of, read ? STAT_RETRY_GET_NS_TOTAL : STAT_RETRY_PUT_NS_TOTAL, paused_ns);
 }
 
+static void find_limit(void *node, uint64_t bid, struct rate_limit *limit)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(((struct node *)node)->cluster);
+        const struct bucket *b = snapshot_bucket_by_id(s, bid);
+        if (b != NULL)
+                *limit = b->props.rate_limit.backend;
+}
+
 /* As AWS's tools find out who they are; the clouds are asked only if the cluster's configuration names them ("backend"). What is wrong with those files is no reason
  * not to serve. */
 static void know_clouds(struct service *v)
@@ -245,6 +254,7 @@ static void know_clouds(struct service *v)
                 o.ca = v->set->cloud_ca;
         log_err(LOG_WARN, LOG_FOLDER, backends_new(&o, &v->node.backends), "cloud buckets are unavailable");
         backends_on_throttled(v->node.backends, count_throttled, &v->node.stats);
+        backends_follow_limits(v->node.backends, find_limit, &v->node);
         for (size_t i = 0; i < ARRAY_LEN(secrets); i++)
                 forget(secrets[i]);
         for (size_t i = 0; i < ARRAY_LEN(proxies); i++)

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "flow/batch/batch_priv.h"
 #include "flow/crypt/data_key.h"
+#include "flow/cloud/fence.h"
 #include "flow/cloud/holders.h"
 #include "flow/object/page_writes.h"
 #include "flow/object/reuse.h"
@@ -544,6 +545,7 @@ struct err *flow_routes(struct node *n, struct rpc_server *s)
         TRY(rpc_server_add(s, flow__room_routes, n));
         TRY(rpc_server_add(s, flow__upload_quota_routes, n));
         TRY(rpc_server_add(s, flow__cache_routes, n));
+        TRY(rpc_server_add(s, flow__cloud_fence_routes, n));
         TRY(rpc_server_add(s, flow__shard_routes, n));
         TRY(flow__protocols_routes(n, s));
         TRY(rpc_server_add(s, flow__upload_routes, n));

@@ -10,6 +10,7 @@
 #include "cluster/migration.h"
 #include "cluster/unknown.h"
 #include "flow/bucket_changes.h"
+#include "flow/cloud/fence.h"
 #include "flow/cloud/object.h"
 #include "flow/hub/hub.h"
 #include "flow/layout/later.h"
@@ -48,6 +49,7 @@
 #include "os/memory_shares.h"
 #include "os/stop.h"
 #include "store/atime.h"
+#include "store/interrupt.h"
 #include "store/disks/homes.h"
 #include "store/faults.h"
 #include "store/bucket_names.h"
@@ -60,6 +62,8 @@
 #define DECLARED_DOWN_NS (15 * NS_PER_SEC)
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
 #define REPAIR_REST_MAX_NS (3600 * NS_PER_SEC)
+#define FENCE_GRACE_NS (2 * NS_PER_SEC) /* how long slow work may delay an epoch */
+#define FENCE_LOOK_NS (200 * NS_PER_MS)
 #define LOST_CHUNKS_EVERY_NS (2 * NS_PER_SEC)
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
 #define SWEEP_AGAIN_NS (300 * NS_PER_SEC) /* after one that failed */
@@ -71,6 +75,8 @@ _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the u
 struct flow_upkeep {
         struct bucket_changes *buckets;
         struct task expiry;
+        struct task fence;
+        int64_t unopened_ns; /* since when the newest epoch has not been open; 0: it is */
         struct task tombstones;
         struct purge_schedule names;
         struct task repair;
@@ -270,6 +276,28 @@ static struct err *purge_tombstones(void *arg)
         return n->store != NULL ? purge_names(n, &w->upkeep->names, settled_since(n)) : TASK_SKIPPED;
 }
 
+/* All writes wait until an epoch opens, so work inside the fence must not wait for a cloud, or for an eviction, which
+ * needs that epoch itself. */
+static struct err *make_way_for_epoch(void *arg)
+{
+        struct node *n = arg;
+        struct flow_upkeep *u = n->work->upkeep;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        int64_t now = clock_mono_ns();
+        if (cluster_open_epoch(n->cluster) >= s->placement.epoch) {
+                u->unopened_ns = 0;
+                return TASK_SKIPPED;
+        }
+        task_wake_at(&u->fence, now + FENCE_LOOK_NS);
+        if (u->unopened_ns == 0)
+                u->unopened_ns = now;
+        if (now - u->unopened_ns < FENCE_GRACE_NS)
+                return TASK_SKIPPED;
+        flow__cloud_make_way(n, s);
+        store_interrupt_waits(n->store);
+        return NULL;
+}
+
 /* The soak test shortens it. A tombstone must still outlive the updates that it rejects. */
 static int64_t tombstone_age_ns(void)
 {
@@ -292,6 +320,8 @@ static struct err *start_tasks(struct node *n)
         TRY(flow__upload_sweep_start(n));
         TRY(flow__heat_start(n));
         TRY(task_start(&u->expiry, "expiry", TEND_EVERY_NS, expire, n));
+        if (n->store != NULL)
+                TRY(task_start(&u->fence, "fence", 0, make_way_for_epoch, n));
         TRY(task_start(&u->tombstones, "tombstones", MIN(TEND_EVERY_NS, u->names.age_ns / 10),
                        purge_tombstones, n));
         TRY(task_start(&u->repair, "copy-repair", TEND_EVERY_NS, repair_copies, n));
@@ -358,6 +388,7 @@ void flow_release_store(struct node *n)
         if (w == NULL || w->upkeep == NULL)
                 return;
         task_stop(&w->upkeep->expiry);
+        task_stop(&w->upkeep->fence);
         task_stop(&w->upkeep->tombstones);
         task_stop(&w->upkeep->repair);
         task_stop(&w->upkeep->lost_chunks);
@@ -623,6 +654,8 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
                 store_set_bucket_names(n->store, bucket_name, n);
         }
         store_set_epoch(n->store, after->placement.epoch);
+        if (n->work != NULL && before != NULL && before->placement.epoch != after->placement.epoch)
+                task_wake_at(&n->work->upkeep->fence, clock_mono_ns() + FENCE_LOOK_NS);
         if (!snapshot_needs_migration(after)) /* until then, an earlier release may open these disks again */
                 store_note_homes(n->store);
         if (n->work != NULL && before != NULL && before->earlier_count > 0 &&

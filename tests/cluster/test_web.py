@@ -19,7 +19,7 @@ import pytest
 
 from lib.cluster import Cluster
 from lib.namespaces import etl_rules
-from lib.node import BINARY, Node, free_port, until
+from lib.node import BINARY, PATIENCE, Node, free_port, until
 from lib.wire import JSON
 
 PIECE = 100_000
@@ -359,3 +359,30 @@ def test_another_port_gets_no_headers(site, fetch):
         other.shutdown()
     assert wrong(results, OLD) == {}
     assert (site.seen["/here"][0][1]["Authorization"], other.seen["/there"][0][1]["Authorization"]) == ("Bearer secret", None)
+
+
+def test_a_resumed_download_counts_each_object_once(site, cluster, admin, bucket):
+    go_on, names = threading.Event(), [f"counted{i}" for i in range(30)]
+
+    def held(request):
+        go_on.wait(PATIENCE)
+        file(b"data")(request)
+
+    site.steps |= {f"/{name}": [file(b"data")] for name in names} | {f"/{names[0]}": [held]}
+    links = {name: f"{site.url}/{name}" for name in names}
+    target = {"sid": cluster.members[2].ids()["target"]}
+    with admin.wire() as w:
+        request = {"type": "multi", "bucket": {"name": bucket, "provider": "ais"}, "objects": links}
+        job = w.expect(w.request("POST", "/v1/download", json.dumps(request), JSON))[2]
+        until("the other objects", lambda: len(w.names(bucket)) == len(names) - 1)
+        cluster.admin("start-maintenance", target)
+        go_on.set()
+        admin.orlop("job", "wait", json.loads(job)["id"])
+        report = json.loads(w.expect(w.request("GET", "/v1/download", job, JSON))[2])
+        shown = admin.orlop("--json", "job", "show", json.loads(job)["id"]).stdout
+    cluster.rebalanced().admin("stop-maintenance", target)
+    cluster.rebalanced()
+    assert [report[count] for count in ("total", "finished_cnt", "skipped_cnt")] == [len(names), len(names), 0]
+    parts = [row["snap"] for row in map(json.loads, shown.splitlines()) if row["snap"]["stats"]["loc-objs"] != "0"]
+    assert len(parts) == 2 and sum(int(part["total-objs"]) for part in parts) == len(names)
+    assert [sum(int(part["stats"][count]) for part in parts) for count in ("loc-objs", "loc-bytes")] == [len(names), 4 * len(names)]

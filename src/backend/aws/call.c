@@ -510,9 +510,12 @@ struct err *aws_pass(struct backends *be, const struct bucket *b, const struct b
                 return err_new(ERR_INVALID, "unknown style \"" STR_FMT "\" of a signed request: expecting path or virtual-hosted", STR_ARG(rq->style));
         TRY(cloud_check_enabled(be, b));
         TRY(cloud_pace(be, b, rq->method, &(int64_t){ 0 }));
+        TRY(cloud_check_fence(true));
         struct err *e = choose_place(&c, a, &p);
-        if (e == NULL)
+        if (e == NULL) {
                 e = send_foreign(&p, rq, a, ret);
+                cloud_note_change();
+        }
         aws_identity_end(be->aws, p.identity);
         return e;
 }

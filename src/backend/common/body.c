@@ -4,13 +4,43 @@
 static _Thread_local struct {
         backend_fence_fn *check;
         void *arg;
+        const struct stop *pauses; /* may be null */
+        bool may_have_changed;
 } fence;
+
+bool cloud_is_read(const char *method)
+{
+        return strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+}
 
 void backend_set_fence(backend_fence_fn *check, void *arg)
 {
         ASSERT((check == NULL) != (fence.check == NULL));
         fence.check = check;
         fence.arg = arg;
+        fence.pauses = NULL;
+        fence.may_have_changed = false;
+}
+
+void backend_set_pause_token(const struct stop *token)
+{
+        ASSERT(cloud_is_fenced());
+        fence.pauses = token;
+}
+
+const struct stop *cloud_pause_token(void)
+{
+        return fence.pauses != NULL && !fence.may_have_changed ? fence.pauses : stop_current();
+}
+
+void cloud_note_change(void)
+{
+        fence.may_have_changed = true;
+}
+
+bool backend_may_have_changed(void)
+{
+        return fence.may_have_changed;
 }
 
 bool cloud_is_fenced(void)
@@ -18,7 +48,7 @@ bool cloud_is_fenced(void)
         return fence.check != NULL;
 }
 
-static struct err *check_fence(bool may_wait)
+struct err *cloud_check_fence(bool may_wait)
 {
         return fence.check != NULL ? fence.check(fence.arg, may_wait) : NULL;
 }
@@ -31,7 +61,7 @@ static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
         if (n > 0)
                 TRY(b->source->read(b->source->arg, b->offset, p, n));
         if (n > 0 && n == b->left)
-                TRY(check_fence(true));
+                TRY(cloud_check_fence(true));
         b->failed = false;
         b->offset += n;
         b->left -= n;
@@ -50,7 +80,7 @@ static struct err *rewind_body(void *arg)
 void backend__body(struct backend_body *b, const struct backend_source *source, uint64_t offset, uint64_t length, struct http_client_request *rq)
 {
         *b = (struct backend_body){ source, offset, length, offset, length, false };
-        rq->fence = cloud_is_read(rq->method) ? NULL : check_fence;
+        rq->fence = cloud_is_read(rq->method) ? NULL : cloud_check_fence;
         if (source == NULL)
                 return;
         rq->body_read = read_body;

@@ -297,7 +297,8 @@ struct err *cloud_check_enabled(struct backends *be, const struct bucket *b)
 
 bool cloud_pause(int64_t ns)
 {
-        STOP_CHILD(stop_current(), STOP_NODE, stop_node.check, NULL); /* also in a shielded scope */
+        STOP_CHILD(cloud_pause_token(), STOP_NODE, stop_node.check,
+                   NULL); /* also in a shielded scope */
         return stop_sleep_ns(ns);
 }
 
@@ -331,6 +332,9 @@ static struct err *send_round(const struct cloud_call *c, cloud_once_fn *once, v
                 int64_t sent = clock_mono_ns();
                 struct err *e = try_once(c, once, arg, a, &again, ret);
                 cloud_outage_note(be, c->bucket, sent, again.silent);
+                if (!cloud_is_read(c->method) &&
+                    (e == NULL || !again.sent || (again.again && !again.throttled)))
+                        cloud_note_change();
                 if (e == NULL || again.throttled)
                         cloud_pace_adapt(be, c->bucket, c->method, turn, again.throttled);
                 tries += again.silent ? 2 : 0;

@@ -50,6 +50,10 @@ struct backends {
                 int64_t next_ns;   /* when the next request may go out */
                 int64_t gap_ns;    /* between requests, while the cloud takes fewer than the limit allows; else 0 */
                 int64_t slowed_ns; /* when gap_ns was last raised */
+                int64_t void_ns;   /* turns that were assigned up to then no longer count */
+                int64_t sent_ns;   /* when the last request went out */
+                uint64_t bid;      /* of the last turn, as is the next member */
+                int64_t limit_ns;  /* between requests, at the configured rate */
         } pace[256];
         struct cloud_outage outages[256];
         struct mutex probes_lock; /* RANK_LEAF */
@@ -61,6 +65,8 @@ struct backends {
         size_t probes_made;
         backend_throttled_fn *on_throttled; /* may be null */
         void *on_throttled_arg;
+        backend_limit_fn *limit_now; /* may be null */
+        void *limit_now_arg;
 };
 
 /* ---- what each kind of place is asked for ---- */

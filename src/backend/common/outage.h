@@ -7,6 +7,7 @@
 #define ORLOP_BACKEND_COMMON_OUTAGE_H
 
 #include "backend/backend.h"
+#include "backend/pause.h"
 #include "net/http_client.h"
 
 /* An entry of a table of fixed size. An outage never refuses another bucket of the same entry. */
@@ -27,6 +28,12 @@ void cloud_outage_note(struct backends *be, const struct bucket *b, int64_t bega
                        bool timed_out);
 /* Whether this thread has a fence (backend_set_fence()). */
 bool cloud_is_fenced(void);
+/* Calls that fence's function, if there is one. */
+MUST_CHECK struct err *cloud_check_fence(bool may_wait);
+/* The token that ends this thread's pauses (backend/pause.h). */
+const struct stop *cloud_pause_token(void);
+/* Records that a request of this thread has changed the cloud, or may have. */
+void cloud_note_change(void);
 /* Whether requests are waiting for this node's workers. */
 bool cloud_workers_are_short(struct backends *be);
 

@@ -4,7 +4,7 @@
  * claim: so nobody brings an old content while a new one is on its way.
  *
  * A write goes to the cloud first. Before the step that makes it visible there, every copy is removed; if the outcome is not known then, or this node dies, nothing
- * old is left to be served, and the next reader asks the cloud. The step is made inside the gate of the epoch, so that the next owner does not ask too early. */
+ * old is left to be served, and the next reader asks the cloud. The step is made inside the gate of the epoch, so that the next owner does not ask too early (fence.h). */
 #include "flow/cloud/object.h"
 
 #include "backend/archived.h"
@@ -14,6 +14,7 @@
 #include "flow/cloud/arrival.h"
 #include "flow/cloud/cache.h"
 #include "flow/cloud/fallback.h"
+#include "flow/cloud/fence.h"
 #include "flow/cloud/fill.h"
 #include "flow/cloud/repeat.h"
 #include "flow/cloud/tags.h"
@@ -205,57 +206,12 @@ static struct err *check_cloud_if_cached(struct node *n, const struct bucket *b,
         return absent == NULL ? flow_cache_check_cloud(n, b, name) : NULL;
 }
 
-/* Inside the gate, a lease proves that no other target has owned the key (flow__end()). */
-static struct err *check_lease(void *node, bool may_wait)
-{
-        if (flow__await_lease(node, may_wait ? INT64_MAX : 0))
-                return NULL;
-        return err_new(ERR_UNAVAILABLE, "this target lost contact with the cluster's majority: the "
-                                        "change may or may not have taken effect");
-}
-
-struct cloud_pass {
-        struct gate_pass gate;
-        const struct stop *unshielded;
-};
-
-/* Enters the gate of this snapshot's epoch for a request to the cloud. Until leave_gate(), the thread is shielded:
- * if a change that has been sent were not awaited, a reader could cache the old object before it takes effect. */
-static struct err *enter_gate(struct node *n, const struct snapshot *s, struct cloud_pass *ret)
-{
-        TRY(flow__check_fence(n, s));
-        TRY(flow__enter_epoch(n, s->placement.epoch, &ret->gate));
-        backend_set_fence(check_lease, n);
-        ret->unshielded = stop_swap(&stop_shield);
-        return NULL;
-}
-
-static struct err *leave_gate(struct node *n, struct cloud_pass pass, struct err *e)
-{
-        ASSERT(stop_current() == &stop_shield);
-        (void)stop_swap(pass.unshielded);
-        backend_set_fence(NULL, NULL);
-        return flow__end(n, pass.gate, e);
-}
-
-/* Invalidates the copy and enters the gate under one epoch, so that no other owner can cache the object in between. */
 static struct err *enter_uncached(struct node *n, const struct bucket *b, struct str name,
-                                  struct cloud_pass *ret, uint64_t *ret_owners_epoch)
+                                  struct cloud_pass *ret)
 {
         TRY(check_cloud_if_cached(n, b, name));
-        for (int64_t deadline = clock_mono_ns() + 2 * FLOW_WAIT_NS;;) {
-                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-                TRY(flow__check_fence(n, s));
-                TRY(flow__cache_invalidate(n, b, name));
-                if (ret_owners_epoch != NULL)
-                        *ret_owners_epoch = snapshot_owners_epoch(s);
-                struct err *e = enter_gate(n, s, ret);
-                if (err_code(e) != ERR_CONFLICT)
-                        return e;
-                if (clock_mono_ns() >= deadline)
-                        return err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
-                err_free(e);
-        }
+        *ret = (struct cloud_pass){ .node = n, .bucket = b, .name = name };
+        return flow__cloud_enter(ret);
 }
 
 /* Checks the condition of a change under the key's claim. *ret is the same for the cloud, which other programs write to. */
@@ -346,9 +302,11 @@ static struct err *commit_to_cloud(struct node *n, const struct backend_change *
                                    struct backend_object *ret, uint64_t *ret_seen_in)
 {
         struct cloud_pass pass;
-        TRY(enter_uncached(n, c->bucket, c->name, &pass, ret_seen_in));
+        TRY(enter_uncached(n, c->bucket, c->name, &pass));
         *ret_sent = true;
-        return leave_gate(n, pass, backend_put_commit(there, c->arena, ret));
+        struct err *e = flow__cloud_leave(&pass, backend_put_commit(there, c->arena, ret));
+        *ret_seen_in = pass.seen_in;
+        return e;
 }
 
 /* One attempt of a write. *ret_seen_in is the owners' epoch of its commit. */
@@ -474,7 +432,7 @@ static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b
                 TRY(flow__check_cloud_since(n, b, name, cond, NULL, &c->arena));
                 TRY(guard(n, &c->delete));
         }
-        return enter_uncached(n, b, name, &c->pass, NULL);
+        return enter_uncached(n, b, name, &c->pass);
 }
 
 /* Takes c, whose gate is left. */
@@ -516,7 +474,7 @@ struct err *flow_cloud_change_begin(struct node *n, const struct bucket *b, stru
 
 struct err *flow_cloud_change_end(struct flow_cloud_change *c, struct err *e)
 {
-        return end_change(c, leave_gate(c->node, c->pass, e));
+        return end_change(c, flow__cloud_leave(&c->pass, e));
 }
 
 struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct str name,
@@ -577,10 +535,10 @@ static struct err *set_both(struct node *n, const struct bucket *b, struct str n
         struct cloud_pass pass;
         TRY(backend_head(n->backends, b, name, a, &now));
         bool cached = open_copy(n, b, name, &now, a, &copy);
-        struct err *e = enter_uncached(n, b, name, &pass, NULL);
+        struct err *e = enter_uncached(n, b, name, &pass);
         if (e == NULL)
-                e = leave_gate(n, pass,
-                               backend_set_custom(n->backends, b, name, &now, custom, !replace));
+                e = flow__cloud_leave(
+                        &pass, backend_set_custom(n->backends, b, name, &now, custom, !replace));
         if (e == NULL && cached)
                 write_again(n, b, name, &copy, a);
         flow_object_close(&copy);
@@ -622,16 +580,9 @@ static struct err *set_cached_custom(struct node *n, const struct bucket *b, str
 static struct err *set_cloud_tags(struct node *n, const struct bucket *b, struct str name,
                                   struct str tags)
 {
-        for (int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;;) {
-                AUTO_OWN struct flow_ownership own = { NULL, 0, false };
-                struct cloud_pass pass;
-                TRY(flow_own(n, b, name, false, deadline, &own, NULL));
-                struct err *e = enter_gate(n, own.snap, &pass);
-                if (e == NULL)
-                        return leave_gate(n, pass, backend_set_tags(n->backends, b, name, tags));
-                if (e->code != ERR_CONFLICT || !flow__read_again(n, &own, deadline, &e))
-                        return e;
-        }
+        struct cloud_pass pass = { .node = n, .bucket = b, .name = name, .keeps_copy = true };
+        TRY(flow__cloud_enter(&pass));
+        return flow__cloud_leave(&pass, backend_set_tags(n->backends, b, name, tags));
 }
 
 /* Replaces the tags in the cloud, and their number in the cached copy. */

@@ -539,9 +539,10 @@ WRAPPED(void, flow__pins_retain, (struct node * n, struct content *c))
 WRAPPED(struct err *, task_start,
         (struct task * t, const char *name, int64_t every_ns, task_step_fn *fn, void *arg))
 {
-        static const char *const periodic[] = { "expiry",      "tombstones",   "copy-repair",
-                                                "slice-sweep", "upload-sweep", "space-grants",
-                                                "lost-chunks", "bucket-changes", "access-times" };
+        static const char *const periodic[] = { "expiry",      "tombstones",     "copy-repair",
+                                                "slice-sweep", "upload-sweep",   "space-grants",
+                                                "lost-chunks", "bucket-changes", "access-times",
+                                                "fence" };
         for (size_t i = 0; i < ARRAY_LEN(periodic); i++)
                 if (strcmp(name, periodic[i]) == 0)
                         return NULL;

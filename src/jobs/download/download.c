@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "flow/crypt/plaintext.h"
 #include "flow/hub/hub.h"
 #include "flow/object/condition.h"
 #include "jobs/core/attempt.h"
@@ -495,6 +496,26 @@ static struct err *fetch_unless_written(struct fetch *f, enum download_outcome *
         }
 }
 
+/* Each attempt counts from zero, so what an earlier one has stored is not among the skipped objects. */
+static bool count_if_stored_earlier(struct fetch *f)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        struct download *d = f->d;
+        const struct bucket *b;
+        struct obj_meta m;
+        if (!job__repeats())
+                return false;
+        AUTO_ERR struct err *e = job__bucket(d->job, d->plan->bid, &snap, &b);
+        if (e == NULL)
+                e = flow_head_present(job_node(d->job), b, f->link->name, &f->arena, &m);
+        if (e != NULL || m.born <= d->plan->since)
+                return false;
+        uint64_t size = flow_plain_size(&m);
+        download__progress(d->info, f->thread, (int64_t)size, (int64_t)size);
+        job_progress(d->job, 1, size);
+        return true;
+}
+
 static void fetch(struct fetch *f)
 {
         struct download *d = f->d;
@@ -522,7 +543,8 @@ static void fetch(struct fetch *f)
                 struct str shown = download__redact(&f->arena, f->link->url);
                 e = err_wrap(e, STR_FMT, STR_ARG(shown));
         }
-        download__end(d->info, f->thread, e ? DOWNLOAD_FAILED : o, e);
+        bool earlier = !e && o == DOWNLOAD_SKIPPED && count_if_stored_earlier(f);
+        download__end(d->info, f->thread, e ? DOWNLOAD_FAILED : earlier ? DOWNLOAD_STORED : o, e);
         if (e)
                 stat_add(&job_node(d->job)->stats, STAT_ERR_DL_N, 1);
         else if (o == DOWNLOAD_STORED)
@@ -717,4 +739,6 @@ static const struct job_route routes[] = {
         { .path = "/jobs/download/info", .answer = download__peer_info },
         { .path = NULL },
 };
-const struct job_work job_work_download = { .part = run_part, .routes = routes, .stores = true };
+const struct job_work job_work_download = {
+        .part = run_part, .routes = routes, .recounts = true, .stores = true
+};

@@ -6,6 +6,7 @@
 #include "store/disks/reclaim.h"
 #include "store/disks/room.h"
 #include "store/disks/trash.h"
+#include "store/interrupt.h"
 
 #define POLL_NS (20 * NS_PER_MS)
 #define WAIT_NS (25 * NS_PER_SEC) /* another node ends a transfer after 30 s of silence */
@@ -17,6 +18,7 @@ struct space_wait {
         struct list link;
         uint64_t room;
         enum wait_state { WAIT_NEW, WAIT_ACCEPTED, WAIT_REFUSED } state;
+        atomic_bool interrupted; /* may be read without the lock */
 };
 
 /* ---- writes ---- */
@@ -55,7 +57,7 @@ static struct err *retry(struct store *s, const struct space_wait *w, space_atte
                 if (err_code(e) != ERR_NO_SPACE || !hopeful || s->starved != NULL)
                         return e;
                 err_free(e);
-                if (disks_are_changing(s) || stop_node_has_begun())
+                if (w->interrupted || disks_are_changing(s) || stop_node_has_begun())
                         break;
                 store__trash_kick(s);
         }
@@ -79,6 +81,13 @@ struct err *store__wait_for_room(struct store *s, uint64_t room, struct err *ref
         LOCK_SCOPE(&s->waits.lock);
         list_remove(&w.link);
         return e;
+}
+
+void store_interrupt_waits(struct store *s)
+{
+        LOCK_SCOPE(&s->waits.lock);
+        LIST_FOREACH (pos, &s->waits.list)
+                LIST_ENTRY(pos, struct space_wait, link)->interrupted = true;
 }
 
 enum space_state store__space_urgency(struct store *s)
