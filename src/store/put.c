@@ -488,16 +488,22 @@ static void finish_copies(struct put *p, const struct put_attrs *a)
                 put_copies_finish(p->copies, buf_str(&self), a->fast);
 }
 
-/* Finishes the file; its content is in `*ret_id` on p->mp afterwards. */
+/* Finishes the file, or makes it if the data is in memory; its content is in `*ret_id` on p->mp afterwards. */
 static struct err *finish_file(struct put *p, const struct put_attrs *a, struct buf *self, struct content_id *ret_id)
 {
         struct content_writer *w = p->writer;
-        *ret_id = content_writer_id(w);
+        *ret_id = w ? content_writer_id(w) : (struct content_id){ 0 };
         describe(p, a, *ret_id, false, self);
         TRY(buf_err(self));
+        if (!w)
+                TRY(reservation_begin_file(&p->space, p->mp));
         p->writer = NULL; /* ended by finish, whatever the outcome */
-        struct err *e = disk_writer_finish(p->mp, w, buf_str(self), a->fast);
-        reservation_spend(&p->space, p->mp, 0, NULL);
+        struct err *e =
+                w ? disk_writer_finish(p->mp, w, buf_str(self), a->fast)
+                  : disk_write_file(p->mp, buf_str(&p->small), buf_str(self), a->fast, ret_id);
+        if (!w)
+                reservation_end_file(&p->space, p->mp);
+        reservation_spend(&p->space, p->mp, w ? 0 : p->small.n, NULL);
         if (err_code(e) == ERR_IO)
                 store__io_error(p->mp);
         else if (err_code(e) == ERR_NO_SPACE)
@@ -511,9 +517,7 @@ static struct err *finish_file(struct put *p, const struct put_attrs *a, struct 
 static struct err *store_file(struct put *p, const struct put_attrs *a, struct buf *self,
                               struct content_id *ret_id)
 {
-        struct err *e = is_buffered(p) ? begin_file(p, (int64_t)p->size) : NULL;
-        if (e == NULL)
-                e = finish_file(p, a, self, ret_id);
+        struct err *e = finish_file(p, a, self, ret_id);
         return err_code(e) == ERR_UNAVAILABLE ? before_commit(p->mp, &p->key, e) : e;
 }
 
@@ -707,10 +711,6 @@ static struct err *stage(struct put *p, const struct obj_meta *m, bool to_file, 
                 d->small = p->small;
                 p->small = (struct buf)BUF_INIT;
                 return NULL;
-        }
-        if (!p->writer) {
-                TRY(create_file(p, (int64_t)p->size));
-                TRY(write_all(p, p->small.p, p->small.n));
         }
         put_copies_free(p->copies); /* mirror copies are made from the file when its record is written */
         p->copies = NULL;

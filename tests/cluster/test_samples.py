@@ -3,7 +3,9 @@
 import pathlib
 import random
 import re
+from collections.abc import Callable
 
+from lib.orlop import until
 
 SIZE = 110 << 10
 
@@ -45,6 +47,25 @@ def test_uploads_keep_their_connections(admin, folder_user, bucket, tmp_path):
     assert total(admin, "ais_proxy_put_count") - before[0] == len(objects)
     with admin.wire() as w:
         assert {name: w.expect(w.get(bucket, f"team/{name}"))[2] for name in objects} == objects
+
+
+def test_the_data_travels_with_the_update(admin, folder_user, bucket):
+    """A PUT is one task at the owner and one at each holder. Staging adds one at each holder. Background calls are
+    tasks too, so the cheapest of several runs counts."""
+    def tasks(work: Callable[[], object]) -> int:
+        before = total(admin, "orlop_worker_tasks_total")
+        work()
+        return total(admin, "orlop_worker_tasks_total") - before
+
+    objects = {size: random.randbytes(size) for size in (32769, SIZE, 256 << 10)}
+    until("a quiet moment", lambda: tasks(lambda: None) == len(admin.cluster.members))  # for the metrics
+    with folder_user.wire() as w:
+        owned = (name for name in map("team/{}".format, range(200)) if locate(w, bucket, name)[0] == 204)
+        for data, name in zip(objects.values(), owned):
+            until("a PUT with two calls", lambda: tasks(lambda: w.expect(w.put(bucket, name, data))) <= 2 * len(admin.cluster.members) + 1)
+    for member in admin.cluster.members:
+        stored = b"".join(path.read_bytes() for disk in member.dirs for path in disk.glob("orlop/content/*/*"))
+        assert all(data in stored for data in objects.values()), "a holder has no file"
 
 
 def test_locating_a_put_stores_nothing_and_is_authorized(admin, folder_user, bucket):

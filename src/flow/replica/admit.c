@@ -101,6 +101,18 @@ struct err *flow__admit(struct node *n, const struct snapshot *s, const struct b
         return e;
 }
 
+/* Only a grant shows that the holder has inodes to spare. */
+bool flow__admit_file(struct node *n, const struct snapshot *s, const struct bucket *b,
+                      struct str name, uint64_t size)
+{
+        AUTO_ERR struct err *e = flow__admit(n, s, b, name, size);
+        struct holders h = flow__holders(&s->placement, b, snapshot_digest(b, name));
+        bool granted = e == NULL;
+        for (unsigned i = 1; granted && i < h.n; i++)
+                granted = n->work->grants[h.at[i] % FLOW_GRANTS].bytes >= (int64_t)size;
+        return granted;
+}
+
 struct err *flow__admit_repair(struct node *n, const struct snapshot *s, const struct bucket *b,
                                struct str key, uint64_t size)
 {
@@ -138,6 +150,16 @@ struct err *flow__admit_renew(void *node)
         return NULL;
 }
 
+/* The grants of all owners together cover a small part of the room, and of the inodes: each file takes more than
+ * store_small_max() from its grant. */
+static uint64_t grant_of(struct node *n, const struct snapshot *s)
+{
+        uint64_t shares = UINT64_C(16) * MAX(s->placement.n, 1u);
+        uint64_t files = (uint64_t)MAX(store_inodes_below(n->store, 0), INT64_C(0)) / shares;
+        return MIN(MIN(store_room(n->store) / shares, GRANT_MAX),
+                   MIN(files, GRANT_MAX) * store_small_max(n->store));
+}
+
 struct err *flow__admit_serve(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
@@ -151,8 +173,7 @@ struct err *flow__admit_serve(struct rpc_req *rq)
                 TRY(store_admit(n->store, &q.key, q.size, SPACE_FOR_REPAIR));
                 return rpc_reply_bytes(rq, STR(""));
         }
-        /* The grants of all owners together cover a small part of the room. */
-        uint64_t grant = MIN(store_room(n->store) / 16 / MAX(s->placement.n, 1u), GRANT_MAX);
+        uint64_t grant = grant_of(n, s);
         AUTO_ERR struct err *too_much =
                 store_admit(n->store, &q.key, q.size + grant, SPACE_FOR_CLIENT);
         if (too_much != NULL)

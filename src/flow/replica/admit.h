@@ -12,6 +12,9 @@
 /* NO_SPACE: another holder of the name has no room. A holder that does not respond is no error here. */
 MUST_CHECK struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b,
                                    struct str name, uint64_t size);
+/* The same for data that gets a file. False: a holder is short of space or inodes, so the data must be staged. */
+bool flow__admit_file(struct node *n, const struct snapshot *s, const struct bucket *b,
+                      struct str name, uint64_t size);
 /* The same for a copy that a conversion is about to give the holders, which must fit their space for repairs. */
 MUST_CHECK struct err *flow__admit_repair(struct node *n, const struct snapshot *s,
                                           const struct bucket *b, struct str key, uint64_t size);

@@ -245,7 +245,10 @@ struct err *flow__send_state(struct node *n, const struct snapshot *s, const str
         const struct update_args q = { s->placement.epoch, str_of(own_id(s)), cluster_time_ns(n->cluster), data.complete, data.may_defer,
                                        data.for_client };
         const struct rpc_spec *spec = data.fetch ? &flow__copy_spec : &flow__update_spec;
-        return send_to_holders(n, RPC_ARGS(spec, &q), state, data.fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
+        bool syncs_file =
+                data.fetch || state->ticket != 0 || state->small.n > store_small_max(n->store);
+        return send_to_holders(n, RPC_ARGS(spec, &q), state, syncs_file ? COPY_WAIT_NS : WAIT_NS,
+                               to, count);
 }
 
 /* Returns the number of calls. An update that is too large for a shared call gets none. */

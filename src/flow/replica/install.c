@@ -18,6 +18,7 @@
 #include "os/date.h"
 #include "store/chunks.h"
 #include "store/faults.h"
+#include "store/put_hold.h"
 
 #define MEMORY_MAX ((uint64_t)8 << 20) /* of small versions; further ones are staged as files */
 #define WRITE_AGE_MAX_NS (60 * NS_PER_SEC) /* no client waits for an older write */
@@ -109,21 +110,39 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         return fetch_stream(in, row, at, there, ret);
 }
 
-/* A client's write was admitted before its owner committed it (admit.h), so only older data is refused here. */
-static struct err *stage_small(const struct installing *in, const struct parcel *head, struct staged **ret)
+static struct err *stage_included(const struct installing *in, enum space_purpose purpose,
+                                  struct staged **ret)
 {
-        bool old = head->meta.revision_epoch < in->epoch ||
-                   (flow__is_doubtful(in->node) && date_now_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
+        const struct parcel *head = in->state->rows;
         const struct str data = in->state->small;
         struct put *put;
-        if (!old && !(in->purpose == SPACE_FOR_REPAIR && in->o->data.complete))
-                return store_stage_small(data, ret);
-        TRY(store_put_begin(in->node->store, &(struct obj_key){ head->bid, head->name }, (int64_t)data.n, in->purpose, &put));
+        TRY(store_put_begin(in->node->store, &(struct obj_key){ head->bid, head->name },
+                            (int64_t)data.n, purpose, &put));
+        store_put_under_lock(put);
+        store_put_buffer(put, data.n);
         struct err *e = store_put_write(put, data.p, data.n);
         if (e == NULL)
                 return store_put_stage(put, &head->meta, false, ret);
         store_put_abort(put);
         return e;
+}
+
+/* A client's write was admitted before its owner committed it (admit.h), so only older data is refused here. */
+static struct err *stage_small(const struct installing *in, const struct parcel *head,
+                               struct staged **ret)
+{
+        bool old = head->meta.revision_epoch < in->epoch ||
+                   (flow__is_doubtful(in->node) &&
+                    date_now_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
+        if (old || (in->purpose == SPACE_FOR_REPAIR && in->o->data.complete))
+                return stage_included(in, in->purpose, ret);
+        if (in->state->small.n <= store_small_max(in->node->store))
+                return store_stage_small(in->state->small, ret);
+        struct err *e = stage_included(in, SPACE_FOR_CLIENT, ret);
+        if (err_code(e) != ERR_NO_SPACE)
+                return e;
+        err_free(e);
+        return stage_included(in, SPACE_FOR_REPLACEMENT, ret); /* which may pass the limit */
 }
 
 struct fetching {

@@ -134,13 +134,14 @@ static struct err *do_name(struct rpc_req *rq)
         return NULL;
 }
 
-static struct err *read_body(struct http_req *rq, struct buf *body)
+/* *ret borrows from the request or from `body`. */
+static struct err *read_body(struct http_req *rq, struct buf *body, struct str *ret)
 {
         if (rq->body_length < 0 || (uint64_t)rq->body_length > NAME_STATE_MAX)
                 return err_new(ERR_TOO_LARGE, "a replication message is too long");
         if (rq->body_mem.p != NULL) { /* all that a shared call has */
-                buf_adds(body, rq->body_mem);
-                return buf_err(body);
+                *ret = rq->body_mem;
+                return NULL;
         }
         size_t size = (size_t)rq->body_length, got = 1;
         char *p = buf_reserve(body, size);
@@ -148,6 +149,7 @@ static struct err *read_body(struct http_req *rq, struct buf *body)
                 return err_static(ERR_NO_MEMORY);
         for (; body->n < size && got > 0; body->n += got)
                 TRY(http_req_read(rq, p + body->n, size - body->n, &got));
+        *ret = buf_str(body);
         return NULL;
 }
 
@@ -203,8 +205,9 @@ static struct err *receive_state(struct rpc_req *rq, bool fetch)
         AUTO_BUF struct buf body = BUF_INIT;
         __attribute__((cleanup(update_fini))) struct update u = { .q.epoch = 0 };
         struct flow_install *list = &u.install;
-        TRY(read_body(rq->http, &body));
-        TRY(read_update(rq, fetch, buf_str(&body), &u));
+        struct str bytes;
+        TRY(read_body(rq->http, &body, &bytes));
+        TRY(read_update(rq, fetch, bytes, &u));
         TRY(flow__claim(n, u.install.bucket->bid, u.state.rows[0].name, clock_mono_ns() + LOCK_WAIT_NS, &u.claim));
         if (is_late(n, &u.q)) {
                 flow__unclaim(n, &u.claim);
@@ -241,8 +244,9 @@ static struct err *do_prefetch(struct rpc_req *rq)
         TRY(RPC_READ(rq, &flow__prefetch_spec, &q));
         if (q.ticket == 0)
                 return err_new(ERR_MALFORMED, "staged data needs a ticket");
-        TRY(read_body(rq->http, &body));
-        TRY(flow__name_state_decode(buf_str(&body), &a, &state));
+        struct str bytes;
+        TRY(read_body(rq->http, &body, &bytes));
+        TRY(flow__name_state_decode(bytes, &a, &state));
         TRY(flow__enter_bucket(rq->ctx, q.epoch, state.rows[0].bid, &s, &b));
         const struct cluster_member *from = snapshot_member(s, q.from);
         TRY(flow__await_disk(rq->ctx, flow__replica_prefetch(rq->ctx, s, b, &state, from, &prefetch)));
@@ -317,7 +321,8 @@ static bool fits_page(struct node *n, const struct update *u)
         const struct name_state *state = &u->state;
         const struct parcel *head = &state->rows[0];
         bool may_fetch = u->q.complete && (state->n > 1 || (flow__row_has_data(&head->meta) && state->small.p == NULL));
-        return !may_fetch && state->ticket == 0 && store_takes_pages(n->store, head->bid, !state->flat) &&
+        return !may_fetch && state->ticket == 0 && state->small.n <= store_small_max(n->store) &&
+               store_takes_pages(n->store, head->bid, !state->flat) &&
                flow__read_ahead_of_page(n, &(struct obj_key){ head->bid, head->name });
 }
 

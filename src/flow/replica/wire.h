@@ -15,7 +15,7 @@ struct name_state {
         bool flat;            /* the bucket has never had versions, so no target has older ones */
         struct revision base; /* what a write has changed; in a repair, the revision itself */
         uint64_t ticket;      /* under which the head's data was staged, or 0 */
-        struct str small;     /* the head's data if it is small and included; else p is null */
+        struct str small;     /* the head's data if it is included; else p is null */
         struct parcel *rows;  /* the head, then older versions by key; `absent` ones were removed */
         size_t n;
 };

@@ -1,9 +1,10 @@
 /* flow/txn/txn.c: see txn.h and docs/design/redundancy.md.
  *
- * A replicated write stages its data at the holders, takes the name's write lock, and commits here with
+ * A replicated write stages large data at the holders, takes the name's write lock, and commits here with
  * an unconfirmed revision. Every refusal comes before that commit. After it, the rows that changed are
- * sent to the holders. If one does not take them, the whole name is sent, under the next epoch if need
- * be, until the holders have it or the time is up.
+ * sent to the holders, with the data that was not staged.
+ * If one does not take them, the whole name is sent, under the next epoch if need be,
+ * until the holders have it or the time is up.
  *
  * A page takes the same steps for many names on one thread, and a single change ends as a page of one. */
 #include "flow/txn/txn.h"
@@ -12,6 +13,7 @@
 #include "flow/own/bulk.h"
 #include "flow/own/damage.h"
 #include "flow/own/page.h"
+#include "flow/own/spare_memory.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/name_limit.h"
@@ -22,6 +24,7 @@
 #include "store/unstored.h"
 
 #define RETRY_NS (20 * NS_PER_MS)
+#define CARRIED_MAX 8u /* times store_small_max(): what a writer keeps in memory (write/plan.c) */
 
 /* A cluster of three or more targets acknowledges no write that is on one target only. */
 static struct err *check_minimum(const struct snapshot *s)
@@ -52,12 +55,41 @@ static bool are_in_place(const struct layout_write *w, const struct snapshot *s,
                (w->ref.layout & LAYOUT_SHAPE_MASK) == shape && !atomic_load(&w->lacking);
 }
 
+static void drop_carried(struct flow_txn *t)
+{
+        free(t->carried);
+        t->carried = NULL;
+        http_budget_release(&t->charge);
+}
+
+/* Whether the data will travel with the update, which saves a call to each holder. Data that the holders can link is
+ * staged. The copy is made now, because the commit ends the source. */
+static bool carries(struct flow_txn *t, const struct snapshot *s, const struct bucket *b,
+                    struct str name, const struct flow_source *data)
+{
+        bool is_stored = data->parts != NULL || data->origin != NULL || data->addition != NULL;
+        if (s->feature_level < FEATURE_LEVEL_15 || s->placement.n < 2 || is_stored ||
+            t->staging.ticket != 0 || data->size > CARRIED_MAX * store_small_max(t->node->store))
+                return false;
+        t->carried_size = (size_t)data->size;
+        if (flow__admit_file(t->node, s, b, name, data->size) &&
+            flow_take_spare_memory(t->node, &t->charge, 2 * t->carried_size))
+                t->carried = malloc(t->carried_size);
+        AUTO_ERR struct err *e = t->carried != NULL
+                                         ? flow__source_read(data, 0, t->carried, t->carried_size)
+                                         : err_static(ERR_NO_MEMORY);
+        if (e != NULL)
+                drop_carried(t);
+        return e == NULL;
+}
+
 static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str name,
                          const struct flow_source *data)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(t->node->cluster);
         b = flow__bucket_now(s, b);
         uint64_t shape = shape_of(t, s, b, data);
+        drop_carried(t);
         t->listed =
                 data != NULL && are_in_place(data->slices, s, shape) ? data->slices : &t->slices;
         if (shape == 0 || t->listed != &t->slices)
@@ -74,6 +106,8 @@ static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str 
         if (shape == 0 &&
             !t->writes_head) /* holders take staged data only for the head, and fetch the rest */
                 return flow__admit(t->node, s, b, name, data->size);
+        if (shape == 0 && carries(t, s, b, name, data))
+                return NULL;
         return flow__await_failover(shape != 0
                                             ? flow__layout_write(t->node, s, b, name, shape, data,
                                                                  SPACE_FOR_CLIENT, &t->slices)
@@ -248,6 +282,7 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
                 if (deadline == 0)
                         deadline = clock_mono_ns() + FLOW_WAIT_NS;
                 if (e->code != ERR_CONFLICT || clock_mono_ns() >= deadline) {
+                        drop_carried(ret);
                         flow__unstage(n, &ret->staging);
                         flow__layout_abandon(n, &ret->slices);
                         if (e->code == ERR_IO && data != NULL && b->props.redundancy > 1)
@@ -289,7 +324,9 @@ static struct err *describe_change(struct ending *x)
         state.flat = bucket_versions(&t->replicated->props) == VERSIONS_OFF && state.n == 1;
         state.whole = state.flat || !t->had_versions;
         state.ticket = t->staging.ticket;
-        if (head->born == head->stamp.hlc || t->writes_head)
+        if (t->carried != NULL && flow__row_has_data(head) && head->size == t->carried_size)
+                state.small = (struct str){ t->carried, t->carried_size };
+        else if (head->born == head->stamp.hlc || t->writes_head)
                 TRY(flow__local_small(t->node, &x->arena, &state));
         unsigned all = flow__other_holders(
                 s, t->replicated, snapshot_digest(t->replicated, t->change.key.name), holders);
@@ -404,6 +441,7 @@ static void release(struct ending *x)
         if (t->change.revised)
                 flow__layout_keep(t->node, t->listed);
         flow__layout_abandon(t->node, &t->slices);
+        drop_carried(t);
         flow_own_end(&t->own);
         arena_fini(&x->arena);
 }

@@ -24,6 +24,9 @@ struct flow_txn {
         struct flow_claim claim;
         struct name_change change;
         struct staging staging;
+        char *carried; /* null, or the data of a file that travels with the update */
+        size_t carried_size;
+        struct http_charge charge; /* for that data, and its message */
         struct layout_write slices;
         struct layout_write *listed; /* by the record: `slices`, or those that came with the data */
         unsigned left_out; /* holders that have only a placeholder (struct sync_request) */

@@ -19,6 +19,7 @@ struct call {
                 SUSPEND,
                 FINISH,
                 FINISH_APPEND,
+                WRITE_FILE,
                 ABORT,
                 SET_SELF,
                 LINK,
@@ -29,6 +30,7 @@ struct call {
                 REMOVE_WORK
         } kind;
         struct content_writer *writer; /* owned by the call */
+        char *data;                    /* likewise; `size` bytes for WRITE_FILE */
         struct content_id id, place;
         int64_t size;
         unsigned links;
@@ -41,6 +43,20 @@ static struct err *finish(const struct call *c, struct content_writer *w)
         struct err *e = content_writer_finish(w, c->base.bytes, c->fast);
         if (c->open_files != NULL)
                 atomic_fetch_sub(c->open_files, 1);
+        return e;
+}
+
+static struct err *write_file(struct call *c)
+{
+        AUTO_FREE char *data = c->data;
+        struct content_writer *w;
+        c->data = NULL;
+        TRY(content_writer_new(c->base.mp->contents, c->size, &w));
+        c->id = content_writer_id(w);
+        struct err *e = content_writer_write(w, data, (size_t)c->size);
+        if (e == NULL)
+                return finish(c, w);
+        content_writer_abort(w);
         return e;
 }
 
@@ -69,6 +85,8 @@ static struct err *perform(void *call)
                 c->writer = NULL;
                 c->id = content_writer_id(w);
                 return finish(c, w);
+        case WRITE_FILE:
+                return write_file(c);
         case ABORT:
                 c->writer = NULL;
                 content_writer_abort(w);
@@ -96,7 +114,7 @@ static void discard(void *call, bool succeeded)
 {
         struct call *c = call;
         content_writer_abort(c->writer);
-        if (succeeded && (c->kind == FINISH || c->kind == LINK))
+        if (succeeded && (c->kind == FINISH || c->kind == WRITE_FILE || c->kind == LINK))
                 err_free(content_remove(c->base.mp->contents, c->id));
         else if (succeeded && (c->kind == SUSPEND || c->kind == FINISH_APPEND))
                 content_settled(c->base.mp->contents, c->id);
@@ -106,7 +124,7 @@ static void prepare(struct call *c)
 {
         c->base.perform = perform;
         c->base.discard = discard;
-        c->base.step = c->kind == FINISH ? "disk sync" : "disk write";
+        c->base.step = c->kind == FINISH || c->kind == WRITE_FILE ? "disk sync" : "disk write";
         c->base.must_run = c->writer != NULL;
 }
 
@@ -183,6 +201,24 @@ struct err *disk_writer_finish(struct mountpath *mp, struct content_writer *w, s
                 .kind = FINISH, .base.mp = mp, .writer = w, .base.bytes = self, .fast = fast
         };
         return run(&c);
+}
+
+struct err *disk_write_file(struct mountpath *mp, struct str data, struct str self, bool fast,
+                            struct content_id *ret)
+{
+        struct call c = { .kind = WRITE_FILE,
+                          .base.mp = mp,
+                          .base.bytes = self,
+                          .data = str_dup(data),
+                          .size = (int64_t)data.n,
+                          .fast = fast };
+        if (c.data == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = run(&c);
+        if (!c.base.abandoned)
+                free(c.data); /* if the call was refused */
+        *ret = c.id;
+        return e;
 }
 
 struct handover *disk_writer_finish_start(struct mountpath *mp, struct content_writer *w,

@@ -24,6 +24,9 @@ MUST_CHECK struct err *disk_writer_flush(struct mountpath *mp, struct content_wr
 /* See content_writer_finish(). */
 MUST_CHECK struct err *disk_writer_finish(struct mountpath *mp, struct content_writer *w,
                                           struct str self, bool fast);
+/* Creates, writes and finishes a file with one call of a helper. */
+MUST_CHECK struct err *disk_write_file(struct mountpath *mp, struct str data, struct str self,
+                                       bool fast, struct content_id *ret);
 struct handover;
 /* Starts a durable disk_writer_finish() on a helper, which decrements *open_files afterwards.
  * Null: nothing was done. */
