@@ -17,18 +17,17 @@ from lib.orlop import Node, StartFailed, until
 from lib.wire import DISCONNECTED
 
 NAMES = [f"{i:04}" for i in range(900)]
-
-
-def data_of(name: str) -> bytes:
-    return random.Random(name).randbytes(50_000 if int(name) % 50 == 7 else int(name))
+MIXED = {name: 50_000 if int(name) % 50 == 7 else int(name) for name in NAMES}
+FILES = dict.fromkeys(NAMES[:400], 33_000)
 
 
 class Machine:
-    def __init__(self, base: pathlib.Path, seed: int) -> None:
+    def __init__(self, base: pathlib.Path, seed: int, fs: str) -> None:
+        self.sizes = MIXED
         self.rng, self.runs, self.disks = random.Random(seed), 0, list[loopfs.LoopFs]()
         for i in range(4):
             (base / str(i)).mkdir()
-            self.disks.append(disk := loopfs.LoopFs("ext4", base / str(i), 400))
+            self.disks.append(disk := loopfs.LoopFs(fs, base / str(i), 400))
             disk.attach()
             disk.mount()
         self.paths = [disk.mnt / "store" for disk in self.disks]
@@ -36,16 +35,19 @@ class Machine:
         with self.node.wire() as w:
             (self.target,) = json.loads(w.request("GET", "/v1/daemon?what=smap")[2])["tmap"]
 
+    def data_of(self, name: str) -> bytes:
+        return random.Random(name).randbytes(self.sizes[name])
+
     def fill(self, copies: int) -> None:
         def put(names: list[str]) -> None:
             with self.node.wire() as w:
                 for name in names:
-                    w.expect(w.put("b", name, data_of(name)))
+                    w.expect(w.put("b", name, self.data_of(name)))
 
         with self.node.wire() as w:
             w.expect(w.create_bucket("b", {"mirror": {"enabled": True, "copies": copies}} if copies > 1 else None))
         with ThreadPoolExecutor(8) as clients:
-            list(clients.map(put, [NAMES[i::8] for i in range(8)]))
+            list(clients.map(put, [list(self.sizes)[i::8] for i in range(8)]))
 
     def cut_power(self, lucky: list[loopfs.LoopFs]) -> None:
         """The lucky disks have stored all that was written to them."""
@@ -64,8 +66,16 @@ class Machine:
         assert not any(part["err"] for part in parts), parts
         return bool(parts) and all(part["end-time"] > "0002" for part in parts)
 
+    def add_disks(self) -> None:
+        self.node.stop()
+        self.node.dirs = self.paths
+        self.node.start().kill()
+
     def resilver_dies_after(self, batches: int) -> bool:
-        self.node.env["ORLOP_FAULT"] = f"point:store.commit.after:{batches}:kill"
+        return self.resilver_dies(f"point:store.commit.after:{batches}:kill")
+
+    def resilver_dies(self, fault: str) -> bool:
+        self.node.env["ORLOP_FAULT"] = fault
         try:
             self.node.start()
             self.node.allowed_exits.add(-9)
@@ -85,15 +95,20 @@ class Machine:
 
     def check(self) -> None:
         with self.node.wire() as w:
-            assert [name for name in NAMES if w.get("b", name)[2] != data_of(name)] == []
-            assert w.names("b") == NAMES
+            assert [name for name in self.sizes if w.get("b", name)[2] != self.data_of(name)] == []
+            assert w.names("b") == list(self.sizes)
 
 
 @pytest.fixture
-def machine(tmp_path: pathlib.Path, seed: int) -> Iterator[Machine]:
-    if reason := loopfs.why_not("ext4"):
+def fs() -> str:
+    return "ext4"
+
+
+@pytest.fixture
+def machine(tmp_path: pathlib.Path, seed: int, fs: str) -> Iterator[Machine]:
+    if reason := loopfs.why_not(fs):
         pytest.skip(reason)
-    m = Machine(tmp_path, seed)
+    m = Machine(tmp_path, seed, fs)
     yield m
     m.node.kill()
     for disk in m.disks:
@@ -104,9 +119,7 @@ def machine(tmp_path: pathlib.Path, seed: int) -> Iterator[Machine]:
 def test_an_interrupted_resilver_loses_nothing(machine: Machine, copies: int) -> None:
     m = machine
     m.fill(copies)
-    m.node.stop()
-    m.node.dirs = m.paths
-    m.node.start().kill()
+    m.add_disks()
     batches = 1
     while m.resilver_dies_after(batches):
         if m.rng.random() < 0.8:  # the new disks lose what was not synced, while the old ones may have stored a removal
@@ -119,6 +132,42 @@ def test_an_interrupted_resilver_loses_nothing(machine: Machine, copies: int) ->
     if copies > 1:
         m.lose(m.rng.choice(m.paths[1:]))
         m.check()
+
+
+@pytest.mark.parametrize("fs", ["ext4", "xfs"])
+def test_moved_files_share_their_syncs(machine: Machine) -> None:
+    """The old disks keep their removals, so a file is lost unless its group was synced. The first run ends between a
+    group's sync and its records."""
+    m = machine
+    m.sizes = FILES
+    m.fill(1)
+    m.add_disks()
+    assert m.resilver_dies("syncfs:1:kill-after")
+    m.cut_power(m.disks[:2])
+    before = sum(disk.flushes() for disk in m.disks[2:])
+    assert not m.resilver_dies("")
+    flushes, log = sum(disk.flushes() for disk in m.disks[2:]) - before, m.node.log()
+    m.cut_power(m.disks[:2])
+    m.node.start()
+    m.check()
+    moved = sum(len(list(path.glob("orlop/content/*/*"))) for path in m.paths[2:])
+    print(f"{flushes} flushes for {moved} files, including the start")
+    assert moved > len(FILES) / 3
+    assert flushes < 1.2 * moved or "a group of files was slow" in log
+
+
+@pytest.mark.parametrize("call", ["syncfs", "sync_file_range"])
+def test_the_files_of_a_failed_group_are_written_again(machine: Machine, call: str) -> None:
+    m = machine
+    m.sizes = dict(list(FILES.items())[:200])
+    m.fill(1)
+    m.add_disks()
+    assert not m.resilver_dies(f"{call}:1+:EIO")
+    assert "a group of files is written again" in m.node.log()
+    assert sum(len(list(path.glob("orlop/content/*/*"))) for path in m.paths) == len(m.sizes)
+    m.cut_power(m.disks[:2])
+    m.node.start()
+    m.check()
 
 
 def test_the_copies_of_a_finished_mirror_job_survive_a_power_cut(machine: Machine) -> None:

@@ -122,6 +122,10 @@ class LoopFs:
             time.sleep(0.005)
         raise OSError(ctypes.get_errno(), f"umount {self.mnt}: {os.strerror(ctypes.get_errno())}")
 
+    def flushes(self):
+        """How often the device has been told to empty its cache."""
+        return int(pathlib.Path("/sys/block", os.path.basename(self.dev), "stat").read_text().split()[15])
+
     def used_share(self):
         s = os.statvfs(self.mnt)
         return 1 - s.f_bavail / s.f_blocks

@@ -336,10 +336,9 @@ static struct err *write_footer(struct content_writer *w, struct str self)
         return put_out(w, footer.p, footer.n);
 }
 
-static struct err *finish(struct content_writer *w, struct str self, bool fast)
+static struct err *give_name(struct content_writer *w, struct str self, bool fast)
 {
         char path[CONTENT_PATH], name[CONTENT_NAME];
-        struct err *e;
 
         if (w->broken)
                 return err_new(ERR_IO, "an earlier write to this data file failed");
@@ -355,6 +354,23 @@ static struct err *finish(struct content_writer *w, struct str self, bool fast)
                 TRY(file_rename(w->dir->work_fd, name, w->dir->content_fd, path));
         else
                 TRY(file_link_tmp(w->fd, w->dir->content_fd, path));
+        w->named = false;
+        return NULL;
+}
+
+struct err *content__writer_name(struct content_writer *w, struct str self)
+{
+        ASSERT(!w->kept && self.n <= CONTENT_SELF_MAX);
+        return give_name(w, self, true);
+}
+
+static struct err *finish(struct content_writer *w, struct str self, bool fast)
+{
+        char path[CONTENT_PATH];
+        struct err *e;
+
+        TRY(give_name(w, self, fast));
+        content__path(w->id, "", path);
         struct trace_span span = trace_begin();
         e = fast || w->kept ? NULL : file_datasync(w->fd);
         if (!e && !fast)
@@ -362,7 +378,6 @@ static struct err *finish(struct content_writer *w, struct str self, bool fast)
         trace_end_step(&span, "disk sync", e);
         if (e && !w->kept)
                 err_free(file_unlink(w->dir->content_fd, path));
-        w->named = false;
         return e;
 }
 

@@ -25,6 +25,8 @@ struct content_dir {
         struct content_io io;     /* all null: the plain calls */
         const _Atomic bool *stop; /* true ends a cleaning early; may be null */
         _Atomic bool no_tmpfile; /* the file system has no O_TMPFILE: unfinished files have names in work/ */
+        bool has_syncfs;         /* syncfs_is_safe() */
+        _Atomic int64_t no_groups_until_ns; /* group.c */
         _Atomic unsigned describing; /* running calls of content_file_set_self(), each with a temporary file */
         _Atomic uint64_t released; /* a bit for each marked home, by its digest */
         struct mutex lock;       /* guards flight */
@@ -93,6 +95,8 @@ MUST_CHECK struct err *content__make_folder(struct content_dir *d, struct conten
 struct content_writer *content__writer_alloc(struct content_dir *d, struct content_id id);
 /* Closes and frees. */
 void content__writer_free(struct content_writer *w);
+/* Writes the footer, and gives the file its final name. Nothing is synced. Not for a file that was suspended. */
+MUST_CHECK struct err *content__writer_name(struct content_writer *w, struct str self);
 /* Writes out what is buffered. */
 MUST_CHECK struct err *content__writer_flush(struct content_writer *w);
 /* Ends the checksums with that of the last, partial block. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "os/clock.h"
+#include "os/syncfs.h"
 #include "store/content/content_priv.h"
 
 struct flight {
@@ -112,6 +113,7 @@ struct err *content_dir_open(int orlop_fd, struct content_dir **ret)
                 content_dir_close(d);
                 return err_wrap(e, "open the data directories");
         }
+        d->has_syncfs = syncfs_is_safe(d->content_fd);
         *ret = d;
         return NULL;
 }

@@ -8,6 +8,7 @@
 #include "store/chunk/sharing.h"
 #include "store/describe.h"
 #include "store/disks/calls.h"
+#include "store/disks/groups.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
@@ -18,6 +19,7 @@
 
 #define TRIES 16u /* of a copy that a newer write overtakes */
 #define WAITING_MAX 64u
+#define GROUPED_MAX ((uint64_t)1 << 20) /* a larger file repays its own syncs */
 
 static void remove_files(struct mountpath *mp, const struct record *r, unsigned n)
 {
@@ -212,6 +214,45 @@ static void move_fini(struct move *m)
         buf_fini(&m->small);
 }
 
+static struct err *read_for_group(struct move *m)
+{
+        struct content_file *f;
+        size_t size = (size_t)m->record.size;
+        char *data = buf_reserve(&m->small, size);
+        if (!data)
+                return err_static(ERR_NO_MEMORY);
+        TRY(content_file_open(m->from->contents, m->record.id, size, &f));
+        struct err *e = content_file_read(f, 0, data, size);
+        content_file_close(f);
+        m->small.n = size;
+        m->is_grouped = true;
+        return e;
+}
+
+/* A move whose file cannot be copied gets its error here. */
+static void write_groups(struct move *moves, unsigned n)
+{
+        struct grouped_file files[CONTENT_GROUP_MAX] = {};
+        ASSERT(n <= CONTENT_GROUP_MAX);
+        for (unsigned i = 0; i < n; i++) {
+                struct move *m = &moves[i];
+                if (!m->is_grouped)
+                        continue;
+                files[i].draft.data = m->small;
+                m->small = (struct buf)BUF_INIT;
+                record_self_encode(&m->key, &m->record, &files[i].draft.self);
+                files[i].mp = files[i].draft.self.bad ? NULL : m->to;
+        }
+        disk_write_groups(files, n, false);
+        for (unsigned i = 0; i < n; i++) {
+                struct move *m = &moves[i];
+                if (files[i].is_stored)
+                        m->record.id = files[i].draft.id;
+                else if (m->is_grouped)
+                        m->err = copy_files(m->from, m->to, &m->key, &m->record, false, &m->chunks);
+        }
+}
+
 static struct err *prepare(struct move *m)
 {
         struct record *r = &m->record;
@@ -221,6 +262,9 @@ static struct err *prepare(struct move *m)
         bool spread = record_is_spread(r);
         if (spread || record_is_shared(m->from, &m->key, r))
                 return link_files(m->from, m->to, &m->key, r, spread || chunk_links_anywhere(m->from->store, &m->key, r->size), &m->chunks);
+        if (m->may_group && r->where == RECORD_FILE && r->size > 0 && r->size <= GROUPED_MAX &&
+            content_takes_groups(m->to->contents))
+                return read_for_group(m);
         return copy_files(m->from, m->to, &m->key, r, false, &m->chunks);
 }
 
@@ -238,6 +282,8 @@ static struct commit_op place_op(struct move *m)
         AUTO_BUF struct buf text = BUF_INIT;
         struct mountpath *disk = NULL;
         struct record still;
+        if (m->err)
+                return (struct commit_op){ .disk = NULL };
         m->err = store__record_here(m->from, &m->key, &text, &still);
         if (m->err) /* another thread has moved it, and it may have been dropped since */
                 settle(m->to, &m->record, NULL, true);
@@ -262,6 +308,8 @@ static struct commit_op forget_op(struct move *m, const struct commit_op *placed
 
 void store__move_all(struct move *moves, struct commit_op *ops, unsigned n)
 {
+        if (moves->may_group)
+                write_groups(moves, n);
         LOCK_SCOPE(&moves->from->store->move_lock);
         for (unsigned i = 0; i < n; i++)
                 ops[i] = place_op(&moves[i]);

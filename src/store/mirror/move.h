@@ -17,8 +17,10 @@ struct move {
         struct record record; /* the new record at `to` */
         struct obj_cond same;
         struct buf text, chunks, small;
+        bool may_group;  /* the caller holds no key's lock during store__move_all() */
+        bool is_grouped; /* its file is not copied yet: `small` has the data */
 };
-/* Reads the record, and copies its files. After a success, store__move_all() must follow. */
+/* Reads the record, and copies its files or reads them for a group. After a success, store__move_all() must follow. */
 MUST_CHECK struct err *store__move_prepare(struct move *m);
 /* Commits the records at their new places, and only then forgets the old ones. `ops` is scratch memory for n changes.
  * Of each move, only `err` and the record's numbers are valid afterwards. */

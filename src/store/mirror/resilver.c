@@ -31,6 +31,8 @@
 /* A write of a key waits while its lock is held, and each of these keys can take a read from the disk. */
 #define LOCKED_MAX 32u
 #define PAGE_BYTES ((uint64_t)1 << 20) /* of data; a change of the set waits for the page */
+#define GROUPED_BYTES                                                                              \
+        ((uint64_t)8 << 20) /* the same for files that wait in memory, and share their syncs */
 
 /* The walks of all mountpaths. */
 struct walk {
@@ -78,7 +80,7 @@ struct page {
         struct mp_set *set; /* null while nothing is pending */
         struct arena arena;
         unsigned keys, nmoves, nmirrored, narranged;
-        uint64_t bytes;
+        uint64_t bytes, grouped_bytes;
         struct pending moved[PAGE_KEYS];
         struct move moves[PAGE_KEYS];
         struct mirrored_key mirrored[PAGE_KEYS]; /* the first `narranged` have their copies */
@@ -272,14 +274,15 @@ static struct err *page_end(struct page *p)
         store__set_leave(p->set);
         p->set = NULL;
         p->keys = p->nmoves = p->nmirrored = p->narranged = 0;
-        p->bytes = 0;
+        p->bytes = p->grouped_bytes = 0;
         arena_reset(&p->arena);
         return e;
 }
 
 static bool page_must_end(const struct page *p)
 {
-        return p->keys == 0 || p->keys == PAGE_KEYS || p->bytes >= PAGE_BYTES || atomic_load(&p->walk->store->set) != p->set;
+        return p->keys == 0 || p->keys == PAGE_KEYS || p->bytes - p->grouped_bytes >= PAGE_BYTES ||
+               p->grouped_bytes >= GROUPED_BYTES || atomic_load(&p->walk->store->set) != p->set;
 }
 
 static struct err *page_add(struct page *p, struct str k, const struct record *r, struct pending *ret)
@@ -300,12 +303,13 @@ static struct err *move_one(struct page *p, struct mountpath *chosen, struct str
         struct pending *x = &p->moved[p->nmoves];
         struct move *m = &p->moves[p->nmoves];
         TRY(page_add(p, k, r, x));
-        *m = (struct move){ .from = p->mp, .to = chosen, .key = x->key };
+        *m = (struct move){ .from = p->mp, .to = chosen, .key = x->key, .may_group = true };
         struct err *e = store__rescue(p->set, &x->key, false);
         if (!e)
                 e = store__move_prepare(m);
         if (e)
                 return end_move(p, x, m, e);
+        p->grouped_bytes += m->is_grouped ? r->size : 0;
         p->nmoves++;
         return NULL;
 }

@@ -1,0 +1,97 @@
+/* store/content/group.c: see group.h. All files are written and named, and stay open until their sync has succeeded,
+ * because the kernel reports a failed write-back only through descriptors that were open at that time. */
+#include "store/content/group.h"
+
+#include <stdatomic.h>
+#include <sys/resource.h>
+
+#include "os/clock.h"
+#include "os/syncfs.h"
+#include "store/content/content_priv.h"
+
+#define SYNCFS_MIN 8u /* fewer files do not repay the wait for other dirty data */
+#define PAUSE_NS (60 * NS_PER_SEC)
+#define DESCRIPTORS_SHARE 8u /* requests need the others */
+
+static atomic_uint open_files; /* of all groups in this process */
+
+bool content_takes_groups(const struct content_dir *d)
+{
+        return d->has_syncfs && clock_mono_coarse_ns() >= d->no_groups_until_ns;
+}
+
+void content_pause_groups(struct content_dir *d)
+{
+        d->no_groups_until_ns = clock_mono_coarse_ns() + PAUSE_NS;
+}
+
+static bool take_descriptors(unsigned n)
+{
+        struct rlimit limit = { 1024, 1024 };
+        (void)getrlimit(RLIMIT_NOFILE, &limit);
+        if (atomic_fetch_add(&open_files, n) + n <= limit.rlim_cur / DESCRIPTORS_SHARE)
+                return true;
+        atomic_fetch_sub(&open_files, n);
+        return false;
+}
+
+static struct err *write_one(struct content_dir *d, struct content_draft *f,
+                             struct content_writer **ret)
+{
+        struct content_writer *w;
+        TRY(content_writer_new(d, (int64_t)f->data.n, &w));
+        struct err *e = content_writer_write(w, f->data.p, f->data.n);
+        if (e == NULL)
+                e = content__writer_name(w, buf_str(&f->self));
+        if (e != NULL) {
+                content_writer_abort(w);
+                return e;
+        }
+        f->id = w->id;
+        *ret = w;
+        return NULL;
+}
+
+/* If all write-backs have begun, the first sync usually commits the metadata of all files. */
+static struct err *sync_each(struct content_dir *d, struct content_writer *const *w, unsigned n)
+{
+        for (unsigned i = 0; i < n; i++)
+                content_writer_write_back(w[i]);
+        for (unsigned i = 0; i < n; i++) {
+                TRY(file_datasync(w[i]->fd));
+                TRY(content_sync_name(d, w[i]->id));
+        }
+        return NULL;
+}
+
+static struct err *sync_all(struct content_dir *d, struct content_writer *const *w, unsigned n)
+{
+        int fds[CONTENT_GROUP_MAX];
+        if (n < SYNCFS_MIN || !content_takes_groups(d))
+                return sync_each(d, w, n);
+        for (unsigned i = 0; i < n; i++)
+                fds[i] = w[i]->fd;
+        return syncfs_all(fds, n, d->content_fd);
+}
+
+struct err *content_write_group(struct content_dir *d, struct content_draft *files, unsigned n,
+                                bool fast)
+{
+        struct content_writer *writers[CONTENT_GROUP_MAX];
+        unsigned named = 0;
+        struct err *e = NULL;
+        ASSERT(n <= CONTENT_GROUP_MAX);
+        if (!take_descriptors(n))
+                return err_static(ERR_BUSY);
+        while (named < n && (e = write_one(d, &files[named], &writers[named])) == NULL)
+                named++;
+        if (e == NULL && !fast)
+                e = sync_all(d, writers, n);
+        for (unsigned i = 0; i < named; i++) {
+                content__writer_free(writers[i]);
+                if (e != NULL)
+                        err_free(content_remove(d, files[i].id)); /* else the next cleanup does */
+        }
+        atomic_fetch_sub(&open_files, n);
+        return e;
+}

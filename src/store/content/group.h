@@ -1,0 +1,23 @@
+/* store/content/group.h: new data files of one disk that share their syncs (docs/design/pages.md#groups-of-files).
+ * Threads: any that may block. The sync waits for all dirty data of the file system, so no key's lock may be held. */
+#ifndef ORLOP_STORE_CONTENT_GROUP_H
+#define ORLOP_STORE_CONTENT_GROUP_H
+
+#include "store/content/content.h"
+
+#define CONTENT_GROUP_MAX 128u
+
+struct content_draft {
+        struct buf data, self;
+        struct content_id id; /* out */
+};
+/* Whether a group costs less than its single files here. Any thread; it does not block. */
+bool content_takes_groups(const struct content_dir *d);
+/* Makes that false for a minute. */
+void content_pause_groups(struct content_dir *d);
+/* Writes and finishes at most CONTENT_GROUP_MAX files, as content_writer_finish() does with each. After an error none of
+ * them exists. That error says nothing about the disk, because it may be another file's. */
+MUST_CHECK struct err *content_write_group(struct content_dir *d, struct content_draft *files,
+                                           unsigned n, bool fast);
+
+#endif

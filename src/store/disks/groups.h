@@ -1,0 +1,18 @@
+/* store/disks/groups.h (inside store): the files of bulk work, written as one group for each disk (content/group.h).
+ * The caller has entered the mountpaths or their set, and holds no key's lock. Threads: workers. */
+#ifndef ORLOP_STORE_DISKS_GROUPS_H
+#define ORLOP_STORE_DISKS_GROUPS_H
+
+#include "store/content/group.h"
+#include "store/engine.h"
+
+struct grouped_file {
+        struct mountpath *mp;       /* null: there is no file to write */
+        struct content_draft draft; /* the call frees its buffers */
+        bool is_stored;             /* out */
+};
+/* Writes at most CONTENT_GROUP_MAX files, on all disks side by side. It is a first attempt: the caller writes a file
+ * that is not stored on its own, and only that write judges the disk. */
+void disk_write_groups(struct grouped_file *files, unsigned n, bool fast);
+
+#endif
