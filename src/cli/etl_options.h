@@ -25,6 +25,10 @@ static const struct cli_option etl_run_options[] = {
           CLI_NOTHING },
         { 0, "samples", NULL,
           "in shards, give each sample to the ETL as a TAR, and take a TAR back", CLI_NOTHING },
+        { 0, "dot", "first|last",
+          "with --members or --samples, the dot at which a sample's name ends; required for names "
+          "such as cat.7.jpg",
+          CLI_NOTHING },
         { 0, "allow-missing-end", NULL,
           "with --members or --samples, accept a TAR without an end marker", CLI_NOTHING },
         { 0, "all", NULL, "transform every object, and replace whatever has the name of a result",

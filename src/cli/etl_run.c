@@ -262,6 +262,8 @@ static struct err *write_message(const struct cli *c, const struct cli_args *a,
         write_list(&w, "members", str_of(cli_opt(a, "members")));
         jw_bool(&w, "samples", cli_has(a, "samples"));
         jw_bool(&w, "allow_missing_end", cli_has(a, "allow-missing-end"));
+        if (cli_has(a, "dot"))
+                jw_cstr(&w, "dot", cli_opt(a, "dot"));
         jw_bool(&w, "incremental", !cli_has(a, "all"));
         jw_bool(&w, "compare", c->dry);
         jw_bool(&w, "delete", cli_has(a, "delete"));

@@ -113,6 +113,7 @@ static const struct cli_option shard_sort_options[] = {
         { 0, "seed", "N", "make a shuffle repeatable", CLI_NOTHING },
         { 0, "size", "SIZE", "size of each new shard (default 256MiB)", CLI_NOTHING },
         { 0, "missing-ok", NULL, "continue if some input shards do not exist", CLI_NOTHING },
+        { 0, "dot", "first|last", "the dot of a member's name at which a sample's name ends; required for names such as cat.7.jpg", CLI_NOTHING },
         { 0, "allow-missing-end", NULL, "accept a TAR without an end marker, which some writers omit", CLI_NOTHING },
         { 'n', "dry-run", NULL, "read and order the samples, but store nothing", CLI_NOTHING },
         OPT_PROGRESS,

@@ -52,6 +52,8 @@ static struct err *write_request(const struct cli_args *a, const struct cli_uri 
         jw_cstr(&w, "missing_shards", cli_has(a, "missing-ok") ? "warn" : "abort");
         jw_object_end(&w);
         jw_bool(&w, "allow_missing_end", cli_has(a, "allow-missing-end"));
+        if (cli_has(a, "dot"))
+                jw_cstr(&w, "dot", cli_opt(a, "dot"));
         jw_bool(&w, "dry_run", cli_has(a, "dry-run"));
         jw_object_end(&w);
         return buf_err(out);

@@ -1,6 +1,7 @@
 /* client/shard.c: the files of an archive that lies in memory. What is stored as it is stays where
  * it is; the rest is unpacked. */
 #include "archive/ending.h"
+#include "archive/sample_names.h"
 #include "client/priv.h"
 
 #define UNPACK_STEP ((size_t)1 << 20) /* memory follows the bytes, not the size that is claimed */
@@ -107,6 +108,13 @@ enum orlop_code orlop_shard_check_end(const struct orlop_shard *s, bool allow_mi
                                       struct orlop_error *ret_error)
 {
         struct err *e = archive_ending_check(s->ending, allow_missing);
+        return e ? client__error_of(ret_error, e) : ORLOP_OK;
+}
+
+enum orlop_code orlop_shard_check_names(const char *const *names, size_t n,
+                                        struct orlop_error *ret_error)
+{
+        struct err *e = archive_names_check(names, n);
         return e ? client__error_of(ret_error, e) : ORLOP_OK;
 }
 

@@ -23,6 +23,7 @@ struct pass {
         struct etl_samples *how;
         const struct etl_input *shard;
         struct archive_writer *writer;
+        struct archive_names names;
         uint64_t samples, matched;
 };
 
@@ -41,12 +42,9 @@ static void sample_clear(struct sample *s)
         buf_clear(&s->members);
 }
 
-static struct str key_of(struct str name)
+static struct str key_of(const struct pass *p, struct str name)
 {
-        const char *slash = name.n > 0 ? memrchr(name.p, '/', name.n) : NULL;
-        size_t base = slash != NULL ? (size_t)(slash - name.p) + 1 : 0;
-        ptrdiff_t dot = str_find(str_skip(name, base), '.');
-        return dot < 0 ? name : (struct str){ name.p, base + (size_t)dot };
+        return archive_sample_name(name, p->how->dot);
 }
 
 static bool is_chosen(struct str extensions, struct str name)
@@ -219,7 +217,7 @@ static struct err *transform_whole(struct pass *p, struct sample *s, struct str 
 static struct err *finish_sample(struct pass *p, struct sample *s)
 {
         size_t n;
-        struct str key = key_of(members_of(s, &n)->head.name);
+        struct str key = key_of(p, members_of(s, &n)->head.name);
         if (etl__is_cancelled(p->shard))
                 return err_static(ERR_CANCELLED);
         p->samples++;
@@ -254,8 +252,9 @@ static struct err *each_sample(struct pass *p, struct sample *s, struct flow_spo
                 TRY(archive_reader_check_links(r));
                 if (end)
                         TRY(archive_reader_check_end(r, p->how->allow_missing_end));
+                TRY(end ? archive_names_flush(&p->names) : archive_names_add(&p->names, head.name));
                 const struct member *first = members_of(s, &n);
-                if (n > 0 && (end || !str_eq(key_of(head.name), key_of(first->head.name)))) {
+                if (n > 0 && (end || !str_eq(key_of(p, head.name), key_of(p, first->head.name)))) {
                         TRY(finish_sample(p, s));
                         sample_clear(s);
                         arena_reset(&s->arena);
@@ -273,7 +272,7 @@ struct err *etl_transform_samples(struct etls *t, struct etl_samples *how,
                                   const struct etl_input *shard, struct flow_spool **ret,
                                   uint64_t *ret_size)
 {
-        struct pass p = { .etls = t, .how = how, .shard = shard };
+        struct pass p = { .etls = t, .how = how, .shard = shard, .names.dot = how->dot };
         struct sample s = { .members = BUF_INIT };
         struct flow_spool *out;
         TRY(flow_spool_new(t->node, -1, &out));
@@ -282,6 +281,7 @@ struct err *etl_transform_samples(struct etls *t, struct etl_samples *how,
         arena_init(&s.arena, 4096, 0);
         struct err *e = each_sample(&p, &s, out);
         sample_clear(&s);
+        archive_names_fini(&p.names);
         buf_fini(&s.members);
         arena_fini(&s.arena);
         if (e == NULL)

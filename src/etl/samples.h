@@ -1,12 +1,13 @@
 /* etl/samples.h: applies ETLs to each sample of a WebDataset shard, and writes a new shard.
  *
- * A sample is a run of members whose names are equal up to the first dot of their last path element. A sample that is
+ * A sample is a run of members whose names are equal up to the chosen dot of their last path element. A sample that is
  * dropped or fails is left out with all of its members.
  * Threads: workers. */
 #ifndef ORLOP_ETL_SAMPLES_H
 #define ORLOP_ETL_SAMPLES_H
 
 #include "archive/archive.h"
+#include "archive/sample_names.h"
 #include "etl/etl.h"
 
 struct etl_samples {
@@ -17,6 +18,7 @@ struct etl_samples {
         struct str members;
         enum archive_format from, to;
         bool allow_missing_end; /* the shard may lack its end marker */
+        enum archive_dot dot;
         /* The name of a transformed member, in the arena. */
         struct str (*rename)(void *arg, struct str member, struct arena *a);
         /* Takes the error of a sample. It returns null to continue without the sample, or an error. */

@@ -73,7 +73,7 @@ struct err *api__reply_id(struct api_req *r, const char *id)
 struct copy_msg {
         struct selection_msg sel;
         json_t *ext, *to, *pipeline, *members, *include, *exclude;
-        struct str prepend, prefix, id, transaction, args;
+        struct str prepend, prefix, id, transaction, args, dot;
         bool dry_run, force, latest, synchronize, incremental, samples, allow_missing_end, relative, deletes, compares;
         int64_t timeout_ns;
 };
@@ -91,6 +91,7 @@ struct copy_msg {
                 JSON_FIELD(struct copy_msg, "members", JSON_F_ARRAY, members),                     \
                 JSON_FIELD(struct copy_msg, "samples", JSON_F_BOOL, samples),                      \
                 JSON_FIELD(struct copy_msg, "allow_missing_end", JSON_F_BOOL, allow_missing_end),  \
+                JSON_FIELD(struct copy_msg, "dot", JSON_F_STR, dot),                               \
                 JSON_FIELD(struct copy_msg, "incremental", JSON_F_BOOL, incremental),              \
                 JSON_FIELD(struct copy_msg, "relative", JSON_F_BOOL, relative),                    \
                 JSON_FIELD(struct copy_msg, "delete", JSON_F_BOOL, deletes),                       \
@@ -125,16 +126,21 @@ static struct err *transform_options(struct api_req *r, const struct copy_msg *m
 {
         const char *slash = m->relative && m->prefix.n > 0 ? memrchr(m->prefix.p, '/', m->prefix.n) : NULL;
 
-        if (m->allow_missing_end && json_array_size(m->members) == 0 && !m->samples)
-                return err_new(ERR_INVALID, "allow_missing_end requires members or samples");
+        if ((m->allow_missing_end || m->dot.n > 0) && json_array_size(m->members) == 0 &&
+            !m->samples)
+                return err_new(ERR_INVALID, "%s requires members or samples",
+                               m->dot.n > 0 ? "dot" : "allow_missing_end");
         if (m->args.n == 0 && json_array_size(m->members) == 0 && !m->samples && !m->incremental && !m->relative)
                 return NULL;
         if (m->id.n == 0)
                 return err_new(ERR_INVALID, "args, members, samples, incremental and relative require an ETL");
         if (m->relative && !str_ends(r->env.action, STR("-bck")))
                 return err_new(ERR_INVALID, "relative requires etl-bck, which has a prefix");
-        *ret = (struct job_transform_options){ .args = m->args, .samples = m->samples, .incremental = m->incremental,
+        *ret = (struct job_transform_options){ .args = m->args,
+                                               .samples = m->samples,
+                                               .incremental = m->incremental,
                                                .allow_missing_end = m->allow_missing_end,
+                                               .dot = m->dot,
                                                .strip = slash ? slash - m->prefix.p + 1 : 0 };
         return join_members(r, m->members, &ret->members);
 }

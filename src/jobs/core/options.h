@@ -38,6 +38,7 @@ struct job_transform_options {
         struct str members; /* in shards, the members with these extensions are transformed; separated by commas */
         bool samples;       /* in shards, each sample is transformed as a TAR */
         bool allow_missing_end; /* such a shard may lack its end marker */
+        struct str dot;         /* where a sample's name ends: "first", "last", or empty */
         bool incremental;   /* objects whose results are up to date are skipped */
         bool may_delete;    /* the earlier result of an object that is dropped now */
         int64_t strip;      /* bytes at the start of a source's name that its result's name lacks */

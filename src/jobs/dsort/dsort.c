@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "jobs/core/attempt.h"
+#include "jobs/core/dot.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/names.h"
 #include "jobs/core/walk.h"
@@ -431,6 +432,7 @@ struct err *job_start_dsort(struct jobs *js, const struct bucket *in, const stru
         struct err *e;
 
         TRY(dsort_spec_read(spec, &s));
+        TRY(jobs__check_dot(js, s.dot));
         TRY(add_defaults(js, spec));
         TRY(dsort_spec_read(spec, &s));
         if (map_text.p)

@@ -1,6 +1,6 @@
 /* jobs/dsort/dsort.h (inside jobs): dsort: the members of many archives in another order, in new archives.
  *
- * Files of one shard whose names differ only behind the first dot are one record, and stay together. Each target reads
+ * Files of one shard whose names differ only behind the chosen dot are one record, and stay together. Each target reads
  * the shards that are its own (read.c) and keeps where each member's bytes are; one target, the same for all
  * of a set of targets, gathers the records, puts them in order and cuts them into output shards (plan.c); each
  * output shard is written by the target that owns its name, which has the bytes sent by those that hold them
@@ -14,6 +14,7 @@
 #define ORLOP_JOBS_DSORT_DSORT_H
 
 #include "archive/archive.h"
+#include "archive/sample_names.h"
 #include "flow/crypt/scratch.h"
 #include "jobs/core/ask.h"
 #include "jobs/dsort/spill.h"
@@ -40,6 +41,7 @@ struct dsort_spec {
         enum dsort_order order;
         bool decreasing, dry_run;
         bool allow_missing_end;         /* an input TAR may lack its end marker */
+        enum archive_dot dot;           /* where the name of a record ends */
         uint64_t seed;
         bool has_seed;
         struct str key_ext;             /* DSORT_CONTENT: the member of a record that holds its key */

@@ -31,6 +31,7 @@ struct reading {
         struct str shard;
         uint32_t source; /* of what lies plain; 0: it is copied */
         struct archive_reader *reader;
+        struct archive_names names;
         /* The key is the stem, the extension and the inverted place. The value is the content of a key, and the member. */
         struct dsort_sorter *by_name;
         struct buf key, value, content; /* of the entry that is being made */
@@ -76,15 +77,11 @@ struct err *dsort__read_bytes(struct dsort *d, uint32_t source, uint64_t offset,
 
 /* ---- members ---- */
 
-/* The extension begins at the first dot of the last part of the name (wire). */
-static void split(struct str name, struct str *ret_stem, struct str *ret_ext)
+static void split(const struct reading *r, struct str name, struct str *ret_stem,
+                  struct str *ret_ext)
 {
-        const char *slash = memrchr(name.p, '/', name.n), *base = slash ? slash + 1 : name.p;
-        const char *dot = memchr(base, '.', (size_t)(name.p + name.n - base));
-        size_t n = dot ? (size_t)(dot - name.p) : name.n;
-
-        *ret_stem = (struct str){ name.p, n };
-        *ret_ext = str_skip(name, n);
+        *ret_stem = archive_sample_name(name, r->d->spec.dot);
+        *ret_ext = str_skip(name, ret_stem->n);
 }
 
 static bool is_key(const struct dsort_spec *s, struct str ext)
@@ -126,7 +123,8 @@ static struct err *take_member(struct reading *r, const struct archive_member *f
                                   .offset = found->offset, .mode = found->mode, .mtime_s = found->mtime_s };
         struct str stem, ext;
 
-        split(m.name, &stem, &ext);
+        TRY(archive_names_add(&r->names, m.name));
+        split(r, m.name, &stem, &ext);
         TRY(take_bytes(r, &m, !found->plain || r->source == 0, is_key(&r->d->spec, ext)));
         r->plain += m.size;
         buf_clear(&r->key);
@@ -203,9 +201,9 @@ static struct err *collect(struct reading *r, struct str key, struct str value)
         struct dsort_member m;
 
         TRY(dsort_member_next(&rest, &m));
-        split(m.name, &stem, &ext);
+        split(r, m.name, &stem, &ext);
         if (s->head.n > 0)
-                split(buf_str(&s->last_name), &last_stem, &last_ext);
+                split(r, buf_str(&s->last_name), &last_stem, &last_ext);
         if (!str_eq(stem, last_stem))
                 TRY(end_record(r));
         bool is_new = s->head.n == 0;
@@ -275,6 +273,7 @@ static struct err *read_members(struct reading *r, enum archive_format f)
                 TRY(take_member(r, &m));
                 TRY(archive_reader_verify(r->reader));
         }
+        TRY(archive_names_flush(&r->names));
         return archive_reader_check_end(r->reader, r->d->spec.allow_missing_end);
 }
 
@@ -346,6 +345,7 @@ static struct err *reading_init(struct reading *r, struct job *j)
 static void reading_fini(struct reading *r)
 {
         archive_reader_free(r->reader);
+        archive_names_fini(&r->names);
         dsort_sorter_free(r->by_name);
         dsort_sorter_free(r->sample.members);
         dsort_output_fini(&r->records);
@@ -361,7 +361,7 @@ static void reading_fini(struct reading *r)
 static struct err *read_shard(struct job *j, struct dsort *d, struct flow_object *o, struct str name)
 {
         enum archive_format f = archive_format_of_name(name);
-        struct reading r = { .d = d, .object = o, .shard = name };
+        struct reading r = { .d = d, .object = o, .shard = name, .names.dot = d->spec.dot };
         struct err *e;
 
         if (f == ARCHIVE_NONE)

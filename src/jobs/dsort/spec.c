@@ -11,7 +11,8 @@ struct raw_algorithm {
 };
 struct raw {
         json_t *in, *out, *in_format, *algorithm, *config;
-        struct str out_format, size, in_ext, out_ext, description, ekm, ekm_separator, memory, type;
+        struct str out_format, size, in_ext, out_ext, description, ekm, ekm_separator, memory, type,
+                dot;
         int64_t read_workers, write_workers;
         bool dry_run, allow_missing_end;
 };
@@ -33,6 +34,7 @@ static const struct json_field fields[] = {
         JSON_FIELD(struct raw, "dsorter_type", JSON_F_STR, type),
         JSON_FIELD(struct raw, "dry_run", JSON_F_BOOL, dry_run),
         JSON_FIELD(struct raw, "allow_missing_end", JSON_F_BOOL, allow_missing_end),
+        JSON_FIELD(struct raw, "dot", JSON_F_STR, dot),
         JSON_FIELD(struct raw, "Config", JSON_F_OBJECT, config),
 };
 
@@ -232,6 +234,7 @@ struct err *dsort_spec_read(const json_t *doc, struct dsort_spec *ret)
         TRY(algorithm(r.algorithm, &s));
         TRY(reactions(r.config, &s));
         TRY(memory(r.memory, &s));
+        TRY(archive_dot_parse(r.dot, &s.dot));
         TRY(word("dsorter_type", r.type, types, ARRAY_LEN(types), &type));
         if (r.read_workers < 0 || r.write_workers < 0)
                 return err_new(ERR_INVALID, "dsort: a concurrency limit must not be negative");

@@ -16,6 +16,7 @@
 #include "jobs/core/ask.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/disks.h"
+#include "jobs/core/dot.h"
 #include "jobs/core/names.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/name_clash.h"
@@ -280,6 +281,7 @@ static struct err *copy(struct job *j, void *plan)
                 JSON_FIELD(struct job_copy_options, "samples", JSON_F_BOOL, transform.samples),
                 JSON_FIELD(struct job_copy_options, "allow_missing_end", JSON_F_BOOL,
                            transform.allow_missing_end),
+                JSON_FIELD(struct job_copy_options, "dot", JSON_F_STR, transform.dot),
                 JSON_FIELD(struct job_copy_options, "incremental", JSON_F_BOOL,
                            transform.incremental),
                 JSON_FIELD(struct job_copy_options, "may_delete", JSON_F_BOOL,
@@ -340,6 +342,8 @@ static struct err *keep_etl(struct job_plan *p, const struct job_copy_options *o
         jw_bool(&w, "samples", o->transform.samples);
         if (o->transform.allow_missing_end)
                 jw_bool(&w, "allow_missing_end", true);
+        if (o->transform.dot.n > 0)
+                jw_str(&w, "dot", o->transform.dot);
         jw_bool(&w, "incremental", o->transform.incremental);
         jw_bool(&w, "may_delete", o->transform.may_delete);
         jw_int(&w, "strip", o->transform.strip);
@@ -376,8 +380,12 @@ static struct err *keep_options(struct job_plan *p, const struct job_copy_option
         return NULL;
 }
 
-static struct err *check(const struct job_copy_options *o)
+static struct err *check(struct jobs *js, const struct job_copy_options *o)
 {
+        enum archive_dot dot;
+
+        TRY(archive_dot_parse(o->transform.dot, &dot));
+        TRY(jobs__check_dot(js, dot));
         if (o->limits.workers < -1)
                 return err_new(ERR_INVALID, "invalid num-workers=%lld (expecting -1, 0, or a positive number)",
                                (long long)o->limits.workers);
@@ -408,7 +416,7 @@ static const char *kind_of(bool list, const struct job_copy_options *o)
 struct err *job_check_copy(struct jobs *js, bool list, const struct bck *from, const struct bck *to,
                            const struct job_copy_options *o)
 {
-        TRY(check(o));
+        TRY(check(js, o));
         return jobs__check_start(js, kind_of(list, o), from, to);
 }
 
@@ -417,7 +425,7 @@ struct err *job_start_copy(struct jobs *js, bool list, const struct bucket *from
 {
         const char *kind = kind_of(list, o);
         struct job_plan *p = NULL;
-        struct err *e = check(o);
+        struct err *e = check(js, o);
         char src[192], dst[192], text[128];
 
         if (!e)

@@ -103,6 +103,8 @@ struct err *transform_begin(struct transform *t, struct job *j, const struct job
         TRY(etl_permit(job_node(j)->etl, o->etl, str_of(p->user)));
         TRY(digest_of_names(j, o->etl, &t->etl));
         add_text(&d, o->transform.samples ? STR("/") : o->transform.members);
+        if (str_eq(o->transform.dot, STR("last"))) /* The first dot gives the results of 0.8.0. */
+                add_text(&d, o->transform.dot);
         for (unsigned i = 0; is_about_samples(o) && i < o->nextensions;
              i++) { /* they rename members */
                 add_text(&d, o->extensions[i].from);
@@ -323,6 +325,7 @@ static struct err *compute(struct item *it, struct etl_input *in, struct etl_res
                                  .rename = rename_member,
                                  .failed = sample_failed,
                                  .arg = it };
+        TRY(archive_dot_parse(it->o->transform.dot, &s.dot));
         if (s.to == ARCHIVE_NONE)
                 return err_new(ERR_INVALID, "\"" STR_FMT "\" is not the name of a shard",
                                STR_ARG(it->to_name));
