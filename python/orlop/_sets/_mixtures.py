@@ -2,7 +2,8 @@
 
 A level is the entries of one folder, or all entries of one depth. It counts as splits if most of its folders, or most of
 its files, have the name of a split. The classes bullet_train/ and test_tube/ among a thousand others are thus no splits.
-In a folder with few entries, whole names such as train.csv and test.csv count without a majority.
+In a folder with few entries, whole names such as train.csv and test.csv count without a majority, and so do folders
+whose names differ only in the split's name.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ Select = Callable[[str], Iterable[str]]  # the sorted names of the data that a p
 
 _SPLIT = re.compile(
     r"(?:(?<![A-Za-z])|(?=[A-Z][a-z]))"  # A capital letter also divides words, as in KDDTrain and trainA.
-    r"(?i:(?:(train)|test|validation|valid|val|dev|eval|evaluation)(?:ing)?(?:set|data|images)?)"
+    r"(?i:(?:(train)|test|validation|valid|val|dev|eval|evaluation|t10k)(?:ing)?(?:set|data|images)?)"
     r"(?:(?![A-Za-z])|(?<=[a-z])(?=[A-Z]))"
 )
 _FEW = 32  # More entries can be the classes of a vocabulary, which has the words train and test.
@@ -54,13 +55,35 @@ class _Entries:
     whole: dict[bool, str] = field(default_factory=dict)  # the same, of those that have only a split's name and an extension
 
 
+def _paired(folders: list[str]) -> _Mixture | None:
+    """Finds boxes_train/ beside boxes_test/, and scans/ beside scans_test/.
+
+    The second pair must be most of the folders, because classes can be named like that. web/ and web-dev/ are topics."""
+    for path in folders:
+        parent, slash, entry = path[:-1].rpartition("/")
+        if (word := _word(entry)) is None or word[1]:
+            continue
+        before, after = parent + slash + entry[: word.start()], entry[word.end() :] + "/"
+        for other in folders:
+            between = _SPLIT.fullmatch(other[len(before) : -len(after)])
+            if between and between[1] and other.startswith(before) and other.endswith(after):
+                return _Mixture(other, path)
+        plain = before.rstrip("-_.") + "/"
+        if word.start() and after == "/" and word[0].lower() != "dev" and plain in folders and len(folders) < 4:
+            return _Mixture(plain, path)
+    return None
+
+
 class _Level:
     def __init__(self) -> None:
         self.folders, self.files = _Entries(), _Entries()
+        self._first_folders: list[str] = []
 
     def add(self, path: str, word: re.Match[str] | None) -> None:
         entries = self.folders if path.endswith("/") else self.files
         entries.count += 1
+        if entries is self.folders and entries.count <= _FEW:
+            self._first_folders.append(path)
         if word:
             entries.named += 1
             entries.examples.setdefault(bool(word[1]), path)
@@ -74,7 +97,9 @@ class _Level:
                 found |= kind.examples
             elif is_one_folder and kind.count <= _FEW and len(kind.whole) == 2:
                 found |= kind.whole
-        return _Mixture(found[True], found[False]) if len(found) == 2 else None
+        if len(found) == 2:
+            return _Mixture(found[True], found[False])
+        return _paired(self._first_folders) if is_one_folder and self.folders.count <= _FEW else None
 
 
 class Levels:
@@ -135,8 +160,7 @@ def _training_patterns(where: str, example: str, wanted: set[str]) -> Iterator[s
     others = {tuple(name.split("/")[: len(parents)]) for name in wanted}
     parent = "".join(f"{part}/" if all(other[i] == part for other in others) else "*/" for i, part in enumerate(parents))
     word, ending = _word(entry), _ending(where)
-    assert word is not None, "the example has the name of a split"
-    stems = f"{entry[: word.end()]}*", f"*{word[0]}*"
+    stems = (f"{entry[: word.end()]}*", f"*{word[0]}*") if word else ()
     if not example.endswith("/"):
         yield from (parent + stem + end for end in dict.fromkeys([ending, splitext(entry)[1]]) for stem in stems)
         yield example
@@ -163,10 +187,11 @@ def _best(patterns: Iterable[str], wanted: set[str], select: Select) -> str | No
 
 def _for_training(where: str, found: _Mixture, select: Select) -> str | None:
     depth, is_folder = _depth(found.training), found.training.endswith("/")
+    entry = found.training.split("/")[depth]
 
     def is_wanted(name: str) -> bool:
         parts = name.split("/")[depth:]
-        return bool(parts and (len(parts) > 1) == is_folder and (word := _word(parts[0])) and word[1])
+        return bool(parts and (len(parts) > 1) == is_folder and (parts[0] == entry or ((word := _word(parts[0])) and word[1])))
 
     wanted = set(filter(is_wanted, select(where)))
     return _best(_training_patterns(where, found.training, wanted), wanted, select)
