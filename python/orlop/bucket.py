@@ -39,10 +39,8 @@ def join_endpoints(endpoint: str | Sequence[str] | None) -> str | None:
 
 def _refuse_frozen(names: object, call: str) -> None:
     if hasattr(names, "checksums"):
-        raise Invalid(
-            f"{call}() cannot compare samples with a frozen data set's checksums: "
-            "use Frozen.read() or orlop.torch.Samples, or pass list(frozen) to read the objects as they are now"
-        )
+        unverified = "" if getattr(names, "unit", None) == "samples" else ", or pass list(frozen) to read the objects as they are now"
+        raise Invalid(f"{call}() cannot compare samples with a frozen data set's checksums: use Frozen.read() or orlop.torch.Samples{unverified}")
 
 
 def _by_position(names: Any) -> Sequence[Name]:

@@ -109,7 +109,7 @@ class Corpus:
 
     def _documents(self, call: str) -> Selection:
         if isinstance(self._order, Joined):
-            raise Invalid(f"{call}() cannot read a manifest's objects: load them with load(bucket, names=manifest.column(...))")
+            raise Invalid(f"{call}() cannot read a manifest's objects: form their names from manifest.column(), and load them as in load(bucket, names=[...])")
         return self._selection(call).as_written()
 
     def _of(self, part: Selection) -> Corpus:

@@ -112,7 +112,7 @@ def _destination(to: str, replace: bool, options: dict[str, Any]) -> tuple[Bucke
     if not name.endswith(SUFFIX):
         raise Invalid(f"{to}: the name of a frozen data set must end in {SUFFIX}")
     if not replace and name in home:
-        raise Exists(f"{to} exists; choose another name, or replace it explicitly")
+        raise Exists(f"{to} exists; choose another name, or replace it with replace=True (--replace)")
     return home, name
 
 

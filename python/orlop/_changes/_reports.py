@@ -11,6 +11,7 @@ from .._client._names import shared_start
 from .._client._printable import visible
 from .._client._rooted import Rooted
 from .._sets import _inventory
+from .._sets._frozen_file import TABLE_UNITS
 from .._sets._sample_list import SampleList
 from .._sets._templates import split_uri
 from ..errors import Invalid
@@ -44,7 +45,9 @@ def _print_json(key: str, items: Iterable[object], rest: Callable[[], Mapping[st
 
 def _missing(frozen: SampleList) -> Iterator[str]:
     if (pins := frozen._pins) is None:
-        raise Invalid(f"{frozen.uri} was frozen without --objects; to find what is missing now, use: python -m orlop check")
+        if frozen.unit in TABLE_UNITS:
+            raise Invalid(f"{frozen.uri} has no list of the objects that its rows name: freeze it again with --objects")
+        raise Invalid(f"{frozen.uri} is no manifest, so nothing was missing when it was frozen: to find what is missing now, run python -m orlop check")
     return (_inventory.uri_of(frozen, pins.name(i)) for i in chain.from_iterable(frozen._pages(pins.missing)))
 
 

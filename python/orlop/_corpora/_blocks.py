@@ -218,15 +218,16 @@ class Selection(Sequential):
 
     def split_by(self, by: Any, weights: Sequence[float], seed: int) -> list[Selection]:
         parts = _splitting.parts_of(self.keys(by), weights, digest_of(seed, self.splits))
-        self._require_samples(list(map(len, parts)), weights)
+        self._require_samples(list(map(len, parts)), weights, takes_run=by is None)
         return self._counted(map(self.only, parts))
 
-    def _require_samples(self, sizes: list[int], weights: Sequence[float]) -> None:
+    def _require_samples(self, sizes: list[int], weights: Sequence[float], takes_run: bool) -> None:
         if min(sizes) == 0:
+            run, redrawing = (", or separate equal rows with run=1", "Another seed or `run`") if takes_run else ("", "Another seed")
             raise Invalid(
                 f"splitting {self.size} samples by the weights {weights} leaves a part empty, because too few of them, or of "
-                "the values of `by`, differ: choose other weights or another seed, or separate equal rows with run=1. "
-                f"Other weights move some samples. Another seed or `run` {_sides.REDRAWS}"
+                f"the values of `by`, differ: choose other weights or another seed{run}. "
+                f"Other weights move some samples. {redrawing} {_sides.REDRAWS}"
             )
 
     def _counted(self, parts: Iterable[Selection]) -> list[Selection]:
@@ -474,7 +475,7 @@ class Blocks(Selection):
                 rows[block] = side.rows(block, self.rows_of(block))
                 sizes[block] = len(rows[block])
             rows = {block: chosen for block, chosen in rows.items() if sizes[block]}
-            self._require_samples([int(sizes.sum())], weights)
+            self._require_samples([int(sizes.sum())], weights, takes_run=True)
             parts.append(self._with(sizes, rows, side.salt, side.points.start, side.points.stop, *key))
             if (read := int(stored[sizes > 0].sum())) > max(_STRATA_BYTES, 10 * (stored / self._table[:, 3] * sizes).sum()):
                 log.warning(

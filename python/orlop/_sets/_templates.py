@@ -34,7 +34,7 @@ def forms_of(objects: ObjectsArgument, frozen: SampleList | None) -> Mapping[str
         if (stored := frozen._pins.header["objects"]) is None:
             raise Invalid(
                 f"{frozen.uri} was frozen with a function in `objects`, which cannot be stored: "
-                "pass `objects` again, or objects=False for only the table"
+                "pass `objects` again, or objects=False (--no-objects) for only the table"
             )
         return stored
     if objects is None or objects is False:

@@ -319,7 +319,7 @@ def index_lines(
                 start, rows, size = stop, 0, 0
         number += len(lines)
         found(total)
-    if total == 1 and isinstance(row, list) and "json" in file["name"].lower().split(".")[-2:]:
+    if total == 1 and isinstance(row, list) and "json" in (endings := file["name"].lower().split(".")[-2:]) and endings[-1] != "jsonl":
         raise Invalid(
             f"{version.uri} is one JSON array, not JSON Lines: convert it with jq -c '.[]', "
             "or name it .jsonl if it is one sample"
